@@ -1,4 +1,4 @@
-/** The words in which it is asked who a connection is, and answered. */
+/** The request and result types of authentication. */
 
 import type { PermissionSet } from './permissions.ts';
 import type { UserQuota } from './rate-limit.ts';
@@ -31,15 +31,15 @@ export interface UserLimits {
 
 export const unlimited: UserLimits = { subs: -1, payload: -1, data: -1 };
 
-/** Who a connection is. For a configured user one object, shared by all its connections. */
+/** The identity of a connection. All connections of a configured user share one object. */
 export interface AuthUser {
-  /** An authorization service has let it in. */
+  /** An authorization service has admitted it. */
   readonly isDelegated?: true;
   /** The OpenID Connect token that it has logged in with. A secret. */
   readonly verifiedToken?: string;
   /** User name, nkey or subject of the JWT; empty for a token and without authentication. */
   readonly name: string;
-  /** The name is only what the client has said: an authorization service has let it in without naming it. */
+  /** The name is only the client's claim: an authorization service has admitted it without naming it. */
   readonly isNameClaimed?: boolean;
   /** Public user nkey; empty for users with a password. */
   readonly nkey: string;
@@ -60,7 +60,7 @@ export interface AuthUser {
   readonly bearer: boolean;
   /** Unix seconds at which the user's JWT was issued, for revocations. */
   readonly issuedAt: number;
-  /** The JWT says nothing of permissions: those of the account hold, whatever they become. */
+  /** The JWT has no permissions, so the account's apply, including later changes to them. */
   readonly accountPermissions: boolean;
 }
 
@@ -82,7 +82,7 @@ export function plainUser(name: string): AuthUser {
   };
 }
 
-/** What a client sent; absent fields are empty. */
+/** The credentials that a client sent. Absent fields are empty. */
 export interface Credentials {
   readonly user: string;
   readonly pass: string;
@@ -95,13 +95,13 @@ export interface Credentials {
   readonly proxySig: string;
 }
 
-/** The certificate that a client proved to own: finds the first user it stands for. */
+/** A certificate that the client has proved to own. It finds the first user that it maps to. */
 export interface ClientCertificate {
   /** `users` are the names of those that may connect this way. */
   match(users: readonly string[]): string | undefined;
 }
 
-/** Everything that decides who a connection is. */
+/** All inputs to the authentication of a connection. */
 export interface AuthRequest extends Credentials {
   readonly connectionType: ConnectionType;
   /** The challenge in the INFO that the connection got; empty when there was none. */
@@ -113,7 +113,7 @@ export interface AuthRequest extends Credentials {
   readonly boundAccount: string;
   /** The `verifiedToken` of the user that the connection is now. */
   readonly verifiedToken?: string | undefined;
-  /** What an authorization service is told about the client. */
+  /** Describes the client for an authorization service. */
   describe(): ClientDescription;
 }
 
@@ -166,6 +166,6 @@ export type AuthResult =
       readonly reason: AuthFailure;
       /** For the log; no secrets. */
       readonly why?: string;
-      /** It belongs into the log of every day. */
+      /** The failure is logged at the normal level. */
       readonly loud?: boolean;
     });

@@ -1,5 +1,5 @@
 /**
- * What a user may publish and subscribe to. One PermissionSet is built per user and shared by the
+ * The publish and subscribe rights of a user. One PermissionSet is built per user and shared by the
  * user's connections; nothing in it changes but the caches.
  *
  * Rules, as in nats-server:
@@ -48,7 +48,10 @@ export function denyPublish(
   return { publish: { allow: publish?.allow, deny }, subscribe, response };
 }
 
-/** An entry that is no subject (and queue). Configuration is checked before it gets here. */
+/**
+ * Thrown for an entry that is not a valid subject with an optional queue. The configuration is
+ * validated before it gets here.
+ */
 export class InvalidPermission extends Error {
   constructor(entry: string) {
     super(`invalid subject-queue ${JSON.stringify(entry)}`);
@@ -82,7 +85,7 @@ function publishPatterns(entries: readonly string[] | undefined): PatternSet | u
 const nonEmpty = <T>(list: readonly T[] | undefined) => (list?.length ? list : undefined);
 
 export class PermissionSet {
-  /** What it was built from, for monitoring. */
+  /** The input that it was built from, for monitoring. */
   readonly source: PermissionsInput;
   /** Defaults filled in; undefined without `allow_responses`. */
   readonly response: ResponsePermissionInput | undefined;
@@ -141,14 +144,14 @@ export class PermissionSet {
     return !this.deniesSubscribe(subject, queue);
   }
 
-  /** The deny list alone. */
+  /** Checks only the deny list. */
   deniesSubscribe(subject: string, queue = ''): boolean {
     return this.subscribeDeny?.covers(subject, queue, true) ?? false;
   }
 
   /**
-   * What must be dropped at delivery to this subscription, which `canSubscribe` has accepted;
-   * undefined when nothing needs a look. Only wildcard subscriptions do.
+   * The filter for messages that must not be delivered to this subscription, which `canSubscribe` has
+   * accepted. Undefined if no message needs a check; only those for wildcard subscriptions can.
    */
   denyFilterFor(subject: string, queue = ''): DeliveryFilter | undefined {
     if (!hasWildcard(subject)) return undefined;
@@ -166,7 +169,7 @@ export class PermissionSet {
   }
 }
 
-/** Does the entry speak of subscriptions with this queue (empty: plain ones)? */
+/** Whether the entry applies to subscriptions with this queue (empty: plain ones). */
 function concerns(entry: Pattern, queue: string): boolean {
   return entry.queue === '' || (queue !== '' && queueMatches(queue, [entry.queue]));
 }

@@ -14,7 +14,7 @@
  *    (monitor/survey/fetch-report.ts).
  */
 
-/** What this version can do in a cluster beyond nats-server. */
+/** The cluster features that this version has beyond those of nats-server. */
 const features = [
   /** A leader puts the configuration into the log of its group. */
   'ordered_config',
@@ -22,7 +22,7 @@ const features = [
   'known_consumers',
   /** Members compare their data. */
   'replica_check',
-  /** What streams and consumers switch on by their metadata (jetstream/config/feature-keys.ts). */
+  /** Features that streams and consumers switch on in their metadata (jetstream/config/feature-keys.ts). */
   'order',
   'dead_letter',
   'read_consistency',
@@ -36,7 +36,7 @@ const headerName = 'Tnatsd-Features';
 
 export const featuresHeader = Buffer.from(`NATS/1.0\r\n${headerName}: ${features.join()}\r\n\r\n`);
 
-/** Those that a header block names, and this version knows. */
+/** Returns the features that a header block names and that this version knows. */
 export function decodeFeatures(header: Buffer | undefined): readonly Feature[] {
   const line = header
     ?.latin1Slice()

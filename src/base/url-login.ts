@@ -1,10 +1,12 @@
-/*
- * The user and password of a URL that somebody wrote by hand, before anything is known to be right about it: how it
- * may be shown, and what keeps it from being read.
+/**
+ * Handles the user and password of a hand-written URL that may be malformed: redacts them, and explains why they
+ * cannot be parsed.
  */
 import { TextEncoder } from 'node:util';
 
-/** Everything up to the last `@`: what does not parse as a URL may have a password all the same. */
+/**
+ * Matches everything up to the last `@`, because a text that does not parse as a URL may still contain a password.
+ */
 const login = /^([A-Za-z][\w+.-]*:)?(\/\/)?(.*)@/s;
 
 /** The text without its user and password. */
@@ -12,12 +14,12 @@ export function withoutLogin(text: string): string {
   return text.replace(login, '$1$2[REDACTED]@');
 }
 
-/** What may stand there, as Go reads it (RFC 3986, 3.2.1), and `%` with two digits. */
+/** The characters that Go allows in a user or password (RFC 3986, 3.2.1), and `%` with two digits. */
 const allowed = /%[0-9A-Fa-f]{2}|[A-Za-z0-9\-._:~!$&'()*+,;=@]/g;
 
 /**
- * What is wrong with the characters of a user or password, without showing it:
- * `… a character that must be written as %23`. Undefined where they are fine, or there are none.
+ * Describes an invalid character in a user or password without showing either: `… a character that must be written
+ * as %23`. Undefined if they are valid or absent.
  */
 export function loginProblem(text: string): string | undefined {
   const wrong = login.exec(text)?.[3]?.replace(allowed, '') ?? '';

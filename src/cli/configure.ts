@@ -20,7 +20,7 @@ import { wrongFlagText, wrongWordText } from './wrong-words.ts';
  * flags again, so that they win over the file; last the flags that mean several options at once.
  */
 
-/** What this file needs from the layers below, given by main.ts (and by tests). */
+/** The functions that this file needs from the layers below. main.ts and tests pass them in. */
 export interface ConfigureParts {
   readonly program: 'tnatsd' | 'nats-server';
   readonly io: OptionsIo;
@@ -45,11 +45,11 @@ export type Outcome =
     }
   /** `--signal` was given: `command[=pid]`. */
   | { readonly kind: 'signal'; readonly signal: string }
-  /** `-t` of tnatsd, of a file that is in order: would the server start? `valid` is the line when it would. */
+  /** tnatsd's `-t` on a valid file: check whether the server would start. `valid` is the line to print if it would. */
   | {
       readonly kind: 'check';
       readonly options: Options;
-      /** Those of `--test_reload`. */
+      /** The options of `--test_reload`. */
       readonly next: Options | undefined;
       readonly valid: string;
     }
@@ -117,7 +117,7 @@ export function configure(args: readonly string[], parts: ConfigureParts): Outco
   }
 }
 
-/** Version, help and the like; and words, of which only `version` and `help` mean something. */
+/** Handles the flags for version, help and the like, and bare words, of which only `version` and `help` have a meaning. */
 function askedFor(flags: ParsedFlags, parts: ConfigureParts): Outcome | undefined {
   const word = flags.words[0]?.toLowerCase();
   if (own(flags, 'version') === true) return printed(`${versionLine(parts.program)}\n`);
@@ -154,7 +154,10 @@ function toRun(flags: ParsedFlags, parts: ConfigureParts): Outcome {
   };
 }
 
-/** `-t`: a warning counts as a fault. nats-server looks at the options, tnatsd also at what would come of them. */
+/**
+ * `-t`: a warning counts as an error. nats-server checks only the options; tnatsd also checks whether it could start with
+ * them.
+ */
 function check(flags: ParsedFlags, path: string, parts: ConfigureParts): Outcome {
   const { program } = parts;
   const options = parts.emptyOptions();

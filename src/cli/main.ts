@@ -57,7 +57,10 @@ async function run(program: string, outcome: RunOutcome): Promise<void> {
   });
 }
 
-/** What knows the table of all options is a good part of the program; a start by flags alone does without. */
+/**
+ * The code that uses the table of all options is a large part of the program. A start with only flags does
+ * not load it.
+ */
 async function readers(
   args: readonly string[],
 ): Promise<Pick<ConfigureParts, 'readConfigFile' | 'checkOptions' | 'jsonSchema'>> {
@@ -73,7 +76,7 @@ async function readers(
     checkOptions(options, next) {
       setBaselineOptions(options);
       checkOptions(options);
-      // A server that runs may have an operator that has expired since.
+      // The operator of a running server may have expired since its start.
       const running = next === undefined ? [] : options.operatorJwts;
       const fresh = (next ?? options).operatorJwts.filter((jwt) => !running.includes(jwt));
       checkOperatorTimes(fresh, nodePlatform().clock.nowMs());

@@ -32,7 +32,7 @@ import { printable, quoteSubject } from './quote-subject.ts';
 import { isReservedPublish, isReservedReply } from './reserved.ts';
 import { ClientSubscriptions } from './subscriptions.ts';
 
-/** What clients share; one per server. */
+/** The state that all clients of a server share. */
 export interface ClientContext {
   readonly deliverer: Deliverer;
   /** Replaced by a reload. */
@@ -50,7 +50,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   suspended = false;
   traceIn = false;
   private readonly input: InputCount;
-  /** The route of the last subject published to. */
+  /** The match result of the last subject published to. */
   private lastMatched: MatchResult | null = null;
 
   constructor(connection: Connection, context: ClientContext) {
@@ -98,7 +98,8 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     deliverer.nowMs = connection.host.clock.nowMs();
     deliverer.source = this.input;
     this.parser.parse(this.context.readArea, count);
-    // Behind what parsing has put off to the end of the turn: a group that ends there has acknowledgements to send.
+    // Comes after the work that parsing has deferred to the end of the turn, because a commit batch that ends there
+    // has acknowledgements to send.
     connection.host.flushQueue.noteInput();
     if (this.suspended) this.login.holdMuch();
     this.input.count();
@@ -131,7 +132,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   }
 
   onInfo(buffer: Buffer, start: number, end: number): void {
-    // A client has nothing to tell; nats-server only minds broken JSON.
+    // A client's INFO is ignored. nats-server only rejects invalid JSON.
     const text = buffer.utf8Slice(start, end);
     try {
       const info: unknown = JSON.parse(text);
@@ -164,7 +165,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     if (connection.options.protocol >= 1) this.sendConnectInfo();
   }
 
-  /** After the first PONG: which account the client is bound to. */
+  /** Sends an INFO after the first PONG, which names the account that the client is bound to. */
   private sendConnectInfo(): void {
     const { connection } = this;
     const info = clientInfo(connection);
@@ -195,7 +196,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     this.onMalformed('processUnsub', 'Parse Error', buffer, start, end);
   }
 
-  /** Removes all: a close, or a second CONNECT. */
+  /** Removes all subscriptions, on a close or a second CONNECT. */
   dropSubscriptions(): void {
     this.subscriptions.dropAll();
     this.lastMatched = null;
@@ -285,7 +286,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     }
   }
 
-  /** It may answer a request whose latency another server measures. */
+  /** The message may be the response to a request whose latency another server measures. */
   private tellHalf(msg: InboundMsg): void {
     const { connection } = this;
     const { deliverer } = this.context;
@@ -294,7 +295,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     deliverer.publish(connection.host.systemAccount, half.subject, '', half.payload);
   }
 
-  /** An answer to a request of another cluster goes there, whoever else may listen. */
+  /** A response to a request from another cluster goes to that cluster, whoever else is subscribed. */
   private answer(msg: InboundMsg): boolean {
     const { deliverer } = this.context;
     const { waysBack, account } = this.connection;
@@ -315,7 +316,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     deliverer.deliverTracing(trace, () => this.publish(msg));
   }
 
-  /** The message with its mapped subject; what a mapping drops goes to the empty subject. */
+  /** Returns the message with its mapped subject. A message that a mapping drops gets the empty subject. */
   private mapSubject(msg: InboundMsg): InboundMsg {
     const subject = msg.subject();
     const { account, host } = this.connection;
@@ -419,20 +420,20 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     this.protocolViolation(text);
   }
 
-  /** What came makes no sense: log it and close. */
+  /** Logs invalid input and closes the connection. */
   protocolViolation(text: string): void {
     this.connection.logError(text);
     this.connection.close(closeReasons.protocolViolation);
   }
 }
 
-/** The server's INFO with what belongs to one client. */
+/** The server's INFO with the fields of one client. */
 export function clientInfo(connection: Connection): ServerInfo {
   const info = connection.host.copyInfo();
   info.max_payload = connection.maxPayload;
   info.client_id = connection.id;
   info.client_ip = connection.remoteHost;
-  // A challenge is for those who have not answered yet.
+  // Only a client that has not sent CONNECT yet gets the nonce.
   if (connection.nonce !== '' && !connection.connectReceived) info.nonce = connection.nonce;
   if (connection.transport === 'websocket') {
     const { websocket } = connection.host.options;

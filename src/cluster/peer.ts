@@ -1,6 +1,6 @@
 /**
- * What routes, gateways and leaf nodes have in common: the connection to another server, its parser, PING and
- * PONG, and messages on their way into accounts. What a kind says and understands besides is in its subclass.
+ * The base class of routes, gateways and leaf nodes: the connection to another server, its parser, PING and PONG,
+ * and the delivery of its messages into accounts. The operations specific to each kind are in its subclass.
  */
 
 import type { Account } from '../account/account.ts';
@@ -82,13 +82,13 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     this.read(count);
   }
 
-  /** `switching` is over: what came meanwhile is read as ever. */
+  /** Ends `switching`, and parses the input that arrived meanwhile. */
   protected goOn(): void {
     this.switching = false;
     this.read(-1);
   }
 
-  /** Parses so many new bytes, or (-1) those that were kept. */
+  /** Parses `count` new bytes, or with -1 the bytes that were kept. */
   private read(count: number): void {
     if (this.closed) return;
     const { host, connection } = this;
@@ -98,7 +98,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     const { inMsgs, inBytes } = connection;
     if (count < 0) this.parser.resume();
     else this.parser.parse(host.readArea, count);
-    // Behind what parsing has put off to the end of the turn, which may have answers to send.
+    // Comes after the work that parsing has deferred to the end of the turn, which may have responses to send.
     host.flushQueue.noteInput();
     host.counters.inMsgs += connection.inMsgs - inMsgs;
     host.counters.inBytes += connection.inBytes - inBytes;
@@ -106,8 +106,8 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   }
 
   /**
-   * What is sent from now on is compressed, and so is what comes behind the line that is being read. What was sent
-   * before goes out as it is. Of a WebSocket whole frames are compressed, and none comes behind such a line.
+   * Compresses all output from now on, and expects all input after the current line to be compressed. Earlier
+   * output is sent uncompressed. On a WebSocket whole frames are compressed, and no frame follows such a line.
    */
   protected compress(mode: S2Mode): void {
     const { host, connection } = this;
@@ -227,7 +227,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     this.connection.fail(text, reason);
   }
 
-  /** Strangers learn nothing but that. */
+  /** An unauthenticated peer learns only that the login was refused. */
   protected refuseLogin(user = ''): void {
     const { connection } = this;
     connection.logError(`authentication error${user === '' ? '' : ` - User ${goQuote(user)}`}`);
@@ -285,7 +285,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     else this.deliver(account, checked);
   }
 
-  /** Another server began with the trace, or should have: this one goes on. */
+  /** Continues a trace that another server has begun, or should have begun. */
   private deliverTraced(account: Account, msg: InboundMsg): void {
     const { connection, host } = this;
     const { skip, trace, denied } = startTrace({ connection, account }, msg);
@@ -309,7 +309,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     deliverer.deliver(this.connection, account, matched, msg);
   }
 
-  /** It does not exist any more: one of the same name is another. */
+  /** Called when an account is removed, because a later one with the same name is a different account. */
   forgetAccount(account: Account): void {
     if (this.lastAccount === account) this.lastAccount = undefined;
   }

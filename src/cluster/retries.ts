@@ -1,11 +1,11 @@
-/** Attempts to connect that wait for their time, until the server stops. Timing as nats-server's. */
+/** Schedules connection attempts, until the server stops. The timing is that of nats-server. */
 
 import { nextBackoffMs } from '../platform/backoff.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { ClusterHost } from './cluster-host.ts';
 
 const delayMaxMs = 30_000;
-/** So that two servers that closed each other's connection do not meet again. */
+/** Jitter, so that two servers that closed each other's connection do not collide again. */
 const spreadMs = 100;
 const redialMs = 1000;
 
@@ -14,7 +14,7 @@ export interface Attempt {
   /** There was no connection yet. */
   readonly first: boolean;
   readonly count: number;
-  /** Until the next one. */
+  /** The delay until the next attempt. */
   readonly delayMs: number;
 }
 
@@ -46,12 +46,15 @@ export class Retries {
     this.waiting.add(timer);
   }
 
-  /** After a connection was lost; who is configured gets time to come back. */
+  /**
+   * Reconnects after a connection was lost. A configured peer is dialled after a delay, so that it
+   * has time to restart.
+   */
   afterLoss(configured: boolean, action: () => void): void {
     this.later(this.host.random.below(spreadMs) + (configured ? redialMs : 0), action);
   }
 
-  /** After an attempt that failed. */
+  /** Schedules the next attempt after one has failed. */
   again(
     { first, count, delayMs }: Attempt,
     backoff: boolean,

@@ -56,7 +56,7 @@ export function decodeS2Block(block: Uint8Array, bytesMax: number): Buffer {
   return fast;
 }
 
-/** The same in plain JavaScript. */
+/** Like `decodeS2Block`, but in plain JavaScript. */
 export function plainDecodeS2Block(block: Uint8Array): Buffer {
   const { length, at } = decodedLength(block);
   return decodePlainly(block, at, length);
@@ -245,7 +245,7 @@ export class BlockEncoder {
     this.byte(rest);
   }
 
-  /** What is not written yet before `end`, as it is. */
+  /** Writes the remaining input before `end` as a literal. */
   protected literal(end: number): void {
     const length = end - this.written;
     if (length === 0) return;
@@ -268,7 +268,7 @@ export class BlockEncoder {
       this.byte(offset & 0xff);
       return;
     }
-    // What is left over must be four bytes or none: no shorter match can be said.
+    // The remainder must be at least four bytes or none, because a shorter match cannot be encoded.
     const first = length <= 64 ? length : Math.min(64, length - 4);
     const wide = offset > 0xffff;
     this.byte(((first - 1) << 2) | (wide ? tags.copy4 : tags.copy2));
@@ -281,7 +281,7 @@ export class BlockEncoder {
   protected repeat(length: number): void {
     let rest = length;
     while (rest > 0) {
-      // The longest step leaves a remainder that can be said, too.
+      // The longest step also leaves a remainder that can be encoded.
       const step = rest <= repeatMax ? rest : repeatMax - 4;
       this.repeatStep(step - 4);
       rest -= step;

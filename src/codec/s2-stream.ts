@@ -19,9 +19,9 @@ import { encodeS2BlockThoroughly } from './s2-thorough.ts';
 const identifierS2 = Buffer.from('\xff\x06\x00\x00S2sTwO', 'latin1');
 const identifierSnappy = Buffer.from('\xff\x06\x00\x00sNaPpY', 'latin1');
 const chunks = { compressed: 0x00, stored: 0x01, firstSkippable: 0x80, identifier: 0xff };
-/** What the Go implementation puts into one chunk unless told otherwise. */
+/** The default chunk size of the Go implementation. */
 const chunkBytes = 1 << 20;
-/** The most it accepts in one. */
+/** The largest chunk that the Go implementation accepts. */
 const chunkBytesMax = 4 << 20;
 const checksumBytes = 4;
 
@@ -39,7 +39,10 @@ export function encodeSnappyStream(input: Uint8Array): Buffer {
   return encodeStream(input, identifierSnappy, snappyBlockBytesMax, encodeSnappyBlock);
 }
 
-/** What begins a stream, and one chunk of it (at most 4 MiB of input), for who writes a stream piece by piece. */
+/**
+ * The start of a stream, and the encoder of one chunk (at most 4 MiB of input), for callers that write a stream
+ * piece by piece.
+ */
 export const s2StreamIdentifier: Buffer = identifierS2;
 
 export function encodeS2Chunk(bytes: Uint8Array): [head: Buffer, body: Uint8Array] {
@@ -53,7 +56,8 @@ const storedHeadBytes = headBytes + checksumBytes;
 export type S2Mode = 's2_uncompressed' | 's2_fast' | 's2_better' | 's2_best';
 
 /**
- * On traffic in JSON, a flush of 64 KiB: fast 29 % at 360 MB/s, better 25 % at 45, best 22 % at 33.
+ * For a 64 KiB flush of JSON, fast compresses to 29 % at 360 MB/s, better to 25 % at 45 MB/s, and best to 22 % at
+ * 33 MB/s.
  */
 const encoders: Record<Exclude<S2Mode, 's2_uncompressed'>, EncodeBlock> = {
   s2_fast: encodeS2Block,
@@ -74,7 +78,7 @@ export function encodeLinkStream(input: Buffer, mode: S2Mode): Buffer {
   return stream;
 }
 
-/** Nothing this short becomes shorter. */
+/** Input of at most this length never gets shorter. */
 const shortBytes = 16;
 const asItIs: EncodeBlock = (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
@@ -102,7 +106,7 @@ function encodeStream(
 
 function encodeChunk(bytes: Uint8Array, encode: EncodeBlock): [Buffer, Uint8Array] {
   const block = encode(bytes);
-  // What hardly became smaller costs less time as it is.
+  // A chunk that hardly got smaller is faster to handle uncompressed.
   const smaller = block.length < bytes.length - (bytes.length >> 5) - 5;
   const body = smaller ? block : bytes;
   const head = Buffer.allocUnsafe(storedHeadBytes);
@@ -140,7 +144,7 @@ export function* listS2Chunks(stream: Buffer): Generator<{ position: number; siz
   }
 }
 
-/** What one chunk of `splitS2Stream` holds. Undefined: it has no data. Throws S2Error. */
+/** Decodes one chunk of `splitS2Stream`. Returns undefined if it has no data. Throws S2Error. */
 export function decodeS2Chunk(chunk: Buffer): Buffer | undefined {
   const type = chunk[0]!;
   if (type === chunks.identifier) checkIdentifier(chunk);
@@ -169,7 +173,7 @@ export class S2StreamDecoder {
     for (let part = this.next(); part !== undefined; part = this.next()) this.onBytes(part);
   }
 
-  /** For who takes the decoded parts one by one: adds bytes for `next`. */
+  /** Adds bytes for `next`, for callers that take the decoded parts one by one. */
   feed(bytes: Buffer): void {
     this.queue.push(bytes);
   }
@@ -184,7 +188,7 @@ export class S2StreamDecoder {
     return this.identified && this.queue.length === 0;
   }
 
-  /** What the next chunk with data holds; undefined: it has not arrived whole. Throws S2Error. */
+  /** Decodes the next chunk with data. Returns undefined if it is not complete yet. Throws S2Error. */
   next(): Buffer | undefined {
     const { queue } = this;
     while (queue.length >= headBytes) {

@@ -45,7 +45,7 @@ export function lexSingleQuoted(lx: Lexer): State | null {
   return isEnd(rune) ? lx.endOfInput() : lexSingleQuoted;
 }
 
-/** What typographic quotes enclose, as text editors and web pages make them of plain ones. */
+/** Matches a text in typographic quotes, which text editors and web pages substitute for plain ones. */
 const typographic =
   /^(?:[\u201c-\u201f]([^\u201c-\u201f\n]*)[\u201c-\u201f]|[\u2018-\u201b]([^\u2018-\u201b\n]*)[\u2018-\u201b])(?=[\s,;}\]]|$)/;
 
@@ -213,7 +213,7 @@ function lexFraction(lx: Lexer): State | null {
   return lx.failAt("Floats must have a digit after the '.', but got ", rune, ' instead.');
 }
 
-/** Of sizes and durations. */
+/** The units of sizes and durations. */
 const unitOfFraction = /^(?:[kmgtp]i?b?|[num]?s|min|[hdwy])(\/s)?(?![^\s,;}\]])/i;
 
 function lexFloat(lx: Lexer): State | null {

@@ -1,6 +1,6 @@
 import type { ConfValue } from './node.ts';
 
-/** What a lexed number, boolean or date means; `problem` is nats-server's complaint. */
+/** The value of a lexed number, boolean or date. `problem` is nats-server's error message. */
 export type Scalar = { value: ConfValue } | { problem: string };
 
 const INT64_MAX = 2n ** 63n - 1n;

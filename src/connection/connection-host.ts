@@ -1,6 +1,6 @@
 /**
- * What a connection needs from its server. Declared here, implemented by server/: connections do
- * not know the composition root.
+ * The interface that a connection needs from its server. It is declared here and implemented by
+ * server/, so that connections do not depend on the composition root.
  */
 import type { Account } from '../account/account.ts';
 import type { Options } from '../options/types.ts';
@@ -84,8 +84,8 @@ export interface ConnectionHost {
   /** A copy of the INFO of this server, without the fields of one client. */
   copyInfo(): ServerInfo;
   /**
-   * Makes the connection a member of the account of that name ('' is the global one) with its
-   * limits. Not when that account has all the connections it may have.
+   * Binds the connection to the named account ('' is the global one) and applies its limits. Fails
+   * if that account has reached its connection limit.
    */
   bindAccount(connection: Connection, accountName: string): BindResult;
   /** The connection is closed for the server; called once, before its socket ends. */

@@ -1,4 +1,4 @@
-/** What the answer to the question who somebody is means for the connection: of clients and of leaf nodes. */
+/** Applies the result of an authentication to the connection of a client or leaf node. */
 import type { AuthFailure, AuthResult, AuthUser } from '../auth/auth-user.ts';
 import { ResponsePermits } from '../auth/response-permits.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
@@ -6,7 +6,7 @@ import { loggedUser } from './auth-request.ts';
 import { type CloseReason, closeReasons } from './close-reason.ts';
 import type { Connection } from './connection.ts';
 
-/** What the connection counts as having sent; a later CONNECT goes on from there. */
+/** Records the credentials that the connection counts as having sent. A later CONNECT starts from them. */
 export function rememberCredentials(connection: Connection, { adopt, proxyKey }: AuthResult): void {
   const { token, ...rest } = adopt ?? {};
   Object.assign(connection.options, rest);
@@ -14,14 +14,14 @@ export function rememberCredentials(connection: Connection, { adopt, proxyKey }:
   if (proxyKey !== undefined) connection.proxyKey = proxyKey;
 }
 
-/** The connection is bound to the user's account, and may do what the user may, as long as that may stay. */
+/** Applies the user's permissions and expiry to a connection that is bound to the user's account. */
 export function useUser(connection: Connection, user: AuthUser): void {
   connection.permissions = user.permissions;
   connection.responses = ResponsePermits.for(user.permissions, connection.host.clock);
   if (user.expiresMs !== undefined) connection.startExpiryTimer(user.expiresMs);
 }
 
-/** The user has all the connections it may have. */
+/** Refuses a connection because its user has reached the connection limit. */
 export function refuseUser(connection: Connection): void {
   refuseOverLimit(
     connection,
@@ -30,7 +30,7 @@ export function refuseUser(connection: Connection): void {
   );
 }
 
-/** The account has all the connections it may have. */
+/** Refuses a connection because its account has reached the connection limit. */
 export function refuseMember(connection: Connection): void {
   const { text } = protocolErrors.maxAccountConnections;
   refuseOverLimit(connection, text, closeReasons.maxAccountConnectionsExceeded);

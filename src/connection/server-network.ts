@@ -44,7 +44,7 @@ export interface DialTarget {
   readonly timeoutMs: number;
   /** The connection may become a TLS connection: it must not be read before that is known. */
   readonly mayUpgrade: boolean;
-  /** An HTTP proxy through which the way goes. */
+  /** An HTTP proxy to connect through. */
   readonly proxy?: ProxyTarget | undefined;
 }
 
@@ -68,7 +68,7 @@ export interface ServerNetwork {
   dial?(target: DialTarget): Promise<Dialled>;
   /** The addresses of a host name; rejects with the system's error. */
   resolve?(host: string): Promise<readonly string[]>;
-  /** Under which others can reach this machine. */
+  /** The addresses at which others can reach this machine. */
   addresses?(): readonly string[];
   /** Asked for each tls block that is loaded; the server sets it, a network without OCSP ignores it. */
   ocspOf?: ((tls: TlsOptions) => BlockOcsp | undefined) | undefined;
@@ -84,13 +84,14 @@ export interface ServerNetwork {
     readonly capacity: number;
   };
   /**
-   * Takes an address without listening there yet. Rejects as `listen`; undefined, or absent, where nobody can tell before.
+   * Binds an address without listening yet. Rejects like `listen`. It is absent, or resolves with undefined, where that
+   * cannot be done in advance.
    */
   bind?(host: string, port: number): Promise<BoundPort | undefined>;
   /**
-   * Listens; port 0 picks one. `onAccept` gets every connection. With `tls` its certificates are
-   * loaded first: what is wrong with them rejects as TlsLoadError, in nats-server's words; an address
-   * that cannot be had as the system's error.
+   * Listens; port 0 picks one. `onAccept` gets every connection. With `tls`, the certificates are loaded first. Rejects
+   * with TlsLoadError, in nats-server's words, if they are invalid, and with the system's error if the address is not
+   * available.
    */
   listen(
     where: ListenAddress,
@@ -122,9 +123,9 @@ export interface ListenAddress {
   readonly expectsProxy?: boolean;
   /** No port is opened. The listener gets its sockets through `adopt`. */
   readonly adopts?: boolean;
-  /** What `bind` gave for it. */
+  /** The result of `bind` for this address. */
   readonly bound?: BoundPort | undefined;
-  /** Connections are lost before they are accepted, and why; not for each of them. */
+  /** Reports why connections are lost before they are accepted. It is not called for each of them. */
   readonly onTrouble?: ((reason: string) => void) | undefined;
 }
 

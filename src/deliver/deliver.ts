@@ -45,7 +45,7 @@ import { shownSubject } from './shown-subject.ts';
 import { traceDelivery, traceForwarded } from './trace.ts';
 import { UncheckedServers } from './unchecked-servers.ts';
 
-/** What the path needs from the client layer: dropping a subscription that reached its maximum. */
+/** The callback that delivery needs from the client layer, to drop a subscription that has reached its maximum. */
 export interface DeliverEvents {
   onAutoUnsubscribe(connection: Connection, sub: Subscription): void;
 }
@@ -72,7 +72,7 @@ export interface Beyond {
 }
 
 const noPicks: readonly Subscription[] = [];
-/** Where there are no groups nothing is added. */
+/** Stays empty, because nothing is added where there are no queue groups. */
 const noNames: string[] = [];
 
 /** A receiver that reached its maximum inside a nested fan-out must not get more. */
@@ -104,7 +104,7 @@ export class Deliverer implements Courier {
   trace: MessageTrace | null = null;
   /** Publishes traces; wired with the system account, without one nothing is traced. */
   traces: TracePublisher | null = null;
-  /** Whose input is being parsed: brings the counters up to date for those who look at them now. */
+  /** The connection whose input is being parsed. `count` brings its counters up to date for immediate readers. */
   source: { count(): void } | null = null;
   /** Wall clock of this chunk of input: platform calls once per turn, not per message. */
   nowMs = 0;
@@ -189,7 +189,9 @@ export class Deliverer implements Courier {
     return !matched.isEmpty || this.beyond !== null;
   }
 
-  /** Would somebody else get what this server says on `subject`? For what is dear to build. */
+  /**
+   * Whether anybody else would receive a message from this server on `subject`. For messages that are expensive to build.
+   */
   isHeard(account: Account, subject: string): boolean {
     if (this.beyond !== null) return true;
     const { plain, groups, remoteCount } = account.sublist.matchString(subject);
@@ -257,7 +259,7 @@ export class Deliverer implements Courier {
     return error === '';
   }
 
-  /** Says why it did not go; empty: it went. */
+  /** Returns the reason why the message was not sent, or an empty string if it was. */
   private send(
     passage: Passage,
     sub: Subscription,
@@ -397,7 +399,10 @@ export class Deliverer implements Courier {
     return true;
   }
 
-  /** What another account exports, to a part of the server in the importing one: under the subject that it has there. */
+  /**
+   * Delivers a message that another account exports to an internal subscriber of the importing account, under the subject
+   * that it has there.
+   */
   private deliverImported(
     from: Connection | null,
     sub: Subscription,
@@ -472,10 +477,7 @@ export class Deliverer implements Courier {
     return true;
   }
 
-  /**
-   * `deliverTo` with its events. What is only traced counts as interest but not as traffic:
-   * `traced`.
-   */
+  /** `deliverTo` with trace events. A message that is only traced counts as interest but not as traffic: `traced`. */
   private deliverTraced(
     from: Connection | null,
     members: Members,
@@ -529,7 +531,7 @@ export class Deliverer implements Courier {
     to.waysBack.note(msg.reply(), msg.wholeReply(), this.nowMs);
   }
 
-  /** A fan-out around this one must find its receivers where they are: it is dropped later. */
+  /** An enclosing fan-out needs its receivers to stay in place, so the subscription is dropped later. */
   private onMaximum(to: Connection, sub: Subscription): void {
     if (this.depth === 1) this.events.onAutoUnsubscribe(to, sub);
     else {
@@ -538,7 +540,7 @@ export class Deliverer implements Courier {
     }
   }
 
-  /** Other servers are never held up: who publishes there waits there. */
+  /** Other servers are never stalled. Their publishers wait on their own server. */
   private waitFor(from: Connection, to: Connection): boolean {
     if (from.kind !== client) return true;
     if (!to.outbound.stalled) from.stall.yieldTo(to);
@@ -634,7 +636,7 @@ export class Deliverer implements Courier {
     else this.aftermath.add(action);
   }
 
-  /** Everybody has the message. */
+  /** Called when all receivers have the message. */
   private settle(): void {
     if (this.aftermath.running) return;
     this.source?.count();

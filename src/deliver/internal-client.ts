@@ -41,7 +41,7 @@ export class InternalClient {
   private readonly imports: boolean;
   private lastSid = 0;
 
-  /** `imports`: it hears imported streams, too. */
+  /** With `imports`, it also receives imported streams. */
   constructor(deliverer: Deliverer, account: Account, imports = false) {
     this.deliverer = deliverer;
     this.account = account;
@@ -118,7 +118,7 @@ export class InternalClient {
     this.deliverer.publishForRaft(this.account, subject, reply, payload);
   }
 
-  /** Would anybody get a message on this subject? For what is dear to build. */
+  /** Whether anybody would receive a message on this subject. For messages that are expensive to build. */
   hasInterest(subject: string): boolean {
     return this.account.sublist.hasInterest(subject);
   }

@@ -10,7 +10,7 @@ import { buildMsg } from './build-msg.ts';
 const firstLine = 'NATS/1.0';
 const emptyBlock = `${firstLine}\r\n\r\n`;
 const dollar = 0x24;
-/** Spares most headers the exact look. */
+/** A quick test that saves the exact check for most headers. */
 const mayNameSender = /sender-|nmqtt-user/i;
 /** It needs no colon in its line: the Java client looks for one in the following lines, and trims the name. */
 const senderName = /sender-(?:account|user)(?![!-9;-~])/gi;
@@ -18,7 +18,7 @@ const statusLine = /^NATS\/1\.0(?: [ -~]*)?\r\n$/;
 /** For the first line. The Python client reads headers from the eleventh byte on, wherever that line ends. */
 const mentionsSender = /sender-(?:account|user)|nmqtt-user/i;
 const foldedLine = /(?:^|\r\n)(?!\r\n)[^!-~]/;
-/** What no reader takes for the end of a line. */
+/** Characters that no client takes for the end of a line. */
 const inLine = /[\t -~\xa0-\xff]/;
 
 export class SenderHeaders {
@@ -135,7 +135,7 @@ export function senderBytesOf(header: Buffer): number {
   return lines === undefined ? 0 : `${firstLine}\r\n${lines}\r\n`.length;
 }
 
-/** What a block lacks to end in an empty line. */
+/** The line ends that a header block needs in order to end in an empty line. */
 const endOf = (rest: string): string =>
   rest === '' || rest.endsWith('\r\n') ? '\r\n' : '\r\n\r\n';
 

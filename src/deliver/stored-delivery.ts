@@ -25,16 +25,16 @@ import { StoredAsInbound } from './stored-as-inbound.ts';
 
 /** Room for `HMSG `, blanks, sizes, line ends, and what short copies write past the end. */
 const lineSlack = 64;
-/** Replies to requests from other accounts begin so. */
+/** The prefix of reply subjects of requests from other accounts. */
 const wayBack = '_R_.';
-/** Accounts that a request may have come through. */
+/** The most accounts that a request may have passed through. */
 const depthMax = 10;
-/** Receivers that are remembered. */
+/** The most receivers that are remembered. */
 const knownMax = 1024;
 const msgWord = 0x4d534720;
 const empty = Buffer.alloc(0);
 
-/** What a delivery shows instead of what is stored. */
+/** The parts of a delivery that differ from the stored message. */
 export interface Shown {
   /** Replaces the header block; a complete one. */
   readonly header?: Buffer | undefined;
@@ -106,7 +106,7 @@ export class StoredDelivery {
     return count;
   }
 
-  /** To be released. A cached result stays right until it is dead. */
+  /** The caller must release the result. A cached result stays valid until it is dead. */
   private match(to: string): MatchResult {
     if (to !== this.last.to) this.last = { to, bytes: Buffer.from(to, 'latin1'), matched: null };
     const { last } = this;
@@ -115,7 +115,7 @@ export class StoredDelivery {
     return last.matched;
   }
 
-  /** To a requester in another cluster. */
+  /** Delivers to a requester in another cluster. */
   private respond(
     to: string,
     way: string,
@@ -127,7 +127,7 @@ export class StoredDelivery {
     return this.deliverer.respond(null, this.account, inbound, way) ? 1 : 0;
   }
 
-  /** To a requester in another account: as it came, under the requester's own reply subject. */
+  /** Delivers to a requester in another account, back along the request's path and under the requester's own reply subject. */
   private deliverBack(
     to: string,
     msg: StoredMsg,
@@ -150,7 +150,7 @@ export class StoredDelivery {
     return count;
   }
 
-  /** Who alone listened on `to`, as long as no subscription came or went since. */
+  /** The only subscriber of `to`, if it is cached and no subscription was added or removed since. */
   private knownSingle(to: string): Subscription | null {
     const { inserts, removes } = this.account.sublist;
     if (inserts !== this.knownInserts || removes !== this.knownRemoves) {

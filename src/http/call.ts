@@ -52,7 +52,7 @@ export class Call {
     return typeof key === 'string' ? key : undefined;
   }
 
-  /** What the subjects of JetStream's API begin with. */
+  /** The prefix of the subjects of JetStream's API. */
   get api(): string {
     const { domain, apiPrefix = usualApi } = this.args;
     return domain === undefined ? apiPrefix : `$JS.${domain}.API`;

@@ -25,7 +25,7 @@ function isFetchEventSource({ exchange: { headers } }: Call): boolean {
 
 export class EventStream {
   private readonly call: Call;
-  /** What follows an id that belongs to no message. */
+  /** The text that follows an id that belongs to no message. */
   private readonly idTail: string;
   private timer: Timer;
   private isBehind = false;

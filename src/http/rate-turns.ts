@@ -17,7 +17,7 @@ export class RateTurns {
     this.connection = connection;
   }
 
-  /** True: one message of this size is paid for. Nobody passes those who wait. */
+  /** Returns true if one message of this size is paid for. No request overtakes those that are waiting. */
   admit(bytes: number): boolean {
     return this.waiting.size === 0 && this.connection.throttle?.admit(bytes) !== false;
   }

@@ -1,7 +1,7 @@
 import type { Call } from './call.ts';
 import type { ParameterName } from './parameters.ts';
 
-/** What a successful response holds. `open-api.ts` has the schema of each. */
+/** The content of a successful response. `open-api.ts` has the schema of each. */
 export type Result =
   | 'nothing'
   | 'reply'

@@ -48,7 +48,7 @@ export class HostedStream implements StreamHandler {
   private inFlight = 0;
   private waitsForSpace = false;
 
-  /** What the stream is still writing from, and what has gathered behind that. */
+  /** The pieces that the stream is still writing, and those that have accumulated since. */
   private lent: Piece[] = [];
   private gathered: Piece[] = [];
   private uncredited = 0;

@@ -1,4 +1,4 @@
-/** What the main thread and an I/O worker say to each other. README.md in this folder explains the whole. */
+/** The messages between the main thread and an I/O worker. README.md in this folder explains the design. */
 import type { TlsState } from '../connection/connection.ts';
 import type { DialTarget } from '../connection/server-network.ts';
 import type { TlsOptions } from '../options/types.ts';
@@ -12,7 +12,7 @@ import type { ErrorValue } from './errors.ts';
 /** Frames about one stream, whose number is the frame's id. The first two go both ways, the others to the worker. */
 export const frames = {
   data: 2,
-  /** So many bytes of `data` were passed on, and as many more may be sent. */
+  /** This many bytes of `data` were passed on, and as many more may be sent. */
   credit: 3,
   /** Begin to read the socket. */
   start: 4,

@@ -1,4 +1,6 @@
-/** What an I/O worker does: it runs an ordinary network, and offers its listeners and streams to the main thread. */
+/**
+ * The work of an I/O worker: it runs an ordinary network, and offers its listeners and streams to the main thread.
+ */
 import type { TlsState } from '../connection/connection.ts';
 import type {
   Accepted,
@@ -27,7 +29,7 @@ import type {
 } from './protocol.ts';
 import type { WorkerSizes } from './sizes.ts';
 
-/** What a worker gets from the main thread when it starts. */
+/** The setup that a worker gets from the main thread when it starts. */
 export interface WorkerSetup {
   readonly memory: ChannelMemory;
   readonly sizes: WorkerSizes;

@@ -46,7 +46,7 @@ export class WorkerPool {
       acceptors: this.acceptors,
       startThread,
       sizes: sizes ?? workerSizes,
-      // Without workers, writing takes its time before more is read. If input went on here, receivers would look slow that are not.
+      // Without workers, writing delays further reading. If input continued here, receivers would wrongly look slow.
       congestion: new Congestion(),
     };
     this.links = Array.from({ length: count }, () => new WorkerLink(parts));

@@ -1,6 +1,6 @@
 /**
- * What monitoring asks of the server that it describes. Implemented by server/; everything is read
- * when a document is built, so a reload needs no call. Nothing here may block.
+ * The interface through which monitoring reads its server. Implemented by server/. Everything is read when a document is
+ * built, so a reload needs no call. Nothing here may block.
  */
 
 import type { Account } from '../account/account.ts';
@@ -49,7 +49,7 @@ export interface MonitorContext {
   websocketConnectUrls(): readonly string[];
   /** Open connections of clients and leaf nodes. */
   connections(): Iterable<Connection>;
-  /** Clients alone. */
+  /** Counts only clients. */
   openConnectionCount(): number;
   /** Absent where there are none. */
   leafNodes?(): Iterable<LeafNodeFacts>;
@@ -61,11 +61,11 @@ export interface MonitorContext {
   uncheckedServers?(): string[];
   /** Undefined without a system account. */
   systemLine?(): SystemLine | undefined;
-  /** What may still be written to the file system of this folder; undefined: nobody knows. */
+  /** The free bytes on the file system of this folder; undefined if that is unknown. */
   availableBytes?(path: string): number | undefined;
   accounts(): Iterable<Account>;
   account(name: string): Account | undefined;
-  /** What a readiness check finds missing, in nats-server's words, or which I/O worker is stuck. Undefined: all is well. */
+  /** Why the server is not ready, in nats-server's words, or which I/O worker is stuck. Undefined if all is well. */
   notReady(): string | undefined;
   /** A sentence for each remote of `leafnodes` that is enabled and has no connection. */
   unconnectedRemotes?(): string[];

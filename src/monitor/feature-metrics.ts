@@ -1,4 +1,7 @@
-/** What only tnatsd has, in /metrics: order per key, dead letters, strong reads, declared streams, lost messages. Nothing where they are off. */
+/**
+ * The metrics in /metrics that only tnatsd has: order per key, dead letters, strong reads, declared streams, lost messages. Features that
+ * are off have none.
+ */
 import type { Consumer } from '../jetstream/consumer/consumer.ts';
 import type { DeclaredStatus } from '../jetstream/context/declared-status.ts';
 import type { StrongReads } from '../jetstream/stream/direct/strong-reads.ts';

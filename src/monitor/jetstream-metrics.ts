@@ -25,14 +25,14 @@ import type { Labels, MetricsText } from './metrics-text.ts';
 /** It is a label of each series of its consumer. */
 const descriptionLengthMax = 200;
 
-/** Accounts, streams and consumers that are told in a row. */
+/** The number of accounts, streams and consumers that are reported without yielding. */
 const perPiece = 128;
 const streamsMax = 10_000;
 const consumersMax = 10_000;
 
 type Add = (name: string, help: string, value: number | bigint, labels?: Labels) => void;
 
-/** Yields nothing now and then, so that others have their turn. */
+/** Yields an empty string now and then, so that other work gets a turn. */
 export function* addJetStream(text: MetricsText, context: MonitorContext): Generator<string> {
   const js = context.jetstream?.();
   const cluster = clusterOf(js);
@@ -169,7 +169,7 @@ function leaderOf(js: JetStream, replica: GroupMembership | undefined): string {
     : js.host.serverName;
 }
 
-/** Ours: the exporter has nothing about Raft. */
+/** These metrics are tnatsd's own. The exporter has none about Raft. */
 function addGroup(add: Add, kind: 'meta' | 'stream', group: GroupView, labels: Labels): void {
   const { core, isCurrent, applied } = group;
   add(

@@ -1,4 +1,7 @@
-/** What several documents say of JetStream: its configuration, its use, its limits. Keys and order of nats-server. */
+/**
+ * JetStream's configuration, usage and limits, as several monitoring documents report them. Keys and order are those
+ * of nats-server.
+ */
 
 import { omitEmpty } from '../base/omit-empty.ts';
 import { apiLevel } from '../base/version.ts';
@@ -60,7 +63,7 @@ export function jetStreamStats(js: JetStream): JetStreamStats {
   };
 }
 
-/** Of all streams of all accounts. */
+/** Sums over all streams of all accounts. */
 export function jetStreamTotals(js: JetStream) {
   const totals = {
     streams: 0,
@@ -86,7 +89,7 @@ export function jetStreamTotals(js: JetStream) {
   return totals;
 }
 
-/** Of one account: "reserved" is what it may use; the largest number stands for no limit. */
+/** The statistics of one account. "Reserved" is its limit, and the largest number stands for no limit. */
 export function accountStats(owner: JsAccount): JetStreamStats {
   const { account } = owner;
   const usage = owner.usage.ofCluster?.of('') ?? owner.usage;
@@ -126,14 +129,14 @@ export interface JetStreamVarz {
   stats?: JetStreamStats;
   meta?: object | undefined;
   limits?: object;
-  /** Ours: what an acknowledgement of a message in a file stream means. */
+  /** Our addition: the guarantee that an acknowledgement gives for a message in a file stream. */
   durability?: Durability;
 }
 
 export interface Durability {
   /** The bytes were synced, or they were only handed to the system. */
   acknowledged: 'after sync' | 'before sync';
-  /** How often what was acknowledged before is synced, in nanoseconds. */
+  /** How often data that was acknowledged before a sync is synced, in nanoseconds. */
   sync_interval: bigint | undefined;
   /** Only with `durability: replicated`, where it is in force: what is enough for three or more replicas. */
   replicated?: 'written by all' | undefined;

@@ -6,7 +6,10 @@ import type { Options } from '../options/types.ts';
 import type { Clock, Scheduler } from '../platform/clock.ts';
 import { sleep, within as withinTime } from '../platform/waits.ts';
 
-/** What MQTT needs from its server. JetStream is not among it: that is asked by messages, wherever it runs. */
+/**
+ * The services that MQTT needs from its server. JetStream is not among them: it is reached by messages, wherever
+ * it runs.
+ */
 export interface MqttHost extends ConnectionHost {
   readonly deliverer: Deliverer;
   readonly scheduler: Scheduler;
@@ -38,7 +41,7 @@ export const apiTimeoutMs = ({ mqtt }: Options): number =>
 export const maxQueuedMessages = ({ mqtt }: Options): number =>
   mqtt.maxQueuedMessages < 0 ? Number.POSITIVE_INFINITY : mqtt.maxQueuedMessages || 100_000;
 
-/** Does the standard count for this client where nats-server departs from it? */
+/** Whether the standard applies to this client where nats-server departs from it. */
 export const isStrict = ({ mqtt }: Options, v5: boolean): boolean => mqtt.strict ?? v5;
 
 export function connectTimeoutMs({ mqtt, inConfig, authTimeoutSeconds }: Options): number {

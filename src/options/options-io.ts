@@ -1,12 +1,15 @@
 import { fileProblem } from '../conf/file-problem.ts';
 
-/** What reading a configuration needs from the world; `cli/` and `index.ts` pass the real one. */
+/** The I/O that reading a configuration needs. `cli/` and `index.ts` pass the real implementation. */
 export interface OptionsIo {
   /** The bytes of a file. Throws Node's error with `code` (ENOENT, EACCES, EISDIR…). */
   readFile(path: string): Uint8Array;
   /** The value of an environment variable. */
   env(name: string): string | undefined;
-  /** What stands at `path`: undefined when nothing does; `mode` are the Unix permission bits. */
+  /**
+   * Describes the file at `path`, or returns undefined if there is none. `mode` has the Unix permission
+   * bits.
+   */
   stat(path: string): { isDirectory: boolean; mode: number } | undefined;
   /** The names in a directory; throws as `readFile` does. Without it, `declarations` must name each file. */
   list?(path: string): string[];

@@ -79,7 +79,7 @@ export interface TlsOptions {
   ocspPeer: OcspPeerOptions | undefined;
 }
 
-/** What accepts connections. */
+/** The listeners that accept connections. */
 export type ListenerName =
   | 'client'
   | 'http'
@@ -265,11 +265,11 @@ export interface MqttOptions {
   maxAckPending: number;
   rejectQoS2Publish: boolean;
   downgradeQoS2Subscribe: boolean;
-  /** Of sessions of 3.1.1; 0: never. */
+  /** The expiry of MQTT 3.1.1 sessions; 0 means never. */
   sessionExpiryNs: bigint;
-  /** For clients of MQTT 5; 0: their own counts. */
+  /** For MQTT 5 clients. With 0, the client's own value applies. */
   maxKeepAliveNs: bigint;
-  /** The standard counts where nats-server departs from it; undefined: for MQTT 5. */
+  /** Whether the standard applies where nats-server departs from it. If undefined, it applies to MQTT 5 only. */
   strict: boolean | undefined;
   /** For a session or shared subscription whose client is away; 0: the default, negative: unlimited. */
   maxQueuedMessages: number;
@@ -293,7 +293,7 @@ export interface DeclaredStream {
 }
 
 export interface JetStreamOptions {
-  /** Of the global account. */
+  /** The declared streams of the global account. */
   declared: DeclaredStream[];
   enabled: boolean;
   strict: boolean;
@@ -332,7 +332,10 @@ export interface JetStreamOptions {
   syncIntervalNs: bigint;
   syncAlways: boolean;
   syncSet: boolean;
-  /** Ours. Whether a replicated stream waits for a majority to sync, or also takes it that all members have written. */
+  /**
+   * Our addition: whether a replicated stream waits for a majority to sync, or also accepts that all members have
+   * written.
+   */
   durability?: 'synced' | 'replicated';
 }
 
@@ -457,7 +460,7 @@ export interface Options {
   portOrigins: Partial<Record<ListenerName, string>>;
   /** Options without effect, and those that name something: see written-options.ts. */
   written: WrittenOption[];
-  /** Warnings about what the files say validly, and probably do not mean. */
+  /** Warnings about settings that are valid, but probably not what was meant. */
   slips?: string[];
   checkConfig: boolean;
   serverName: string;
@@ -532,7 +535,7 @@ export interface Options {
   authTimeoutSeconds: number;
   maxControlLine: number;
   maxConnectLine: number;
-  /** Of JWTs; empty: all. */
+  /** The signature algorithms allowed in JWTs. Empty allows all. */
   allowedAlgorithms: string[];
   maxPayload: number;
   maxPending: number;

@@ -6,13 +6,16 @@ export interface Clock {
   nowNs(): bigint;
   /** Milliseconds of a clock that never goes back; for durations. */
   monotonicMs(): number;
-  /** How much earlier than `nowMs` the true time may be. Only the clock of a cluster has doubts; Infinity: it does not know the time. */
+  /**
+   * How much earlier than `nowMs` the true time may be. Only a cluster's clock has this uncertainty; Infinity means that it does not
+   * know the time.
+   */
   readonly doubtMs?: number;
   /** The sum of the steps by which a cluster has put this clock back. */
   readonly setBackMs?: number;
 }
 
-/** The time that has certainly come. Whatever is deleted because of its age goes by this. */
+/** The latest time that has certainly been reached. All deletions by age use it. */
 export function certainMs(clock: Clock): number {
   return Math.max(0, clock.nowMs() - (clock.doubtMs ?? 0));
 }

@@ -1,4 +1,4 @@
-/** What the machine has: for limits that follow from it. */
+/** The resources of the machine, from which limits are derived. */
 import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
 import { goTempDir } from './go-environment.ts';
@@ -8,13 +8,13 @@ export interface Machine {
   memoryBytes(): number;
   /** Bytes that may still be written to the file system of an existing path; undefined: nobody knows. */
   availableBytes(path: string): number | undefined;
-  /** What the machine, or the container, is called. */
+  /** The host name of the machine or container. */
   hostName(): string;
   /** A text that changes with every boot of the machine. Undefined: the system has none. */
   bootId?(): string | undefined;
   /** The folder for temporary files. */
   tempDir(): string;
-  /** Gives back memory that nobody uses any more, at once and blocking: for moments of rest. */
+  /** Frees unused memory at once. It blocks, so call it only when idle. */
   releaseMemory(): void;
 }
 

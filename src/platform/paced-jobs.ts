@@ -8,7 +8,7 @@ import { turnBudgetsMs } from './turn-budgets.ts';
 import { workTurns } from './work-turns.ts';
 
 const budgetMs = turnBudgetsMs.shortJobs;
-/** Of one turn. What a job does after its first `await` is not timed, and the simulator has no clock. */
+/** The most jobs in one turn. A job's work after its first `await` is not timed, and the simulator has no clock. */
 export const jobsInTurnMax = 64;
 
 /** Must not throw. */
@@ -82,7 +82,7 @@ export class PacedJobs {
 
 const jobsOf = new WeakMap<Scheduler, PacedJobs>();
 
-/** All who work on one event loop share its time. */
+/** All users of one event loop share its time. */
 export function pacedJobs(scheduler: Scheduler): PacedJobs {
   let jobs = jobsOf.get(scheduler);
   if (jobs === undefined) jobsOf.set(scheduler, (jobs = new PacedJobs(scheduler)));

@@ -1,4 +1,4 @@
-/** What the machine tells about this process: the numbers of /varz, /debug/vars and /metrics. */
+/** The statistics of this process, for /varz, /debug/vars and /metrics. */
 
 import { availableParallelism } from 'node:os';
 import { activity } from './activity.ts';

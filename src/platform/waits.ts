@@ -27,7 +27,7 @@ export function startWait<Result>(
   return { result, end };
 }
 
-/** For a short pause. What may outlast its owner uses `Waits`. */
+/** For a short pause. A wait that may outlast its owner uses `Waits`. */
 export function sleep(timers: After, ms: number): Promise<void> {
   return startWait<void>(timers, ms, () => {}).result;
 }

@@ -9,7 +9,7 @@ import type { Scheduler } from './clock.ts';
 import { turnBudgetsMs } from './turn-budgets.ts';
 
 const budgetMs = turnBudgetsMs.longWork;
-/** Of one turn. Without a clock, as in the simulator, a turn runs one piece. */
+/** The most pieces in one turn. Without a clock, as in the simulator, a turn runs one piece. */
 const piecesMax = 64;
 
 /** The turns of one owner. */
@@ -84,7 +84,7 @@ class OwnTurns implements Turns {
 
 const turnsOf = new WeakMap<Scheduler, WorkTurns>();
 
-/** All who work on one event loop share its turns. */
+/** All users of one event loop share its turns. */
 export function workTurns(scheduler: Scheduler): WorkTurns {
   let turns = turnsOf.get(scheduler);
   if (turns === undefined) turnsOf.set(scheduler, (turns = new WorkTurns(scheduler)));

@@ -35,7 +35,7 @@ export function mayConfirmEarly({ members, self, isInDoubt, isJoining }: RaftSta
   return members.current.peers.length >= membersMin && members.has(self);
 }
 
-/** What a leader may commit because all members have written it; 0: nothing. */
+/** The index that a leader may commit because all members have written it; 0 if there is none. */
 export function writtenByAll(state: RaftState): number {
   const { members, commitIndex, leadership } = state;
   if (leadership?.takesEarly !== true || !mayConfirmEarly(state)) return 0;

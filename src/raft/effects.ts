@@ -1,6 +1,6 @@
 /**
- * What goes in and out of a `RaftCore`. Subjects of replies are passed through as they are: who answers one needs
- * nothing else.
+ * The inputs and outputs of a `RaftCore`. Reply subjects are passed through unchanged, since a response needs nothing
+ * else.
  */
 import type { AppendEntry } from './append-entry.ts';
 import type { AppendEntryResponse, VoteRequest, VoteResponse } from './messages.ts';
@@ -13,17 +13,17 @@ export interface Incoming {
   readonly message: RaftMessage;
   /** The reply subject, or empty. */
   readonly reply: string;
-  /** On whose inbox it came: 0 for the ordinary ones, else that of a catch-up (`Outgoing.inbox`). */
+  /** The inbox on which it arrived: 0 for the ordinary ones, otherwise that of a catch-up (`Outgoing.inbox`). */
   readonly inbox: number;
-  /** Of a response to the heartbeat of a round (`Outgoing.round`). */
+  /** Set on a response to the heartbeat of a round (`Outgoing.round`). */
   readonly round?: number | undefined;
 }
 
-/** Instead of a reply subject. */
+/** Destinations that stand in place of a reply subject. */
 export const targets = {
   /** The subject of the group for this kind of message. What a server sends there does not come back to it. */
   everyone: '*',
-  /** `receive` of this very core: a candidate's own vote counts once it is durable, like all others. */
+  /** This core's own `receive`. A candidate's own vote counts once it is durable, like all others. */
   oneself: '.',
 } as const;
 
@@ -35,9 +35,9 @@ export interface Outgoing {
   readonly message: RaftMessage;
   /** Where it is to be answered: 0 for the ordinary inbox, else one for this catch-up alone. */
   readonly inbox: number;
-  /** Of a heartbeat whose responses are to be told from all others (read-rounds.ts). */
+  /** Set on a heartbeat whose responses must be distinguished from all others (read-rounds.ts). */
   readonly round?: number;
-  /** Of a live append entry. The driver sets it. */
+  /** Set by the driver on a live append entry. */
   readonly early?: EarlyRequest;
 }
 
@@ -47,38 +47,44 @@ export interface HardState {
 }
 
 /**
- * To be read from the log and sent to a peer that lacks it: stored append entries with the leader's term
- * (`withLeaderTerm`), from `from` to `through`, until they have `bytes` or a little more. `RaftCore.onSent` hears of each.
- * Who takes time to read asks `RaftCore.catchUpWork` again before it sends.
+ * Entries to read from the log and send to a peer that is missing them: stored append entries with the leader's term
+ * (`withLeaderTerm`), from `from` to `through`, until they have `bytes` or a little more. Report each with
+ * `RaftCore.onSent`. A caller whose read takes time must ask `RaftCore.catchUpWork` again before it sends.
  */
 export interface CatchUpWork {
   readonly peer: PeerId;
   readonly to: string;
   readonly inbox: number;
-  /** First the snapshot (`snapshotEntry`), to be answered on the ordinary inbox. `RaftCore.onSnapshotSent` hears of it. */
+  /**
+   * The snapshot (`snapshotEntry`) is sent first, and answered on the ordinary inbox. Report that with
+   * `RaftCore.onSnapshotSent`.
+   */
   readonly snapshot: boolean;
   readonly from: number;
   readonly through: number;
   readonly bytes: number;
 }
 
-/** To be done in this order, after each call of the core, and then cleared. */
+/** The driver carries these out in this order after each call of the core, and then clears them. */
 export class Effects {
-  /** The log ends there; -1: as before. */
+  /** The index after which the log is truncated; -1 for no truncation. */
   truncateTo = -1;
   hardState: HardState | undefined;
   /** The leader's state takes the place of the log. */
   install: Snapshot | undefined;
   readonly append: AppendEntry[] = [];
   readonly atOnce: Outgoing[] = [];
-  /** When everything above is durable, and all that earlier calls gave. */
+  /** Sent when everything above, and the effects of all earlier calls, are durable. */
   readonly onceStored: Outgoing[] = [];
   readonly catchUp: CatchUpWork[] = [];
-  /** What is committed: to be applied, the snapshot first if one was installed. 0: nothing new. */
+  /** The committed index to apply through, after the snapshot if one was installed. 0 if nothing new is committed. */
   applyThrough = 0;
-  /** Begins or ends to lead. A leader has applied everything that its predecessors committed. */
+  /**
+   * Set when this member becomes or stops being the leader. A leader has applied everything that its predecessors
+   * committed.
+   */
   leads: boolean | undefined;
-  /** It led, was taken out of the group, and has handed over: it does nothing any more. */
+  /** It was the leader, was removed from the group, and has transferred leadership. It does nothing any more. */
   isRemoved = false;
 
   clear(): void {

@@ -1,7 +1,7 @@
 /**
- * A leader: appends, counts who has what, commits, keeps itself in office or hands over.
+ * The leader role: appends entries, tracks what each member has, commits, and keeps or transfers leadership.
  *
- * Its own entries leave at once, while its log is still being written; it counts itself when that has ended.
+ * Its own entries are sent at once, while its log is still being written. It counts itself when that write has ended.
  */
 import { invariant } from '../base/invariant.ts';
 import { withEncoded } from './append-entry.ts';
@@ -17,10 +17,13 @@ import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
-/** Sends it to all, and stores it if there are entries. Without any it is a heartbeat, perhaps that of a round (read-rounds.ts). */
+/**
+ * Sends an append entry to all peers, and stores it if it has entries. Without any it is a heartbeat, perhaps that of a round
+ * (read-rounds.ts).
+ */
 export function appendOwn(state: RaftState, entries: EntryList, round = 0): void {
   const { log, effects } = state;
-  // Once, for the log and for all peers.
+  // Encoded once, for the log and for all peers.
   const entry = withEncoded({
     kind: 'appendEntry',
     leader: state.self,
@@ -41,7 +44,7 @@ export function appendOwn(state: RaftState, entries: EntryList, round = 0): void
   state.leadership!.sentCommitIndex = entry.commit;
 }
 
-/** The first entry of a term repeats who is a member: with it older entries can commit. */
+/** The first entry of a term restates the membership. Committing it also commits older entries. */
 export function becomeLeader(state: RaftState): void {
   const { members, self, rules } = state;
   invariant(state.role === 'candidate' && state.votedFor === self, 'a leader has voted for itself');
@@ -53,7 +56,7 @@ export function becomeLeader(state: RaftState): void {
   state.hurriesUntilMs = 0;
   state.leadership = new Leadership(state.log.lastIndex + 1, state.nowMs);
   state.leadership.isCaretaker = state.isObserver && members.current.peers.length > 1;
-  // Whoever gathered the peers of a new open group may not have known this one.
+  // The server that chose the peers of a new open group may not have known this one.
   const isStranger = !rules.isManaged && !members.has(self);
   const peers = isStranger
     ? changedPeers(members.current, entryTypes.addPeer, self)
@@ -62,8 +65,9 @@ export function becomeLeader(state: RaftState): void {
 }
 
 /**
- * One at a time. And not before an entry of the own term is committed: a change that a predecessor left behind would
- * not overlap with this one. A new group that still gathers its members cannot wait for that.
+ * Only one membership change may be under way, and none before an entry of this term is committed. Otherwise the majority of a
+ * change that a predecessor left behind might not overlap with that of this one. A new group that still gathers its members cannot
+ * wait for that.
  */
 export function canChangeMembers(state: RaftState): boolean {
   const { leadership, members, commitIndex } = state;
@@ -98,7 +102,7 @@ function recordContact(state: RaftState, { peer }: AppendEntryResponse): Progres
   return known;
 }
 
-/** To what was sent to all. */
+/** Handles a response to an append entry that was sent to all peers. */
 export function processAppendEntryResponse(
   state: RaftState,
   response: AppendEntryResponse,
@@ -123,8 +127,8 @@ export function processAppendEntryResponse(
 }
 
 /**
- * A caretaker hands over to the first member that has its whole log. Who has handed over to it had a reason, and comes last.
- * A member that is catching up gets a moment too, because it may be the only one that can lead.
+ * A caretaker transfers leadership to the first member that has its whole log. The member that transferred to the caretaker had a
+ * reason, and comes last. A member that is catching up gets a moment too, because it may be the only one that can lead.
  */
 function passOn(state: RaftState, { peer, index, term }: AppendEntryResponse): void {
   const isLevel = term === state.term && index >= state.log.lastIndex;
@@ -134,7 +138,7 @@ function passOn(state: RaftState, { peer, index, term }: AppendEntryResponse): v
   if (isLevel && state.members.has(peer)) transferLeadership(state, peer);
 }
 
-/** Open groups take in everybody whom they hear, except who was taken out a moment ago. */
+/** An open group admits every peer that it hears from, except one that was removed a moment ago. */
 function admit(state: RaftState, peer: PeerId): void {
   const removedMs = state.removed.get(peer);
   if (removedMs !== undefined && state.nowMs - removedMs < raftTimes.removed) return;
@@ -148,7 +152,7 @@ function confirm(
 ): void {
   progress.matchIndex = Math.max(progress.matchIndex, index);
   const { acks, ackedMax } = state.leadership!;
-  // Of another term: the same index may be another entry.
+  // In another term, the same index may be a different entry.
   if (term !== state.term || !state.members.has(peer)) return;
   if (index <= state.log.lastIndex) progress.writtenIndex = Math.max(progress.writtenIndex, index);
   if (isEarly) state.leadership!.takesEarly = true;
@@ -193,7 +197,7 @@ function commit(state: RaftState, index: number): void {
   state.leadership!.heartbeatMs = state.nowMs;
 }
 
-/** The own log is durable up to `index`. */
+/** Records that the leader's own log is durable up to `index`. */
 export function countOwnLog(state: RaftState, index: number): void {
   const leadership = state.leadership!;
   leadership.storedIndex = Math.max(leadership.storedIndex, index);
@@ -204,7 +208,7 @@ export function countOwnLog(state: RaftState, index: number): void {
   commitWritten(state);
 }
 
-/** The own log is written up to `index`, but not synced. */
+/** Records that the leader's own log is written up to `index`, but not synced. */
 export function countOwnWrite(state: RaftState, index: number): void {
   const leadership = state.leadership!;
   leadership.writtenIndex = Math.max(leadership.writtenIndex, index);
@@ -221,7 +225,7 @@ function successors(state: RaftState): PeerId[] {
     .sort((a, b) => indexOf(b) - indexOf(a));
 }
 
-/** To `preferred` if it is there. Without anybody to hand over to, the group elects after a while. */
+/** Transfers to `preferred` if it is reachable. If there is no successor, the group holds an election after a while. */
 export function transferLeadership(
   state: RaftState,
   preferred: PeerId,
@@ -239,7 +243,10 @@ export function transferLeadership(
   state.becomeFollower('');
 }
 
-/** It heard a majority lately. Who just came, and everybody at the beginning, has that time to be heard. */
+/**
+ * Whether the leader has had recent contact with a majority. New members, and all members at the start of a term, get that long to
+ * respond.
+ */
 function hasMajority(state: RaftState): boolean {
   const { leadership, members, self, nowMs } = state;
   const isYoung = nowMs - leadership!.sinceMs < raftTimes.lostQuorum;

@@ -1,58 +1,66 @@
-/** What only a leader knows. It is gone when leading ends: nothing of it holds in another term. */
+/**
+ * The state that only a leader has. It is discarded when leadership ends, because none of it holds in another term.
+ */
 import { raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
-/** Of a member or learner. */
+/** The leader's view of a member or learner. */
 export interface Progress {
   lastContactMs: number;
-  /** What it confirmed last. */
+  /** The last index that it has confirmed. */
   matchIndex: number;
   /** The highest index of this term that it has confirmed, early or after a sync. */
   writtenIndex: number;
-  /** What it must confirm to have caught up. */
+  /** The index that it must confirm to count as caught up. */
   target: number;
   /** The last round that it has answered (read-rounds.ts). */
   round: number;
 }
 
-/** A peer that is sent what it lacks. */
+/** A peer that is being sent the entries that it is missing. */
 export interface PeerCatchUp {
   readonly peer: PeerId;
   readonly to: string;
   readonly inbox: number;
   /** Where the peer's log ended when it asked. */
   readonly askedIndex: number;
-  /** What the leader had when it was asked last: the rest comes live. */
+  /** The leader's last index at the peer's latest request. Later entries arrive live. */
   through: number;
   needsSnapshot: boolean;
   next: number;
   /** Sent and not confirmed, by index. */
   readonly sent: Map<number, number>;
   sentBytes: number;
-  /** Since when a confirmation is due, while `sent` has something. */
+  /** Since when the leader has been waiting for a confirmation. Only valid while `sent` is not empty. */
   awaitedMs: number;
   lastContactMs: number;
 }
 
 export class Leadership {
-  /** Of the first own entry. With it everything before is committed, too. */
+  /** The index of this leader's first entry. Committing it commits all earlier ones too. */
   readonly firstIndex: number;
   readonly electedMs: number;
-  /** When it began to lead, or last took somebody in. */
+  /** When it became the leader, or last admitted a member. */
   sinceMs: number;
   /** Everything that predecessors committed is applied: the upper layer may act. */
   isComplete = false;
   /** An observer was elected. It never acts as a leader, and hands over to a member that has its whole log. */
   isCaretaker = false;
-  /** The own log is durable up to here. */
+  /** The leader's own log is durable up to this index. */
   storedIndex = 0;
-  /** The own log is written up to here, and whether anybody has confirmed early in this term (early-commit.ts). */
+  /**
+   * How far the leader's own log is written, and whether any member has confirmed early in this term
+   * (early-commit.ts).
+   */
   writtenIndex = 0;
   takesEarly = false;
-  /** Who confirmed exactly this index. nats-server's leaders count so, and what they count must be sent to them. */
+  /**
+   * The peers that confirmed exactly this index. nats-server's leaders count this way, so they must be sent those
+   * confirmations.
+   */
   readonly acks = new Map<number, PeerId[]>();
   ackedMax = 0;
-  /** The commit of the last append entry that has left. */
+  /** The commit index in the last append entry that was sent. */
   sentCommitIndex = 0;
   /** The last round that has begun. */
   round = 0;

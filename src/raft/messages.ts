@@ -88,8 +88,8 @@ export function decodeVoteResponse(from: Buffer): VoteResponse {
 }
 
 /**
- * To an append entry. With success: the last entry of the member's log. Without: its current term if that is newer,
- * or, with a reply subject, its last entry and where it wants to be caught up.
+ * The response to an append entry. On success it names the last entry of the member's log. On failure it has the
+ * member's term if that is newer, or else its last entry, with a reply subject on which it wants to be caught up.
  */
 export interface AppendEntryResponse {
   readonly kind: 'appendEntryResponse';

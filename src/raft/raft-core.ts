@@ -87,12 +87,12 @@ export class RaftCore {
     return this.state.log.lastTerm;
   }
 
-  /** The log begins behind it. */
+  /** The index just before the first entry of the log. */
   get baseIndex(): number {
     return this.state.log.baseIndex;
   }
 
-  /** False of a learner, which only stores. */
+  /** False for a learner, which only stores entries. */
   get applies(): boolean {
     return this.state.applies;
   }
@@ -105,7 +105,7 @@ export class RaftCore {
     return (this.state.leadership?.catchUps.size ?? 0) > 0;
   }
 
-  /** A follower has its leader's whole log, and has applied what was committed when it got so far. */
+  /** Whether a follower has its leader's whole log, and has applied all that was committed when it got there. */
   get isLevel(): boolean {
     const { catchUp, conflict, applied, levelIndex } = this.state;
     return catchUp === undefined && conflict === undefined && applied >= levelIndex;
@@ -116,18 +116,18 @@ export class RaftCore {
     return this.state.conflict;
   }
 
-  /** What may be sent now to a peer that catches up. */
+  /** The work that may be sent now to a peer that is catching up. */
   catchUpWork(peer: PeerId): CatchUpWork | undefined {
     const run = this.state.leadership?.catchUps.get(peer);
     return run && workOf(run);
   }
 
-  /** Sent to a peer that catches up, and not confirmed. */
+  /** The bytes sent to a peer that is catching up, and not confirmed yet. */
   unconfirmedBytes(peer: PeerId): number {
     return this.state.leadership?.catchUps.get(peer)?.sentBytes ?? 0;
   }
 
-  /** What a leader knows of a member or learner; undefined: it was not heard in this term. */
+  /** The leader's view of a member or learner; undefined if there was no contact in this term. */
   progressOf(peer: PeerId): Readonly<Progress> | undefined {
     return this.state.leadership?.progress.get(peer);
   }
@@ -236,8 +236,9 @@ export class RaftCore {
   }
 
   /**
-   * Normal entries and snapshots, as one append entry. Returns its index; 0: it does not lead, or does not any more,
-   * because too much is not committed or not applied. They are copied. Throws RangeError for none.
+   * Proposes normal entries and snapshots as one append entry, and copies them. Returns its index, or 0 if this member
+   * does not lead, or has just stepped down because too much is uncommitted or unapplied. Throws RangeError if there are
+   * no entries.
    */
   propose(entries: EntryList, nowMs: number): number {
     if (entries.length === 0)
@@ -247,7 +248,7 @@ export class RaftCore {
     const { log, commitIndex, applied } = state;
     const pending = Math.max(log.lastIndex - commitIndex, commitIndex - applied);
     if (state.isTooMuch(pending, { rested: false })) {
-      // Without a successor: everybody has time to breathe until the election.
+      // Step down without a successor, which gives all members a pause until the election.
       state.becomeFollower('');
       return 0;
     }
@@ -278,7 +279,7 @@ export class RaftCore {
       transferLeadership(this.state, preferred, mayLead);
   }
 
-  /** The creator of a new group wishes this member to lead it first. */
+  /** Called if the creator of a new group wants this member to be its first leader. */
   campaignFirst(nowMs: number): void {
     if (!this.advance(nowMs) || this.state.role !== 'follower') return;
     this.state.isPreferred = true;
@@ -292,7 +293,10 @@ export class RaftCore {
     if (this.advance(nowMs) && this.state.leader === '') this.state.campaignSoon();
   }
 
-  /** A quorum has lost the leader. It may be there all the same: this only ends the wait for it. See elect.ts. */
+  /**
+   * A quorum has lost contact with the leader. The leader may still be alive, so this only stops waiting for it. See
+   * elect.ts.
+   */
   onLeaderGone(turn: number, nowMs: number): void {
     if (this.advance(nowMs)) onLeaderGone(this.state, turn);
   }
@@ -341,7 +345,7 @@ export class RaftCore {
       this.state.commitTo(index);
   }
 
-  /** Of a follower with a `conflict`: it begins again as one that has lost its disk. The caller empties log and state. */
+  /** Resets a follower with a `conflict` as if it had lost its disk. The caller empties the log and the state. */
   forgetLog(): void {
     invariant(
       this.state.conflict !== undefined,
@@ -350,12 +354,12 @@ export class RaftCore {
     this.state.forgetLog();
   }
 
-  /** See rescue.ts. Returns who is no member any more. */
+  /** Returns the peers that were removed. See rescue.ts. */
   evict(peers: readonly PeerId[], nowMs: number): PeerId[] {
     return this.advance(nowMs) ? evictPeers(this.state, peers) : [];
   }
 
-  /** See rescue.ts. Returns why not. */
+  /** Returns an error if it is not possible. See rescue.ts. */
   rescue(quorum: number, nowMs: number): string | undefined {
     return this.advance(nowMs) ? rescueQuorum(this.state, quorum) : 'raft: node is closed';
   }
@@ -377,8 +381,8 @@ export class RaftCore {
   }
 
   /**
-   * Everything up to `index` is durable, which was the end of the log when it was written. To be called in the order of
-   * the writes: who leads has a vote behind all that it wrote before, so this is about its own entries.
+   * Reports that the log is durable up to `index`, which was its end when the write began. Call it in the order of the
+   * writes. A leader's vote was stored after all its earlier writes, so for a leader this is about its own entries.
    */
   onStored(index: number, nowMs: number): void {
     if (this.advance(nowMs) && this.state.leadership !== undefined) countOwnLog(this.state, index);
@@ -436,7 +440,7 @@ export class RaftCore {
     checkCatchUps(state);
   }
 
-  /** For a snapshot at `index`: who was a member there, and the term. */
+  /** Returns the members and the term at `index`, for a snapshot. */
   describe(index: number): { term: number; peers: PeerState } {
     return { term: this.state.log.termAt(index), peers: this.state.members.at(index) };
   }

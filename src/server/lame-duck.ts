@@ -41,7 +41,7 @@ export class LameDuck {
     this.host = host;
   }
 
-  /** Nobody of them can connect any more. */
+  /** Call it when no new connections are accepted any more. */
   start(): void {
     const { host } = this;
     const count = host.connections.length;

@@ -1,4 +1,7 @@
-/** What monitoring sees of a server: reads straight from it, so that a reload needs no call. */
+/**
+ * The view of a server for monitoring. It reads directly from the server, so that a reload needs no
+ * call.
+ */
 
 import type { Account } from '../account/account.ts';
 import type { OidcStatus } from '../auth/oidc/oidc-status.ts';

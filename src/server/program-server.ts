@@ -138,7 +138,7 @@ export class ProgramServer {
     return this.server.lameDuck;
   }
 
-  /** What `start` does before anything is logged; rejects with the text the program dies with. */
+  /** The part of `start` that runs before anything is logged. Rejects with the text with which the program exits. */
   prepare(): Promise<void> {
     this.prepared ??= this.ocsp.open(this.parts.options);
     return this.prepared;
@@ -170,7 +170,7 @@ export class ProgramServer {
     await this.prepare();
     this.logFirstLines();
     this.certificates.load(options);
-    // First of all, so that one can watch how streams are recovered.
+    // Monitoring starts first, so that the recovery of streams can be watched.
     await this.startMonitoring();
     await bindPorts(options, this.server.listeners);
     if (options.pidFile !== '') writePidFile(platform.disk, options.pidFile, this.parts.pid);
@@ -255,7 +255,7 @@ export class ProgramServer {
     });
   }
 
-  /** Where peers are checked by OCSP, nats-server wants certificates of who monitors, too. */
+  /** If peers are checked by OCSP, nats-server also requires certificates from monitoring clients. */
   private monitorOcsp(): NonNullable<MonitorListenOptions['ocsp']> {
     const { tls } = this.server.options;
     return {
@@ -273,7 +273,7 @@ export class ProgramServer {
     return buildHttpsServer(tls, (path) => this.parts.platform.disk.readFileSync(path));
   }
 
-  /** What listens, for the ports file and the embed API. */
+  /** The open listeners, for the ports file and the embed API. */
   listeners(): PortsFacts {
     const { options, clientPort: port } = this.server;
     const monitor = this.monitor?.address;
@@ -405,7 +405,7 @@ function plainAccepted(stream: Stream): Accepted {
   };
 }
 
-/** Without the users that only a certificate proves to be. */
+/** Leaves out the users that are identified only by a certificate. */
 function withPasswords(options: Options): Pick<Options, 'password' | 'users'> {
   const users = options.users.filter(
     (user) => user.password !== '' || !mapsCertificateTo(options, user),

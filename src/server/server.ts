@@ -158,9 +158,9 @@ export class Server implements ClusterHost, ClientListenerHost {
   private readonly saidLines: SaidLines;
   private readonly leaving: LeavingConnections;
   private info: ServerInfo;
-  /** Where else clients can go; empty without a cluster. */
+  /** Other addresses that clients can connect to; empty without a cluster. */
   private addresses: ClientAddresses = { clients: [], webSockets: [] };
-  /** Of a cluster that nobody named, until others have a better one. */
+  /** The generated name of an unnamed cluster, used until other servers supply a better one. */
   private madeUpClusterName: string;
   /** nats-server's internal clients take the first ids; tools expect clients behind them. */
   private lastId = 4;
@@ -245,7 +245,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     });
   }
 
-  /** The system account speaks, and hears. */
+  /** Starts the events and requests of the system account. */
   startEvents(events: SystemEvents): void {
     this.events = events;
     this.deliverer.traces = events.traces;
@@ -316,7 +316,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     });
   }
 
-  /** INFO says so from now on. */
+  /** Updates the JetStream flag in INFO. */
   setJetStreamEnabled(enabled: boolean): void {
     this.jetStreamEnabled = enabled;
     this.info = this.buildInfo(this.listener?.port ?? this.options.port);
@@ -414,7 +414,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   }
 
   private async stop(): Promise<void> {
-    // First, so that it is not the end of every connection that is told.
+    // This comes first, so that no event is published for each connection that closes.
     this.events?.shutdown();
     this.logger.notice('Initiating Shutdown...');
     this.shuttingDown = true;
@@ -645,7 +645,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   onLeafNode(connection: Connection): void {
     if (connection.account === this.systemAccount)
       clusterOf(this.jetstream?.current)?.notify((part) => part.onHubConnected?.());
-    // Where streams copy from may be behind it.
+    // The origins of mirrors and sources may be reachable through this connection.
     const streams = this.jetstream?.current?.account(connection.account.name)?.streams;
     for (const { mirror, sources } of streams?.values() ?? []) {
       mirror?.hurry();

@@ -15,29 +15,29 @@
 import type { Disk } from '../platform/disk.ts';
 
 export interface CommitParticipant {
-  /** Bytes that `collect` would hand over, about; missing: nobody waits for them in large numbers. */
+  /** Roughly how many bytes `collect` would add. Absent if they never pile up. */
   readonly waitingBytes?: number;
   /** Why its last batch failed, while it waits to try again. */
   readonly error?: Error | undefined;
-  /** Its bytes do not follow from those of anybody else, so they need not wait for one that has failed (`enlistLater`). */
+  /** Its bytes do not depend on another participant's, so they need not wait for one that has failed (`enlistLater`). */
   readonly isIndependent?: boolean;
   /**
    * Hands over what is staged. The buffers must not change any more: they are written to the files after the batch
    * has ended. Reads through CommitFile see them at once, so the participant may let go of them then.
    */
   collect(batch: CommitBatch): void;
-  /** What was collected is durable (interval mode: written). Apply it. */
+  /** The collected changes are durable (in interval mode: written). The participant must apply them now. */
   onCommitted(): void;
   /**
-   * Everybody has applied the batch: tell those who wait for it. When much was staged meanwhile the next batch is
-   * under way already, so that the disk works while clients are answered.
+   * Called when all participants have applied the batch, to notify its waiters. If much was staged meanwhile, the next batch is
+   * already under way, so that the disk works while clients get their responses.
    */
   announce?(): void;
-  /** What was collected is not durable and never will be: the caller drops it. */
+  /** The collected changes are not durable and never will be. The participant must drop them. */
   onFailed(error: Error): void;
 }
 
-/** What one participant adds to a batch. Paths are relative to the store directory, with `/`. */
+/** Takes the writes that one participant adds to a batch. Paths are relative to the store directory, with `/`. */
 export interface CommitBatch {
   /** Bytes of a file at a position. The file is made when it is missing, its directory must exist. */
   write(file: CommitFile, position: number, bytes: Buffer): void;
@@ -54,30 +54,30 @@ export interface CommitBatch {
 /** A file that takes part in commits. Obtained from the committer, which owns the descriptor (few are open at a time). */
 export interface CommitFile {
   readonly path: string;
-  /** A failed write or sync: never written again. The owner begins another file. */
+  /** Set after a failed write or sync. The file is never written again, and its owner begins another one. */
   readonly sealed: boolean;
-  /** Has bytes for it that no batch was given yet (raft/deferred-committer.ts): reads wait for them. */
+  /** The committer that holds bytes for this file which are in no batch yet (raft/deferred-committer.ts). Reads wait for them. */
   deferredBy?: { whenDurable(): Promise<void> } | undefined;
   /** It is likely to be removed or replaced soon: only a checkpoint writes what the journal has of it. Not in interval mode. */
   writeLazily?(): void;
-  /** No buffer that a batch took for these bytes is still to be written: it may be used for something else. */
+  /** Whether all buffers that batches took for this range have been written, so that their memory can be reused. */
   isWritten(from: number, end: number): boolean;
-  /** Cold reads; may be short only at the end of the file. */
+  /** Reads bytes that are not cached. The read may be short only at the end of the file. */
   read(buffer: Buffer, offset: number, length: number, position: number): Promise<number>;
   size(): Promise<number>;
-  /** It is new, and about so much will be appended soon: what that would have to wait for is done before. */
+  /** Announces that about this many bytes will soon be appended to a new file, so that slow preparations are done in advance. */
   expectAppends?(bytes: number): void;
 }
 
 export interface Committer {
-  /** The disk with all that is committed, for reading by name what batches wrote; missing: the one that the server has. */
+  /** A view of the disk that includes all committed writes, for reading files by name. If absent, the server's disk is used. */
   readonly disk?: Disk;
   readonly mode: 'always' | 'interval';
-  /** The last server that used the store did not stop in order: its journal was there. */
+  /** The last server that used the store did not shut down cleanly: it left its journal behind. */
   readonly afterCrash: boolean;
   /**
-   * The disk had no room for a new journal, and that of the last server goes on: a replay would still write its bytes to
-   * the files. Otherwise the journal has nothing for any file when it is opened.
+   * The disk had no room for a new journal, so the last server's journal is continued, and a replay would still write its bytes to
+   * the files. Otherwise the journal has no records for any file when it is opened.
    */
   readonly isResumed?: boolean;
   enlist(participant: CommitParticipant): void;
@@ -91,18 +91,19 @@ export interface Committer {
    */
   retire(path: string): Promise<void>;
   /**
-   * Files, or directories with everything below, go; nothing of them is synced before. Notes whose keys are paths
-   * below are dropped too. `leave` makes it durable while nothing is written there: it unlinks, renames, or takes the
-   * definition away, so that a crash before leaves everything as it was, and a later one nothing that anybody would take for whole.
-   * It waits for nothing but the disk, and rejects only when everything is still there; then all goes on as before. A full disk
-   * keeps nobody from removing something.
+   * Removes files, or directories with everything below them, without syncing them first. Notes whose keys are paths below them are
+   * dropped too. `leave` makes the removal durable while nothing is written there. It unlinks, renames, or removes the definition,
+   * so that a crash before it leaves everything as it was, and a crash after it leaves nothing that looks complete. It must wait
+   * only for the disk, and may reject only if everything is still there; all then continues as before. A full disk never prevents a
+   * removal.
    */
   remove(paths: readonly string[], leave: () => Promise<void>): Promise<void>;
   /** The entries of a directory changed, and it could not be synced: that is tried again with the next batches. */
   syncLater?(path: string): void;
   /**
-   * Makes a directory, and those around it; durable with the next batch, and so before anything that is committed below it.
-   * Where one was removed the journal has nothing of that any more. False: it is there already.
+   * Creates a directory and its ancestors. They are durable with the next batch, and so before anything that is committed below
+   * them. If a directory of that name was removed, the journal has no records of it any more. Resolves with false if it already
+   * exists.
    */
   makeDirectory(path: string): Promise<boolean>;
   /** Records of `note` since the last `dropNotes` of that key, in order; only before the server is ready. */
@@ -111,11 +112,11 @@ export interface Committer {
   dropNotes(key: string): void;
   /** Resolves after the batch that now forms has ended; rejects as it failed. */
   settled(): Promise<void>;
-  /** Of a committer that lets participants apply early: resolves when all that they have applied is durable. */
+  /** Only on a committer that lets participants apply early. Resolves when all that they have applied is durable. */
   whenDurable?(): Promise<void>;
   /** Bytes collected or waiting: for back-pressure. */
   readonly pendingBytes: number;
-  /** Why nothing that takes room should be staged: its batch would fail. What is small, and makes room, may be. */
+  /** If set, changes that need space should not be staged, because their batch would fail. Small changes that free space may be. */
   readonly refusal?: Error | undefined;
   /** The disk refuses writes (ENOSPC, EIO…): text for health and logs; undefined when all is well. */
   readonly error: string | undefined;

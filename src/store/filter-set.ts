@@ -7,7 +7,7 @@ import { FilterIndex } from './format/filter-index.ts';
 import { SubjectFilter, type SubjectTest } from './format/subject-filter.ts';
 import { storeSizes } from './sizes.ts';
 
-/** From so many literals on they are looked up instead of compared one by one. */
+/** With this many literals or more, they are looked up instead of compared one by one. */
 const literalsCompared = 8;
 /** More filters than these are put into an index. */
 const comparedMax = 8;
@@ -21,7 +21,7 @@ export class FilterSet {
   readonly all: boolean;
   /** The single literal; undefined when there are more filters, or wildcards. */
   readonly literal: string | undefined;
-  /** As bytes. */
+  /** The single literal as bytes. */
   readonly literalBytes: Buffer;
   readonly literals: ReadonlySet<string>;
   /** Some filter has a wildcard. */
@@ -30,7 +30,7 @@ export class FilterSet {
   readonly filters: readonly SubjectFilter[];
   /** Undefined when there are more filters. */
   readonly single: SubjectFilter | undefined;
-  /** Until the tree of subjects has this version, too many match to ask each for its next message. */
+  /** Until the tree of subjects reaches this version, too many subjects match to look up the next message of each. */
   manyUntil = 0;
   /** No message from `emptyFrom` on and below `emptyTo` matches. */
   emptyFrom = 0;
@@ -72,7 +72,7 @@ export class FilterSet {
     return this.matches(scratch, 0, scratch.latin1Write(subject));
   }
 
-  /** Returns it. */
+  /** Records the last match, and returns it. */
   noteLast(last: number, through: number): number {
     this.last = last;
     this.lastThrough = through;
@@ -113,7 +113,7 @@ export class FilterSet {
   }
 }
 
-/** Filter sets by the array they came in, else by their texts; the oldest go. */
+/** Caches filter sets by the identity of their array, or else by their texts. The oldest are evicted. */
 export class FilterSets {
   private readonly byArray = new WeakMap<readonly string[], FilterSet>();
   private readonly byKey = new Map<string, FilterSet>();
@@ -128,7 +128,7 @@ export class FilterSets {
     return set;
   }
 
-  /** Of one filter. */
+  /** Returns the set for a single filter. */
   ofOne(filter: string): FilterSet {
     return this.byKey.get(filter) ?? this.ofKey([filter], filter);
   }

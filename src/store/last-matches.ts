@@ -67,7 +67,7 @@ export class LastMatches {
       if (found === undefined) return;
       last = Math.max(last, found);
     }
-    // However many messages have come meanwhile, so that a busy stream does not make the search begin again.
+    // Check all messages that arrived meanwhile, however many, so that a busy stream does not restart the search.
     const newest = host.lastAbove(lastSequence, set);
     if (newest === undefined) set.noteLast(last, lastSequence);
     else set.noteLast(newest || last, host.lastSequence);

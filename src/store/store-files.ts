@@ -18,12 +18,12 @@ export const storeFolders = {
 export interface StoreFile {
   readonly folder: keyof typeof storeFolders;
   readonly names: readonly string[];
-  /** What it holds, in a few words. */
+  /** A short description of its content. */
   readonly holds: string;
   /** `nats-server` is that server's format. It ignores the files in the other formats. */
   readonly format: 'nats-server' | 'binary' | 'JSON' | 'mark';
   readonly hasChecksum: boolean;
-  /** What happens if it has a flipped bit, or is truncated, emptied, missing or an older copy. */
+  /** The effect if it has a flipped bit, or is truncated, emptied, missing or an older copy. */
   readonly effect: string;
 }
 

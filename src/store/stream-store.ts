@@ -1,20 +1,19 @@
 /**
- * What a stream keeps its messages in: the contract of the file store and the memory store.
+ * The interface of a stream's message storage, which the file store and the memory store implement.
  *
- * **Stage, commit, apply.** A mutation is *staged*: it gets its sequence and its bytes, and nothing else
- * changes. The committer (committer.ts) takes what was staged at the end of the turn and makes it durable;
- * then the store *applies* it, in the order of staging: indexes and counts change, limits are enforced,
- * and the listener hears of each. Everything that reads (`read`, `state`, `numPending`…) sees applied
- * mutations only: what is visible is durable. Checks that must see the tail (`stagedLastSequence`,
- * `stagedSubjectSequence`, `refusal`) see staged ones as well. When a commit fails everything staged is
- * dropped, sequences of lost messages included are not reused, and the listener hears of it once.
+ * **Stage, commit, apply.** A mutation is *staged*: it gets its sequence and its bytes, and nothing else changes. The committer
+ * (committer.ts) takes what was staged at the end of the turn and makes it durable. Then the store *applies* it, in the order of staging:
+ * indexes and counts change, limits are enforced, and the listener is notified of each. All reads (`read`, `state`, `numPending`…) see
+ * applied mutations only, so everything visible is durable. Checks that must see the tail (`stagedLastSequence`, `stagedSubjectSequence`,
+ * `refusal`) see staged ones as well. When a commit fails, everything staged is dropped, the sequences of the lost messages are not reused,
+ * and the listener is notified once.
  *
- * **Removals** are staged too, also those by max_msgs, max_bytes and max_msgs_per_subject. They take effect in the order
- * in which they were asked for, even if one needs the disk or several batches (changes/stream-changes.ts). Age and TTL
- * are staged by `expire`, which the owner calls when `nextExpiryMs` says so.
+ * **Removals** are staged too, also those by max_msgs, max_bytes and max_msgs_per_subject. They take effect in the order in which they were
+ * asked for, even if one needs the disk or several batches (changes/stream-changes.ts). Age and TTL are staged by `expire`, which the owner
+ * calls when `nextExpiryMs` says so.
  *
- * **Cold reads.** A read that would have to wait for the disk answers `cold`; await `warm` and ask again.
- * Nothing may be remembered over that await without looking again.
+ * **Cold reads.** A read that would have to wait for the disk returns `cold`; await `warm` and ask again. Anything that was read before
+ * that await must be checked again after it.
  *
  * Subjects are latin1 strings of their bytes. Filters are subjects, wildcards allowed; `>` or '' is everything.
  */
@@ -45,13 +44,13 @@ export interface StoreConfig {
   readonly subjectDeleteMarkerTtlNs: bigint;
 }
 
-/** What changes together with the configuration of a store, or not at all. */
+/** Other changes that are committed atomically with a store's configuration. */
 export interface ConfigChange {
   /** Adds to the batch that makes the configuration durable; not called where there is no disk. */
   collect(batch: CommitBatch): void;
   /**
-   * It is durable, and the store follows it. Called in its place among the mutations: what was staged before was applied
-   * before. Must not throw.
+   * Called when the configuration is durable and in effect, in order with the mutations: all that was staged before it has been applied.
+   * Must not throw.
    */
   apply(): void;
 }
@@ -59,40 +58,40 @@ export interface ConfigChange {
 /** A message to stage. The buffers are copied before `stage` returns. */
 export interface NewMsg {
   readonly subject: string;
-  /** Complete, `NATS/1.0` to the empty line; undefined without. */
+  /** The complete header, from `NATS/1.0` to the empty line; undefined if there is none. */
   readonly header: Buffer | undefined;
   readonly payload: Buffer;
   readonly timeHi: number;
   readonly timeLo: number;
   /**
-   * When it expires by its own TTL (Nats-TTL), seconds since 1970, to which the nanoseconds of its own time are added;
-   * 0 never by itself. -1: never, not even by age.
+   * When its own TTL (Nats-TTL) ends, in seconds since 1970; the nanoseconds of its timestamp are added. 0: it has no TTL. -1: it never
+   * expires, not even by age.
    */
   readonly expiresSeconds: number;
-  /** The message is a schedule: when it is due. Both 0: it is none. */
+  /** When the message is due, if it is a schedule. Otherwise both are 0. */
   readonly scheduleHi: number;
   readonly scheduleLo: number;
   /** The sequence it must get (mirrors): at least `tailSequence + 1`; 0: the next. */
   readonly sequence: number;
-  /** Nothing that was staged before, nor what comes after, has to be durable together with it. */
+  /** The message need not be in the same commit batch as the changes staged before or after it. */
   readonly apart?: boolean;
   // The rest is for the log of a replicated stream.
   /** The subject before the stream's transform; empty: the same. */
   readonly sentAs?: string;
-  /** A mirror has it from its origin. */
+  /** The message was copied from the origin of a mirror. */
   readonly sourced?: boolean;
   readonly expectsMsgId?: boolean;
   readonly batch?: BatchPlace | undefined;
 }
 
-/** Of a message in an atomic batch; the first place is 1. */
+/** The position of a message in an atomic batch, counted from 1. */
 export interface BatchPlace {
   readonly id: string;
   readonly place: number;
   readonly isLast: boolean;
 }
 
-/** Why a message may not be stored; nats-server's texts for 10077 hang on them. */
+/** Why a message may not be stored. Each maps to one of nats-server's texts for error 10077. */
 export type StoreRefusal = 'maxMsgs' | 'maxBytes' | 'maxMsgsPerSubject' | 'tooLarge';
 
 export type ReadResult = 'ok' | 'none' | 'cold' | 'damaged';
@@ -107,7 +106,7 @@ export type RemovalReason =
   | 'rollup'
   | 'schedule';
 
-/** What the owner of a store hears while mutations are applied; in order, never inside of `stage…`. */
+/** Notifies the owner of a store while mutations are applied. Calls come in order, and never from inside `stage…`. */
 export interface StoreListener {
   /** A message is durable and visible. `subject` is the one it was staged with. */
   onStored(sequence: number, subject: string, size: number): void;
@@ -123,19 +122,19 @@ export interface StoreListener {
    * collect them until then.
    */
   onApplying?(isApplying: boolean): void;
-  /** The last message of a subject went by age or TTL and the stream wants a marker for it. */
+  /** The last message of a subject has expired by age or TTL, and the stream wants a marker for it. */
   onMarkerDue(subject: string, reason: 'MaxAge'): void;
   /** All of a commit's mutations were applied (or there were none of ours). Replies may go out now. */
   onCommitted(): void;
-  /** What was staged could not be made durable and was dropped: every reply that hung on it is an error. */
+  /** The staged changes could not be made durable and were dropped. Every response that waited for them is an error. */
   onFailed(error: Error): void;
-  /** Something is wrong with this file, and no read has passed over it yet; `onDamage` will say what. */
+  /** This file looks damaged, but no read has reached the damage yet. `onDamage` will give the details. */
   onSuspect?(file: string): void;
   /** Damage was found; the message or range is not served any more. */
   onDamage(report: DamageReport): void;
   /** Some time after `onDamage`: the counts of subjects no longer include the lost messages. */
   onRecounted?(): void;
-  /** Limits or age have to remove messages of a file that the disk does not give. They try again. */
+  /** Limits or age have to remove messages from a file that cannot be read. They will try again. */
   onLimitsStalled?(file: string, error: Error): void;
 }
 
@@ -145,7 +144,7 @@ export interface DamageReport {
   readonly what: string;
   /** Sequences that are lost, as ranges; empty when unknown. */
   readonly lost: readonly { readonly first: number; readonly last: number }[];
-  /** Where the damaged part was put aside, if it was. */
+  /** Where the damaged part was quarantined, if it was. */
   readonly quarantine: string | undefined;
 }
 
@@ -162,7 +161,7 @@ export interface StoreState {
   readonly lastTimeLo: number;
   readonly numSubjects: number;
   readonly numDeleted: number;
-  /** Lost by damage: sequences and bytes; undefined when nothing is. */
+  /** The sequences and bytes that were lost through damage; undefined if there are none. */
   readonly lost: { readonly msgs: readonly number[]; readonly bytes: number } | undefined;
 }
 
@@ -171,7 +170,7 @@ export interface PurgeRequest {
   readonly filter: string;
   /** Messages below this sequence; 0: no bound. Not with `keep`. */
   readonly below: number;
-  /** Keep the newest so many (of the filter). */
+  /** Keeps this many of the newest messages that match the filter. */
   readonly keep: number;
 }
 
@@ -179,7 +178,7 @@ export interface MatchCount {
   readonly total: number;
   /** The last sequence at that moment. */
   readonly through: number;
-  /** What went while it was counted may be counted or not. */
+  /** Messages that were removed during the count may or may not be included. */
   readonly isGuess?: boolean;
 }
 
@@ -232,7 +231,7 @@ export interface StreamStore {
   stageRemove(sequence: number, reason: RemovalReason, erase?: boolean): boolean;
   /** Stages the removal of what is too old or past its TTL. Bounded work per call: true when there may be more. */
   expire(nowHi: number, nowLo: number): boolean;
-  /** Right after `expire`: resolves with true when that came upon messages which had to be loaded, and now are. */
+  /** Call it right after `expire`. Resolves with true if that needed messages from disk, which are now loaded. */
   loadedForExpiry?(): Promise<boolean>;
   /**
    * Removes what the request says among the messages that are stored or staged now; resolves with how many
@@ -246,7 +245,7 @@ export interface StreamStore {
   stageRollup?(subject: string): Promise<unknown>;
   /** Removals wait for the disk or for their turn. `settled` waits for them. */
   readonly isEnforcing: boolean;
-  /** Messages from this sequence on must not be acknowledged yet: what they push out is still there. Usually Infinity. */
+  /** Messages from this sequence on must not be acknowledged yet, because the messages they push out are still there. Usually Infinity. */
   readonly unconfirmedFrom: number;
   /** Resolves once everything staged so far is durable and applied; rejects when it failed. */
   settled(): Promise<void>;
@@ -262,7 +261,7 @@ export interface StreamStore {
   /** Makes the block around a sequence readable without waiting. Rejects on damage or a failing disk. */
   warm(sequence: number): Promise<void>;
   /**
-   * How `readNext` from here, or `readLast`, becomes answerable; call it after they said `cold`. A long search gives up when
+   * Loads what `readNext` from this sequence, or `readLast`, needs. Call it after they have returned `cold`. A long search gives up when
    * `isWanted` returns false, and rejects with StoreClosedError when the store is closed.
    */
   warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void>;
@@ -272,12 +271,11 @@ export interface StreamStore {
 
   /** A page of the subjects that match, in the order of their bytes (subject-pages.ts); resolves with how many match in all. */
   subjects(filter: string, page: SubjectPage): Promise<number>;
-  /** Messages of a literal subject. */
+  /** The number of messages with a literal subject. */
   countOf(subject: string): number;
   /**
-   * Messages with sequence >= `from` that match one of the filters (`lastPerSubject`: last ones of their
-   * subject only). Counting may take a while; `tell` is called in the moment for which the count is right: what comes and
-   * goes from then on is not in it.
+   * Counts the messages with sequence >= `from` that match one of the filters (`lastPerSubject`: only the last of each subject). Counting
+   * may take a while. `tell` is called at the moment for which the count is exact; later additions and removals are not included.
    */
   numPending(
     from: number,
@@ -301,7 +299,7 @@ export interface StreamStore {
   /** Due schedules at this time, at most `max`; the owner produces their messages and restages or removes them. */
   dueSchedules(nowHi: number, nowLo: number, max: number): readonly DueSchedule[];
   nextScheduleMs(): number;
-  /** Those that were due and whose messages never came are due again. */
+  /** Makes schedules due again whose messages were never stored. */
   releaseSchedules(): void;
 
   // ---- life ----

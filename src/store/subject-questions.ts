@@ -19,12 +19,12 @@ export class SubjectQuestions {
     this.turns = turns;
   }
 
-  /** Steps of a walk in order that one turn has. */
+  /** How many steps of an ordered walk fit into one turn. */
   get orderedShare(): number {
     return Math.ceil(this.turns.share / costInOrder);
   }
 
-  /** Then even the first piece waits for its turn: many clients may ask at once. */
+  /** In a large index even the first piece waits for its turn, because many clients may ask at once. */
   private get isLarge(): boolean {
     return this.index.rows > this.turns.share;
   }
@@ -38,7 +38,7 @@ export class SubjectQuestions {
     return this.isLarge ? this.index.few(set.filters, storeSizes.subjectsAtOnce) : this.few(set);
   }
 
-  /** The sum over all subjects that match. `tell` gets it in the moment when that is the sum. */
+  /** Sums over all subjects that match. `tell` is called with the sum at the moment when it is exact. */
   async sum(
     set: FilterSet,
     worthOf: (entry: number) => number,

@@ -1,8 +1,9 @@
 /**
- * Hot: how much one turn of the event loop reads. libuv reads a socket that has more up to 32 times, 2 MiB, before it
- * turns to the next: with a few publishers at full speed a turn took 10 ms and more, in which files that were synced, timers
- * and requests waited. So who reads when the turn has had enough rests until the next one. Measured with four publishers of
- * 16 KiB to a stream: a tenth more a second; four publishers to four subscribers, 128 B: 1.22 instead of 1.06 times nats-server.
+ * Hot: limits how much one turn of the event loop reads. libuv reads a busy socket up to 32 times, 2 MiB, before it turns to the
+ * next. Without a limit, a few publishers at full speed make a turn last 10 ms and more, while completed syncs, timers and
+ * requests wait. So a socket that reads after the turn's budget is spent is paused until the next turn. With four publishers of
+ * 16 KiB to a stream, the limit is worth a tenth more messages a second. Four publishers to four subscribers at 128 B reach 1.22
+ * times nats-server's rate with it, and 1.06 times without.
  */
 
 import { activity } from '../platform/activity.ts';
@@ -10,7 +11,7 @@ import { setImmediate } from '../platform/node/real-time.ts';
 import { turnBudgetsMs } from '../platform/turn-budgets.ts';
 import { readArea } from './read-area.ts';
 
-/** Read in one turn before sockets rest. */
+/** The most bytes that are read in one turn before the sockets are paused. */
 const turnBytesMax = 512 << 10;
 /** The same for the time that it takes: some messages, such as rollups, cost far more than their size suggests. */
 const turnMsMax = turnBudgetsMs.socketReads;
@@ -48,7 +49,7 @@ let bytes = 0;
 let ms = 0;
 let resting: Reader[] = [];
 
-/** Somebody has read so much. Turns that read little add up: then one rest is in vain, for every 512 KiB. */
+/** Records a read. Small turns add up, so there is one needless pause for every 512 KiB. */
 export function noteRead(count: number, tookMs: number, reader: Reader): void {
   activity.reads++;
   bytes += count;

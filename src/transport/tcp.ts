@@ -137,7 +137,7 @@ export class SocketStream implements Stream {
     this.socket.destroy();
   }
 
-  /** So much is in the read area. Returns how long it took, in milliseconds, or 0 for a small read. */
+  /** Called when `count` bytes are in the read area. Returns how long they took, in milliseconds, or 0 for a small read. */
   onRead(count: number): number {
     const beganMs = count < timedBytesMin ? 0 : this.beginLargeRead();
     try {
@@ -183,8 +183,9 @@ export class SocketStream implements Stream {
 }
 
 /**
- * Over plain TCP. While nothing is queued it writes a little to the descriptor itself: Node's stream takes a request object, a
- * view and a tick for each write, a third of what a small one costs. What the kernel leaves, or refuses, goes that way.
+ * A stream over plain TCP. While nothing is queued, it writes small amounts directly to the descriptor, because Node's stream
+ * needs a request object, a view and a tick for each write, which is a third of the cost of a small one. Bytes that the kernel
+ * does not take go through Node's stream.
  */
 export class PlainStream extends SocketStream {
   /** -1 where sockets have none, as on Windows. */
@@ -204,7 +205,7 @@ export class PlainStream extends SocketStream {
 
   private writeNow(buffer: Buffer, start: number, end: number): number {
     const { fd, socket } = this;
-    // A socket that is not writable may be closed, and its number somebody else's.
+    // A socket that is not writable may be closed, and its descriptor may have been reused.
     if (fd < 0 || !socket.writable || socket.writableLength > 0) return 0;
     try {
       return writeSync(fd, buffer, start, end - start);
@@ -271,10 +272,10 @@ export interface TcpListenOptions {
   host: string;
   /** 0 picks a free port. */
   port: number;
-  /** Taken before; then host and port only tell of it. */
+  /** A port that is already bound. Host and port then only describe it. */
   bound?: BoundPort | undefined;
   backlog?: number;
-  /** Connections are lost, and why; not for each of them. */
+  /** Reports why connections are lost. It is not called for each of them. */
   onTrouble?: ((reason: string) => void) | undefined;
 }
 

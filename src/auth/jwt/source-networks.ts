@@ -1,6 +1,6 @@
 /**
- * Networks that a user may connect from. Addresses and CIDRs are read as Go's `net` reads them: no
- * zeros in front, no zones, an IPv4 address in its IPv6 clothes is that IPv4 address.
+ * Networks that a user may connect from. Addresses and CIDRs are parsed as by Go's `net`: no
+ * leading zeros, no zones, and an IPv4-mapped IPv6 address is that IPv4 address.
  */
 
 export interface Network {
@@ -9,7 +9,7 @@ export interface Network {
   readonly prefixBits: number;
 }
 
-/** May a connection from `host` be made? `src` lists CIDRs, none is everywhere. */
+/** Whether `host` may connect. `src` lists CIDRs; an empty list allows every address. */
 export function isFromSource(src: readonly string[], host: string): boolean {
   if (src.length === 0) return true;
   const address = parseAddress(host);
@@ -24,7 +24,7 @@ export function isFromSource(src: readonly string[], host: string): boolean {
 
 export const isAddress = (text: string): boolean => parseAddress(text) !== undefined;
 
-/** Undefined for what is no CIDR. */
+/** Returns undefined if the text is not a CIDR. */
 export function parseNetwork(cidr: string): Network | undefined {
   const [host = '', length, ...more] = cidr.split('/');
   const address = parseAddress(host);

@@ -18,7 +18,7 @@ export interface Manifest {
   readonly time: string;
   /** In the order for a restore. */
   readonly streams: readonly SavedStream[];
-  /** What is missing from the backup. Empty: it is complete. */
+  /** Describes what is missing from the backup. It is empty if the backup is complete. */
   readonly errors: readonly string[];
 }
 

@@ -107,7 +107,7 @@ export class AcceptedLeaf extends LeafNode {
     if (agrees) this.awaitsConnect = true;
   }
 
-  /** Only the first one says something: how the other end would compress. */
+  /** Only the first INFO matters. It names the compression that the other end offers. */
   protected processInfo({ compression }: PeerInfo): void {
     if (!this.mayAgree) return;
     this.mayAgree = false;
@@ -115,7 +115,7 @@ export class AcceptedLeaf extends LeafNode {
     const { mode } = this.compressionOptions;
     if (!this.agree(compression)) return;
     this.beginCompression();
-    // Who has not logged in may not make us decode much.
+    // Limit how much a peer that has not logged in can make us decompress.
     this.compressed?.limitChunks(strangerChunkBytes);
     this.sendGreeting(mode === compressionModes.auto ? mode : this.compression);
     connection.outbound.flush();
@@ -148,7 +148,7 @@ export class AcceptedLeaf extends LeafNode {
       this.admit(result, connect);
       return;
     }
-    // A hash is compared, an account fetched, a service asked: nothing is read meanwhile.
+    // Nothing is read while a hash is compared, an account is fetched or a service is asked.
     let answer: AuthResult = { ok: false, reason: 'authorization' };
     const known = result.then(
       (found) => {
@@ -197,7 +197,7 @@ export class AcceptedLeaf extends LeafNode {
     else this.welcome(connect);
   }
 
-  /** Who is let in may still be at the wrong place. */
+  /** Checks whether an authenticated peer must still be refused. */
   private problemOf(connect: LeafConnect): [text: string, reason: CloseReason] | undefined {
     const { connection, host, registry } = this;
     const { cluster, gateway } = connect;
@@ -276,7 +276,10 @@ export class AcceptedLeaf extends LeafNode {
 const listOf = (entries: readonly string[] | undefined): string[] | undefined =>
   entries?.length ? [...entries] : undefined;
 
-/** What the user may subscribe to goes to the leaf node, what it may publish we are interested in. */
+/**
+ * The user's subscribe permissions limit what is sent to the leaf node. Its publish permissions limit the interest
+ * that we announce.
+ */
 function permissionsOf({ connection }: AcceptedLeaf): LeafPermissions {
   const { publish, subscribe, response } = connection.user?.permissions?.source ?? {};
   return new LeafPermissions(
@@ -285,7 +288,7 @@ function permissionsOf({ connection }: AcceptedLeaf): LeafPermissions {
   );
 }
 
-/** Versions as `2.10.3`, whatever stands behind. */
+/** Compares versions such as `2.10.3`, and ignores any suffix. */
 function isAtLeast(version: string, least: string): boolean {
   const parts = (text: string): number[] =>
     (/^v?(\d+)\.(\d+)\.(\d+)/.exec(text) ?? []).slice(1).map(Number);

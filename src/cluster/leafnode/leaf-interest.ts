@@ -1,6 +1,6 @@
 /**
- * What one leaf node connection is told about the subscriptions on this side: each subject once, queue groups with the
- * number of their members. It follows the account's sublist and its mappings. nats-server calls it the smap.
+ * Announces this side's subscriptions to one leaf node connection: each subject once, and queue groups with the number
+ * of their members. It follows the account's sublist and its mappings. nats-server calls it the smap.
  *
  * A hub announces everything that its account subscribes to. A leaf node announces only subscriptions of its own
  * clients and of leaf nodes behind it. Subscriptions that came from the other end, or from another member of the same
@@ -23,7 +23,7 @@ import type { LeafPermissions } from './leaf-permissions.ts';
 export const loopPrefix = '$LDS.';
 const nodesPerPiece = 512;
 
-/** The connection that is told. */
+/** The connection to which interest is announced. */
 export interface InterestedLeaf {
   readonly connection: Connection;
   readonly permissions: LeafPermissions;
@@ -60,8 +60,8 @@ export class LeafInterest {
   }
 
   /**
-   * Tells everything, and from now on what changes. `fixed` are subjects that stay, `beyond` is interest of other
-   * clusters; `noteBeyond` hears how that changes.
+   * Announces all current interest, and every change from now on. `fixed` are permanent subjects. `beyond` is the
+   * interest of other clusters, whose changes are passed to `noteBeyond`.
    */
   start(fixed: readonly string[], beyond?: Sublist): void {
     const { account } = this;
@@ -91,7 +91,7 @@ export class LeafInterest {
     this.counted = undefined;
   }
 
-  /** Of the start. A queue group is told once, with all its members among these. */
+  /** Counts subscriptions during the start. A queue group is announced once, with all its members among these. */
   private count(subs: readonly Subscription[], subjects: readonly string[] = []): void {
     const counted = this.counted!;
     const counts = new Map<string, number>();

@@ -50,10 +50,10 @@ const serviceReplyPrefix = '_R_.';
 /** Interest in these subjects is always accepted. The permissions still apply to each message. */
 const exempt = [loopPrefix, '_GR_.', '$GR.'];
 
-/** After a loop or a violation of permissions whoever dialled waits so long. */
+/** After a loop or a permissions violation, the side that dialled waits this long before it reconnects. */
 export const troubleDelayMs = 30_000;
 
-/** No name of a server or cluster has them. */
+/** Server and cluster names must not contain control characters. */
 export function hasControls(name: string): boolean {
   return /[\x00-\x1f\x7f]/.test(name);
 }
@@ -63,14 +63,14 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   readonly link: Link;
   permissions = new LeafPermissions();
   isolated: boolean;
-  /** What both ends agreed on, or the level in use; empty before. */
+  /** The mode that both ends agreed on, or the level in use. It is empty before the negotiation. */
   compression = '';
   protected compressionOptions: CompressionOptions = { mode: '', rttThresholdsNs: [] };
   remoteDomain = '';
   /** The account at the other end. */
   remoteAccount = '';
   protected interest: LeafInterest | undefined;
-  /** Gives it the permissions that are held back. */
+  /** Restores the permissions that are held back. */
   release: (() => void) | undefined;
 
   constructor(host: ClusterHost, connection: Connection, registry: LeafRegistry) {
@@ -96,7 +96,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     return this.open ? forms[operation] : undefined;
   }
 
-  /** Tells our interest. */
+  /** Starts announcing our interest. */
   protected begin(): void {
     const { registry, account } = this;
     this.link.requests = registry.oversizeOf(account);
@@ -104,12 +104,12 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     this.interest.start(registry.fixedInterest(this), registry.interestBeyond(account));
   }
 
-  /** Of another cluster. */
+  /** Records a change in the interest of another cluster. */
   noteBeyond(sub: Subscription, change: number): void {
     this.interest?.noteBeyond(sub, change);
   }
 
-  /** Before the handshake is over there is nothing but that. */
+  /** Refuses an operation that arrives before the handshake is over. */
   protected refuseEarly(): void {
     const { text } = protocolErrors.authorizationViolation;
     this.connection.fail(text, closeReasons.protocolViolation);
@@ -117,7 +117,9 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
 
   // ---- compression ----
 
-  /** Judges what the other end offers. False: nothing is compressed, or it is closed. */
+  /**
+   * Negotiates compression from the other end's offer. Returns false if nothing is compressed, or the connection was closed.
+   */
   protected agree(offered: string | undefined): boolean {
     const { connection, compressionOptions: options } = this;
     try {
@@ -210,7 +212,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     addShadows(this.account, sub);
   }
 
-  /** The other end should know what it may have; a hub does not put up with it. */
+  /** The other end should know its permissions, so a hub does not tolerate a violation. */
   private admits(subject: string): boolean {
     if (hasWildcard(subject) || exempt.some((prefix) => subject.startsWith(prefix))) return true;
     if (this.release !== undefined || this.permissions.outgoing.admits(subject)) return true;
@@ -233,7 +235,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     this.account.responses.onUnsubscribed(sub.subject);
   }
 
-  /** Holds for interest that is there already, too. */
+  /** Applies new permissions, also to existing interest. */
   usePermissions(permissions: LeafPermissions): void {
     this.permissions = permissions;
     for (const sub of this.connection.subs.values()) {
@@ -241,7 +243,10 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     }
   }
 
-  /** It has `narrow` until `release`. Interest of the other end is kept meanwhile, as it will not be told again. */
+  /**
+   * Applies `narrow` until `release` is called. The other end's interest is kept meanwhile, because it will not be announced
+   * again.
+   */
   holdBack(narrow: LeafPermissions, onReleased: () => void): void {
     const { permissions } = this;
     this.usePermissions(narrow);
@@ -254,7 +259,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     };
   }
 
-  /** The connection is gone: so is all interest that came by it. */
+  /** Drops all interest that came over this connection, which has closed. */
   dropInterest(): void {
     this.interest?.stop();
     const { host, subs } = this.connection;
@@ -298,7 +303,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     }
     const mapped = account.mappings?.mayBeginWith(inbound.buffer[inbound.subjectStart]!);
     const msg = mapped ? this.map(inbound) : inbound;
-    // What let it pass the limit may have been its subject. One that a mapping drops harms nobody.
+    // The message may have passed the size limit only because of its subject. One that a mapping drops does no harm.
     const isMoved = msg !== inbound && msg.subjectEnd > msg.subjectStart;
     if (isMoved && msg.size > this.messageMax && !this.admitsLarge(msg, true)) return;
     super.deliver(
@@ -332,7 +337,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     super.refuseTrace(dest);
   }
 
-  /** What a mapping drops goes to the empty subject. */
+  /** A message that a mapping drops gets the empty subject. */
   private map(msg: InboundMsg): InboundMsg {
     const subject = msg.subject();
     const mapped = this.account.mappings!.match(subject, this.host.clusterName) ?? '';
@@ -364,10 +369,10 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     return `Loop detected for leafnode account=${goQuote(this.account.name)}. Delaying attempt to reconnect for 30s`;
   }
 
-  /** Only who dialled comes again. */
+  /** Only the side that dialled reconnects. */
   protected delayReconnect(_ms: number): void {}
 
-  /** The other end says what it minds, and closes if it wants to. */
+  /** The other end reports an error, and decides itself whether to close. */
   protected override processError(text: string): void {
     this.connection.logError(`Leafnode Error ${text}`);
     if (!text.includes('Loop detected')) return;

@@ -1,10 +1,10 @@
 /**
- * What may cross a leaf node connection, seen from this server: messages and subscriptions that go to the other end
- * (`outgoing`), and subscriptions that we announce there, for which messages come in (`interest`). Both ends apply the
- * permissions of the leaf node's user, and their own deny lists.
+ * The permissions of a leaf node connection, seen from this server. They cover messages and subscriptions that go to
+ * the other end (`outgoing`), and subscriptions that we announce there, for which messages come in (`interest`). Both
+ * ends apply the permissions of the leaf node's user, and their own deny lists.
  *
- * Unlike for a client, a subscription that is wider than allowed is announced: each message is checked instead.
- * A response that names its way to another cluster (deliver/reply-way.ts) is checked without that prefix.
+ * Unlike for a client, a subscription that is wider than allowed is announced: each message is checked instead. A
+ * response that names its way to another cluster (deliver/reply-way.ts) is checked without that prefix.
  */
 import { type Pattern, PatternSet } from '../../auth/pattern-set.ts';
 import { DeliveryFilter, InvalidPermission, parseSubjectQueue } from '../../auth/permissions.ts';
@@ -31,7 +31,7 @@ class BorderFilter extends DeliveryFilter {
   }
 }
 
-/** One direction. Entries are ordinary text, perhaps with a queue; what is no subject is left out. */
+/** The rules of one direction. Entries are ordinary text, perhaps with a queue. Invalid subjects are left out. */
 class Rules {
   private readonly allow: PatternSet | undefined;
   private readonly deny: PatternSet;
@@ -53,7 +53,7 @@ class Rules {
     return !deny.match(subject, true).plain;
   }
 
-  /** What must not be delivered to a subscription; null when nothing needs a look. */
+  /** The filter for messages that must not be delivered to a subscription; null if none needs a check. */
   filterFor(subject: string, queue: string): SubscriptionFilter | null {
     const { allow, deny } = this;
     const getsResponses = subjectsCollide(`${wayPrefix}>`, subject);
@@ -80,7 +80,7 @@ export class LeafPermissions {
     this.interest = new Rules(interest);
   }
 
-  /** The same, with more denied. */
+  /** Returns a copy that also denies these subjects. */
   without(outgoing: readonly string[], interest: readonly string[]): LeafPermissions {
     const { rules } = this;
     return new LeafPermissions(
@@ -89,7 +89,7 @@ export class LeafPermissions {
     );
   }
 
-  /** Of what comes for our interest; entries with a queue say nothing about a message. */
+  /** The rule for incoming messages. Entries with a queue do not apply to a message. */
   get incoming(): BorderRule {
     const { allow, deny = [] } = this.rules.interest;
     const plain = (entries: readonly string[]): string[] =>

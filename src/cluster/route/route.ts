@@ -56,13 +56,13 @@ const oldDialect: RouteDialect = {
 export class Route extends Peer {
   private readonly registry: RouteRegistry;
   readonly link = new Link();
-  /** What this side dialled for; undefined: it was called. */
+  /** The target that this side dialled; undefined for an accepted connection. */
   readonly target: RouteTarget | undefined;
-  /** Where to connect when it is gone; of an accepted one what the other side says. */
+  /** Where to reconnect if the connection is lost. For an accepted connection, the other side supplies it. */
   url: OptionUrl | undefined;
   /** This side connects again when it is gone: it dialled, or gave up another connection for this one. */
   solicited: boolean;
-  /** `routes` name the other server. */
+  /** The other server is listed in `routes`. */
   explicit: boolean;
   /** Another connection was closed for this one, perhaps on both sides. */
   retry = false;
@@ -76,11 +76,11 @@ export class Route extends Peer {
   /** As INFO and monitoring name it. */
   compression = '';
   gossipMode: number;
-  /** After the next PONG the pool gets one more. */
+  /** After the next PONG, another connection of the pool is dialled. */
   dialsNext = false;
-  /** What the other side said of itself. */
+  /** The other side's INFO. */
   info: Partial<PeerInfo> = {};
-  /** What it said to be let in. */
+  /** The credentials that the peer has sent. */
   private claim = { user: '', pass: '' };
   private registered = false;
   private negotiated = false;
@@ -112,7 +112,7 @@ export class Route extends Peer {
   start(): void {
     const { connection, registry, target } = this;
     const { cluster } = this.host.options;
-    // A PING would get in the way of the switch.
+    // A PING would interfere with the switch to compression.
     if (mayCompress(cluster.compression.mode)) connection.pings.watchUntilStart();
     else connection.pings.startEarly();
     if (target === undefined) connection.startAuthTimer(cluster.authTimeoutSeconds);
@@ -125,7 +125,7 @@ export class Route extends Peer {
     connection.stream.resume();
   }
 
-  /** Who dialled tells who it is when it knows the mode of compression and the place in the pool. */
+  /** The side that dialled sends its INFO only when it knows the compression mode and its index in the pool. */
   get delaysInfo(): boolean {
     const { compression, poolSize } = this.host.options.cluster;
     const pooled = this.accountName === '' && poolSize >= 1;
@@ -138,7 +138,7 @@ export class Route extends Peer {
     const configured = this.host.options.cluster.compression.mode;
     const info = this.registry.self.info({
       nonce: this.host.random.bytes(11).toString('base64url'),
-      // The level of s2_auto is nobody's business.
+      // The current level of s2_auto is not announced.
       compression: configured === auto ? auto : mode,
       route_pool_idx: poolIndex,
       route_account: this.target === undefined ? undefined : this.accountName,
@@ -151,7 +151,7 @@ export class Route extends Peer {
     return this.forms?.[operation];
   }
 
-  // ---- who calls ----
+  // ---- authentication ----
 
   protected processConnect(json: string): void {
     if (!this.awaitsConnect) return;
@@ -177,7 +177,7 @@ export class Route extends Peer {
     );
   }
 
-  /** After a reload: who would not be let in now is closed. */
+  /** After a reload, closes the connection if its credentials are no longer accepted. */
   async admitAgain(): Promise<void> {
     if (this.awaitsConnect) return;
     const admitted = await this.isAdmitted();
@@ -264,14 +264,14 @@ export class Route extends Peer {
     const rttMs = connection.rttMs || host.clock.nowMs() - connection.startMs;
     const level = levelOf(agreed, rttMs, options);
     this.compression = level;
-    // Who dialled names the mode while the other still reads plain bytes.
+    // The side that dialled names the mode while the other side still reads uncompressed bytes.
     if (target !== undefined) this.sendInfo(level);
     this.compress(level);
     if (target === undefined) this.sendInfo(level);
     return true;
   }
 
-  /** Both have told who they are. */
+  /** Called when both sides have sent their INFO. */
   private introduce(info: PeerInfo): void {
     const { connection, host, link, registry, target } = this;
     this.info = { ...info };
@@ -331,7 +331,7 @@ export class Route extends Peer {
     this.compression = compressed.mode;
   }
 
-  /** Of the other server: 0 for one that cannot hear of changes. */
+  /** The other server's protocol version. It is 0 for one that cannot be notified of changes. */
   get protocol(): number {
     return this.info.proto ?? 0;
   }
@@ -343,7 +343,7 @@ export class Route extends Peer {
 
   // ---- interest ----
 
-  /** Tells all that the other side may know. */
+  /** Announces all interest that the other side is permitted to know. */
   sendInterest(): void {
     announceBeforeReading(this.connection, this.announceAll());
   }
@@ -409,7 +409,7 @@ export class Route extends Peer {
     connection.send(line);
   }
 
-  /** The other side may not know it any more. */
+  /** Retracts interest that the other side is no longer permitted to know. */
   retract(interest: Interest): void {
     this.connection.send(encodeInterest({ ...interest, count: 0 }, this.dialect));
   }
@@ -460,7 +460,7 @@ export class Route extends Peer {
     }
   }
 
-  /** The account exists now: what the other side wants of it counts. */
+  /** Called when an account was created. Adds the interest that the other side has already announced for it. */
   placeInterest(account: Account): void {
     for (const interest of this.waiting.take(account.name)) this.place(account, interest);
   }
@@ -481,7 +481,7 @@ export class Route extends Peer {
     this.host.accounts.get(accountNameOf(sub))?.sublist.remove(sub);
   }
 
-  /** The connection is gone: what it told goes with it. */
+  /** Drops all interest that came over this connection, which has closed. */
   dropAll(): void {
     const { flushQueue } = this.connection.host;
     const all = this.connection.subs.takeAll();
@@ -489,7 +489,7 @@ export class Route extends Peer {
     this.waiting.drop(() => true);
   }
 
-  /** The connection is no longer for these. */
+  /** Drops the interest that this connection no longer carries. */
   dropInterest(fits: (accountName: string, subject: string) => boolean): void {
     for (const sub of this.connection.subs.values()) {
       if (fits(accountNameOf(sub), sub.subject)) this.drop(sub);
@@ -505,7 +505,7 @@ export class Route extends Peer {
   }
 }
 
-/** It stands in the key. */
+/** The account name is part of the subscription's key. */
 function accountNameOf({ sid }: Subscription): string {
   const start = sid.indexOf(' ') + 1;
   return sid.slice(start, sid.indexOf(' ', start));

@@ -2,7 +2,7 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { TokenBucket, Waiter } from './token-bucket.ts';
 
-/** What a throttle needs of its connection. */
+/** The parts of a connection that a throttle needs. */
 export interface Throttled {
   readonly account: { rateLimitedMs: number };
   readonly host: { readonly clock: Pick<Clock, 'monotonicMs'> };

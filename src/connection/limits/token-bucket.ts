@@ -23,7 +23,7 @@ const turnsPerTick = 256;
 export class TokenBucket {
   readonly limit: RateLimit;
   private readonly parts: BucketParts;
-  /** What one message costs. */
+  /** The allowance that one message uses, in milliseconds. */
   private readonly msgMs: number;
   /** The allowance of each kind is kept as the time up to which it is spent. */
   private msgsSpentMs = Number.NEGATIVE_INFINITY;
@@ -45,7 +45,7 @@ export class TokenBucket {
     return Math.max(this.msgsSpentMs + this.msgMs, this.bytesSpentMs) - nowMs;
   }
 
-  /** How long it takes until the bucket is as good as new. */
+  /** How long it takes until the bucket is full again. */
   refillMs(nowMs: number): number {
     return this.waitMs(nowMs) + this.limit.burstMs;
   }
@@ -54,7 +54,7 @@ export class TokenBucket {
     return this.waiters.size > 0;
   }
 
-  /** Nobody passes those who wait. */
+  /** No caller overtakes those that are waiting. */
   admits(waiter: Waiter, nowMs: number): boolean {
     if (this.serving === waiter) return this.waitMs(nowMs) <= -this.reservedMs;
     return this.waitMs(nowMs) <= 0 && this.waiters.size === 0;

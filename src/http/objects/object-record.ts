@@ -72,7 +72,7 @@ export function decodeRecord(
   }
 }
 
-/** What callers are told of an object. */
+/** Encodes the information about an object that callers get. */
 export function encodeInfo({ json, size, digest, modified, revision }: ObjectRecord): string {
   return JSON.stringify({ name: asText(json['name']), size, digest, modified, revision });
 }

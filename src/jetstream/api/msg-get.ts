@@ -67,7 +67,7 @@ async function find(
     );
   }
   if (sequence > 0) return await readOne(store, sequence, msg);
-  // As in nats-server the last of all is the one with the last sequence, or none.
+  // As in nats-server, the last message of all subjects is the one with the last sequence, or none if that is gone.
   if (last === '>') return await readOne(store, store.state().lastSequence, msg);
   return await warmed(
     () => store.readLast(last, msg),

@@ -87,7 +87,10 @@ async function backUp(
   }
 }
 
-/** Tells that it begins; the function returned tells that it ended, and why not well. */
+/**
+ * Publishes the advisory for the start. The returned function publishes the one for the end, with the error if
+ * there was one.
+ */
 function adviseSnapshot(
   call: ApiCall,
   stream: string,

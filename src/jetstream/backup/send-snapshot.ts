@@ -27,10 +27,13 @@ export interface BackupSource {
   readonly messages: StoreSnapshot;
 }
 
-/** Messages in a row before others have their turn. */
+/** The number of messages that are sent before other work gets a turn. */
 const pieceMsgs = 1000;
 
-/** Resolves with undefined, or with why the backup is not complete; the receiver was told. Closes the messages. */
+/**
+ * Resolves with undefined, or with the reason why the backup is incomplete, which the receiver was sent too.
+ * Closes the messages.
+ */
 export async function sendSnapshot(
   stream: Stream,
   request: SnapshotRequest,
@@ -104,7 +107,7 @@ function addJson(writer: SnapshotWriter, name: string, document: object, timeNs:
   writer.add({ name, ...rest });
 }
 
-/** By name. */
+/** Returns the consumers' entries, sorted by name. */
 async function consumerEntries(stream: Stream, lastSequence: number): Promise<[string, object][]> {
   const { cluster } = stream.account.js;
   const all = cluster ? await cluster.consumersOf(stream) : [...stream.consumers];

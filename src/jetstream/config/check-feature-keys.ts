@@ -48,7 +48,7 @@ function checkValues(metadata: Metadata, keys: readonly FeatureKey[], refuse: Re
   }
 }
 
-/** Clients that update without knowing of the metadata must not switch a promise off. */
+/** A client that does not know about the metadata must not switch a guarantee off with an update. */
 function checkKept(key: FeatureKey, old: Metadata, next: Metadata, refuse: Refuse): void {
   if (next?.has(key.name) === true) return;
   const was = shown(old?.get(key.name) ?? '');
@@ -100,7 +100,7 @@ export function storesDeadLetters({ subjects = [], no_ack }: StreamConfig): bool
   );
 }
 
-/** Of a consumer that is to have dead letters from now on; `streams` are those of its account. */
+/** Checks a consumer that is about to enable dead letters. `streams` are those of its account. */
 export function checkDeadLetterTarget(
   stream: string,
   { durable_name, name }: ConsumerConfig,

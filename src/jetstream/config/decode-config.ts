@@ -1,6 +1,6 @@
 /**
- * Configurations as requests and definitions on disk have them, and as they are told: complete, with the keys in
- * nats-server's order, and without what Go leaves out when it is empty.
+ * Converts configurations from requests and from definitions on disk into their reported form: complete, with the keys in
+ * nats-server's order, and without the empty fields that Go omits.
  */
 import type { GoStructValue } from '../../base/go-struct-decode.ts';
 import { omitEmpty } from '../../base/omit-empty.ts';
@@ -16,7 +16,7 @@ import type {
 /** Optional fields must be listed too, so that a field which is forgotten here fails the type check instead of being dropped. */
 type EveryField<Config> = { [Name in keyof Required<Config>]: Config[Name] };
 
-/** Of a decoded StreamConfig (config-shapes.ts), or any part of one. */
+/** Takes a decoded StreamConfig (config-shapes.ts), or any part of one. */
 export function streamConfigOf(value: GoStructValue | Partial<StreamConfig>): StreamConfig {
   const given = value as Partial<StreamConfig>;
   return {
@@ -99,7 +99,7 @@ function sourceOf(given: Partial<StreamSource>): EveryField<StreamSource> {
   };
 }
 
-/** Of a decoded ConsumerConfig, or any part of one. */
+/** Takes a decoded ConsumerConfig, or any part of one. */
 export function consumerConfigOf(value: GoStructValue | Partial<ConsumerConfig>): ConsumerConfig {
   const given = value as Partial<ConsumerConfig>;
   const { priority_policy } = given;

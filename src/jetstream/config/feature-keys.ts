@@ -1,6 +1,6 @@
 /**
- * What streams and consumers switch on by metadata under the prefix `tnatsd.`. nats-server stores these keys and ignores
- * them, so a stored definition may have any value: one that is not understood switches nothing on.
+ * The features that streams and consumers switch on with metadata under the prefix `tnatsd.`. nats-server stores these
+ * keys and ignores them, so a stored definition may have any value. A value that is not understood switches nothing on.
  */
 import { DurationError, millisecond, parseDuration } from '../../base/duration.ts';
 import type { Feature } from '../../base/features.ts';
@@ -13,7 +13,7 @@ export type Metadata = ReadonlyMap<string, string> | undefined;
 
 export interface FeatureKey<Value = unknown> {
   readonly name: string;
-  /** The values, in words. */
+  /** Describes the allowed values. */
   readonly takes: string;
   /** The value that switches its feature off; undefined: it only adjusts one. */
   readonly off: string | undefined;
@@ -130,7 +130,7 @@ export function insistsOnSync({ metadata }: Pick<StreamConfig, 'metadata'>): boo
   return valueIn(durabilityKey, metadata) !== undefined;
 }
 
-/** Those that are switched on. */
+/** The features that are switched on. */
 export function featuresOf(config: StreamConfig | ConsumerConfig): Feature[] {
   if (!('ack_policy' in config)) return hasStrongReads(config) ? ['read_consistency'] : [];
   const features: Feature[] = [];
@@ -139,10 +139,10 @@ export function featuresOf(config: StreamConfig | ConsumerConfig): Feature[] {
   return features;
 }
 
-/** Fixed: who may make a consumer must not be able to write into any stream with it. */
+/** This is fixed, so that permission to create a consumer does not allow writing into any stream. */
 export const deadLetterRoot = '_DLQ.';
 
-/** What the subjects of a consumer's dead letters begin with. */
+/** The prefix of the subjects of a consumer's dead letters. */
 export function deadLetterPrefix(stream: string, consumer: string): string {
   return `${deadLetterRoot}${stream}.${consumer}.`;
 }

@@ -1,6 +1,6 @@
 /**
- * What a consumer tells whoever listens: advisories and the metric of acknowledgements. Built only when
- * somebody listens. Field order and subjects of nats-server.
+ * The advisories and the acknowledgement metric of a consumer. They are built only if there is a
+ * subscriber. Field order and subjects are those of nats-server.
  */
 
 import { omitEmpty } from '../../base/omit-empty.ts';
@@ -128,7 +128,7 @@ export class ConsumerEvents {
     const timestamp = rfc3339(host.clock.nowNs());
     const document = { type, id: account.ids.next(), timestamp, ...build() };
     const domain = withDomain ? {} : { domain: omitEmpty(this.domain) };
-    // Acknowledgements come in the middle of a delivery: nothing is published there.
+    // Acknowledgements arrive in the middle of a delivery, where nothing may be published.
     host.deliverer.afterwards(() => account.publishJson(subject, { ...document, ...domain }));
   }
 }

@@ -43,13 +43,13 @@ export interface ConsumerParts {
   readonly config: ConsumerConfig;
   readonly store: ConsumerStore | undefined;
   readonly retention: Retention;
-  /** Of the stream. */
+  /** The consumers of the same stream. */
   readonly consumers: {
-    /** The stream takes messages: before that nobody is given any. */
+    /** The stream accepts messages. Nothing is delivered before that. */
     readonly started: boolean;
-    /** Messages that were removed, ever. */
+    /** The total number of messages ever removed. */
     readonly removals: number;
-    /** The consumer has other filters. */
+    /** Called when the consumer's filters have changed. */
     refile(consumer: Consumer): void;
     onUnused(consumer: Consumer): void;
   };
@@ -71,7 +71,7 @@ export class Consumer implements ConsumerContext {
   readonly events: ConsumerEvents;
   readonly retention: Retention;
   replica: GroupMembership | undefined = undefined;
-  /** `cluster` of its info. */
+  /** Builds the `cluster` field of its info. */
   clusterInfo: (() => object | undefined) | undefined = undefined;
   closed = false;
   private readonly consumers: ConsumerParts['consumers'];
@@ -137,7 +137,9 @@ export class Consumer implements ConsumerContext {
     return this.ownLeader === undefined ? this.committed : this.ownLeader.log.state;
   }
 
-  /** This server decides from now on, through this log; without one, through its own store. */
+  /**
+   * Makes this server the leader. Changes are committed through this log, or without one through the consumer's own store.
+   */
   lead(log: CommitLog = this.localLog): ConsumerLeader {
     if (this.ownLeader !== undefined) this.ownLeader.setLog(log);
     else this.ownLeader = new ConsumerLeader(this, log);
@@ -145,19 +147,19 @@ export class Consumer implements ConsumerContext {
     return this.ownLeader;
   }
 
-  /** Another server decides from now on. */
+  /** Called when another server becomes the leader. */
   becomeFollower(): void {
-    // What ends with the leader is no change for any log.
+    // The changes caused by ending the leader must not reach any log.
     this.lead().end(false);
     this.ownLeader = undefined;
   }
 
-  /** In a cluster: it has no group. Serves as soon as its stream has begun. */
+  /** Starts a consumer that has no Raft group in a cluster. It serves as soon as its stream has started. */
   beginAlone(): void {
     if (!this.isLeader) {
       this.lead();
       const { store, replica, config } = this.stream;
-      // A replica of a stream may be behind; only the one copy can have lost its tail.
+      // A replica of a stream may just be behind. Only an unreplicated stream can have lost its tail.
       const restart =
         replica === undefined && config.num_replicas <= 1 && this.state.deliveredConsumer > 0;
       if (!recoveredStart(this.state, store, { restart, removesAcked: true })) {
@@ -173,7 +175,7 @@ export class Consumer implements ConsumerContext {
     if (this.consumers.started && this.ownLeader?.log === this.localLog) this.ownLeader.serve();
   }
 
-  /** Ends everything but the state and the group; `deleted`: whoever waits is told. */
+  /** Stops everything except the state and the group. With `deleted`, waiting clients are notified. */
   stop(deleted: boolean): void {
     if (this.closed) return;
     this.closed = true;
@@ -239,7 +241,7 @@ export class Consumer implements ConsumerContext {
 
   // ---- the control plane ----
 
-  /** The sequence where a new consumer begins, with the sequences it delivers before. */
+  /** Sets the sequence at which a new consumer starts, and the sequences that it delivers first. */
   startAt(position: StartPosition): void {
     this.marks.requestedStart = this.config.opt_start_seq ?? 0n;
     this.state.start(position.sequence);
@@ -251,12 +253,12 @@ export class Consumer implements ConsumerContext {
     this.store?.markDirty();
   }
 
-  /** What is to be written of it. */
+  /** A view of the state that is to be written. */
   viewState(): ConsumerStateView {
     return this.localLog.viewState();
   }
 
-  /** A copy of that. */
+  /** A copy of `viewState`. */
   encodeState(): ConsumerState {
     return copyOfView(this.viewState());
   }
@@ -275,7 +277,7 @@ export class Consumer implements ConsumerContext {
     return consumerInfo(this, this.ownLeader?.clients(), this.clusterInfo?.());
   }
 
-  /** A configuration that passed every check and is durable. Counts again when filters changed. */
+  /** Applies a configuration that is validated and durable. Counts the pending messages again if the filters have changed. */
   async applyConfig(config: ConsumerConfig): Promise<void> {
     const { config: oldConfig, settings: old } = this;
     this.config = reportedConfig(config);

@@ -1,4 +1,6 @@
-/** What the start of the consumer of a mirror or source tells its origin: that the copy is ahead, or has missed messages. */
+/**
+ * The start position of a mirror's or source's consumer shows its origin whether the copy is ahead, or has missed messages.
+ */
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 

@@ -38,13 +38,13 @@ export interface ConsumerOptions {
   readonly createdNs?: bigint | undefined;
   /** Where the state is committed, instead of what the configuration asks for. */
   readonly store?: ConsumerStore | undefined;
-  /** Where it stands, of a consumer that is restored from a backup. */
+  /** The state of a consumer that is restored from a backup. */
   readonly state?: ConsumerState | undefined;
-  /** The consumer was there before a restart: its files are opened, and nobody is told that it is new. */
+  /** The consumer existed before a restart. Its files are opened, and no advisory announces it as new. */
   readonly recovering?: boolean | undefined;
 }
 
-/** So many are stopped in one piece of work. */
+/** The number of consumers that are stopped in one piece of work. */
 const pieceConsumers = 64;
 
 export class StreamConsumers implements StreamPart {
@@ -62,9 +62,9 @@ export class StreamConsumers implements StreamPart {
   private readonly purgeNotices: PurgeNotices;
   /** Why consumers that are on disk do nothing, by name; see recover-consumers.ts. */
   readonly offline = new Map<string, string>();
-  /** Messages that were removed, ever. */
+  /** The total number of messages ever removed. */
   removals = 0;
-  /** The stream takes messages: before it nobody is given any. */
+  /** The stream accepts messages. Nothing is delivered before that. */
   started = false;
 
   constructor(stream: StreamContext, cluster?: ConsumerCluster) {
@@ -87,7 +87,7 @@ export class StreamConsumers implements StreamPart {
     this.retention.sweeps.resume();
   }
 
-  /** The stream has another store, or messages came or went of which nobody was told. */
+  /** Called when the stream's store was replaced, or messages were added or removed without notifications. */
   onStoreChanged(): void {
     this.removals++;
     this.retention.sweeps.ask('acked');
@@ -107,19 +107,19 @@ export class StreamConsumers implements StreamPart {
     return this.byName.size;
   }
 
-  /** Those that limits and the rules of work queues are about: not of mirrors and sources. */
+  /** Counts the consumers to which limits and work queue rules apply: all but those of mirrors and sources. */
   get limitable(): number {
     let count = 0;
     for (const { config } of this.all) if (!config.direct && !config.sourcing) count++;
     return count;
   }
 
-  /** Those that are listed. */
+  /** The consumers that the API lists. */
   *listed(): IterableIterator<Consumer> {
     for (const consumer of this.byName.values()) if (!consumer.config.direct) yield consumer;
   }
 
-  /** All that are there or will be soon: whoever comes next must get on with them. */
+  /** The existing consumers and those being created. A new consumer must be compatible with all of them. */
   *neighbours(): IterableIterator<{ readonly name: string; readonly config: ConsumerConfig }> {
     yield* this.all;
     for (const [name, config] of this.making) {
@@ -144,8 +144,8 @@ export class StreamConsumers implements StreamPart {
   }
 
   /**
-   * Makes a consumer that passed every check and starts it. Rejects when the stream ended meanwhile, or the
-   * disk failed; nothing is left then.
+   * Creates and starts a validated consumer. Rejects if the stream has ended meanwhile or the disk fails, and then leaves nothing
+   * behind.
    */
   async create(config: ConsumerConfig, options: ConsumerOptions = {}): Promise<Consumer> {
     const named = options.name ?? config.durable_name ?? '';
@@ -200,7 +200,7 @@ export class StreamConsumers implements StreamPart {
     return consumer;
   }
 
-  /** Nobody used it for its inactive threshold. */
+  /** Called when a consumer was idle for its inactive threshold. */
   onUnused(consumer: Consumer): void {
     if (consumer.isAssigned) this.cluster?.onUnused(consumer);
     else void this.delete(consumer).catch(() => {});
@@ -246,18 +246,18 @@ export class StreamConsumers implements StreamPart {
     if (this.stream.closed || consumer.closed) throw new Error('stream closed');
   }
 
-  /** Fits a state that was found to the stream. */
+  /** Adjusts a recovered state to the stream. */
   private async fit({ state, store, config }: Consumer, options: ConsumerOptions): Promise<void> {
     const fits = recoveredStart(state, this.stream.store, {
       restart: options.recovering === true,
       removesAcked: this.retention.active && this.stream.account.js.committer.afterCrash,
     });
-    // Or the next start would find it ahead of messages that come now.
+    // Otherwise the next start would find the state ahead of messages that arrive now.
     if (!fits) await store?.flush().catch(() => store.markDirty());
     if (config.sourcing === true) state.start(state.floorStream + 1);
   }
 
-  /** All consumers that were found after a restart are there. */
+  /** Called when all consumers found after a restart are open. */
   recovered(): Promise<void> {
     return this.retention.onRecovered();
   }
@@ -296,7 +296,7 @@ export class StreamConsumers implements StreamPart {
       await consumer.applyConfig(config).catch((error) => consumer.complain(error));
   }
 
-  /** The consumer has other filters. */
+  /** Called when the consumer's filters have changed. */
   refile(consumer: Consumer): void {
     if (!this.all.has(consumer)) return;
     this.audiences.leave(consumer);
@@ -372,7 +372,7 @@ export class StreamConsumers implements StreamPart {
     this.retention.sweeps.onFailed();
   }
 
-  /** The stream was purged so, and what was removed is gone: moves consumers over it, as nats-server does. */
+  /** Moves the consumers past the messages that this purge has removed, as nats-server does. */
   async afterPurge(request: PurgeRequest): Promise<void> {
     const { store } = this.stream;
     const filter = request.filter === '>' ? '' : request.filter;
@@ -405,14 +405,14 @@ export class StreamConsumers implements StreamPart {
     this.signal();
   }
 
-  /** Each looks whether it can deliver more. */
+  /** Makes each consumer check whether it can deliver more. */
   signal(): void {
     for (const consumer of this.all) consumer.leader?.signal();
   }
 
   async stop(deleted: boolean): Promise<void> {
     this.retention.sweeps.stop();
-    // Their files are being removed: nobody else may have them before.
+    // Their files are being removed, and must not be reused before that ends.
     await Promise.all(this.ending.values());
     const groups = [...this.all].flatMap(({ replica }) => replica?.group ?? []);
     if (!deleted && groups.length > 0) await Promise.all(groups.map((group) => group.close()));
@@ -423,7 +423,7 @@ export class StreamConsumers implements StreamPart {
     );
     if (stopping !== undefined) await stopping;
     if (deleted) await Promise.allSettled(groups.map((group) => group.destroy()));
-    // Of a stream that is deleted the files go with its directory, all or none.
+    // The files of a deleted stream are removed with its directory, all or none.
     const closing = runAll(consumers.map((consumer) => () => consumer.store?.close()));
     await (deleted ? closing.catch(() => {}) : closing);
   }
@@ -441,8 +441,8 @@ export class StreamConsumers implements StreamPart {
 }
 
 /**
- * A state of zeros is that of a consumer made while the stream was empty: whatever came since is for it, also when its policy was to
- * begin with new messages. But which message is the last of its subject is no part of the state.
+ * A state of zeros belongs to a consumer that was created while the stream was empty. All later messages are for it, even if its
+ * policy was to begin with new messages. But the state does not record which message is the last of its subject.
  */
 function startsAnew({ deliver_policy }: ConsumerConfig, state: ConsumerState): boolean {
   const untouched = state.deliveredConsumer === 0 && state.deliveredStream === 0;

@@ -9,7 +9,7 @@ interface Waiter {
 
 export class Condition {
   private readonly time: { readonly timers: Timers; readonly scheduler: Scheduler };
-  /** Made for the first: most of thousands of groups never have one. */
+  /** Created for the first waiter, because most of the thousands of groups never have one. */
   private waiters: Set<Waiter> | undefined = undefined;
   private state: 'idle' | 'notified' | 'closed' = 'idle';
 
@@ -30,7 +30,7 @@ export class Condition {
     return result;
   }
 
-  /** Hot. Those that wait are asked once, at the end of the turn. */
+  /** Hot. The waiters' conditions are checked once, at the end of the turn. */
   notify(): void {
     const { waiters } = this;
     if (waiters === undefined || waiters.size === 0 || this.state !== 'idle') return;
@@ -41,7 +41,7 @@ export class Condition {
     });
   }
 
-  /** Nothing will change any more: no timer stays. */
+  /** Ends all waits and their timers, because nothing will change any more. */
   close(): void {
     this.state = 'closed';
     for (const waiter of this.waiters ?? []) waiter.end(waiter.isTrue());

@@ -13,7 +13,7 @@ export interface DeclaredStatus {
   readonly hasTried: boolean;
   /** `missing`: not known to be there. */
   readonly counts: Readonly<Record<'present' | 'differs' | 'missing', number>>;
-  /** What the first missing one waits for; undefined: none is missing. */
+  /** The reason why the first missing one is missing; undefined if none is. */
   readonly missing: string | undefined;
   /** Leaves out those that were not requested yet. */
   outcomes(): Iterable<DeclaredOutcome>;

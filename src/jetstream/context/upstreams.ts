@@ -43,7 +43,7 @@ export class Upstreams {
     if (known?.size === 0) this.byName.delete(name);
   }
 
-  /** The stream is there, perhaps anew. An external API may lead to any account. */
+  /** Called when a stream was created, or created again. An external API may lead to any account. */
   onStream({ name, account }: Named): void {
     for (const upstream of this.byName.get(name) ?? []) {
       const { external } = upstream.rules.source;

@@ -39,7 +39,7 @@ export class DeclaredAssets implements DeclaredStatus {
   private readonly all: readonly Declaration[];
   /** Those that break a rule of the API are never asked for. */
   private readonly invalid: ReadonlyMap<Declaration, string>;
-  /** Those that are still to be created or updated, with why; empty: it was not asked for yet. */
+  /** The declarations that still have to be created or updated, with the reason. It is empty if no request was sent yet. */
   private readonly unsettled: Map<Declaration, string>;
   private readonly found = new Map<Declaration, 'present' | 'differs'>();
   /** When each revision is read again, on the monotonic clock. */
@@ -100,7 +100,7 @@ export class DeclaredAssets implements DeclaredStatus {
       this.js.host.logger.error(`${failure}. Fix the cause or change the declaration, and reload`);
   }
 
-  /** Until all are settled, more and more seldom. `whenReady` resolves with whether there is a meta leader. */
+  /** Retries with growing delays until all are settled. `whenReady` resolves with whether there is a meta leader. */
   async keepTrying(whenReady: () => Promise<boolean>): Promise<void> {
     const { logger } = this.js.host;
     let warned = new Set<string>();

@@ -1,6 +1,6 @@
 /**
- * Whether a stream may be made or changed as somebody asks: the rules of configurations, the limits of account
- * and server, and the other streams. Order of checks, errors and texts are nats-server's.
+ * Validates requests to create or update a stream against the rules of configurations, the limits of account and
+ * server, and the other streams. The order of checks, the errors and their texts are nats-server's.
  */
 
 import { goJson } from '../../base/go-json.ts';
@@ -33,7 +33,7 @@ export function checkStreamCreate(
   const config = checkStreamConfig(given, account.checkContext(), pedantic);
   if (config.num_replicas > 1) throw apiError('JSStreamReplicasNotSupported');
   if (account.restoring.has(config.name)) throw apiError('JSStreamNameExist');
-  // What is on disk and was not understood must not be written over.
+  // A stream on disk that could not be understood must not be overwritten.
   const offline = account.offline.get(config.name);
   if (offline !== undefined) throw apiError('JSStreamOfflineReason', offline);
   const existing = account.streams.get(config.name);
@@ -47,7 +47,10 @@ export function checkStreamCreate(
   return config;
 }
 
-/** Of a new stream: what it takes from others, and where it begins. Throws ApiError. */
+/**
+ * Validates a new stream against the account's other streams: what it takes from them, and where it begins.
+ * Throws ApiError.
+ */
 export function checkAmongStreams(account: JsAccount, config: StreamConfig): void {
   checkFilters(account, config);
   checkOverlap(account, config, undefined);
@@ -161,7 +164,7 @@ function seal(config: StreamConfig): void {
   config.allow_rollup_hdrs = false;
 }
 
-/** Only what max_bytes grows by is asked of the server. */
+/** The server needs capacity only for the increase of max_bytes. */
 function checkUpdateLimits(account: JsAccount, old: StreamConfig, config: StreamConfig): void {
   const selected =
     selectLimits(account, config.num_replicas) ?? limitsFor(account, old.num_replicas);

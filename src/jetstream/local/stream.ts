@@ -49,16 +49,16 @@ export class Stream implements StreamContext, StoreListener {
   directGet!: DirectGet;
   mirror: Mirror | undefined;
   sources!: Sources;
-  /** What its store writes through. */
+  /** The committer through which its store writes. */
   readonly committer: Committer;
   /** While it is a member of a Raft group. */
   replica: StreamMembership | undefined;
   /** It takes messages here: it is alone, or leads its group. */
   leads = false;
   readonly strongReads: StrongReads = new StrongReads(this);
-  /** Closed or deleted: whoever awaited something looks here before going on. */
+  /** The stream is closed or deleted. Code must check this after each await. */
   closed = false;
-  /** It was told where to begin when it was opened: said of it while it is empty. */
+  /** It was given a first sequence, so it does not report 0 as its first sequence while it is empty. */
   beginsGiven: boolean;
   private readonly parts: StreamPart[] = [];
   /** Bytes that the account counts for this stream. */
@@ -93,7 +93,7 @@ export class Stream implements StreamContext, StoreListener {
     return `'${this.account.name} > ${this.name}'`;
   }
 
-  /** Throws when it can not listen. */
+  /** Throws if it cannot subscribe. */
   setLeads(leads: boolean): void {
     if (leads === this.leads) return;
     this.leads = leads;
@@ -134,7 +134,7 @@ export class Stream implements StreamContext, StoreListener {
   /** Removes messages, durably, and moves consumers over them. Resolves with how many. */
   async purge(request: PurgeRequest, store = this.store): Promise<number> {
     const purged = await store.purge(request);
-    // What is proposed comes here again on every member, with the local store.
+    // A proposed purge comes here again on every member, with the local store.
     if (store !== this.replica?.store) await this.afterPurge(request);
     return purged;
   }
@@ -143,7 +143,7 @@ export class Stream implements StreamContext, StoreListener {
     return this.consumers.afterPurge(request);
   }
 
-  /** Ends everything but the files; `deleted` also those. */
+  /** Stops the stream. With `deleted`, it also removes its files. */
   async stop(deleted: boolean): Promise<void> {
     if (this.closed) return;
     this.closed = true;
@@ -233,7 +233,7 @@ export class Stream implements StreamContext, StoreListener {
 
 const damageMax = 100;
 
-/** What the store needs to know of a configuration. */
+/** Extracts the part of a configuration that the store needs. */
 export function storeConfigOf(config: StreamConfig): StoreConfig {
   return {
     name: config.name,

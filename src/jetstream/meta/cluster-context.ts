@@ -1,4 +1,7 @@
-/** What the parts of clustered JetStream see of the whole (jetstream-cluster.ts). Each picks what it needs. */
+/**
+ * The interface through which the parts of clustered JetStream see the whole (jetstream-cluster.ts). Each
+ * picks the members that it needs.
+ */
 
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { Waits } from '../../platform/waits.ts';
@@ -31,11 +34,11 @@ import type { ClusterInfo } from './status/cluster-info.ts';
 export interface ClusterContext {
   readonly js: JetStream;
   readonly host: JetStreamClusterHost;
-  /** Of the cluster. */
+  /** The name of the cluster. */
   readonly name: string;
   /** The id of this server in all groups. */
   readonly self: PeerId;
-  /** In the system account. */
+  /** A client in the system account. */
   readonly system: InternalClient;
   readonly groups: RaftGroups;
   /** The folder of all Raft groups, below the store directory. */
@@ -55,7 +58,7 @@ export interface ClusterContext {
   /** See clock/clock-watch.ts. */
   readonly clockWatch: { readonly allowsStreams: boolean; isWrongOn(peer: PeerId): boolean };
   readonly isStopped: boolean;
-  /** The part hears what happens from now on. */
+  /** Registers a part, which is notified of events from now on. */
   add<Part extends ClusterPart>(part: Part): Part;
   notify(event: (part: ClusterPart) => void): void;
   /** This server was removed from the cluster. */
@@ -75,7 +78,9 @@ export interface AssetDirectory {
   awaitsBackup(assignment: Assignment): boolean;
   /** Its newest assignment is not followed yet. */
   isChanging(assignment: Assignment): boolean;
-  /** Of one that this server leads: a client that asks for it again may be told that it is there. */
+  /**
+   * For an asset that this server leads: whether a client that requests it again may be told that it exists.
+   */
   isInEffect(assignment: Assignment): Promise<boolean>;
   /** Has a stream and its consumers reconciled again. */
   revisit(account: string, stream: string): void;

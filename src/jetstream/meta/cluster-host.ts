@@ -1,4 +1,4 @@
-/** What clustered JetStream takes from its server, beyond JetStreamHost. */
+/** The services that clustered JetStream needs from its server, beyond JetStreamHost. */
 
 import type { Account } from '../../account/account.ts';
 import type { Connection } from '../../connection/connection.ts';
@@ -14,17 +14,19 @@ export interface JetStreamClusterHost {
   routedServers(): { readonly name: string; readonly hasJetStream: boolean }[];
   /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */
   silentRoutes(): string[];
-  /** Those that gateways lead to. */
+  /** The names of the clusters that gateways lead to. */
   otherClusters(): readonly string[];
   /** It may be a part of the JetStream of a hub. */
   readonly mayExtend: boolean;
-  /** Of the hubs that it is connected to in the system account. */
+  /** The domains of the hubs that it is connected to in the system account. */
   hubDomains(): readonly string[];
-  /** It is a part of their JetStream: Raft and the API cross the connections to hubs of its domain. */
+  /**
+   * Joins the JetStream of the hubs: Raft and the API then cross the connections to hubs of its domain.
+   */
   extendOverHubs(): void;
   /** The routes over which other servers learn of the subscriptions of an account. */
   routesOf(account: string): Iterable<Connection>;
-  /** Also one that has to be fetched first. */
+  /** Finds an account, and fetches it first if necessary. */
   lookUpAccount(name: string): Promise<Account | undefined>;
   /** Turns JetStream off until a reload or a restart. */
   disable(): void;

@@ -1,4 +1,4 @@
-/** Answers to requests that another server may have taken: an assignment says who has asked. */
+/** Responds to requests that another server may have received. The assignment names the requester. */
 
 import { Buffer } from 'node:buffer';
 import { type Waits, within } from '../../platform/waits.ts';
@@ -11,7 +11,7 @@ import type { JetStreamClusterHost } from './cluster-host.ts';
 import { accountOf } from './group/assignment.ts';
 
 const noPayload = Buffer.alloc(0);
-/** How long an answer waits for a server that hangs: that of the client, and any other. */
+/** How long a response waits for a server that hangs: for the client's own server, and for any other. */
 const announcedMs = { own: 1000, others: 100 } as const;
 const withdrawnMs = 500;
 
@@ -29,7 +29,7 @@ export class ClusterResponses {
     this.cluster = cluster;
   }
 
-  /** Counted and audited like any answer. `type`: without what all types begin with. */
+  /** Sends a response that is counted and audited like any other. `type` lacks the prefix that all types share. */
   send(requester: Requester, type: string, members: object, header?: Buffer): void {
     const { js, api } = this.cluster;
     const { client, subject = '', reply = '' } = requester;
@@ -48,14 +48,15 @@ export class ClusterResponses {
     api.dispatch.reply(request, type, members, header);
   }
 
-  /** To a request that no handler of the API takes: audited, and not counted. */
+  /** Responds to a request that no API handler takes. It is audited, but not counted. */
   reply(request: ApiRequest, type: string, members: object): void {
     this.cluster.api.dispatch.reply(request, type, members);
   }
 
   /**
-   * Resolves when the other servers know what is subscribed here in the requester's account. Answers take the route of
-   * the system account, and could overtake that: the client's first message would find no responders.
+   * Resolves when the other servers know this server's subscriptions in the requester's account. Responses take the
+   * route of the system account and could overtake that interest. The client's first message would then find no
+   * responders.
    */
   async whenAnnounced(requester: Requester): Promise<void> {
     const { host, delays } = this.cluster;
@@ -72,7 +73,7 @@ export class ClusterResponses {
   async whenWithdrawn(account: string): Promise<void> {
     const { host, js } = this.cluster;
     const trips = [...host.routesOf(account)].map(({ pings }) => pings.roundTrip());
-    // Not those of the cluster: they have ended when a stopping server hands over.
+    // Use the host's timers, because those of the cluster have ended when a stopping server transfers leadership.
     await within(js.host.timers, withdrawnMs, Promise.all(trips));
   }
 }

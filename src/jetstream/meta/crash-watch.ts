@@ -19,9 +19,9 @@ import type { RaftGroup } from '../replication/driver/raft-group.ts';
 /** Its payload: the id of the witness, and that of the server which is gone. */
 const subject = '$JSC.TNATSD.GONE';
 const repeatMs = 200;
-/** What a witness says holds so long. */
+/** How long the report of a witness is valid. */
 const validMs = 1000;
-/** Of what witnesses have said. */
+/** The number of witness reports that are kept. */
 const reportsMax = 1024;
 
 export interface CrashWatchParts {
@@ -42,7 +42,7 @@ interface Report {
 
 export class CrashWatch {
   private readonly parts: CrashWatchParts;
-  /** Those of which this server is a witness. */
+  /** The servers whose crash this server has witnessed. */
   private readonly gone = new Map<PeerId, { readonly name: string; readonly lostMs: number }>();
   /** By their payload, the oldest first. */
   private readonly reports = new Map<string, Report>();
@@ -112,7 +112,9 @@ export class CrashWatch {
   }
 }
 
-/** All voters come to the same order, and to another one for each group: so the groups are shared out. */
+/**
+ * All voters compute the same order, and a different one for each group, so that the groups are spread over the servers.
+ */
 function turnOf(self: PeerId, voters: readonly PeerId[], group: string): number {
   let first = 0;
   for (let i = 0; i < group.length; i++) first += group.charCodeAt(i);

@@ -196,7 +196,7 @@ export class JetStreamCluster implements ClusterContext {
     this.assets.deletedStreams.watch();
   }
 
-  /** The account has got JetStream, has lost it, or has other settings. */
+  /** Called when an account has gained or lost JetStream, or its settings have changed. */
   onAccount(name: string): void {
     if (this.isStopped) return;
     this.transports.follow(name);
@@ -214,7 +214,7 @@ export class JetStreamCluster implements ClusterContext {
       .then(() => this.host.disable());
   }
 
-  /** Nothing begins any more, and others lead. */
+  /** Stops starting new work, and transfers leadership to other servers. */
   async stop(): Promise<void> {
     this.notify((part) => part.stop?.());
     this.isStopped = true;

@@ -1,10 +1,13 @@
-/** What this server asks other servers, and itself, in the system account. One subscription takes all answers. */
+/**
+ * Sends requests to other servers, and to this one, in the system account. One subscription receives all
+ * responses.
+ */
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import { backoffsWithin } from '../../platform/backoff.ts';
 import { Waits } from '../../platform/waits.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 
-/** More get no answer. */
+/** Requests beyond this many get no response. */
 const openMax = 65_536;
 
 export class Questions {
@@ -24,8 +27,8 @@ export class Questions {
   }
 
   /**
-   * Resolves when `onResponse` says that it has enough, or the time is over. `subject` is a wire subject.
-   * `againAfterMs`: for who may not listen yet it is repeated, less and less often.
+   * Resolves when `onResponse` says that it has enough, or the time is over. `subject` is a wire subject. With
+   * `againAfterMs` the request is repeated at growing intervals, because a server may not have subscribed yet.
    */
   async ask(
     subject: string,

@@ -1,6 +1,6 @@
 /**
- * When an origin is asked again: at most every two seconds, and less and less often while it refuses. A request that
- * reaches nobody costs nothing, so it is repeated every second.
+ * Paces the requests to an origin: at most one every two seconds, and less and less often while it refuses. A
+ * request that reaches nobody costs nothing, so it is repeated every second.
  */
 
 import { backoffMs } from '../../platform/backoff.ts';
@@ -16,9 +16,9 @@ export class RetryPace {
   private readonly clock: Clock;
   private readonly random: Random;
   private askedMs = Number.NEGATIVE_INFINITY;
-  /** In a row. */
+  /** The number of failures in a row. */
   fails = 0;
-  /** So many requests in a row went to nobody. */
+  /** The number of requests in a row that had no receiver. */
   unheard = 0;
 
   constructor(clock: Clock, random: Random) {
@@ -26,7 +26,7 @@ export class RetryPace {
     this.random = random;
   }
 
-  /** A request went out; `receivers`: to so many. */
+  /** Records that a request was sent to this many receivers. */
   asked(receivers: number): void {
     this.unheard = receivers === 0 ? this.unheard + 1 : 0;
     this.askedMs = this.clock.monotonicMs();

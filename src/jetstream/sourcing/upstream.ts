@@ -41,7 +41,7 @@ type StreamView = Pick<
 
 const stalledMs = 10_000;
 const healthEveryMs = 1000;
-/** A consumer that may be gone is if no heartbeat comes for so long. */
+/** A consumer that may be gone counts as gone if no heartbeat arrives for this long. */
 const suspectMs = 2000;
 /** How long an answer is still waited for when the link to the origin may have been another one. */
 const hurriedMs = 2000;
@@ -60,23 +60,23 @@ export interface UpstreamMsg {
   readonly ack: AckReply;
 }
 
-/** What the two kinds do differently. */
+/** The behaviour that differs between mirrors and sources. */
 export interface UpstreamRules {
   readonly kind: 'mirror' | 'source';
   readonly source: StreamSource;
   /** Name of the consumer when it is made here. */
   readonly consumerName: string;
-  /** Of the upstream stream as last known; '' when unknown. */
+  /** The last known identity of the upstream stream; '' if it is unknown. */
   readonly identity: string;
   /** Where the consumer starts, with its filters: asked for at each attempt. */
   start(): Partial<ConsumerConfig>;
-  /** The consumer is there, behind `delivered`. Returns the last sequence that is needed no more. */
+  /** Called when the consumer exists and continues after `delivered`. Returns the last sequence that is no longer needed. */
   onOpen(delivered: number, identity: string): number;
   /** The message as this stream is to have it. */
   convert(msg: UpstreamMsg, inflow: SourceInflow): SourcedMsg;
   /** The message was staged, or is not needed, and so were those before it; see InflowEvents. */
   onTaken(origin: number, sequence: number): void;
-  /** The upstream stream is another one than before. */
+  /** Called when the upstream stream was replaced by another one. */
   onRecreated(): void;
 }
 
@@ -107,7 +107,7 @@ export class Upstream {
   refusal: { reason: string; lag: number } | undefined;
   /** Messages of the origin behind the last delivery. */
   private pending = 0;
-  /** What is needed no more: the last sequence of the upstream stream that came, or that was known before. */
+  /** The last sequence of the upstream stream that was received or known before. Nothing up to it is needed any more. */
   private streamSequence = 0;
   /** The last delivery of the consumer, in both numberings. It may be behind what is known here. */
   private consumerSequence = 0;
@@ -120,7 +120,7 @@ export class Upstream {
   private eventSub: Subscription | undefined;
   private deliverSub: Subscription | undefined;
   private replySub: Subscription | undefined;
-  /** Of the state: when to ask, or how long to wait for the answer. */
+  /** Depending on the state, the delay before the next request or the timeout of the response. */
   private timer: Timer | undefined;
   private health: Timer | undefined;
   private hurried = false;
@@ -128,7 +128,7 @@ export class Upstream {
   private lastContactMs: number | undefined;
   /** When there was reason to believe that the consumer is gone. */
   private suspectedMs = Number.NEGATIVE_INFINITY;
-  /** What the other server is asked to know; lowered for older ones. */
+  /** The API level that is required of the other server. It is lowered for older servers. */
   private askedLevel = 0;
 
   constructor(stream: StreamView, rules: UpstreamRules) {
@@ -157,7 +157,8 @@ export class Upstream {
     this.stream.account.js.upstreams.add(this);
     const { external, name } = this.rules.source;
     const events = wireSubject(`$JS.EVENT.ADVISORY.STREAM.*.${name}`);
-    // Its server may share our account: then it tells of its streams. Nobody has checked the name of such a one.
+    // If the origin's server shares our account, it publishes advisories of its streams. The name of an external stream is not
+    // validated.
     if (external !== undefined && isValidSubject(events)) {
       this.eventSub = this.client.subscribe(events, () => this.hurry());
     }
@@ -173,14 +174,14 @@ export class Upstream {
     this.stream.account.js.upstreams.delete(this);
   }
 
-  /** What came last is lost: begins again behind what is durable. */
+  /** Called when the latest messages were lost. Starts again after the last durable one. */
   retry(): void {
     if (this.state === 'open') this.again();
   }
 
   /**
-   * The origin may be there now, or be another one: what waits after failures, or for an answer, waits no longer, and
-   * who has a consumer there looks after its heartbeats.
+   * Called when the origin may have appeared or been replaced. Cuts short a retry delay or the wait for a response, and watches
+   * the heartbeats of an open consumer.
    */
   hurry(): void {
     this.suspectedMs = this.host.clock.monotonicMs();
@@ -202,7 +203,7 @@ export class Upstream {
     return this.stream.account.client;
   }
 
-  /** Ends the link, whatever state it is in; the consumer there goes by itself. */
+  /** Ends the link in any state. The consumer at the origin expires by itself. */
   private cancel(): void {
     this.timer?.clear();
     this.timer = undefined;
@@ -215,7 +216,7 @@ export class Upstream {
     this.consumer = '';
   }
 
-  /** Asks, as soon as that is polite. */
+  /** Sends a new request as soon as the retry pace allows. */
   private again(): void {
     this.cancel();
     this.state = 'waiting';
@@ -227,7 +228,7 @@ export class Upstream {
       };
       // Many sources ask at about the same time, and the consumers are often made on this server.
       const inTurn = (): Promise<void> => turnsOfAccount(this.stream.account).next().then(begin);
-      // What is staged may still fail: then it is asked for again.
+      // Staged messages may still fail, and must then be requested again.
       void this.stream.store.settled().then(inTurn, inTurn);
     });
   }
@@ -278,7 +279,7 @@ export class Upstream {
     const receivers = isClosedSubject(subject) ? 0 : this.client.publish(subject, payload, rest);
     this.pace.asked(receivers);
     if (receivers > 0) return;
-    // A link or a reload may bring somebody in a moment; in the end somebody should know.
+    // A new link or a reload may soon bring a responder, so this is reported only after several attempts.
     if (this.pace.unheard >= unheardMax) {
       this.error = this.setupFailed(`no responders on ${utf8FromLatin1(subject)}`);
     }
@@ -414,7 +415,7 @@ export class Upstream {
     );
   }
 
-  /** There may be room for it when it comes again. Who fills a work queue from a source expects that. */
+  /** There may be capacity when the message comes again. Users who fill a work queue from a source expect that. */
   private onRefused({ message }: Error): void {
     const { account, config } = this.stream;
     const { kind, source } = this.rules;
@@ -428,7 +429,7 @@ export class Upstream {
   }
 
   private onHeartbeat(header: Buffer): void {
-    // What was refused has not come again: the origin does not have it any more.
+    // The refused message has not come again, so the origin no longer has it.
     if (this.refusal !== undefined) [this.refusal, this.lag] = [undefined, 0];
     const last = Number(headerValue(header, 'Nats-Last-Consumer') ?? '0');
     if (last > 0 && last !== this.consumerSequence) this.again();
@@ -436,8 +437,8 @@ export class Upstream {
   }
 
   /**
-   * A consumer that began before what is known here is told how far it is itself, or it would wait for
-   * acknowledgements below that for ever.
+   * A consumer that began before the sequence known here is told its own position. Otherwise it would wait for ever for
+   * acknowledgements below that.
    */
   private onFlowControl(reply: string): void {
     const sequence = this.deliveredSequence || this.streamSequence;

@@ -51,7 +51,7 @@ import type { StreamContext, StreamPart } from './stream-context.ts';
 import { StreamTimers } from './stream-timers.ts';
 
 const msgIdOnly = 1 << headers.msgId;
-/** Old message ids forgotten per commit. */
+/** The number of old message ids that are forgotten per commit. */
 const dedupeSweep = 256;
 
 export class StreamIngest implements StreamPart, IngestContext {
@@ -61,7 +61,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   readonly responses: PublishResponses;
   readonly refusals: RefusalStreak;
   readonly clock: IngestClock;
-  /** Of the last message, staged ones included; '' when it had none. */
+  /** The id of the last message, staged ones included; '' if it had none. */
   lastMsgId = '';
   private readonly timers: StreamTimers;
   readonly stager: Stager;
@@ -95,8 +95,8 @@ export class StreamIngest implements StreamPart, IngestContext {
   // ---- life ----
 
   /**
-   * Finds out what a restart forgot: the last message id and those within the window. Before `start`; those of the
-   * server's own may come from now on.
+   * Recovers the last message id and the ids within the duplicate window after a restart. Call it before `start`. The
+   * server's own messages may arrive from now on.
    */
   async recover(): Promise<void> {
     await recoverMsgIds(this);
@@ -109,7 +109,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.clock.startAfter(store.stagedLastTimeHi, store.stagedLastTimeLo);
   }
 
-  /** From now on messages come in. */
+  /** Starts receiving messages. */
   start(): void {
     this.listens = true;
     this.subscribe();
@@ -129,7 +129,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.subscribe();
   }
 
-  /** Other servers are told to send no more. What is on its way is still taken, until the stream ends to lead. */
+  /** Tells other servers to send no more messages. Those on their way are still accepted until the stream stops leading. */
   withdraw(): void {
     if (!this.listens || this.scope === scopes.here) return;
     this.unsubscribe();
@@ -143,7 +143,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     return this.deferred.hold();
   }
 
-  /** Another leader decides what becomes of the messages that were proposed: their publishers hear nothing. */
+  /** Another leader decides the fate of the proposed messages, so their publishers get no response. */
   abandon(): void {
     this.validator.atomic.clear();
     this.validator.fast.clear();
@@ -187,7 +187,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     if (!rules.allowFast) this.validator.fast.clear();
   }
 
-  /** Whoever published before gets an answer: what is staged comes to its end first. */
+  /** Finishes the staged messages first, so that every earlier publisher gets a response. */
   async stop(deleted: boolean): Promise<void> {
     this.unsubscribe();
     this.timers.stop();
@@ -203,7 +203,7 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   // ---- the hot path ----
 
-  /** A message that breaks its judging costs that message, not the server. */
+  /** An exception while validating a message fails only that message, not the server. */
   private takeOrRefuse(from: Connection | null, msg: InboundMsg): boolean {
     try {
       return this.take(from, msg);
@@ -275,7 +275,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     return sequence;
   }
 
-  /** What the message's sizes alone exclude, and too much that waits. */
+  /** Refuses a message because of its sizes alone, or because too much is waiting. */
   private plainError(subject: number, header: number, size: number): ApiError | undefined {
     const { maxMsgSize, file } = this.rules;
     if (this.isFull()) return publishErrors.tooManyRequests;
@@ -286,7 +286,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     return header > headerMax ? publishErrors.headerTooLarge : undefined;
   }
 
-  /** What the account's limits and discard new say; undefined: there is room. */
+  /** Checks the account's limits and discard new. Returns undefined if there is capacity. */
   private capacityError(subject: string, header: number, payload: number): ApiError | undefined {
     const size = recordSize(subject.length, header, payload);
     return (
@@ -328,8 +328,9 @@ export class StreamIngest implements StreamPart, IngestContext {
   // ---- everything else ----
 
   /**
-   * A device names the reply subject on which it may not be acknowledged (mqtt/inbound/device-rights.ts); an import or
-   * a gateway may have replaced it. So only there the header counts in another message into which a client has copied it.
+   * An MQTT device's header names the reply subject on which it must not be acknowledged (mqtt/inbound/device-rights.ts). An
+   * import or a gateway may have replaced that subject. So if a client copies the header into another message, it has an
+   * effect only in those two cases.
    */
   private replyOf(inbound: InboundMsg): string {
     const { scan } = this;
@@ -372,10 +373,10 @@ export class StreamIngest implements StreamPart, IngestContext {
     if (!this.takeOrRefuse(null, buildMsg(subject, reply, payload, header))) ownWrites.take(reply);
   }
 
-  /** Takes a message of the server's own, perhaps later: its inflow hears of it. */
+  /** Accepts one of the server's own messages, perhaps later. Its inflow is notified of the result. */
   publishInternal(msg: InternalMsg): void {
     if (this.stream.closed || this.stream.replica?.group.leads === false) return;
-    // Written out: a spread takes a tenth of the time of a message that comes from another stream.
+    // The fields are listed, because a spread takes a tenth of the time spent on a message from another stream.
     const { subject, header, payload, sequence, timeHi, timeLo, inflow, origin, isMarker } = msg;
     this.deferred.add({
       subject,
@@ -408,7 +409,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     return this.mayStore(size);
   }
 
-  /** What is left to be checked before a message is staged. */
+  /** The last checks before a message is staged. */
   checkLast(c: Candidate): ApiError | undefined {
     return this.accountError(c) ?? checkTtl(c, this.rules);
   }
@@ -420,7 +421,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     return this.stream.store.stagedLastSequence;
   }
 
-  /** Of a stream that discards new messages: what there is room for. */
+  /** The remaining capacity of a stream that discards new messages. */
   batchCapacity(): BatchCapacity | undefined {
     if (!this.rules.discardNew) return undefined;
     const { store, config } = this.stream;

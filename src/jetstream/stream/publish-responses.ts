@@ -1,7 +1,7 @@
 /**
- * What a stream sends to its publishers, in the order in which it was decided: acknowledgements, errors, republished
- * messages. An entry leaves when the sequence that it depends on is on disk, and the messages that it
- * pushes out, by a limit or as a rollup, are removed.
+ * Sends a stream's output to its publishers in the order in which it was decided: acknowledgements, errors, republished
+ * messages. An entry is sent when the sequence that it depends on is on disk, and the messages that it pushes out, by a limit
+ * or as a rollup, are removed.
  */
 
 import { goJson } from '../../base/go-json.ts';
@@ -20,13 +20,13 @@ const tooManyHeader = Buffer.from('NATS/1.0 429 Too Many Requests\r\n\r\n', 'lat
 
 export class PublishResponses {
   readonly queue = new ReplyQueue();
-  /** The stream acknowledges. */
+  /** Whether the stream sends acknowledgements. */
   on = true;
   private readonly stream: StreamView;
   readonly writer: ReplyWriter;
   /** The highest sequence that is durable or will never be. */
   private applied = 0;
-  /** Sequences were skipped: the store tells of them by its state only. */
+  /** Sequences were skipped. The store shows that only in its state. */
   skips = false;
   /** Sequences of messages whose rollup is under way, ascending. */
   private readonly gates: number[] = [];
@@ -50,7 +50,7 @@ export class PublishResponses {
     return this.applied;
   }
 
-  /** The sequence that has to be durable before anybody hears what the tail looks like. */
+  /** The sequence that must be durable before a response may reveal the state of the tail. */
   waitFor(): number {
     const { store } = this.stream;
     return store.stagedCount === 0 ? 0 : store.stagedLastSequence;
@@ -81,8 +81,8 @@ export class PublishResponses {
   }
 
   /**
-   * Tells the error once what it was judged against is durable. With strong reads a compare-and-set is refused only by who is
-   * sure to lead; later responses may overtake it.
+   * Sends the error once the state that caused it is durable. With strong reads, a compare-and-set is refused only after
+   * leadership is confirmed, so later responses may overtake it.
    */
   error(reply: string, error: ApiError): void {
     if (!this.on || reply === '') return;
@@ -114,27 +114,27 @@ export class PublishResponses {
     this.askFlush();
   }
 
-  /** A message that is void when what it waits for fails. `subject` is latin1 of its bytes. */
+  /** Queues a message that is dropped if the sequence it waits for fails. `subject` is latin1 of its bytes. */
   later(subject: string, waitFor: number, text: string): void {
     if (subject === '') return;
     this.queue.message(replyKinds.message, waitFor, 0, subject, Buffer.from(text, 'utf8'));
     this.askFlush();
   }
 
-  /** Nothing from this sequence on is told before the promise is settled. */
+  /** Holds back all responses from this sequence on until the promise is settled. */
   holdFor(sequence: number, rollup: Promise<unknown>): void {
     this.gates.push(sequence);
     const open = (): void => {
       this.gates.splice(this.gates.indexOf(sequence), 1);
       if (!this.stopped) this.flush();
     };
-    // It fails with its commit, of which everybody hears.
+    // A rollup fails only with its commit, and that failure is reported to all publishers.
     rollup.then(open, open);
   }
 
   // ---- when it is said ----
 
-  /** What waits for nothing leaves at the end of the turn. */
+  /** Responses that wait for nothing are sent at the end of the turn. */
   askFlush(): void {
     if (this.flushAsked) return;
     this.flushAsked = true;
@@ -146,7 +146,7 @@ export class PublishResponses {
 
   private flush(): void {
     const { store } = this.stream;
-    // Sequences that failed, or were given to nothing, are nothing to wait for.
+    // Do not wait for sequences that failed or have no message.
     if (store.stagedCount === 0) this.applied = store.stagedLastSequence;
     const gate = Math.min(this.gates[0] ?? Number.POSITIVE_INFINITY, store.unconfirmedFrom);
     this.queue.flush(gate > this.applied ? this.applied : gate - 1, this.writer);
@@ -167,7 +167,7 @@ export class PublishResponses {
     this.applied = this.stream.store.stagedLastSequence;
   }
 
-  /** Nothing is staged any more. What waits for something still will not come to be. */
+  /** Called when nothing is staged any more. Responses that still wait for a sequence will never get it. */
   stop(): void {
     this.flush();
     this.stopped = true;

@@ -45,7 +45,7 @@ export class PublishValidator implements LateHost {
     return this.ingest.stream.closed;
   }
 
-  /** Judges and stages a message, and tells its inflow. Throws ColdRead. */
+  /** Validates and stages a message, and notifies its inflow. Throws ColdRead. */
   process(msg: DeferredMsg): void {
     const { inflow, sequence } = msg;
     const { store } = this;
@@ -81,7 +81,7 @@ export class PublishValidator implements LateHost {
     return undefined;
   }
 
-  /** Why it was not taken. */
+  /** Returns the error if the message was not accepted. */
   private processSingle(c: Candidate, place: DeferredMsg): ApiError | undefined {
     const { rules, responses, stager } = this.ingest;
     const { traced } = place;
@@ -124,7 +124,7 @@ export class PublishValidator implements LateHost {
     return true;
   }
 
-  /** The message is only traced: what would become of it? */
+  /** Validates a message that is only traced, to report what would happen to it. */
   validateOnly(inbound: InboundMsg): boolean {
     const traced = this.ingest.deliverer.trace?.addJetStream(this.ingest.stream.name);
     if (this.ingest.stream.closed || traced === undefined) return true;

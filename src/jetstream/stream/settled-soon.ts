@@ -8,7 +8,7 @@
 import { startWait } from '../../platform/waits.ts';
 import type { StreamContext } from './stream-context.ts';
 
-/** Longer than a healthy disk needs for two groups, shorter than clients wait for an answer. */
+/** Longer than a healthy disk needs for two commit batches, and shorter than clients wait for a response. */
 const waitMaxMs = 500;
 
 export function settledSoon({
@@ -19,7 +19,7 @@ export function settledSoon({
   if (replica?.isBehindLog) return replica.caughtUp();
   const wait = startWait<void>(account.host.timers, waitMaxMs, () => {});
   const done = (): void => wait.end();
-  // What the disk refused is gone, and its publisher told.
+  // Messages that the disk refused are dropped, and their publishers were told.
   store.settled().then(done, done);
   return wait.result;
 }

@@ -1,6 +1,6 @@
 /**
- * Stages messages that passed every check, with all that hangs on them in the same commit: rollups, schedules, the
- * message ids, the copy that is republished. Knows what the staged end of the stream holds.
+ * Stages validated messages, with everything that belongs in the same commit: rollups, schedules, the message ids,
+ * and the copy that is republished. It also tracks the staged end of the stream.
  */
 
 import { nanosToBigInt, nanosWithin, secondsOf, setNanosFromBigInt } from '../../base/nanos.ts';
@@ -22,7 +22,7 @@ import { replyKinds } from './reply-queue.ts';
 
 type IngestView = Pick<IngestContext, 'stream' | 'rules' | 'responses' | 'clock' | 'noteMsgId'>;
 
-/** The message to stage; one record for all. */
+/** The message to stage. One object is reused for all messages. */
 export class StagedMsg implements NewMsg {
   subject = '';
   header: Buffer | undefined = undefined;
@@ -39,7 +39,7 @@ export class StagedMsg implements NewMsg {
   expectsMsgId = false;
   batch: BatchPlace | undefined = undefined;
 
-  /** The next message, of which nothing special is known. Its time stays. */
+  /** Resets the object for a message without special properties. Its time is kept. */
   setPlain(subject: string, header: Buffer | undefined, payload: Buffer): void {
     this.subject = subject;
     this.header = header;
@@ -71,7 +71,7 @@ interface RememberedMsg extends LastMessage {
   readonly sequence: number;
 }
 
-/** Stands for a message that cannot be read: no counter begins anew over it. */
+/** Stands for a message that cannot be read, so that no counter restarts from zero because of it. */
 const damagedMsg: LastMessage = { header: undefined, payload: emptyPayload };
 /** Seconds since 1970 as far as they go in 32 bits: the year 2106. */
 const expiryMax = 0xffff_ffff;
@@ -97,7 +97,7 @@ export class Stager {
     return this.ingest.rules;
   }
 
-  /** Nobody listens: the sequence is used, nothing is stored. */
+  /** For a message without interest: its sequence is used up, and nothing is stored. */
   skip(c: Candidate, place: Place): void {
     const { ingest, msg } = this;
     const { store, replica, host } = ingest.stream;
@@ -148,7 +148,7 @@ export class Stager {
     this.finish(c, sequence, 1);
   }
 
-  /** What a mirror's origin does not have is missing here, too. */
+  /** Skips the sequences that a mirror's origin does not have. */
   private skipThrough(sequence: number): void {
     const { store } = this.ingest.stream;
     store.stageSkip(sequence, store.stagedLastTimeHi, store.stagedLastTimeLo);
@@ -167,7 +167,7 @@ export class Stager {
     return this.rules.allowRollup && this.ingest.stream.replica === undefined;
   }
 
-  /** Removes what the message stands for. `keep`: the message itself, if it was stored. */
+  /** Removes the messages that the rollup replaces. `keep` is the rollup itself, if it was stored. */
   private rollUp(c: Candidate, sequence: number, keep: number): void {
     if (c.rollup === 'sub') this.rollUpSubject(c.subject, sequence, keep);
     else if (c.rollup === 'all' && keep === 0) this.purge('', sequence, 0);

@@ -1,7 +1,6 @@
 /**
- * What happens in a stream because time goes by: messages expire by age or TTL, subjects get their markers,
- * schedules produce messages. The store says when something is due; here are the timers. Work is done in
- * pieces: what one call leaves is done after the commit of what it staged.
+ * The timers of a stream: messages expire by age or TTL, subjects get their markers, and schedules produce messages. The store says
+ * when something is due. Work is done in pieces: what one call leaves is done after the commit of what it staged.
  */
 
 import { formatDuration } from '../../base/duration.ts';
@@ -21,9 +20,9 @@ type StreamView = Pick<
 >;
 type IngestView = Pick<IngestContext, 'rules' | 'dedupe'>;
 
-/** Timers fire no more often, so that a stream whose messages end one by one commits in groups. */
+/** The shortest time between expiries, so that messages that expire one by one are committed in batches. */
 const expiryGapMs = 100;
-/** A replica that waits for its leader to say what has expired looks again after. */
+/** How soon a replica checks again while it waits for its leader to decide what has expired. */
 const expiryRetryMs = 250;
 const scheduleGapMs = 20;
 /** A schedule that is due already, or soon, waits so long, as in nats-server. */
@@ -43,7 +42,7 @@ class Alarm {
   private dueMs = Number.POSITIVE_INFINITY;
   private lastRunMs = 0;
 
-  /** `gapMs` from one run to the next, `delayMs` from now, at least. */
+  /** Runs are at least `gapMs` apart, and at least `delayMs` from now. */
   constructor(stream: StreamView, gapMs: number, delayMs: number, run: () => void) {
     this.stream = stream;
     this.gapMs = gapMs;
@@ -88,7 +87,7 @@ export class StreamTimers implements StreamPart {
   /** The last call of `expire` left something. */
   private expiring = false;
   private producing = false;
-  /** Commits that failed, ever. */
+  /** The total number of failed commits. */
   private failures = 0;
   private isStarted = false;
   private readonly time = { hi: 0, lo: 0 };
@@ -147,14 +146,14 @@ export class StreamTimers implements StreamPart {
   private arm(): void {
     const { ingest } = this;
     const { store, closed, host } = this.stream;
-    // Nothing is due before the time is known, which `onClockSet` tells.
+    // Nothing is due until the time is known, which `onClockSet` announces.
     if (closed || host.clock.doubtMs === Number.POSITIVE_INFINITY) return;
     this.expiry.set(store.nextExpiryMs());
     this.msgIds.set(ingest.dedupe.nextExpiryMs);
     if (ingest.rules.allowSchedules && !this.producing) this.schedules.set(store.nextScheduleMs());
   }
 
-  /** The time that has certainly come. */
+  /** The latest time that has certainly been reached. */
   private readTime(): bigint {
     const { clock } = this.stream.host;
     const ns = clock.doubtMs ? BigInt(Math.floor(certainMs(clock))) * 1_000_000n : clock.nowNs();
@@ -185,7 +184,7 @@ export class StreamTimers implements StreamPart {
     this.readTime();
     const before = store.stagedCount;
     const more = store.expire(this.time.hi, this.time.lo);
-    // Without anything staged there is no commit to go on after.
+    // If nothing was staged, there is no commit after which to continue.
     const hasStaged = store.stagedCount > before;
     this.expiring = more && hasStaged;
     if (this.expiring) return;
@@ -199,7 +198,7 @@ export class StreamTimers implements StreamPart {
     if (hasLoaded === true && isTimeKnown && !this.expiring) this.expire(true);
   }
 
-  /** A subject whose last message went by itself gets a message that says so. */
+  /** Publishes a marker for each subject whose last message has expired. */
   private publishMarkers(): void {
     const { ingest } = this;
     const ttl = formatDuration((ingest.rules.markerTtlNs / 1_000_000_000n) * 1_000_000_000n);

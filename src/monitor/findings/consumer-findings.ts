@@ -11,10 +11,10 @@ import { assetText, counted, digits, spanText } from './wording.ts';
 
 export interface ConsumerCase {
   readonly facts: ConsumerFacts;
-  /** Both by the clock of its leader. */
+  /** Both times are by the clock of its leader. */
   readonly nowMs: number;
   readonly startMs: number;
-  /** Of the last message of its stream; 0: unknown. */
+  /** When the last message of its stream was stored; 0 if that is unknown. */
   readonly lastStoredMs: number;
   readonly stalledAfterMs: number;
   readonly lasting: Lasting;
@@ -22,9 +22,9 @@ export interface ConsumerCase {
 
 type Diagnosis = [kind: FindingKind, cause: string, remedy: string];
 
-/** A message that has come so often is a finding also while others get through. */
+/** A message that was delivered this often is a finding, even while others get through. */
 const deliveriesMax = 5;
-/** A lag must have grown for so many times `stalled_after`, and by so many messages. */
+/** A lag must have grown for this many `stalled_after` periods, and by this many messages. */
 const growthMin = { rises: 5, messages: 100 } as const;
 
 export function consumerFinding(one: ConsumerCase): Finding | undefined {
@@ -68,12 +68,12 @@ function whyStalled(one: ConsumerCase): Diagnosis | undefined {
   return lag > 0 && unacked === 0 ? stalled(one) : undefined;
 }
 
-/** Others get through, and one message does not. */
+/** Finds a message that keeps failing while others get through. */
 function heldUp(one: ConsumerCase): Diagnosis | undefined {
   const { blocking, oldest } = one.facts;
   const isFailing = oldest !== undefined && oldest.deliveries >= deliveriesMax && hasWaited(one);
   if (blocking !== undefined) {
-    // An older tnatsd does not tell since when.
+    // An older tnatsd does not report since when.
     const hasLasted =
       blocking.sinceMs > 0
         ? one.nowMs - blocking.sinceMs >= one.stalledAfterMs
@@ -139,7 +139,7 @@ function notPulled(one: ConsumerCase): Diagnosis | undefined {
   // A pull that is refused never waits. A message that was put off by a nak is not due yet.
   if (pulledAgoMs !== undefined && pulledAgoMs < one.stalledAfterMs)
     return lag > 0 ? stalled(one) : undefined;
-  // The one ends by itself, and a device may sleep.
+  // An ephemeral consumer ends by itself, and an MQTT device may sleep.
   if (!isDurable || stream.startsWith('$MQTT_')) return undefined;
   const nobody = isPush ? 'no client is subscribed to its deliver subject' : 'no client is pulling';
   return [

@@ -4,7 +4,10 @@ import { type Finding, finding, type Place } from './finding.ts';
 import type { Lasting } from './lasting.ts';
 import { assetText } from './wording.ts';
 
-/** Several servers declare the same: the first counts. While a cluster forms or reloads, one is missing for moments. */
+/**
+ * If several servers declare the same asset, the first one counts. While a cluster forms or reloads, an asset may be
+ * missing briefly.
+ */
 export function declaredMissing(
   servers: ReadonlyMap<string, ServerFacts>,
   lasting: Lasting,

@@ -41,7 +41,7 @@ interface Examined {
 
 const ofLostServers: readonly FindingKind[] = ['no_leader', 'stream_offline', 'consumer_offline'];
 
-/** In the order of their kinds. Each row learns of its first one. */
+/** Returns the findings in the order of their kinds, and sets each row's first finding. */
 export async function examine(
   context: MonitorContext,
   survey: Survey,

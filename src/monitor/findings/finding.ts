@@ -1,4 +1,4 @@
-/** What can be found wrong. The page and the doctor import this file, so it imports nothing. */
+/** The kinds of findings. The page and the doctor import this file, so it imports nothing. */
 
 export type Severity = 'critical' | 'warning';
 
@@ -51,7 +51,7 @@ export const findingKinds = {
 
 export type FindingKind = keyof typeof findingKinds;
 
-/** What a finding is about. */
+/** The server, account, stream or consumer that a finding is about. */
 export interface Place {
   server?: string | undefined;
   account?: string | undefined;

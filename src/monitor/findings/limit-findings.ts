@@ -1,11 +1,11 @@
-/** What is about to run out: room, connections, or the time of a certificate or JWT. */
+/** Findings about resources that are about to run out: storage, connections, or the validity of a certificate or JWT. */
 import type { EndFacts, LimitFacts, ServerFacts } from '../survey/facts.ts';
 import { noticeMs } from '../survey/own-ends.ts';
 import { type Finding, finding } from './finding.ts';
 import { digits, sizeText, spanText } from './wording.ts';
 
 const fullShare = 0.9;
-/** However little the store has. */
+/** This applies however small the store is. */
 const freeBytesMin = 128 * 2 ** 20;
 
 const renewals = new Map([
@@ -13,7 +13,7 @@ const renewals = new Map([
   ['user', 'give it to its clients'],
 ]);
 
-/** Several servers tell of one account: the first counts. */
+/** If several servers report the same account, the first one counts. */
 export function nearLimits(servers: ReadonlyMap<string, ServerFacts>): Iterable<Finding> {
   const found = new Map<string, Finding>();
   for (const [server, { limits }] of servers) {
@@ -25,7 +25,7 @@ export function nearLimits(servers: ReadonlyMap<string, ServerFacts>): Iterable<
   return found.values();
 }
 
-/** The same for one JWT. */
+/** If several servers report the same JWT, the first one counts. */
 export function nearEnds(servers: ReadonlyMap<string, ServerFacts>): Iterable<Finding> {
   const found = new Map<string, Finding>();
   for (const [server, { ends: all, nowMs }] of servers) {

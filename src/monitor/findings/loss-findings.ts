@@ -9,7 +9,7 @@ import { assetText, counted, digits, spanText } from './wording.ts';
 
 /** A loss stays a finding for so many times `stalled_after`, so that a look a few minutes later still sees it. */
 const rememberedFactor = 10;
-/** So many messages in a row are more than a few bad ones. */
+/** This many given-up messages in a row are more than a few bad messages. */
 const givenUpMin = 5;
 /** The same with acknowledged messages in between. */
 const givenUpAmongOthersMin = 10;
@@ -37,7 +37,7 @@ export function streamQuarantined(server: string, account: string, stream: strin
   );
 }
 
-/** Of a leader. */
+/** Takes the row of a stream's leader. */
 export function* streamLosses(
   row: StreamRow,
   lasting: Lasting,
@@ -72,7 +72,7 @@ export function* streamLosses(
   );
 }
 
-/** Of a leader. */
+/** Takes the row of a consumer's leader. */
 export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Generator<Finding> {
   const { account, stream, name: consumer, missed, reportedMs } = row;
   const place = { account, stream, consumer };
@@ -107,7 +107,7 @@ function howGivenUp(row: ConsumerRow, stalledAfterMs: number): string | undefine
   return `${digits(share.count)} of ${counted(share.among, 'message')} (${percent} %) at max_deliver, the last one ${spanText(reportedMs - share.lastMs)} ago`;
 }
 
-/** Of a leader. */
+/** Takes the row of a stream's leader. */
 export function* streamDiscards(row: StreamRow, stalledAfterMs: number): Generator<Finding> {
   const { account, name: stream, discarded, reportedMs } = row;
   // MQTT stores a message before it knows whether a session needs it.
@@ -121,7 +121,7 @@ export function* streamDiscards(row: StreamRow, stalledAfterMs: number): Generat
   );
 }
 
-/** Of the leader of an origin. The copy may be in another cluster, so the place is the origin. */
+/** Takes the row of an origin's leader. The copy may be in another cluster, so the finding's place is the origin. */
 export function* copierLosses(row: StreamRow, stalledAfterMs: number): Generator<Finding> {
   const { lastSequence, reportedMs } = row;
   const place = { account: row.account, stream: row.name };

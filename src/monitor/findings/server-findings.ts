@@ -1,4 +1,4 @@
-/** What is wrong with a server. */
+/** Findings about a server. */
 
 import type { ServerFacts } from '../survey/facts.ts';
 import type { ServerRow } from '../survey/rows.ts';
@@ -7,7 +7,7 @@ import type { Lasting } from './lasting.ts';
 import { streamQuarantined } from './loss-findings.ts';
 import { counted, digits, namesText, spanText } from './wording.ts';
 
-/** `row` has what is down with it, if that is known. */
+/** `row` has the streams and consumers that are down with it, if that is known. */
 export function serverOffline(server: string, loss: string, row: ServerRow | undefined): Finding {
   const { downStreams = 0, downConsumers = 0 } = row ?? {};
   const down = `. As a result, ${counted(downStreams, 'stream')} and ${counted(downConsumers, 'consumer')} are unavailable`;

@@ -1,4 +1,4 @@
-/** What the detailed /healthz of another server says about each of its replicas. nats-server sends the same document. */
+/** Reads the state of each replica of another server from its detailed /healthz. nats-server sends the same document. */
 import { type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import type { GroupName } from './stop-verdict.ts';
 

@@ -44,7 +44,8 @@ export function stopVerdict(server: string, groups: readonly OwnGroup[]): StopVe
   const unavailable: GroupName[] = [];
   for (const { name, quorum, others } of groups) {
     const notReady = others.filter(({ error }) => error !== undefined);
-    // No moment is better for a group that needs all its members than one at which all are ready.
+    // For a group that needs all its members, the best moment is one at which all of them are
+    // ready.
     const needed = Math.min(quorum, others.length);
     if (others.length - notReady.length < needed) atRisk.push({ ...name, not_ready: notReady });
     else if (needed < quorum) unavailable.push(name);

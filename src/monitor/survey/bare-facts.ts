@@ -1,17 +1,20 @@
-/** The facts of a stream or consumer of which only the configuration is known. Whoever knows more fills them in. */
+/**
+ * The facts of a stream or consumer of which only the configuration is known. Callers that know more fill in the
+ * rest.
+ */
 
 import { isText, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { stalledAfterKey } from '../../jetstream/config/feature-keys.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { type ConsumerFacts, listedMax, type StreamFacts } from './facts.ts';
 
-/** Of a number or bigint. What is none, or negative as "no limit" is, gives 0. */
+/** Converts a number or bigint. Any other value gives 0, as does a negative one, which means "no limit". */
 export function amountOf(value: unknown): number {
   const amount = typeof value === 'bigint' ? Number(value) : value;
   return typeof amount === 'number' && amount > 0 && amount < 2 ** 65 ? amount : 0;
 }
 
-/** Of RFC 3339; 0 for Go's zero time. */
+/** Parses a time in RFC 3339. Go's zero time gives 0. */
 export const timeMsOf = (value: unknown): number => amountOf(Date.parse(textOf(value)));
 
 const textsOf = (value: unknown): string[] => listOf(value).slice(0, listedMax).filter(isText);

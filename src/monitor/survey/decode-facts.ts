@@ -1,4 +1,7 @@
-/** Facts as another tnatsd has sent them. They may be anything: what has another type counts as empty, and all is cut to size. */
+/**
+ * Decodes facts that another tnatsd has sent. They are untrusted: a value of the wrong type counts as empty, and all are limited
+ * in size.
+ */
 import { isObject, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { amountOf } from './bare-facts.ts';
 import {

@@ -1,7 +1,8 @@
 /**
- * What one server reports of itself, its streams and its consumers. Findings and the lists of the dashboard are made from
- * these alone, so they are the same for this server, for another tnatsd and for a nats-server. The page imports this file,
- * so it imports nothing. Times are milliseconds since 1970 by the clock of the server that reports; 0 is never, or no limit.
+ * The facts that one server reports about itself, its streams and its consumers. Findings and the lists of the dashboard are
+ * made from these alone, so they are the same for this server, for another tnatsd and for a nats-server. The page imports
+ * this file, so it imports nothing. Times are milliseconds since 1970 by the clock of the server that reports; 0 is never,
+ * or no limit.
  */
 
 export interface ReplicaFacts {
@@ -9,7 +10,7 @@ export interface ReplicaFacts {
   current: boolean;
   offline: boolean;
   lag: number;
-  /** Changes when it gets further. */
+  /** Changes when the replica makes progress. */
   position: number;
 }
 
@@ -28,7 +29,7 @@ export interface UpstreamFacts {
   error: string;
   /** Why the stream does not take its next message. Empty: it does; nats-server does not tell. */
   refusal: string;
-  /** Since it was heard; undefined: never. */
+  /** The time since the last contact; undefined if there never was any. */
   silentMs: number | undefined;
 }
 
@@ -104,7 +105,7 @@ export interface ConsumerFacts extends AssetFacts {
   waiting: number;
   /** Since the last pull request, also one that was refused. Undefined: none came; nats-server does not tell. */
   pulledAgoMs: number | undefined;
-  /** Where messages go, as wire subjects. They leave the system account in no document. */
+  /** The wire subjects to which messages are delivered. No document shows them outside the system account. */
   inboxes: string[];
   deliveries: number;
   deliveredSequence: number;
@@ -120,7 +121,7 @@ export interface ConsumerFacts extends AssetFacts {
    * `sinceMs`: since when it awaits its acknowledgement; 0: it was not sent, or that is not known.
    */
   blocking: { sequence: number; held: number; isFull: boolean; sinceMs: number } | undefined;
-  /** Its own, by its metadata; 0: that of the server that is asked. */
+  /** The consumer's own value, from its metadata. With 0, the value of the server that is asked applies. */
   stalledAfterMs: number;
   /** Messages that limits of the stream took before they were acknowledged. nats-server tells neither this nor the next. */
   missed: Streak | undefined;
@@ -190,7 +191,7 @@ export interface ServerFacts {
   reloadFailedMs: number;
   missingDeclared: MissingDeclared[];
   quarantined: { account: string; stream: string }[];
-  /** The first reasons for which /healthz fails. `isOfAsset`: of a stream or consumer. */
+  /** The first reasons for which /healthz fails. `isOfAsset` marks those about a stream or consumer. */
   errors: { text: string; isOfAsset: boolean }[];
   errorCount: number;
   /** Known clusters without a connection. */
@@ -213,6 +214,6 @@ export interface Report {
   consumers: ConsumerFacts[];
 }
 
-/** Of each list inside of facts. */
+/** The longest that any list inside the facts may be. */
 export const listedMax = 32;
 export const inboxesMax = 8;

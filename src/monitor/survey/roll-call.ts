@@ -17,7 +17,7 @@ export interface Member {
   readonly name: string;
   /** Empty: unknown. */
   readonly id: string;
-  /** How it is lost; undefined: it is there. */
+  /** How the server was lost; undefined if it is reachable. */
   readonly loss: string | undefined;
 }
 
@@ -28,9 +28,9 @@ interface Response {
 
 const callEveryMs = 1000;
 const silentMs = 2000;
-/** Whoever wants to know for sure waits for a response that is not older. */
+/** A caller that needs certainty waits for a response that is at most this old. */
 const freshMs = 5000;
-/** A scrape a minute still learns from the one before. */
+/** Long enough that a scrape every minute can use the responses to the previous one. */
 const validMs = 150_000;
 /** A server that only routes knew may have been taken away on purpose. */
 export const rememberedMs = 600_000;
@@ -48,7 +48,7 @@ export class RollCall {
     this.context = context;
   }
 
-  /** As far as is known now, by name. Calls those that are due. */
+  /** The members as far as they are known now, by name. Sends a request to those that are due for one. */
   members(): Member[] {
     const members = new Map<string, Member>();
     for (const member of [...this.routed(), ...this.ofMetaGroup(), ...this.remembered()]) {
@@ -65,7 +65,7 @@ export class RollCall {
     await Promise.all(stale.flatMap(({ id }) => this.calls.get(id) ?? []));
   }
 
-  /** Of a member whose report has not come: it may have been lost since its last response. */
+  /** For a member whose report has not arrived, because it may have been lost since its last response. */
   async lossOf({ name }: Member): Promise<string | undefined> {
     const find = (): Member | undefined => this.members().find((one) => one.name === name);
     const member = find();
@@ -137,7 +137,7 @@ export class RollCall {
 
   private async call({ name, id }: Member): Promise<void> {
     const { context } = this;
-    // What was under way when it fell silent has arrived by then.
+    // Messages that were in transit when it fell silent have arrived by then.
     let halfway: number | undefined;
     const timer = context.timers.after(silentMs / 2, () => (halfway = this.msgsFrom(id)));
     const question = { subject: requestSubject(id, 'IDZ'), payload: '' };

@@ -9,7 +9,7 @@ export interface ServerRow {
   name: string;
   /** `missing`: it is there, and its report is not. `unasked`: the survey is of this server only. */
   state: 'examined' | 'offline' | 'missing' | 'unasked';
-  /** Of `offline` and `missing`. */
+  /** The reason for the states `offline` and `missing`. */
   reason: string;
   version: string;
   /** It has `durability: replicated` in force. */
@@ -25,7 +25,7 @@ export interface ServerRow {
 }
 
 export interface AssetRow extends AssetFacts {
-  /** Whose facts these are. Empty: nobody's, and only its configuration is known. */
+  /** The server that reported these facts. Empty if none did, and only the configuration is known. */
   server: string;
   /** `offline`: all that have a copy are lost. `missing`: no report has it. */
   presence: 'reported' | 'offline' | 'missing';
@@ -35,13 +35,13 @@ export interface AssetRow extends AssetFacts {
   /** When the facts were taken, by the clock of `server`. */
   reportedMs: number;
   rate: Rate;
-  /** The first that is about it. */
+  /** The kind of the first finding about it. */
   finding: FindingKind | undefined;
 }
 
 export interface StreamRow extends StreamFacts, AssetRow {
   consumers: number;
-  /** Of the consumer that is furthest behind. */
+  /** The lag of the consumer that is furthest behind. */
   lag: number;
 }
 

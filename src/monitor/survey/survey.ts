@@ -22,7 +22,7 @@ export const consumerKey = (account: string, stream: string, name: string): stri
 export const isDown = ({ holders, lostHolders }: AssetRow): boolean =>
   lostHolders.length * 2 >= holders.length;
 
-/** Who has reported, and when. */
+/** The server that has reported, and when. */
 interface Source {
   readonly server: string;
   readonly reportedMs: number;
@@ -33,13 +33,13 @@ const none: string[] = [];
 
 export class Survey {
   readonly servers = new Map<string, ServerRow>();
-  /** Of those that were examined. */
+  /** The facts of the servers that were examined. */
   readonly serverFacts = new Map<string, ServerFacts>();
   readonly streams = new Map<string, StreamRow>();
   readonly consumers = new Map<string, ConsumerRow>();
   /** Replicas that say of themselves that they differ, whether their facts count or not. */
   readonly differing: { server: string; facts: StreamFacts | ConsumerFacts }[] = [];
-  /** The same of those that are damaged. */
+  /** The same for replicas that are damaged. */
   readonly damaged: { server: string; facts: StreamFacts }[] = [];
   /** Servers that were removed from the cluster, and still have the only copies of something. */
   private readonly removed = new Set<string>();
@@ -78,7 +78,7 @@ export class Survey {
     await inTurns(this.context.scheduler, consumers, (one) => this.addConsumer(one, source));
   }
 
-  /** After all reports. */
+  /** Call it after all reports were added. */
   async addAssigned(): Promise<void> {
     const cluster = clusterOf(this.context.jetstream?.());
     if (cluster === undefined) return;
@@ -102,7 +102,7 @@ export class Survey {
     });
   }
 
-  /** At last: what follows from all rows, and from those of the survey before. */
+  /** The last step. Derives the values that depend on all rows, and on those of the previous survey. */
   async complete(before: Survey | undefined): Promise<void> {
     const { scheduler } = this.context;
     await inTurns(scheduler, this.streams, ([key, row]) => {
@@ -147,7 +147,7 @@ export class Survey {
     if (row.holders.some(isLost)) row.lostHolders = row.holders.filter(isLost);
     if (row.server === '') row.presence = row.holders.every(isLost) ? 'offline' : 'missing';
     for (const replica of row.group?.replicas ?? []) {
-      // Who reports knows of a loss only half a minute later.
+      // The reporting server learns of a loss only half a minute later.
       if (this.servers.has(replica.name)) replica.offline = isLost(replica.name);
     }
     if (row.leads) this.servers.get(row.server)![kind]++;

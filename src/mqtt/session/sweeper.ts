@@ -1,8 +1,8 @@
 /**
- * What is due for sessions without a connection: delayed wills, expiry, and what a crash of this server has left
- * connected. Every server reads the stored records at its start, and later those that other servers write. Who finds
- * something due writes the record first, so only one of them acts. It also writes the records of connected sessions that
- * a full store has refused.
+ * Handles what is due for sessions without a connection: delayed wills, expiry, and sessions that a crash of this server
+ * has left marked as connected. Every server reads the stored records at its start, and later those that other servers
+ * write. A server that finds something due writes the record first, so only one of them acts. It also writes the records
+ * of connected sessions that a full store has refused.
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
@@ -15,7 +15,7 @@ import { conflicts, type SessionStore } from './session-store.ts';
 /** The server that wrote a record has this long to act before others do. */
 const graceMs = 2000;
 const againMs = 5000;
-/** Timers of Node end at 24 days. */
+/** Node's timers cannot wait longer than 24 days. */
 const sleepMaxMs = 86_400_000;
 
 export class Sweeper {
@@ -88,7 +88,7 @@ export class Sweeper {
     }
   }
 
-  /** Of a session that has no connection here. */
+  /** When the next action is due for a session that has no connection here. */
   private dueMs({ origin, leftMs, endMs, expirySeconds, will }: SessionRecord): number {
     const { options, serverHash } = this.store.js.host;
     // Without `server_name` a server has another hash at each start.
@@ -103,7 +103,7 @@ export class Sweeper {
     this.lookAfter(againMs, record.id, record.hash);
   }
 
-  /** Looks at the record of this session then. */
+  /** Checks the record of this session after the delay. */
   lookAfter(delayMs: number, id: string, hash: string): void {
     const { store } = this;
     if (store.js.closed) return;

@@ -16,7 +16,7 @@ import type { Retained } from './retained.ts';
 const everyMs = 1000;
 const perRound = { messagesMax: 2000, bytesMax: 16 * 1024 * 1024 };
 const requestsAtOnce = 16;
-/** With so many known, no further ones are read. */
+/** No further expiries are read while this many are known. */
 const knownMax = 200_000;
 
 export class Expiries {
@@ -29,7 +29,9 @@ export class Expiries {
   private readThrough = 0;
   /** The last sequence of `$MQTT_msgs` in the round before. */
   private lastSequence = 0;
-  /** In so many more rounds it asks for that: a message takes a moment to be stored. */
+  /**
+   * The number of further rounds in which it asks for the last sequence, because a message takes a moment to be stored.
+   */
   private askingRounds = 0;
   private timer: Timer | undefined;
 

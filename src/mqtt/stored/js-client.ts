@@ -34,7 +34,7 @@ import { sessionSubject, streams } from './names.ts';
 import { isOfOtherDomain } from './other-domains.ts';
 import { decodeReply, Replies, type Waiter } from './replies.ts';
 
-/** Only servers speak for JetStream. */
+/** Only servers may respond for JetStream. */
 export const isClient = (from: Connection | null): boolean => from?.kind === connectionKinds.client;
 
 const kinds = {
@@ -63,12 +63,12 @@ export interface Loaded {
 
 /** JetStream drops all waiting requests when they are too many. */
 const removalsMax = 512;
-/** In the place of the mark, for the answers of other servers. */
+/** Replaces the mark in the reply subjects for responses of other servers. */
 const serverMark = 'r';
 const token = new Span();
 const askAgainMs = 100;
 const repeatMs = 2000;
-/** What is asked to find or make the streams, and does no harm twice. */
+/** The requests that find or create the streams, and that are safe to repeat. */
 const repeatable = ['STREAM.INFO', 'STREAM.CREATE', 'STREAM.NAMES', 'CONSUMER.CREATE'];
 const unheard = new JsError('JetStream is not available: the stream is missing or has no leader');
 
@@ -77,20 +77,20 @@ export class JsClient {
   readonly account: Account;
   readonly nuid: Nuid;
   readonly acks: AckSender;
-  /** That requests name; empty: none. */
+  /** The domain that requests name; empty for none. */
   readonly askedDomain: string;
-  /** That answers. */
+  /** The domain that responds. */
   readonly domain: string;
-  /** In which the streams have said that they are; undefined before. */
+  /** The domain that the streams have reported; undefined until they have. */
   streamDomain: string | undefined = undefined;
   /** Something suggests that a stream is missing. */
   doubtsStreams = true;
   closed = false;
   private readonly client: InternalClient;
   private readonly replies: Replies;
-  /** Of `ask`. They are kept apart, because any leaf node that has devices may give them. */
+  /** The replies to `ask`. They are kept apart, because any leaf node that has devices may send them. */
   private readonly serverReplies: Replies;
-  /** Tells answers to this life of the server from those to an earlier one. */
+  /** Distinguishes responses to this run of the server from those to an earlier one. */
   private readonly life: string;
   private readonly mark: string;
   private readonly mayMeetDomains: boolean;
@@ -245,7 +245,7 @@ export class JsClient {
     );
   }
 
-  /** The first from `sequence` on. Others get their turn before, for it is called in loops. */
+  /** Loads the first message from `sequence` on. It yields to other work first, because it is called in loops. */
   async loadNext(stream: string, filter: string, sequence = 1): Promise<Loaded | undefined> {
     await workTurns(this.host.scheduler).next();
     const next = await this.load(stream, { seq: sequence, next_by_subj: utf8FromLatin1(filter) });
@@ -268,7 +268,7 @@ export class JsClient {
     };
   }
 
-  /** It may be gone already. */
+  /** Removes a message, which may be gone already. */
   async remove(stream: string, sequence: number): Promise<void> {
     try {
       await this.removing.run(() =>
@@ -279,7 +279,7 @@ export class JsClient {
     }
   }
 
-  /** Its `state`. */
+  /** Returns the `state` field of the stream's info. */
   async stateOf(stream: string): Promise<Json> {
     return objectOf((await this.api('STREAM.INFO', stream)).state);
   }

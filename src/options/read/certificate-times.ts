@@ -7,7 +7,7 @@ import { pemBlocks } from './pem.ts';
 export interface CertificateTime {
   /** The tls block: `clients`, `cluster`, `leafnodes remote 1` and so on. */
   readonly block: string;
-  /** The option that names the file. Of a `ca_file`, the authority that expires last counts. */
+  /** The option that names the file. For a `ca_file`, the authority that expires last counts. */
   readonly option: 'cert_file' | 'ca_file';
   readonly file: string;
   readonly issuedMs: number;

@@ -7,7 +7,7 @@ const places = new Map([
   ['declarations', 'at the top level of the configuration, outside of all blocks'],
 ]);
 
-/** What follows the error about an unknown key. Empty: nothing is known about the key. */
+/** The hint that follows the error about an unknown key. Empty if nothing is known about the key. */
 export function misplacedHint(key: string): string {
   const place = places.get(key.toLowerCase());
   return place === undefined ? '' : ` (this option belongs ${place})`;

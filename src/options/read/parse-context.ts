@@ -40,7 +40,7 @@ export class ConfigError extends Error {
   readonly node: ConfNode | undefined;
   /** Text that we add behind nats-server's own message, e.g. a suggestion. */
   hint: string;
-  /** What we say instead, where nats-server's message does not name the cause. */
+  /** Our replacement for nats-server's message, where that does not name the cause. */
   said: string | undefined;
   /** The innermost option that was being read. */
   option: ReadOption | undefined;
@@ -52,7 +52,7 @@ export class ConfigError extends Error {
     this.hint = hint;
   }
 
-  /** The same fault, told at another place or in other words, and to others no wrong type. */
+  /** Returns the same error with another place or message. Callers no longer see it as a type mismatch. */
   as(node: ConfNode | undefined, message: string): ConfigError {
     const told = new ConfigError(node, message, this.hint);
     told.option = this.option;
@@ -68,8 +68,8 @@ export interface ReadOption {
 }
 
 /**
- * Where nats-server goes on with a block that it could not read and stumbles: its second line says nothing, and is
- * not printed.
+ * nats-server goes on with a block that it could not read, and then panics. That second error has no information,
+ * and is not printed.
  */
 export class BlockLost extends ConfigError {
   constructor(node: ConfNode) {
@@ -124,7 +124,7 @@ export class ParseContext {
   /** Lines for the log. Unlike `warnings`, nats-server does not have them, so `-t` accepts the file. */
   readonly slips: string[] = [];
   private readonly commas: CommaSlip[] = [];
-  /** What is read after all other options. */
+  /** Readers that run after all other options are read. */
   readonly deferred: (() => void)[] = [];
   readonly io: OptionsIo;
   /** The whole file: some options look at another key before it is their turn. */
@@ -149,7 +149,10 @@ export class ParseContext {
     this.slips.push(...replacements.flatMap((one) => replacementWarning(one) ?? []));
   }
 
-  /** After all was read. The errors that follow from a comma in a number only mislead, so it takes their place. */
+  /**
+   * Call it after everything is read. Errors that follow from a comma in a number are misleading, so an error
+   * about the comma replaces them.
+   */
   blameCommas(): void {
     const isRefused = this.errors.length > 0;
     if (this.commas.length > 0) this.errors.length = 0;
@@ -207,7 +210,10 @@ export class ParseContext {
     }
   }
 
-  /** Runs `read`; what it throws or notes is then about `option`, where no inner one is at fault. */
+  /**
+   * Runs `read`, and attributes the errors that it throws or notes to `option`, unless an inner option caused
+   * them.
+   */
   reading<T>(option: ReadOption, read: () => T): T {
     return atOnce(this.readingInPieces(option, read));
   }
@@ -229,7 +235,7 @@ export class ParseContext {
     }
   }
 
-  /** Numbers that keep the meaning which they have always had, though their author hardly means it. */
+  /** Warns of numbers that keep their established meaning, although their author is unlikely to intend it. */
   private noteMisread({ row, key, value }: ReadOption, warningsBefore: number): void {
     const { written = '' } = value;
     const about = `"${key}" (${placeOf(value)})`;

@@ -1,12 +1,12 @@
 import { type ConfNode, type ConfValue, isConfArray, isConfMap } from '../../conf/node.ts';
 import type { OptionRow, ValueShape } from '../rows/option-row.ts';
 
-/*
- * What the shapes of the table mean, in words and as a test: messages about a value of the wrong kind are made of
- * it, for who wrote a file and for who wrote a program.
+/**
+ * Describes and tests the value shapes of the option table. Errors about a value of the wrong kind are built from this, for authors of
+ * files and of programs.
  */
 
-/** How a reader calls values: one set for files, one for JavaScript. */
+/** The names of values in messages: one set for files, one for JavaScript. */
 export interface ValueWords {
   readonly shapes: Readonly<Record<PlainShape, string>>;
   readonly kinds: Readonly<Record<ValueKind, string>>;
@@ -88,7 +88,7 @@ export const programWords: ValueWords = {
   quote: (text) => `'${text}'`,
 };
 
-/** What an option takes: `a text or a list of texts`. */
+/** Describes the values that an option takes: `a text or a list of texts`. */
 export function shapeWords(shape: ValueShape, words: ValueWords): string {
   if (typeof shape === 'string') return words.shapes[shape];
   if ('values' in shape) return either(shape.values.map(words.quote));
@@ -162,7 +162,7 @@ export function makeWhole(shape: ValueShape, node: ConfNode): void {
   if (fitsShape(shape, 1n) && !fitsShape(shape, 0.5)) node.value = BigInt(node.value);
 }
 
-/** What stands where something else was wanted: `a number`, `a list with a number`. */
+/** Describes the value that was found instead of the expected one: `a number`, `a list with a number`. */
 export function valueWords(value: ConfValue, words: ValueWords): string {
   const outer = words.kinds[kindOf(value)];
   const members = isConfArray(value)
@@ -214,7 +214,7 @@ export function quoteMinutes({ shape, minutes }: DurationFacts, node: ConfNode):
   }
 }
 
-/** What to write in place of a duration that still counts millions of seconds. Undefined: it does not. */
+/** Advice on what to write in place of a duration that still counts as millions of seconds. Undefined if it does not. */
 export function millionsAdvice({ shape }: DurationFacts, node: ConfNode): string | undefined {
   const { value, written = '' } = node;
   if (!takesGoDuration(shape) || typeof value !== 'bigint' || !/^\d+m$/i.test(written)) return;
@@ -224,7 +224,7 @@ export function millionsAdvice({ shape }: DurationFacts, node: ConfNode): string
 const number = /^(?!.*\.\d+m$)[+-]?\d+(\.\d+)?([kmgtpe]i?b?)?$/i;
 const truth = /^(true|false|yes|no|on|off)$/i;
 
-/** What to do about the value in a file; empty where it is not a matter of quotes. */
+/** Advice on quoting the value in a file. Empty if quotes are not the cause. */
 export function quotesAdvice(shape: ValueShape, node: ConfNode): string {
   const { value, variable } = node;
   const scalar = typeof value !== 'object';

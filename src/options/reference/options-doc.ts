@@ -118,7 +118,7 @@ function dashed(flag: string): string {
 }
 
 export function shapeText(shape: ValueShape): string {
-  // What is told apart for messages only has one name here.
+  // Shapes that differ only for error messages share one name here.
   if (shape === 'duration text' || shape === 'free duration') return 'duration';
   if (shape === 'free durations') return 'duration array';
   if (shape === 'storage size') return 'size';

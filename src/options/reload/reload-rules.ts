@@ -129,7 +129,7 @@ function cluster(before: ClusterOptions, after: ClusterOptions): string | undefi
   return advertiseProblem('Cluster.Advertise', after.advertise);
 }
 
-/** What is wrong with a `host:port` to advertise; the port may be left out. */
+/** Validates a `host:port` to advertise. The port may be left out. */
 function advertiseProblem(name: string, text: string): string | undefined {
   if (text === '') return undefined;
   const parts = splitHostPort(text) ?? splitHostPort(`${text}:0`);
@@ -151,7 +151,7 @@ function gateway(before: GatewayOptions, after: GatewayOptions): string | undefi
   return unless(isDeepStrictEqual(shape(before), shape(after)));
 }
 
-/** What nats-server keeps beside certificates, and mostly as long as it runs. */
+/** The TLS settings other than certificates, which nats-server mostly keeps for as long as it runs. */
 function fixedTls(tls: TlsOptions | undefined) {
   return {
     timeout: tls?.timeoutSeconds || tlsTimeoutDefaultSeconds,

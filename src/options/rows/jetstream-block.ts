@@ -22,7 +22,7 @@ type Limits = JetStreamOptions['limits'];
 type Tpm = NonNullable<JetStreamOptions['tpm']>;
 type Row = OptionRow<Options>;
 
-/** The tests that show the rows, by the beginnings of their names. */
+/** Names the test that covers a row, by the beginning of its name. */
 const shows = (name: string) => `test/jetstream/options.test.ts: ${name}`;
 const compacts = 'test/replication/meta-life.test.ts: meta_compact and meta_compact_size';
 

@@ -4,7 +4,7 @@ import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext, unknownFieldError } from '../read/parse-context.ts';
 import type { Options } from '../types.ts';
 
-/** The forms a value may take: what the JSON Schema and the documentation are made of. */
+/** The forms that a value may take. The JSON Schema and the documentation are generated from them. */
 export type ValueShape =
   | 'string'
   | 'boolean'
@@ -17,7 +17,7 @@ export type ValueShape =
   /** A duration text (`2m`); a bare number is seconds. */
   | 'duration'
   | 'duration text'
-  /** Of options that only tnatsd has: also `7d` and `7 days`. */
+  /** For options that only tnatsd has. It also takes `7d` and `7 days`. */
   | 'free duration'
   | 'free durations'
   /** Seconds as a number, or a duration text. */
@@ -43,8 +43,8 @@ export type ValueShape =
   | { readonly values: readonly string[] };
 
 /**
- * What a reload does with a change: `hot` applies it, `refused` refuses the reload, `partly` is
- * decided by reload-rules.ts, `inert` changes nothing that runs (e.g. read at start only).
+ * How a reload treats a change: `hot` applies it, `refused` refuses the reload, `partly` is decided by reload-rules.ts, `inert`
+ * changes nothing that runs (e.g. read at start only).
  */
 export type ReloadRule = 'hot' | 'refused' | 'partly' | 'inert';
 

@@ -49,7 +49,7 @@ const sourceFields = [
   ),
 ];
 
-/** Those that buckets have, too. */
+/** The fields that buckets have too. */
 export const sharedFields = {
   description: text('description', 'Free text.'),
   maxBytes: size('max_bytes', 'Maximum size in bytes.'),

@@ -19,7 +19,7 @@ import { factsOf } from './row-makers.ts';
  * the transport layer loads them again when it builds its contexts.
  */
 
-/** While a block is read: what its keys need to know of each other. */
+/** The state that the keys of a block share while it is read. */
 interface TlsReading extends TlsOptions {
   /** The block belongs to client connections. */
   forClients: boolean;

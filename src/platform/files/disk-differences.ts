@@ -13,7 +13,9 @@ export function hasDurableWrites(system: NodeJS.Platform): boolean {
   return system === 'linux' || system === 'android';
 }
 
-/** What file systems answer that cannot sync directories: some of networks and of FUSE, and some systems for all. */
+/**
+ * The errors of file systems that cannot sync directories: some network and FUSE file systems, and all on some operating systems.
+ */
 const notForDirectories = new Set([
   'EINVAL',
   'ENOTSUP',
@@ -24,7 +26,7 @@ const notForDirectories = new Set([
   'EISDIR',
 ]);
 
-/** Syncs a directory. False where that cannot be done: it is up to the file system when entries are durable. */
+/** Syncs a directory. Returns false where that is not supported; the file system then decides when entries are durable. */
 export async function syncIfPossible(sync: () => Promise<void>): Promise<boolean> {
   try {
     await sync();
@@ -36,8 +38,8 @@ export async function syncIfPossible(sync: () => Promise<void>): Promise<boolean
 }
 
 /**
- * What Windows answers when a file is to be renamed, replaced or removed that somebody has open, or a directory with such a
- * file in it. A reader of our own is about to close it; a virus scanner takes a moment.
+ * The errors of Windows for renaming, replacing or removing an open file, or a directory that contains one. Our own readers close
+ * the file soon, and a virus scanner takes a moment.
  */
 const busy = new Set(['EPERM', 'EBUSY', 'EACCES']);
 /** A removed file keeps a name until the last one closes it, on Windows and on NFS: its directory is not empty. */
@@ -46,8 +48,8 @@ const notEmpty = new Set(['ENOTEMPTY', 'EEXIST']);
 const waitMsMax = 1000;
 
 /**
- * Does what may be refused for a file that is open; again for a moment, where that is so. `isEmptied`: it removes a directory from
- * which all files were removed.
+ * Runs an operation that may be refused while a file is open, and retries it briefly on systems that do so. `isEmptied`: it
+ * removes a directory from which all files were removed.
  */
 export function onceClosed<T>(
   system: NodeJS.Platform,

@@ -24,7 +24,7 @@ export async function namesIn(disk: Disk, path: string): Promise<string[]> {
   return (await disk.readdir(path)).sort();
 }
 
-/** As many as there are threads for it. */
+/** This matches the number of threads for file operations. */
 const removedTogether = 4;
 
 /** Removes a directory with everything in it; its entry in the one above is not synced. */
@@ -43,7 +43,7 @@ async function removeAny(disk: Disk, path: string): Promise<void> {
   try {
     await disk.unlink(path);
   } catch (error) {
-    // Systems differ in what they say of a directory.
+    // Systems return different errors for a directory.
     if ((await disk.stat(path))?.isDirectory !== true) throw error;
     await removeTree(disk, path);
   }

@@ -87,7 +87,7 @@ export class DescriptorWriter implements LineWriter {
     if (this.ownsFd) fs.closeSync(this.fd);
   }
 
-  /** `urgent`: what explains an exit is kept even when the backlog is full. */
+  /** `urgent` lines explain an exit, and are kept even when the backlog is full. */
   private writeGathered(urgent = false): void {
     if (this.gathered === '') return;
     if (this.backlogBytes > BACKLOG_BYTES_MAX && !urgent) {
@@ -120,7 +120,10 @@ export class DescriptorWriter implements LineWriter {
     }
   }
 
-  /** Bytes taken. A broken descriptor takes everything: there is nobody left to tell. */
+  /**
+   * Returns the number of bytes written. A broken descriptor counts as taking all, because there is nowhere
+   * to report the error.
+   */
   private tryWrite(bytes: Buffer): number {
     try {
       return fs.writeSync(this.fd, bytes);

@@ -27,7 +27,7 @@ import { UdpCarrier } from './syslog-udp.ts';
 
 const LOCAL_PATHS = ['/dev/log', '/var/run/syslog', '/var/run/log'];
 const JOURNAL_PATH = '/run/systemd/journal/stdout';
-/** What waits for a slow or lost collector; beyond it messages are dropped. */
+/** The most bytes that wait for a slow or lost collector. Further messages are dropped. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 const RECONNECT_MS = 1000;
 const connectTimeoutMs = 120_000;

@@ -11,7 +11,7 @@ import { type LogLevel, oneLine } from './log-format.ts';
 import type { LogOutput } from './log-sink.ts';
 import { daemonFacility, type SyslogIdentity, severityOf } from './syslog-lines.ts';
 
-/** What waits for a slow program; beyond it lines are dropped. */
+/** The most bytes that wait for a slow program. Further lines are dropped. */
 const waitingBytesMax = 1024 * 1024;
 /** A program that ends at once is not started for every line. */
 const restartMs = 1000;
@@ -34,7 +34,7 @@ interface Running {
 class LoggerProgram implements LogOutput {
   private readonly id: SyslogIdentity;
   private readonly takesPriorities: boolean;
-  /** By severity; one for all where it takes priorities. */
+  /** The running programs by severity. One serves all if it accepts priorities. */
   private readonly running = new Map<number, Running>();
 
   constructor(id: SyslogIdentity, takesPriorities: boolean) {
@@ -73,7 +73,7 @@ class LoggerProgram implements LogOutput {
     return child;
   }
 
-  /** Pipes take a line at once; what the program has read it logs, also when we are gone. */
+  /** Pipes take a line at once, and the program logs what it has read even after this process exits. */
   flush(): void {}
 
   close(): void {
@@ -81,7 +81,7 @@ class LoggerProgram implements LogOutput {
   }
 }
 
-/** `detached`: what interrupts the server in a terminal must not end its log before it. */
+/** `detached`, so that an interrupt in a terminal does not end the log before the server. */
 function start(args: string[]): ChildProcess {
   const child = spawn('logger', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
   child.unref();

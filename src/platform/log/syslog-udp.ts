@@ -16,7 +16,7 @@ export class UdpCarrier {
   private readonly host: string;
   private readonly port: number;
   private readonly family: number;
-  /** Empty: nobody knows yet. */
+  /** Empty until it is resolved. */
   private address: string;
   private lookAtMs = performance.now() + lookAgainMs;
 
@@ -51,7 +51,7 @@ export class UdpCarrier {
   private async lookAgain(): Promise<void> {
     this.lookAtMs = Number.POSITIVE_INFINITY;
     const { address } = await addressOf(this.host, this.family);
-    // The old one is better than none.
+    // If the lookup fails, keep the old address.
     if (address !== '') this.address = address;
     const againMs = this.address === '' ? lookAgainSoonMs : lookAgainMs;
     this.lookAtMs = performance.now() + againMs;
@@ -74,7 +74,7 @@ async function addressOf(host: string, family: number): Promise<Found> {
   return preferredAddress(found) ?? { address: '', family: 4 };
 }
 
-/** The socket is told addresses only, and asks nobody what they mean. */
+/** The socket is only given IP addresses, so no lookup is needed. */
 function sayAtOnce(
   address: string,
   family: unknown,

@@ -10,7 +10,7 @@ export const nodeConfigFiles = {
       const stat = fs.statSync(path);
       return { isDirectory: stat.isDirectory(), mode: stat.mode & 0o777 };
     } catch {
-      // Not there, below a file, or not for us to see.
+      // The file is missing, its path goes through a file, or access is denied.
       return undefined;
     }
   },

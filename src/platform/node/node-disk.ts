@@ -11,9 +11,10 @@ import { nodeWorkers } from './node-worker.ts';
 import { performance } from './real-time.ts';
 
 /**
- * A write into the system's memory takes 5 µs, the way to another thread and back 30 and two wake-ups. Where there
- * is too much to be written back the system makes writers wait: after one that waited the next ones go to that
- * thread, for longer each time. One slow write says little: the processor may have been somebody else's.
+ * A write into the page cache takes 5 µs, while a round trip to another thread takes 30 µs and two wake-ups. When
+ * too much awaits write-back, the system makes writers wait. After a write that waited, the next ones go to the
+ * other thread, for longer each time. One slow write means little, because the process may just have been
+ * descheduled.
  */
 const promptWriteMs = 5;
 const pauseMsMin = 20;

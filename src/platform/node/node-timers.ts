@@ -32,7 +32,7 @@ class LongTimer implements Timer {
   }
 }
 
-/** The same, over and over. */
+/** An interval of any length. */
 class LongInterval implements Timer {
   private timer: LongTimer;
 
@@ -72,7 +72,7 @@ export const nodeTimers: Timers = {
   },
 };
 
-/** One that does not keep the process alive. */
+/** Starts a timer that does not keep the process alive. */
 export function afterIfAlive(delayMs: number, callback: () => void): Timer {
   return new NodeTimer(setTimeout(callback, Math.min(delayMs, LONGEST_DELAY_MS)).unref());
 }

@@ -20,7 +20,7 @@ const turnsAtOneTimeMax = 1_000_000;
 
 interface SimEvent {
   readonly at: number;
-  /** Among events of the same time: timers come first, as in Node; the rest by lot. */
+  /** Orders events of the same time: timers come first, as in Node, and the rest at random. */
   readonly lot: number;
   readonly order: number;
   callback: (() => void) | null;
@@ -146,7 +146,7 @@ export class SimTime implements Clock, Timers, Scheduler {
     this.endOfTurn(callback);
   }
 
-  /** Everything that was ever asked to happen, at a time or at the end of a turn: a machine at rest asks for little. */
+  /** The total number of timers and end-of-turn callbacks ever requested. An idle machine requests few. */
   get askedCount(): number {
     return this.order + this.turnEndsAsked;
   }

@@ -48,7 +48,7 @@ function* readOptions(given: CreateServerOptions, warn: (line: string) => void):
   return options;
 }
 
-/** Reads typed options, of which the program that gave them knows no places, but names. */
+/** Reads typed options. Their errors name the property, because a program has no file positions. */
 function* readTyped(typed: ServerConfig, options: Options): Pieces<ConfigResult> {
   const text = new ConfigText(typed);
   if (text.text === '') return { warnings: [], warningText: '' };
@@ -68,7 +68,10 @@ function withoutPlace(problem: ReportedProblem): ReportedProblem {
   return { ...problem, natsLine, place: undefined };
 }
 
-/** The program's functions, called as its own, as a logger that keeps to the levels asked for. */
+/**
+ * Wraps the program's functions in a logger that respects the configured levels. They are called as
+ * methods of the program's object.
+ */
 function levelled(given: ServerLogger): Logger {
   const logger: Logger = {
     ...silentLogger,

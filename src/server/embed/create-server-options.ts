@@ -12,7 +12,9 @@ export interface CreateServerOptions extends ServerConfig {
   autoListen?: boolean;
 }
 
-/** Functions that take log lines, without time and level. What is left out is not logged. */
+/**
+ * Functions that take log lines, without time and level. A level without a function is not logged.
+ */
 export type ServerLogger = Partial<
   Pick<Logger, 'notice' | 'warn' | 'error' | 'fatal' | 'debug' | 'trace'>
 >;

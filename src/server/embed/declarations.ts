@@ -36,7 +36,7 @@ export interface SourceDeclaration {
   consumer?: { name: string; deliverSubject: string };
 }
 
-/** What streams and buckets have in common. */
+/** The fields that streams and buckets share. */
 export interface StoreDeclaration {
   description?: string;
   maxBytes?: number | string;
@@ -45,7 +45,9 @@ export interface StoreDeclaration {
   placement?: { cluster?: string; tags?: readonly string[] };
   compression?: 'none' | 's2';
   metadata?: StreamMetadata;
-  /** Asks for updates: what exists with a lower revision gets the declared values. It counts for the consumers, too. */
+  /**
+   * Requests updates: an existing asset with a lower revision gets the declared values. It applies to the consumers too.
+   */
   revision?: number;
 }
 

@@ -1,4 +1,4 @@
-/** What a program gets from `createServer`. */
+/** The server object that `createServer` returns. */
 
 import { EventEmitter } from 'node:events';
 import type { Duplex } from 'node:stream';
@@ -20,11 +20,11 @@ export interface ServerPorts {
   httpApi?: number;
 }
 
-/** A client, as the events of a server tell of it. */
+/** A client, as the server's events describe it. */
 export interface ClientFacts {
   /** As INFO, log and monitoring show it (`cid`). */
   id: number;
-  /** What the client calls itself; empty when it does not. */
+  /** The name that the client gave itself; empty if it gave none. */
   name: string;
   /** Empty without authentication. */
   user: string;
@@ -90,7 +90,7 @@ export class NatsServer extends EventEmitter<ServerEvents> {
     });
   }
 
-  /** What `createServer` does. */
+  /** Implements `createServer`. */
   static create(given: CreateServerOptions = {}): Promise<NatsServer> {
     return NatsServer.createWith(given, undefined);
   }
@@ -123,7 +123,7 @@ export class NatsServer extends EventEmitter<ServerEvents> {
     }
   }
 
-  /** What a client connects to, e.g. `nats://127.0.0.1:54321`. Empty while nothing listens. */
+  /** The URL for clients, e.g. `nats://127.0.0.1:54321`. Empty while nothing listens. */
   get url(): string {
     const { nats } = this.program.listeners();
     return nats === undefined || this.closed ? '' : urlOf(nats.tls ? 'tls' : 'nats', nats);
@@ -136,7 +136,7 @@ export class NatsServer extends EventEmitter<ServerEvents> {
     return urlOf(monitoring.tls ? 'https' : 'http', monitoring);
   }
 
-  /** What MQTT clients connect to, e.g. `mqtt://127.0.0.1:54324`. Empty without that listener. */
+  /** The URL for MQTT clients, e.g. `mqtt://127.0.0.1:54324`. Empty without that listener. */
   get mqttUrl(): string {
     const { mqtt } = this.program.listeners();
     return mqtt === undefined || this.closed ? '' : urlOf(mqtt.tls ? 'mqtts' : 'mqtt', mqtt);
@@ -149,7 +149,7 @@ export class NatsServer extends EventEmitter<ServerEvents> {
     return urlOf(httpApi.tls ? 'https' : 'http', httpApi);
   }
 
-  /** What WebSocket clients connect to, e.g. `ws://127.0.0.1:54323`. Empty without that listener. */
+  /** The URL for WebSocket clients, e.g. `ws://127.0.0.1:54323`. Empty without that listener. */
   get websocketUrl(): string {
     const { websocket } = this.program.listeners();
     if (websocket === undefined || this.closed) return '';
@@ -230,7 +230,7 @@ export class NatsServer extends EventEmitter<ServerEvents> {
 
   /** Closes connections and listeners; resolves when everything is flushed and closed. */
   async close(): Promise<void> {
-    // A start under way first comes to its end, so that nothing opens behind the close.
+    // Wait for a start that is under way, so that nothing opens after the close.
     await this.starting?.catch(() => {});
     await this.program.shutdown();
   }

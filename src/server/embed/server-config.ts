@@ -25,7 +25,7 @@ export interface RateLimitConfig {
   burst?: string;
 }
 
-/** What one user may use on this server, with all its connections. */
+/** The limits of one user on this server, across all its connections. */
 export interface UserQuotaConfig {
   rateLimit?: RateLimitConfig;
   maxConnections?: number;
@@ -183,7 +183,7 @@ export interface JetStreamConfig {
   strict?: boolean;
   /** Encryption at rest. */
   key?: string;
-  /** The key of before, to read what it encrypted. */
+  /** The previous key, for reading the data that it encrypted. */
   prevKey?: string;
   cipher?: 'aes' | 'chacha';
   uniqueTag?: string;

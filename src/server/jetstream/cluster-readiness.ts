@@ -1,8 +1,8 @@
-/** What the servers of a cluster in one process still wait for. */
+/** Explains why the servers of a cluster in one process are not ready yet. */
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
 import type { Server } from '../server.ts';
 
-/** Undefined: nothing. */
+/** Returns undefined if the cluster is ready. */
 export function missingInCluster(servers: readonly Server[]): string | undefined {
   const lonely = servers.find(({ links, options: { cluster } }) => {
     const toEach = Math.max(1, cluster.poolSize) + cluster.pinnedAccounts.length;

@@ -1,4 +1,4 @@
-/** What comes before JetStream runs: where its files are, what it may hold, what the log says of it. */
+/** The steps before JetStream runs: finding its directory, computing its limits, and logging them. */
 
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { apiLevel } from '../../base/version.ts';
@@ -21,7 +21,7 @@ const maxStoreWhenUnknown = 1024 ** 4;
 export interface JetStreamLimits {
   readonly maxMemory: number;
   readonly maxStore: number;
-  /** Not configured, but what the file system has free: what is stored already comes to it. */
+  /** The limit is not configured, but derived from the file system's free space. The data already stored is added to it. */
   readonly dynamicStore: boolean;
 }
 
@@ -57,7 +57,7 @@ function isChosen(value: bigint, isSet: boolean): boolean {
   return value > 0n || (isSet && value === 0n);
 }
 
-/** Tells of the environment variable where it decides how much memory JetStream takes. */
+/** Logs the environment variable if it decides how much memory JetStream takes. */
 export function logMemoryLimit(
   logger: Logger,
   { jetstream }: Options,
@@ -155,7 +155,7 @@ export function syncsAlways(options: Options): boolean {
   return syncAlways || !syncSet || sharesJetStream(options);
 }
 
-/** Which promise an acknowledgement makes. */
+/** Describes the guarantee of an acknowledgement. */
 function durabilityText(options: Options): string {
   if (syncsAlways(options)) return 'acknowledged after sync (group commit)';
   const seconds = Number(options.jetstream.syncIntervalNs) / 1e9;
@@ -191,7 +191,7 @@ const banner = [
   '',
 ];
 
-/** Throws JetStreamStartError where no cluster can come of the options; warns of those that it does not follow. */
+/** Throws JetStreamStartError if the options cannot form a cluster, and warns of options that are ignored. */
 export function checkClustering(options: Options, logger: Logger): void {
   const { cluster, gateway, routes, jetstream } = options;
   if (!sharesJetStream(options)) return;

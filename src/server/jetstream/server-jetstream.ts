@@ -55,7 +55,7 @@ import { whyLeafNodeRunsAlone } from './lone-leaf-node.ts';
 import { refuseOldLayouts } from './old-layouts.ts';
 import { ServerDeclarations } from './server-declarations.ts';
 
-/** Accounts on disk that nobody knows yet are looked up, so many at most. */
+/** The most unknown accounts on disk that are looked up. */
 const lookupsMax = 10_000;
 
 export class ServerJetStream {
@@ -125,7 +125,7 @@ export class ServerJetStream {
     if (options.storeDir === '') {
       logger.warn('Temporary storage directory used, data could be lost on system reboot');
     }
-    // What is free is asked of the folder; that it cannot be made is told below.
+    // The folder is needed to find the free space. A failure to create it is reported below.
     await makeDirectory(platform.disk, storeDir, 0o700).catch(() => {});
     logMemoryLimit(logger, options, platform.processStats);
     const limits = jetStreamLimits(options, platform, storeDir);
@@ -167,7 +167,7 @@ export class ServerJetStream {
     });
     await convertKeys(server, { committer, disk: committer.disk ?? disk, random, storeDir });
     const clusterClock = isClustered ? new ClusterClock(clock) : undefined;
-    // Around the cluster's clock, which would take a jump for a fault.
+    // Wraps the cluster's clock, which would treat a jump as a fault.
     const hostClock = server.controls?.shift(clusterClock ?? clock) ?? clusterClock ?? clock;
     const jetstream = new JetStream(this.host(committer.disk ?? disk, hostClock), {
       committer,
@@ -244,7 +244,7 @@ export class ServerJetStream {
     return `${this.ownStoreDir}/jetstream`;
   }
 
-  /** In operator mode: accounts that have streams here, whether or not somebody comes for them. */
+  /** In operator mode, fetches the accounts that have streams here, whether or not a client connects to them. */
   private async fetchStoredAccounts(): Promise<void> {
     const { server, jetstream } = this;
     if (jetstream === undefined || !isOperatorMode(server.options)) return;
@@ -329,7 +329,7 @@ export class ServerJetStream {
     await lock?.release();
   }
 
-  /** Others write to it: nothing of ours may. */
+  /** Another process writes to the store, so this server must stop writing. */
   private async loseStore({ message }: Error): Promise<void> {
     this.server.logger.error(`JetStream is off: ${message}`);
     await this.disable();
@@ -379,12 +379,12 @@ export class ServerJetStream {
     };
   }
 
-  /** `disk` knows what is committed. */
+  /** `disk` is a view that includes all committed writes. */
   private host(disk: Disk, clock: Clock): JetStreamHost {
     const { server, platform } = this;
     const { timers, scheduler, random } = platform;
     const { logger, deliverer, serverName } = server;
-    // Of requests that streams make for their sources.
+    // Describes the requester for the requests that streams make for their sources.
     const start = timeText(server.startMs);
     return {
       clock,

@@ -23,7 +23,7 @@ export interface HttpApiListenerHost extends HttpHost {
   readonly scheduler: Scheduler;
 }
 
-/** So many connections beyond `max_connections` may wait to be refused. */
+/** This many connections beyond `max_connections` may wait to be refused. */
 const refusedMax = 256;
 
 export class HttpApiListener {

@@ -60,7 +60,7 @@ export interface AuthCalloutsHost {
   copyInfo(): ServerInfo;
 }
 
-/** A request looks so often whether its client has left. */
+/** How often a request checks whether its client has left. */
 const lookMs = 100;
 
 const refused: AuthResult = { ok: false, reason: 'authorization' };
@@ -257,7 +257,10 @@ export class AuthCallouts implements CalloutService {
   }
 }
 
-/** Eight of them. Who guesses a subject of ours can still not sign what we expect there. */
+/**
+ * Returns eight random characters. Even an attacker who guesses our subject cannot sign the response that we
+ * expect there.
+ */
 function letters(random: Random): string {
   return Array.from({ length: 8 }, () => digits[random.below(digits.length)]).join('');
 }

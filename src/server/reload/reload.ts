@@ -24,7 +24,7 @@ import { recheckLeafLogin } from './reload-leaf-logins.ts';
 import { logTlsReload, recheckPinnedCerts } from './reload-tls.ts';
 import { refuseWhileStopping, reloadTurns } from './reload-turns.ts';
 
-/** What only the surroundings of a server can change. */
+/** The changes that only the program around a server can apply. */
 export interface ReloadSurroundings {
   /** Log level, file or form changed. */
   configureLog(options: Options): void;
@@ -137,7 +137,7 @@ export async function reloadServer(
   await turns.next();
   server.applyOptions(next);
   applyTls();
-  // Limits of accounts reach their connections when these are judged again.
+  // The limits of accounts are applied to their connections when those are checked again.
   if (accounts !== undefined) server.applyAccounts(next, accounts);
   const endsCallouts = calloutInputsChanged(old, next);
   const changesLogins = endsCallouts || [...fields].some((field) => authFields.has(field));
@@ -301,8 +301,8 @@ function withoutPermissions(user: UserOptions): string {
 }
 
 /**
- * Every client must still be who it said it was, and may keep only what it may still have. One that an authorization
- * service has let in stays as it is, or has to come again.
+ * Authenticates every client again, and removes what it is no longer permitted to have. A client that an authorization service
+ * admitted stays as it is, or has to reconnect.
  */
 async function reloadAuthorization(server: Server, endsCallouts: boolean): Promise<void> {
   const recheck = async (connection: Connection): Promise<void> => {
@@ -338,10 +338,10 @@ function recheckLeafNodes({ links, options }: Server): void {
   }
 }
 
-/** What has to be asked elsewhere (hashes, accounts, authorization services) is asked together. */
+/** Checks that must wait (for hashes, accounts, authorization services) run this many at a time. */
 const askedAtOnce = 64;
 
-/** Says which proxies came and went; their clients are judged with all others. */
+/** Logs the proxies that were added and removed. Their clients are checked again with all others. */
 function logProxies(server: Server, old: Options): void {
   const keys = (options: Options) => options.proxies?.trusted.map(({ key }) => key) ?? [];
   const [before, now] = [keys(old), keys(server.options)];

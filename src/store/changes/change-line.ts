@@ -37,7 +37,7 @@ export class ChangeLine {
   private changes: Change[] = [];
   private head = 0;
   private isRunning = false;
-  /** What the first change waits for. */
+  /** The promise that the first change waits for. */
   private awaited: Promise<unknown> | undefined = undefined;
   private spent = 0;
 
@@ -119,7 +119,7 @@ export class ChangeLine {
     return change;
   }
 
-  /** No change goes on. */
+  /** Fails all changes in the line. */
   drop(error: Error): void {
     const dropped = this.changes.slice(this.head);
     this.changes = [];

@@ -23,7 +23,7 @@ export class StagedStream<Place = unknown> {
   private removing = new Set<number>();
   private readonly renewal = new Renewal();
   private readonly subjects = new StagedSubjects(this.queue);
-  /** What the queue adds to the applied numbers. */
+  /** How much the queue adds to the applied counts. */
   private addedMsgs = 0;
   private addedBytes = 0;
   private readonly enlist: () => void;
@@ -76,7 +76,7 @@ export class StagedStream<Place = unknown> {
     this.enlist();
   }
 
-  /** `place`: that of its tombstone. */
+  /** `place` is where the tombstone of the removal is written. */
   pushRemoval(msg: FoundMsg, reason: RemovalReason, flags: number, place: Place | undefined): void {
     const { queue } = this;
     const { together } = queue;

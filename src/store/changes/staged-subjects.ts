@@ -90,7 +90,7 @@ export class StagedSubjects {
     this.recent = undefined;
   }
 
-  /** What is staged so far does not count any more. */
+  /** Forgets all changes that are staged so far. */
   clear(): void {
     this.bySubject.clear();
     this.recent = undefined;

@@ -1,4 +1,6 @@
-/** What the code in this folder needs from a store. The file store and the memory store each implement it. */
+/**
+ * The interface that the code in this folder needs from a store. The file store and the memory store each implement it.
+ */
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
 import type { RemovalReason } from '../stream-store.ts';
@@ -45,7 +47,7 @@ export interface AppliedMessages {
   lastMatch(set: FilterSet): number | undefined;
   /** Counts the messages that match, up to a sequence. Nothing is removed meanwhile. */
   count(set: FilterSet, through: number): Promise<number>;
-  /** Does what the last `cold` waits for. Rejects with the error of the disk. */
+  /** Loads the data that the last `cold` result needs. Rejects with the error of the disk. */
   load(): Promise<void>;
 }
 

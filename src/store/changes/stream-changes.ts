@@ -66,7 +66,7 @@ export class StreamChanges {
   /** The purges that were asked for since the last batch was collected, and for that batch. */
   private added: Purge[] = [];
   private collectedAdded: Purge[] = [];
-  /** Those who wait for the line, and hear of a delete that fails. */
+  /** Callers that wait for the line. They are notified if a delete fails. */
   private readonly waiters = new Set<(error: Error) => void>();
   /** `unconfirmedFrom` after the batch that is under way. */
   private collectedHeldFrom = never;

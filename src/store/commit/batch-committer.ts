@@ -6,12 +6,12 @@
  * the files, without a sync. A checkpoint (checkpoint.ts) syncs the files; until then the journal has everything.
  *
  * **interval.** The same without the sync: a batch is complete when the journal is written. Files are synced once per
- * interval; if the journal becomes large before that, it is enough that they are written. Compared with a write to
- * each file, 100 streams that are written to in turn take 40 % more messages.
+ * interval; if the journal becomes large before that, it is enough that they are written. For 100 streams that are
+ * written to in turn, one journal write gives 40 % more messages a second than a write to each file would.
  *
  * **Errors.** If the append fails, nothing of the batch has happened, and all participants get `onFailed`. If a file
  * cannot be written after its batch was committed, its bytes stay in memory and in the journal, and the write is tried
- * again. When more than `backlogMaxBytes` wait like this, new batches fail. `problem` describes the error as long as it
+ * again. When more than `backlogMaxBytes` wait like this, new batches fail. `error` describes the error as long as it
  * lasts.
  *
  * **Waiting.** Each of these may wait for those before it in the list, and for no other. So they cannot block each
@@ -50,10 +50,10 @@ import { Notes } from './notes.ts';
 import { Retirements } from './retirements.ts';
 import { wholeDisk } from './whole-disk.ts';
 
-/** Who goes on writing while the committer closes gets so many chances. */
+/** The number of batches that are still committed for participants that keep writing while the committer closes. */
 const lastBatchesMax = 20;
 const lastCheckpointsMax = 5;
-/** Batches up to this are written on the spot. */
+/** Batches up to this size are written at once. */
 const promptBytesMax = { always: 2 << 10, interval: 128 << 10 };
 
 export interface BatchCommitterParts {
@@ -65,12 +65,12 @@ export interface BatchCommitterParts {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly notes: ReadonlyMap<string, readonly Buffer[]>;
-  /** What files should get that had no room for it. */
+  /** The journal entries of files that could not be written because the disk was full, by path. */
   readonly refused: ReadonlyMap<string, readonly JournalEntry[]>;
   readonly afterCrash: boolean;
   readonly isResumed: boolean;
   readonly checkpoint: CheckpointRules;
-  /** Appends from here on go to their file at once. */
+  /** Appends of at least this size go to their file at once. */
   readonly largeAppendBytes: number;
 }
 
@@ -103,7 +103,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private scheduled = false;
   private underWay = false;
   private batchBytes = 0;
-  /** Of the network, when the last batch formed. */
+  /** The number of network reads when the last batch was formed. */
   private readsBefore = 0;
 
   constructor(parts: BatchCommitterParts) {
@@ -216,7 +216,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.retirements.gone(paths);
     // On a full disk the journal may have room again as well.
     if (this.refusal !== undefined) void this.checkpoints.run();
-    // Gone is gone, whether or not the journal takes it now.
+    // The files are removed, whether or not the journal can record that now.
     await this.settled().catch(() => {});
   }
 
@@ -264,7 +264,10 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.form();
   }
 
-  /** Whether one client sent something since the last batch, once. None would be work of our own, or of the program around us. */
+  /**
+   * Whether there was exactly one network read since the last batch. No read means work of the server, or of the embedding
+   * program.
+   */
   private takeAlone(): boolean {
     const before = this.readsBefore;
     this.readsBefore = this.scheduler.reads?.() ?? 0;
@@ -274,7 +277,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private form(): void {
     invariant(!this.underWay, 'only one batch is under way at a time');
     const alone = this.takeAlone();
-    // Who collects may leave something for the next batch, and enlist.
+    // A participant may leave something for the next batch while it is collected, and enlist again.
     this.underWay = true;
     const participants = this.enlisted;
     const waiters = this.waiters;
@@ -315,10 +318,10 @@ export class BatchCommitter implements Committer, CheckpointHost {
   }
 
   /**
-   * A small batch may end in the turn that formed it. In interval mode one publisher who awaits each acknowledgement has it
-   * after 226 µs instead of 319, for 191 µs of CPU instead of 244. With a sync that holds up the loop for as long as the disk
-   * takes, so it is done only when nobody else has sent anything: the ways to another thread and back, which it spares,
-   * are a quarter of the time.
+   * Commits a small batch in the turn that formed it. In interval mode, a publisher that awaits each acknowledgement gets it
+   * after 226 µs, for 191 µs of CPU; through another thread it takes 319 µs and 244 µs. A sync blocks the event loop for as long
+   * as the disk takes, so with a sync this is done only when nobody else has sent anything. It then saves the round trip to
+   * another thread, which is a quarter of the time.
    */
   private commitNow(batch: GatheredBatch, base: number, alone: boolean): boolean {
     const synced = this.mode === 'always';
@@ -338,7 +341,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     return base;
   }
 
-  /** What can begin at once does: whoever formed the batch has acknowledgements to send meanwhile, for 0.3 ms and more. */
+  /** Starts the write at once if possible, because the caller then spends 0.3 ms or more on sending acknowledgements. */
   private async run(
     batch: GatheredBatch,
     base: number,
@@ -410,7 +413,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
       await this.settled().catch(() => {});
     }
     await checkpoints.rest();
-    // Who goes on writing meanwhile gets a few chances.
+    // Repeat the checkpoint a few times if participants keep writing meanwhile.
     for (let i = 0; i < lastCheckpointsMax && (i === 0 || !this.writer.isVoid); i++)
       await checkpoints.run();
     await this.flusher.stop();

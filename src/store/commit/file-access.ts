@@ -12,23 +12,26 @@ import {
 import { SyncGate } from './sync-gate.ts';
 import { writeAll } from './write-all.ts';
 
-/** What the files of a store share: the disk, descriptors, and the turn to sync. */
+/**
+ * The resources that the files of a store share: the disk, open descriptors, and the limit on concurrent
+ * syncs.
+ */
 export class FileAccess {
   readonly disk: Disk;
-  /** Absolute. */
+  /** An absolute path. */
   readonly directory: string;
   readonly open: OpenFiles;
-  /** One sync beside the journal's: two in flight leave threads to those who read. */
+  /** Allows one sync beside the journal's. With only two in flight, threads remain free for reads. */
   readonly gate = new SyncGate(1);
   /** Committed bytes that are not in their files. */
   unwrittenBytes = 0;
-  /** The same of files that only a checkpoint writes. */
+  /** The same count for files that only a checkpoint writes. */
   lazyBytes = 0;
   /** The file system cannot sync directories. */
   losesEntries = false;
-  /** Much will be appended to a new file. */
+  /** Called when many bytes will be appended to a new file. */
   onExpected: (file: JournaledFile, bytes: number) => void = () => {};
-  /** What the journal has of a file. */
+  /** Returns the journal's entries for a file. */
   entriesOf: (path: string) => Promise<readonly JournalEntry[]> = () => Promise.resolve([]);
 
   constructor(disk: Disk, directory: string, open: OpenFiles) {
@@ -37,7 +40,10 @@ export class FileAccess {
     this.open = open;
   }
 
-  /** Temporary file and rename, unsynced: the journal has the content until both are. */
+  /**
+   * Writes a temporary file and renames it, without a sync. The journal keeps the content until both steps
+   * are synced.
+   */
   async replace(path: string, bytes: Buffer): Promise<void> {
     const unfinished = path + unfinishedSuffix;
     try {
@@ -62,7 +68,7 @@ export class FileAccess {
     } finally {
       await handle.close();
     }
-    // Windows replaces no file that is open.
+    // Windows cannot replace an open file.
     this.open.forget(path);
     await this.disk.rename(unfinished, path);
   }
@@ -72,7 +78,10 @@ export class FileAccess {
     if (!isSynced) this.losesEntries = true;
   }
 
-  /** A directory inside the store and those around it, without the store's own. All paths are absolute. */
+  /**
+   * Lists a directory inside the store and its ancestors, without the store's own directory. All paths are
+   * absolute.
+   */
   directoriesDownTo(path: string): string[] {
     const found: string[] = [];
     for (let at = path; at.length > this.directory.length; at = dirname(at)) found.push(at);

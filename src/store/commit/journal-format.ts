@@ -36,7 +36,7 @@ export const entryKinds = {
   retireTree: 5,
   /** Earlier notes of a key are void. */
   dropNotes: 6,
-  /** A file ends at the position; what it has behind that is void, but for what later records write there. */
+  /** The file ends at the position. Bytes after it are void, unless later records write them. */
   extent: 7,
 } as const;
 
@@ -59,7 +59,7 @@ export interface BatchHead {
 export interface JournalBatch extends BatchHead {
   /** Where it begins in its segment. */
   readonly at: number;
-  /** Of the whole batch. */
+  /** The length of the whole batch. */
   readonly length: number;
   readonly entries: readonly JournalEntry[];
 }
@@ -78,7 +78,7 @@ export function alignBatch(length: number): number {
 /** Larger pieces are not copied: they are written from where they lie. */
 const copiedBytesMax = 4 << 10;
 
-/** What the encoder copies. */
+/** The number of bytes that the encoder copies. */
 export function copiedLength(entries: readonly JournalEntry[]): number {
   let length = encodedLength(entries);
   for (const { bytes } of entries) if (bytes.length > copiedBytesMax) length -= bytes.length;
@@ -92,8 +92,8 @@ export function encodedLength(entries: readonly JournalEntry[]): number {
 }
 
 /**
- * A batch as the parts that lie one behind the other. `into` takes what is copied: it has room for `copiedLength`
- * and must not change before all of it is written.
+ * Encodes a batch as consecutive buffers. Copied bytes go to `into`, which must hold `copiedLength` bytes and must not
+ * change until the batch is written.
  */
 export function encodeBatch(
   head: BatchHead,

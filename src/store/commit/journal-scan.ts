@@ -24,14 +24,14 @@ import {
 export interface FoundSegment {
   readonly name: string;
   readonly bytes: number;
-  /** Of its last batch; 0: it has none. */
+  /** The sequence of its last batch, or 0 if it has none. */
   readonly lastSequence: number;
-  /** What its batches call it, and where the last of them ends. */
+  /** The segment's number as its batches record it, and the end of its last batch. */
   readonly number: number;
   readonly end: number;
-  /** Neither batches nor zeros. */
+  /** The file contains neither batches nor zeros. */
   readonly isForeign: boolean;
-  /** It has no size that a segment is made with, and does not end with a whole batch. */
+  /** Its size is not one with which segments are created, and it does not end with a whole batch. */
   readonly isCut: boolean;
 }
 
@@ -63,7 +63,7 @@ export async function scanJournal(disk: Disk, directory: string): Promise<Journa
   const ids = await idsOf(disk, directory, files);
   for (const name of files) {
     nextSegment = Math.max(nextSegment, Number(segmentName.exec(name)?.[1]) + 1);
-    // Of a journal in use segments go whose batches are void.
+    // While the journal is in use, a segment whose batches are void may be deleted at any time.
     const bytes = (await readIfThere(disk, `${directory}/${name}`)) ?? noBytes;
     const batches = batchesOf(bytes, ids);
     if (batches.length === 0 && isOtherVersion(bytes)) throw new JournalVersionError(directory);
@@ -103,8 +103,8 @@ function isNoBatch(bytes: Buffer): boolean {
 }
 
 /**
- * The ids with which segments begin. A client's bytes may lie where a batch could begin, but not at the begin
- * of a segment, and the client does not know the id.
+ * Collects the ids at the start of the segments. A client's bytes may lie where a batch could begin, but never at the start of a segment,
+ * and the client does not know the id.
  */
 async function idsOf(
   disk: Disk,
@@ -119,7 +119,7 @@ async function idsOf(
   return ids;
 }
 
-/** A segment that was used before has older batches behind its own. */
+/** A reused segment still has older batches after its own. */
 function lastOf(batches: readonly JournalBatch[]) {
   const number = batches[0]?.segment ?? 0;
   let end = 0;
@@ -149,7 +149,7 @@ function batchesOf(bytes: Buffer, ids: ReadonlySet<string>): JournalBatch[] {
 function inOrder(
   bySequence: ReadonlyMap<number, JournalBatch>,
 ): Pick<JournalScan, 'batches' | 'nextSequence' | 'damage'> {
-  // Those that failed have no say: what they carry over from void batches is void with them.
+  // Failed batches do not affect the base: what they carry over from void batches is void as well.
   let base = 1;
   for (const batch of bySequence.values()) base = Math.max(base, batch.base);
   const batches = [...bySequence.values()].filter(({ sequence }) => sequence >= base);
@@ -162,7 +162,7 @@ function inOrder(
       next = batch.sequence + 1;
       return;
     }
-    // Without syncs the order of writes means nothing: what follows a gap was never promised.
+    // Without syncs, writes may reach the disk in any order. Batches after a gap were never promised to be durable.
     if (batches.slice(i).every(({ unsynced }) => unsynced)) {
       end = i;
       return;

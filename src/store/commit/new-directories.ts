@@ -27,17 +27,17 @@ export class NewDirectories {
     this.afterCrash = afterCrash;
   }
 
-  /** All are durable. */
+  /** Whether all new directory entries are durable. */
   get areSynced(): boolean {
     return this.grown.size === 0 && this.syncing === undefined;
   }
 
-  /** It has entries that are not durable. */
+  /** Records that a directory has entries that are not durable. */
   changed(path: string): void {
     this.grown.add(`${this.access.directory}/${path}`);
   }
 
-  /** Makes it, and those around it. False: it was there. */
+  /** Creates a directory and its ancestors. Resolves with false if it already existed. */
   make(path: string): Promise<boolean> {
     return this.makeAt(`${this.access.directory}/${path}`);
   }

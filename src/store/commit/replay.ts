@@ -17,16 +17,16 @@ const slash = 47;
 export interface Replayed {
   /** Files that were written. */
   readonly files: number;
-  /** Notes that nobody dropped, by key, in order. */
+  /** The notes that were not dropped, by key, in order. */
   readonly notes: Map<string, Buffer[]>;
-  /** Files for which there was no room, with what they should get. */
+  /** Files that could not be written because the disk is full, with their journal entries. */
   readonly refused: ReadonlyMap<string, readonly JournalEntry[]>;
-  /** Files that have less than they should. */
+  /** Describes the files that have less data than they should. */
   readonly errors: string[];
 }
 
 /**
- * Rejects with the error of the disk, but for one that is full; then nothing may be taken for done, and it can be tried
+ * Rejects with any error of the disk except a full disk. The caller must then assume that nothing was done, and may try
  * again.
  */
 export async function replay(
@@ -87,7 +87,7 @@ function isWhole(entries: readonly JournalEntry[]): boolean {
   return true;
 }
 
-/** What counts for each file, and for each key. */
+/** Collects the records that are not void, for each file and for each key. */
 export function gather(batches: readonly JournalBatch[]): {
   readonly files: Map<string, JournalEntry[]>;
   readonly notes: Map<string, Buffer[]>;
@@ -140,7 +140,7 @@ export function endOf(entries: readonly JournalEntry[]): number | undefined {
   return end;
 }
 
-/** Whether the file has what was written past the journal. */
+/** Whether the file contains the bytes that were written to it directly, bypassing the journal. */
 async function reaches(
   access: FileAccess,
   absolute: string,
@@ -154,7 +154,7 @@ async function reaches(
   return size >= end;
 }
 
-/** Writes the entries of one file, cuts it at `end`, and syncs it; its directory is the caller's. */
+/** Writes the entries of one file, truncates it at `end`, and syncs it. The caller syncs its directory. */
 export async function redo(
   access: FileAccess,
   absolute: string,

@@ -78,7 +78,7 @@ export class AppliedBlocks implements AppliedMessages {
       if (sequence === 0) return 'none';
     }
     if (sequence >= from && !this.has(sequence)) {
-      // It was lost by damage, when nobody could tell its subject.
+      // The message was lost through damage, and its subject was unknown then.
       subjects.removeLost(entry, sequence);
       return this.corrected(sequence);
     }
@@ -87,7 +87,7 @@ export class AppliedBlocks implements AppliedMessages {
     return this.take(reader.next(Math.max(from, sequence), reader.filterSets.ofOne(subject), true));
   }
 
-  /** Sets `found` to what the reader has found. */
+  /** Sets `found` to the reader's result. */
   take(result: ReadResult): SearchResult {
     const { reader, found } = this;
     if (result === 'cold') found.sequence = reader.coldSequence;

@@ -18,7 +18,7 @@ export interface ApplyHost {
 export class Applier {
   private readonly core: StoreCore;
   private readonly host: ApplyHost;
-  /** Subjects whose last message went by age or TTL. */
+  /** Subjects whose last message expired by age or TTL. */
   readonly markersDue = new Set<string>();
   /** The bytes that limits have removed from the front of the stream. The owner resets it. */
   limitedBytes = 0;
@@ -58,14 +58,14 @@ export class Applier {
     core.listener.onStored(sequence, subject, size);
   }
 
-  /** Remembers when the last message goes, or acts. */
+  /** Registers the TTL and the schedule of the last message. */
   private watch(queue: StagedQueue<Segment>, at: number): void {
     const { timed, config, lastHi, lastLo } = this.core;
     const segment = queue.segments[at]!;
     const sequence = queue.sequences[at]!;
     const seconds = queue.expires[at]!;
     if (seconds > 0) segment.block.ttls++;
-    // Copies from other streams bring their TTL also where none is allowed.
+    // Messages copied from other streams keep their TTL even if this stream allows none.
     if (seconds < 0 || config.allowMsgTtl) timed.addExpiry(sequence, seconds, lastHi, lastLo);
     const hi = queue.scheduleHis[at]!;
     const lo = queue.scheduleLos[at]!;
@@ -132,7 +132,7 @@ export class Applier {
     core.listener.onRemoved(sequence, subject, size, reason);
   }
 
-  /** A message that is counted but not there: damage. Nobody knows its subject; see lost-subjects.ts. */
+  /** Removes a message that is counted, but was lost through damage. Its subject is unknown; see lost-subjects.ts. */
   dropLost(block: Block, sequence: number): void {
     const { core } = this;
     const size = Math.floor(block.bytes / block.msgs);

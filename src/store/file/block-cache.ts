@@ -14,9 +14,9 @@ import type { Block } from './block.ts';
 import { Segment } from './segment.ts';
 import { SingleRecords } from './single-records.ts';
 
-/** Segments that went and whose memory may be used again: what large batches take while their files are behind. */
+/** How many evicted segments are kept for reuse. This covers what large batches need while their files are behind. */
 const sparesMax = 256;
-/** The same while the oldest one waits for its file: as many as may wait (flusher.ts). */
+/** The same limit while the oldest spare is not written yet. It equals the number of segments that may wait (flusher.ts). */
 const waitingMax = 512;
 
 /** A segment, or a part of a block's index. */
@@ -31,7 +31,7 @@ export interface CacheEntry {
   onEvicted(): void;
 }
 
-/** Nobody needs its memory to write its file. */
+/** Whether the segment is in its file, so that no write needs its memory any more. */
 function isWritten({ block, start, end }: Segment): boolean {
   return block.file.isWritten(start, end);
 }
@@ -39,17 +39,17 @@ function isWritten({ block, start, end }: Segment): boolean {
 export class BlockCache {
   readonly bytesMax: number;
   bytes = 0;
-  /** Few and small, so they do not count. */
+  /** These are few and small, so they do not count towards the cache's size. */
   readonly singles = new SingleRecords();
-  /** The compressed block that was decoded last. Its segments stay, because one of them costs as much as all. */
+  /** The compressed block that was decoded last. Its segments stay, because decoding one costs as much as decoding all. */
   decoded: Block | undefined = undefined;
   private newest: CacheEntry | undefined = undefined;
   private oldest: CacheEntry | undefined = undefined;
-  /** The newest of those that nobody read since the last sweep; all older ones rest, too. */
+  /** The newest entry that was not read since the last sweep. All older entries are idle too. */
   private resting: CacheEntry | undefined = undefined;
   /** The oldest first: files are written in order. */
   private readonly spares: Segment[] = [];
-  /** Somebody may read in them until the turn ends. */
+  /** Evicted segments, which may still be read until the turn ends. */
   private leaving: Segment[] = [];
   private isEnding = false;
 
@@ -57,10 +57,10 @@ export class BlockCache {
     this.bytesMax = bytesMax;
   }
 
-  /** Memory for a segment, with anything in it. */
+  /** Returns uninitialised memory for a segment. */
   allocate(bytes: number): Buffer {
     const [spare] = this.spares;
-    // A segment that is nearly whole gets the memory of a whole one, which any other can use after it.
+    // A nearly full-size segment gets a full-size buffer, which any other segment can reuse.
     const wholeBytesMin = storeSizes.segmentBytes - (storeSizes.segmentBytes >> 3);
     if (bytes <= wholeBytesMin || bytes > storeSizes.segmentBytes)
       return Buffer.allocUnsafeSlow(bytes);
@@ -73,7 +73,7 @@ export class BlockCache {
       : Buffer.from(spare.buffer.buffer, 0, bytes);
   }
 
-  /** Has `endTurn` called, for those who fill the cache outside of a commit. */
+  /** Schedules `endTurn`, for callers that fill the cache outside of a commit. */
   endTurnLater(scheduler: Scheduler): void {
     if (this.isEnding || this.leaving.length === 0) return;
     this.isEnding = true;
@@ -83,12 +83,12 @@ export class BlockCache {
     });
   }
 
-  /** The turn ends: nobody reads any more in what left the cache during it. */
+  /** Called at the end of a turn, when the segments evicted during it are no longer read. */
   endTurn(): void {
     if (this.leaving.length === 0) return;
     const { spares } = this;
     spares.push(...this.leaving);
-    // A file that refuses its bytes must not keep the memory of all the others.
+    // One file that cannot be written must not hold on to the memory of all other spares.
     while (spares.length > (isWritten(spares[0] as Segment) ? sparesMax : waitingMax)) {
       spares.shift();
     }
@@ -129,7 +129,7 @@ export class BlockCache {
     segment.cachedBytes = 0;
   }
 
-  /** Lets go of the segments of a block. It still knows where they begin. */
+  /** Evicts the segments of a block. The block still knows where they begin. */
   dropSegments({ segments }: Block): void {
     for (const segment of segments) if (segment !== undefined) this.remove(segment);
     segments.fill(undefined);
@@ -154,7 +154,7 @@ export class BlockCache {
     }
   }
 
-  /** Returns the bytes that were let go. */
+  /** Returns the number of bytes that were freed. */
   sweep(): number {
     const before = this.bytes;
     const last = this.resting;

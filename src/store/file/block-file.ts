@@ -7,11 +7,14 @@ import { S2Error } from '../../codec/s2-block.ts';
 import { decodeS2Chunk, splitS2Stream } from '../../codec/s2-stream.ts';
 import type { Turns } from '../../platform/work-turns.ts';
 
-/** Plain bytes of a block are never more. */
+/** The largest uncompressed size of a block. */
 const plainBytesMax = 256 << 20;
 const trailerBytes = 8;
 
-/** The plain bytes; `complete`: all of them. Zeros take the place of a damaged piece, and no record is found there. */
+/**
+ * Returns the plain bytes, and in `complete` whether none is missing. A damaged piece is replaced by zeros, which
+ * contain no record.
+ */
 export async function decodeBlockFile(
   file: Buffer,
   turns: Turns,
@@ -52,7 +55,7 @@ function decodeIfIntact(chunk: Buffer): Buffer | undefined {
   }
 }
 
-/** What stands behind `cmp` and the algorithm. */
+/** Reads the length that follows `cmp` and the algorithm. */
 function lengthOf(file: Buffer): { length: number; at: number } {
   let at = 4;
   let length = 0;

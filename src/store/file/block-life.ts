@@ -21,13 +21,13 @@ export interface BlockLifeParts {
   readonly tail: Tail;
   readonly staging: Staging;
   readonly remover: Remover;
-  /** Runs something that others wait for. */
+  /** Runs background work that `settled` and `close` wait for. */
   readonly later: (work: () => Promise<void>) => void;
 }
 
 export class BlockLife {
   private readonly parts: BlockLifeParts;
-  /** Blocks without messages may stand in front. */
+  /** Set while there may be empty blocks at the front of the stream. */
   private sweeping = false;
 
   constructor(parts: BlockLifeParts) {
@@ -42,12 +42,14 @@ export class BlockLife {
         this.leaveDrained();
       return;
     }
-    // Messages of it may be staged still.
+    // The block may still have staged messages.
     if (block.appliedSize < block.size) return;
     if (this.retireUnlessNeeded(block)) this.retireFirst();
   }
 
-  /** False: older blocks need its tombstones, so it stays. Compaction drops the rest of it. */
+  /**
+   * Returns false if older blocks need its tombstones. The block then stays, and compaction drops its other records.
+   */
   private retireUnlessNeeded(block: Block): boolean {
     const index = this.parts.core.blocks.indexOf(block);
     if (index > 0 && block.tombstones !== 0) return false;
@@ -55,7 +57,7 @@ export class BlockLife {
     return true;
   }
 
-  /** Blocks in front whose tombstones nobody needs any more. */
+  /** Retires the empty blocks at the front, whose tombstones are no longer needed. */
   private retireFirst(): void {
     const { core, tail } = this.parts;
     for (;;) {
@@ -76,7 +78,7 @@ export class BlockLife {
     else later(() => remover.addAfter(block, this.insistOnPosition()));
   }
 
-  /** Something must remember the last sequence before the block with its record goes. */
+  /** The last sequence must be recorded elsewhere before the block with its record is deleted. */
   private async insistOnPosition(): Promise<void> {
     const { core } = this.parts;
     for (let isKept = false; !isKept && !core.closed; ) {
@@ -95,7 +97,7 @@ export class BlockLife {
     return staging.stream.act();
   }
 
-  /** The tail has dead bytes only, and many: another block takes the position. */
+  /** If the tail block is large and has only dead bytes, begins a new block that records the last sequence. */
   private leaveDrained(): void {
     const { tail, staging } = this.parts;
     const { block } = tail;
@@ -103,7 +105,10 @@ export class BlockLife {
     this.retireUnlessNeeded(block);
   }
 
-  /** A commit failed: blocks that nothing was applied to never were, the last other one ends where it was applied. */
+  /**
+   * After a failed commit, discards the blocks to which nothing was applied, and cuts the last remaining one to its
+   * applied size.
+   */
   dropStaged(): void {
     const { core, tail, remover } = this.parts;
     const dead: Block[] = [];
@@ -115,7 +120,7 @@ export class BlockLife {
     this.sweeping = true;
   }
 
-  /** Retires blocks that stand in front without messages since a commit failed, or since the store was opened. */
+  /** Retires empty blocks that a failed commit, or the opening of the store, left at the front. */
   sweep(always = false): void {
     if (!this.sweeping && !always) return;
     this.sweeping = false;
@@ -124,7 +129,7 @@ export class BlockLife {
   }
 }
 
-/** The block behind the last one; `keyFiles` gets what has to be on disk before it. */
+/** Creates the next block. Files that must reach the disk before it are added to `keyFiles`. */
 export function nextBlock(
   core: StoreCore,
   keys: StoreKeys,

@@ -33,7 +33,7 @@ export class BlockRemovals implements Removals {
     return this.staging.remove(sequence, reason, erase);
   }
 
-  /** The blocks go without a look at their messages, so the listener has to do without hearing of each. */
+  /** Removes whole blocks without reading them, so the listener is not notified of each message. */
   removeAll(): Promise<number> | undefined {
     const { core } = this.parts;
     if (core.msgs === 0 || core.listener.onPurged === undefined) return undefined;

@@ -28,7 +28,7 @@ function messageBytes(config: StoreConfig): number {
   return 34 + subject + (config.maxMsgSize > 0 ? config.maxMsgSize : maxPayloadDefault);
 }
 
-/** A quarter, within bounds. */
+/** A quarter of the size, rounded and clamped to the usual block sizes. */
 function partOf(bytes: number): number {
   const quarter = Math.ceil((Math.floor(bytes / 4) + 1) / 100) * 100;
   if (quarter <= small) return small;

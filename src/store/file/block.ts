@@ -38,34 +38,34 @@ export class Block {
   lastHi = 0;
   lastLo = 0;
   msgs = 0;
-  /** Of live messages. */
+  /** The total size of the live messages. */
   bytes = 0;
   deleted: SequenceSet | undefined = undefined;
   /** Messages with a TTL and schedules, counted when stored. */
   ttls = 0;
   schedules = 0;
-  /** Plain bytes, staged ones included; undefined length (compressed, not read yet) is -1. */
+  /** The uncompressed size, including staged bytes. It is -1 for a compressed block that has not been read yet. */
   size = 0;
-  /** Of which are applied. */
+  /** The part of `size` that is applied. */
   appliedSize = 0;
-  /** Bytes of the file, when they differ from `size`: it is compressed. */
+  /** The size of the file if it is compressed, and so differs from `size`. */
   fileSize = -1;
-  /** Of a compressed block, where that is known. It is forgotten with the table of segments. */
+  /** The pieces of a compressed block, if they are known. They are forgotten with the table of segments. */
   pieces: Pieces | undefined = undefined;
   /** Tombstones in it that name messages of older blocks, staged ones included; -1: unknown. */
   tombstones = 0;
   cipher: BlockCipher | undefined = undefined;
-  /** Bytes that must go are still in it: erased ones, or what is no record. */
+  /** The file still has bytes that must be removed: erased messages, or bytes that are not a record. */
   mustCompact = false;
   /** Its file is being replaced; resolves when it was. */
   swapping: Promise<void> | undefined = undefined;
-  /** Bytes in its middle were replaced so often. */
+  /** How many times bytes inside the block were overwritten. */
   overwrites = 0;
-  /** Such replacements that are staged or under way. */
+  /** The number of overwrites that are staged or under way. */
   pendingOverwrites = 0;
   /** The number of snapshots that still have to read removed messages in it. Its file stays until then. */
   readers = 0;
-  /** The file was rewritten or found damaged: what is loading must start again. */
+  /** Increases when the file is rewritten or found damaged. Loads under way must then start again. */
   generation = 0;
   readonly starts: number[] = [];
   readonly floors: number[] = [];
@@ -175,7 +175,7 @@ export class Block {
     this.deleted.addRange(first, last);
   }
 
-  /** A live message is gone. When it was the first the time of its successor is 0 until somebody looks. */
+  /** Removes a live message. If it was the first, the time of the new first message is 0 until it is read. */
   removeMessage(sequence: number, size: number): void {
     this.msgs--;
     this.bytes -= size;
@@ -198,7 +198,7 @@ export class Block {
     if (deleted?.size === 0) this.deleted = undefined;
   }
 
-  /** Nothing behind `last`, a live message or the stream's last sequence, has a record any more. */
+  /** Ends the block at `last`, a live message or the stream's last sequence. No later sequence has a record any more. */
   endAt(last: number, hi: number, lo: number): void {
     this.lastSequence = last;
     this.lastHi = hi;
@@ -249,7 +249,7 @@ export class Block {
     return low;
   }
 
-  /** A segment begins at `start`; no message before it is above or at `floor`. */
+  /** Adds a segment that begins at `start`. All earlier messages have sequences below `floor`. */
   addSegment(start: number, floor: number, segment: Segment | undefined): number {
     this.starts.push(start);
     this.floors.push(floor);

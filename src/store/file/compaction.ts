@@ -31,7 +31,7 @@ const encryptStep = 256 << 10;
 
 interface Rewritten {
   readonly chunks: Buffer[];
-  /** Where segments begin, and the sequence no message before has reached. */
+  /** Where each segment begins, and a sequence that all earlier messages are below. */
   readonly starts: number[];
   readonly floors: number[];
   size: number;
@@ -47,11 +47,11 @@ interface Rewritten {
   readonly dead: Set<number>;
 }
 
-/** What earlier attempts have found out about a block. */
+/** Some of its tombstones are needed only for files that are about to be deleted. */
 interface Attempts {
-  /** How many messages it had when it was rewritten. Nothing more is to be won while it has as many. */
+  /** How many messages it had when it was rewritten. Another rewrite gains nothing while that number stays the same. */
   compactWith?: number;
-  /** The older blocks for which it had to keep tombstones then. */
+  /** The results of earlier attempts to compact a block. */
   buries?: readonly Block[];
   isCompressionTried?: boolean;
   /** Its file cannot be read, or the disk is full. It is not tried again before the next start. */
@@ -84,7 +84,7 @@ export class Compaction {
     this.loader = loader;
   }
 
-  /** The block that should be written anew first; undefined: none. `tail` is never. */
+  /** The block to rewrite first, if any. It is never `tail`. */
   candidate(tail: Block): Block | undefined {
     const { blocks } = this.core;
     const isWanted = (block: Block): boolean => block !== tail && this.wants(block);
@@ -142,7 +142,7 @@ export class Compaction {
     if (!this.wants(block)) return true;
     if (this.endsWithDeadLast(block)) await this.life.keepPosition();
     const must = block.mustCompact;
-    // What is to go from now on waits for the next round.
+    // Bytes that are erased from now on wait for the next round.
     block.mustCompact = false;
     const done = await this.rewrite(block);
     if (!done && must) block.mustCompact = true;
@@ -177,7 +177,7 @@ export class Compaction {
     let indexed: Promise<void> | undefined;
     const isReplaced = await this.replace(block, bytes.file, same, () => {
       this.install(block, made, bytes);
-      // Only what died since is left to win.
+      // Another rewrite can only free the records that die from now on.
       const isProvisional = made.dead.size > 0 || (msgs === 0 && made.isForLeaving);
       this.note(block, {
         compactWith: isProvisional ? -1 : msgs,
@@ -332,14 +332,17 @@ export class Compaction {
       return false;
     }
     invariant(block.pendingOverwrites === 0, 'no erasure is on its way to a file that is replaced');
-    // From here on what is read belongs to neither: wait for the new table.
+    // Reads during the swap match neither the old table nor the new one, so they wait for the new table.
     const swap = this.swap(block, fresh, install);
     block.swapping = swap.catch(() => {});
     await swap;
     return true;
   }
 
-  /** Until the directory is synced a crash may bring the old file back: nothing may be written to places of the new one. */
+  /**
+   * Until the directory is synced, a crash may bring the old file back. So nothing may be written at positions of the new
+   * one.
+   */
   private async swap(block: Block, fresh: string, install: () => void): Promise<void> {
     const { disk, directory } = this.core.parts;
     try {

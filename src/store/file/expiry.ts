@@ -1,6 +1,6 @@
 /**
- * Stages the removal of what is too old or past its TTL. By age the stream is walked from its first message; what is
- * on disk only is loaded in the background, and the walk goes on with the next call.
+ * Stages the removal of messages that are too old or past their TTL. For age, the stream is walked from its first
+ * message. Messages that are only on disk are loaded in the background, and the walk continues with the next call.
  */
 
 import { millisOf, nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
@@ -23,7 +23,7 @@ export interface ExpiryHost {
 }
 
 export class Expiry {
-  /** No message below can go by age, or is about to go. */
+  /** Every message below this sequence either cannot expire by age, or is already being removed. */
   private ageCursor = 1;
   private loading: Promise<void> | undefined = undefined;
   private readonly core: StoreCore;
@@ -39,7 +39,7 @@ export class Expiry {
     this.host = host;
   }
 
-  /** Something that was staged did not come to pass, or ages changed. */
+  /** Called when staged removals were dropped, or the age limit has changed. */
   reset(): void {
     this.ageCursor = 1;
   }
@@ -65,7 +65,7 @@ export class Expiry {
     return left;
   }
 
-  /** The first message that can go by age, into `scratch`. */
+  /** Reads the first message that can expire by age into `scratch`. */
   private nextByAge(): ReadResult {
     const { core, reader, scratch } = this;
     for (;;) {
@@ -103,7 +103,7 @@ export class Expiry {
     return true;
   }
 
-  /** Age alone; true when there may be more. */
+  /** Expires messages by age only. Returns true if there may be more. */
   expireByAge(nowHi: number, nowLo: number): boolean {
     return this.byAge(nowHi, nowLo, storeSizes.expiriesPerCall) === 0;
   }
@@ -131,7 +131,7 @@ export class Expiry {
     const { core } = this;
     const age = Number(core.config.maxAgeNs) / 1e6;
     if (this.ageCursor <= head.firstSequence && core.settleFirstTime(head)) {
-      // Early at worst: it may be one that age passes over.
+      // This may be too early, because the first message may be exempt from the age limit.
       const { firstHi, firstLo } = head;
       if (this.core.timed.immortals.size === 0) return millisOf(firstHi, firstLo) + age;
     }

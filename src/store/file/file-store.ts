@@ -91,7 +91,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly damage: Damage;
   private readonly remover: Remover;
   private readonly tail: Tail;
-  /** Of new blocks: they go to disk before their blocks. */
+  /** The key files of new blocks. They are written before their blocks. */
   private keyFiles: { readonly path: string; readonly bytes: Buffer }[] = [];
   private readonly staging: Staging;
   private readonly expiry: Expiry;
@@ -236,7 +236,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.core.listener = listener;
   }
 
-  /** First steps of a store that was opened: the first sequence it must have, what limits and age say. */
+  /** Completes the opening of a store: sets the configured first sequence, and enforces limits and age. */
   async begin(gone: GoneMessages | undefined): Promise<void> {
     const { core } = this;
     if (gone !== undefined) await this.indexer.begin();
@@ -245,7 +245,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (first > 1 && core.lastSequence < first - 1) this.staging.position(first - 1, 0, 0);
     const { prior } = core;
     if (prior !== undefined && prior.lastSequence > core.lastSequence) {
-      // Its last blocks are gone: no sequence is given twice.
+      // The last blocks are lost. Keep their last sequence, so that no sequence is used twice.
       this.staging.position(prior.lastSequence, prior.lastHi, prior.lastLo);
     }
     for (const block of core.suspects) this.onDamaged(block);
@@ -274,7 +274,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (this.unfinished.isThere) await this.stream.act();
   }
 
-  /** As nats-server does when it opens a stream: nobody hears of it. */
+  /** Expires messages without notifying the listener, as nats-server does when it opens a stream. */
   private async expireNow(): Promise<void> {
     const now = this.core.parts.clock.nowNs();
     const hi = Number(now >> 32n);
@@ -309,7 +309,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     return this.staging.bytes;
   }
 
-  /** For the committer: what no batch has taken. */
+  /** For the committer: the bytes that no batch has collected yet. */
   get waitingBytes(): number {
     return this.tail.uncollected;
   }
@@ -432,7 +432,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.core.listener.onCommitted();
   }
 
-  /** The time of the first message is part of the state: it is read when it has to be. */
+  /** The stream's state includes the time of the first message, so this reads it if it is unknown. */
   private settleHead(): void {
     const { core } = this;
     if (core.msgs === 0 || core.settleFirstTime(core.head)) return;
@@ -489,7 +489,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   /** Runs something that must load first; `settled` waits for it and rejects as it does. */
   private later(work: () => Promise<void>): void {
     const promise = work().finally(() => this.works.delete(promise));
-    // Whoever waits hears of it.
+    // Callers that wait for the work get the error.
     promise.catch(() => {});
     this.works.add(promise);
   }
@@ -629,7 +629,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (config.allowMsgTtl && !before.allowMsgTtl) await this.followTtls();
   }
 
-  /** What cannot be read now keeps its messages. */
+  /** Messages whose TTL cannot be read now are kept. */
   private async followTtls(): Promise<void> {
     const { core } = this;
     await readAllTtls(core, this.loader).catch((error: unknown) =>
@@ -651,7 +651,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     core.snapshots.close();
     await runAll([
       async () => {
-        // What was applied may have staged another tombstone.
+        // Applying a batch may have staged another tombstone.
         do await this.settled();
         while (!this.isSettled);
         complete = true;
@@ -675,7 +675,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     return this.core.blocks.map(({ number, lastSequence }) => ({ number, lastSequence }));
   }
 
-  /** Compaction and the like, now instead of a moment later. */
+  /** Runs compaction and other background work now. */
   async maintain(): Promise<void> {
     await this.maintenance.now();
     await this.indexer.catchUp();

@@ -66,9 +66,9 @@ function encode(name: string, through: number, parts: readonly LivePart[]): Buff
 export class GoneMessages {
   /** The file says nothing about later messages. */
   through = 0;
-  /** Ascending. */
+  /** Whether only deletes and purges can empty a block that is not the first. */
   private readonly live: LivePart[] = [];
-  /** What the journal's notes add. */
+  /** The sequences that the journal's notes add. */
   private readonly noted = new SequenceSet();
 
   /** Reads the file and the notes. */
@@ -141,7 +141,7 @@ export class GoneMessages {
     return part.deleted?.has(sequence) === true;
   }
 
-  /** Nothing is gone from the given sequence up to the result, which is itself not included. */
+  /** Returns a bound such that no message from the given sequence up to, but not including, the bound is gone. */
   liveUntil(sequence: number): number {
     const noted = this.noted.next(sequence);
     const end = noted < 0 ? Number.POSITIVE_INFINITY : noted;
@@ -170,7 +170,7 @@ export class GoneMessages {
       });
   }
 
-  /** Of the first part that ends at or after the sequence. */
+  /** The index of the first part that ends at or after the sequence. */
   private indexFrom(sequence: number): number {
     let low = 0;
     for (let high = this.live.length; low < high; ) {

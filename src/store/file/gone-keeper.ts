@@ -21,10 +21,10 @@ import {
 } from './gone-file.ts';
 import type { StoreCore } from './store-core.ts';
 
-/** What a note costs beside its content, in the journal and in memory. */
+/** The cost of a note beyond its content, in the journal and in memory. */
 const noteOverheadBytes = 64;
 
-/** What the file and the notes have. */
+/** Describes the contents of the file and the notes. */
 interface Recorded {
   /** How many sequences the file has as gone. */
   gaps: number;
@@ -41,7 +41,7 @@ export class GoneKeeper {
   private recorded: Recorded = { gaps: 0, fileBytes: 0, notesBytes: 0 };
   /** The same before the batch that is under way. */
   private readonly before: Recorded = { ...this.recorded };
-  /** The next batch writes the file; and the batch under way does. */
+  /** Whether the next batch writes the file, and whether the batch under way does. */
   private isDue = false;
   private isSaving = false;
 
@@ -81,8 +81,8 @@ export class GoneKeeper {
   }
 
   /**
-   * Where blocks usually go from the front, a start takes one that is missing in the middle for damage (lost-messages.ts), unless
-   * it finds that its messages were removed. Their tombstones do not stay for ever.
+   * In a stream whose blocks are usually removed from the front, a start treats a block that is missing in the middle as damage
+   * (lost-messages.ts), unless it finds that its messages were removed. Their tombstones do not stay for ever.
    */
   async beforeGap(): Promise<void> {
     const { config, closed } = this.core;
@@ -104,7 +104,7 @@ export class GoneKeeper {
     if (this.core.parts.committer.refusal === undefined) await this.stream.act().catch(() => {});
   }
 
-  /** Call it when the queue says what the batch takes. */
+  /** Call it after the queue has marked which changes the batch takes. */
   collect(batch: CommitBatch): void {
     const { core, recorded } = this;
     Object.assign(this.before, recorded);

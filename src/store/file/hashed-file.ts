@@ -7,12 +7,12 @@ import type { Pieces, Turns } from '../../platform/work-turns.ts';
 import { writeAll } from '../commit/write-all.ts';
 import { filePermissions } from './store-parts.ts';
 
-/** So much is hashed in one piece. */
+/** The number of bytes that are hashed in one piece. */
 const checkedBytes = 2 << 20;
 /** Smaller pieces are written together with the next. */
 const writtenBytesMin = 32 << 10;
 
-/** What stands before the hash, as a view; undefined when the file was cut or changed. */
+/** Returns a view of the content before the hash, or undefined if the file was truncated or changed. */
 export function* checkedContent(key: HighwayKey, file: Buffer): Pieces<Buffer | undefined> {
   const content = file.subarray(0, Math.max(0, file.length - checksumBytes));
   const hash = new RunningHash(key);
@@ -69,7 +69,7 @@ export class HashedFile {
     return hash;
   }
 
-  /** What was written takes the place of the file, for good. */
+  /** Durably replaces the file with the written content. */
   async install(): Promise<void> {
     await this.disk.rename(this.path + unfinishedSuffix, this.path);
     this.isUnfinished = false;

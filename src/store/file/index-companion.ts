@@ -27,7 +27,7 @@ const marks = {
   isSynced: 2,
 } as const;
 
-/** What the file has beside the subjects. */
+/** The content of the file other than the subjects. */
 export interface Companion {
   /** In the order of index.db. `fileSize` and `tombstones` are as in Block. */
   readonly blocks: readonly Pick<Block, 'size' | 'fileSize' | 'tombstones'>[];
@@ -39,7 +39,7 @@ export function companionKey(name: string): HighwayKey {
   return HighwayKey.from(`${name}/${companionName}`);
 }
 
-/** What the file begins with. `indexHash`: the last 8 bytes of index.db. */
+/** Encodes the start of the file. `indexHash` is the last 8 bytes of index.db. */
 export function encodeCompanionHead(indexHash: Buffer): Buffer {
   const to = new ByteWriter(4 + hashBytes);
   to.u32(magic);
@@ -47,7 +47,7 @@ export function encodeCompanionHead(indexHash: Buffer): Buffer {
   return to.finish();
 }
 
-/** What comes between the head and the subjects. `blocks`: those of index.db. */
+/** Encodes the part between the head and the subjects. `blocks` are those of index.db. */
 export function encodeCompanionBlocks(
   to: ByteWriter,
   blocks: readonly Block[],

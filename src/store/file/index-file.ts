@@ -1,6 +1,6 @@
 /**
- * Reads the state of a store from the files beside its blocks, which write-index.ts or nats-server has written. Always
- * optional: what does not agree with the blocks is passed over and the state rebuilt.
+ * Reads the state of a store from the files beside its blocks, which write-index.ts or nats-server has written. These
+ * files are optional: if they do not agree with the blocks, they are ignored and the state is rebuilt.
  */
 
 import { HighwayKey } from '../../codec/highway-hash.ts';
@@ -63,12 +63,12 @@ class IndexReader {
   private readonly keys: StoreKeys;
   private readonly loader: Loader;
   private readonly file: Buffer;
-  /** Of subjects, in the order of the file. */
+  /** The entries of the subjects, in the order of the file. */
   private entries = new Uint32Array(0);
   private count = 0;
   private missing: readonly IndexBlock[] = [];
   private present: readonly IndexBlock[] = [];
-  /** Blocks that are there and not in the index. */
+  /** Blocks that are on disk but not in the index. */
   private unknown: readonly number[] = [];
 
   constructor(core: StoreCore, keys: StoreKeys, loader: Loader, file: Buffer) {
@@ -133,7 +133,7 @@ class IndexReader {
     return new SavedState(db.lastSequence, blocks);
   }
 
-  /** A file has less than its messages take: it was cut, or compacted since. */
+  /** Whether a file is smaller than its messages, which means that it was truncated or compacted since. */
   private async hasShortBlock(): Promise<boolean> {
     for (const block of this.core.blocks) {
       const isShort = block.msgs > 0 && block.size < block.bytes;
@@ -142,7 +142,7 @@ class IndexReader {
     return false;
   }
 
-  /** False: a limit was lowered since, which takes messages and writes nothing. */
+  /** False if a limit was lowered since. That removes messages without writing anything. */
   private keepsLimits({ messages, bytes }: IndexDb): boolean {
     const { config, subjects } = this.core;
     const keeps = (count: number, max: number): boolean => max <= 0 || count <= max;
@@ -170,7 +170,7 @@ class IndexReader {
     return inTurns(this.core.turns, steps);
   }
 
-  /** Takes those that are there. The last one must be, and none behind it. */
+  /** Takes the blocks that are on disk. The index's last block must exist, and no later one may. */
   private async takeBlocks(db: IndexDb): Promise<boolean> {
     const { core } = this;
     const names = await core.parts.disk.readdir(`${core.parts.directory}/${storeNames.messages}`);
@@ -194,7 +194,7 @@ class IndexReader {
       core.blocks.push(block);
     }
     const keyed = new Set(names.filter((name) => name.endsWith('.key')));
-    // Streams have hundreds of blocks: one after the other takes too long.
+    // Streams have hundreds of blocks, so opening them one by one takes too long.
     for (let i = 0; i < core.blocks.length; i += openedTogether) {
       const some = core.blocks.slice(i, i + openedTogether);
       await Promise.all(some.map((block) => this.openBlock(block, keyed)));
@@ -249,7 +249,7 @@ class IndexReader {
   }
 }
 
-/** Of a block that is not there. */
+/** Stands in for the file of a missing block. */
 const noFile: CommitFile = {
   path: '',
   sealed: true,
@@ -274,7 +274,9 @@ function fill(block: Block, known: IndexBlock): void {
 
 // ---- TTLs and schedules ----
 
-/** From where on messages have to be read for their TTLs and schedules; 0: from nowhere. */
+/**
+ * Returns the sequences from which messages must be read for their TTLs and schedules. 0 means that none need be read.
+ */
 export async function readSideFiles(
   core: StoreCore,
   keys: StoreKeys,

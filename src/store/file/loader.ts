@@ -18,7 +18,7 @@ import { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 
 const triesMax = 1000;
-/** Somebody who reads a compressed block in order gets so many segments at once, because neighbours share a piece. */
+/** A sequential reader of a compressed block gets this many segments at once, because neighbours share a piece. */
 const decodedAhead = 8;
 
 export interface LoaderHost {
@@ -32,7 +32,7 @@ export interface LoaderHost {
   onCutBlock(block: Block): void;
 }
 
-/** The file was replaced or removed during a read. Whoever wanted it looks again. */
+/** The file was replaced or removed during a read. The caller must search again. */
 class BlockReplaced extends Error {}
 
 export class Loader {
@@ -45,11 +45,11 @@ export class Loader {
     this.host = host;
   }
 
-  /** Makes the segment resident that has the message. Rejects when the disk fails. */
+  /** Loads the segment that has the message. Rejects when the disk fails. */
   async load(block: Block, sequence: number): Promise<void> {
     if (block.tableEnd === 0 && block.hasIndex) await this.host.loadTable?.(block);
     for (let tries = 0; block.isReadable; tries++) {
-      // A block that seems to change all the time is a mistake of ours: better an error than a loop.
+      // A block that seems to change all the time is a bug. An error is better than an endless loop.
       if (tries > triesMax) throw new Error(`block ${block.file.path} cannot be read`);
       if (block.covers(sequence)) {
         const index = block.segmentOf(sequence);
@@ -64,7 +64,7 @@ export class Loader {
     }
   }
 
-  /** The same for somebody who may want no other message of the segment. */
+  /** Like `load`, for a caller that may need no other message of the segment. */
   async loadSingle(block: Block, sequence: number): Promise<void> {
     if (block.tableEnd === 0 && block.hasIndex) await this.host.loadTable?.(block);
     if (!(await this.core.cache.singles.read(block, sequence))) await this.load(block, sequence);
@@ -105,7 +105,7 @@ export class Loader {
     return block.segments[index];
   }
 
-  /** One read per block at a time; who finds one under way waits for it and looks again. */
+  /** Allows one read per block at a time. A caller that finds one under way waits for it and checks again. */
   private alone(block: Block, work: () => Promise<void>): Promise<void> {
     const known = this.loading.get(block);
     if (known !== undefined) return known;
@@ -184,7 +184,7 @@ export class Loader {
     return isCompressedBlock(head);
   }
 
-  /** A segment of the whole records that `bytes` begin with, or of `hole` bytes that are none. */
+  /** Appends a segment with the whole records that were read, or with `hole` bytes that are not records. */
   private append(block: Block, segment: Segment, hole: number): void {
     if (segment.used === 0) {
       segment.addBad(0, hole);
@@ -272,7 +272,7 @@ export class Loader {
     }
   }
 
-  /** The file as it is. */
+  /** Reads the raw bytes of the file. */
   readFile(block: Block, length: number): Promise<Buffer> {
     return readWhole({ file: block.file, cipher: undefined }, 0, length);
   }
@@ -282,10 +282,10 @@ export class Loader {
     return readWhole(block, position, length);
   }
 
-  /** The same, but where somebody else has cut or deleted the file the rest is zeros, which are no records. */
+  /** Like `read`, but if another program has truncated or deleted the file, the rest is zeros, which are not records. */
   private async readRecords(block: Block, position: number, length: number): Promise<Buffer> {
     const { generation } = block;
-    // What the read leaves out must not be records of another stream.
+    // The memory is reused, so a short read must not leave records of another stream in it.
     const bytes = this.core.cache.allocate(length).fill(0);
     const count = await fill(bytes, block, position).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
@@ -309,7 +309,7 @@ async function readWhole(block: BlockFile, position: number, length: number): Pr
   return bytes;
 }
 
-/** With plain bytes from `position` on. Resolves with how many the file has. */
+/** Fills the buffer with plain bytes from `position` on. Resolves with the number of bytes read. */
 async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<number> {
   let done = 0;
   while (done < bytes.length) {
@@ -321,7 +321,7 @@ async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<
   return done;
 }
 
-/** Size that the first record claims; 0 when it claims nonsense. */
+/** The size in the first record's header, or 0 if it is implausible. */
 function firstRecord(bytes: Buffer, at = 0): number {
   if (bytes.length - at < 4) return 0;
   const size = bytes.readUInt32LE(at) & 0x7fff_ffff;
@@ -333,7 +333,7 @@ export function findRecord(bytes: Buffer, key: HighwayKey): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const end = bytes.length;
   for (let at = 0; at + emptyRecordBytes <= end; at++) {
-    // Sequences below 2^53, with at most one of the marking bits: most places are none.
+    // A sequence is below 2^53 and has at most one marking bit. This rules out most positions.
     const high = view.getUint32(at + 8, true);
     if ((high & 0x3fff_ffff) >= 0x20_0000 || view.getUint8(at + 2) > 32) continue;
     if (!plausibleAt(view, at, end)) continue;

@@ -9,9 +9,9 @@ import type { PriorState, StoreCore } from './store-core.ts';
 /** Beyond so many lost messages only their blocks are reported, because an index can name that many in a few bytes. */
 const lostMax = 2 ** 22;
 
-/** What a rebuild has found, beside the blocks of the core. */
+/** The results of a rebuild, other than the blocks of the core. */
 interface Found {
-  /** By the number of a block that has nothing but records: the last sequence among them. */
+  /** The last sequence of each block that contains only valid records, by block number. */
   readonly ends: ReadonlyMap<number, number>;
   /** The blocks whose file has no bytes. */
   readonly empty: readonly Block[];
@@ -34,7 +34,7 @@ export class LostMessages {
     await this.findCut();
   }
 
-  /** What the index knew and is not there, where nothing but deletes can have emptied it. */
+  /** Finds the blocks that the index lists and that are missing, where only deletes could have emptied them. */
   private findMissing(): void {
     const { core, prior } = this;
     const { config } = core;
@@ -77,7 +77,9 @@ export class LostMessages {
     return this.prior.isCurrent && (config.maxAgeNs <= 0n || ageNs < config.maxAgeNs);
   }
 
-  /** Of a block of the index, from a sequence on. Undefined: nothing. Empty: there is too much to name it. */
+  /**
+   * The lost messages of an indexed block, from a sequence on. Undefined if there are none; empty if there are too many to list.
+   */
   private lostOf(block: Block, from: number): Range[] | undefined {
     if (block.nextLive(from) === 0) return undefined;
     if (this.core.lostSequences.length >= lostMax) return [];

@@ -21,7 +21,7 @@ export class LostSubjects {
     this.messages = messages;
   }
 
-  /** For a start: an earlier run may have stopped before it had corrected them. */
+  /** Checked at a start, because an earlier run may have stopped before it corrected the counts. */
   get areTooHigh(): boolean {
     const { index } = this.core.subjects;
     let sum = 0;

@@ -1,6 +1,6 @@
 /**
- * What a store does in the background, one thing after the other: compaction, compression, index.db now and then. It
- * begins within two minutes after something gave cause, at once for an erasure, and stops when the store is closed.
+ * The background work of a store, done one task at a time: compaction, compression, and writing index.db. It begins
+ * within two minutes of a change that calls for it, at once for an erasure, and stops when the store is closed.
  *
  * A large stream writes index.db more often, because a start after a crash costs as much as what has changed since
  * (saved-state.ts).
@@ -18,7 +18,7 @@ import type { StoreKeys } from './store-keys.ts';
 import { writeIndex } from './write-index.ts';
 
 const delayMs = 1000;
-/** A block that changes while it is written anew is tried so often in one round. */
+/** How often one round tries a block that changes while it is rewritten. */
 const triesMax = 3;
 
 export interface MaintenanceHost {
@@ -62,7 +62,7 @@ export class Maintenance {
     this.isOutdated = core.rebuilt;
   }
 
-  /** Something changed that may be cause for work. Cheap. */
+  /** Called after a change that may call for maintenance. It is cheap. */
   wake(): void {
     if (this.running === undefined && this.isFarBehind()) this.start();
     else if (this.timer === undefined) this.wakeAfter(delayMs);
@@ -117,7 +117,10 @@ export class Maintenance {
     for (const resolve of this.onProgress.splice(0)) resolve();
   }
 
-  /** The block has bytes that must go. Resolves when they have, or when that was tried in vain. */
+  /**
+   * Rewrites a block that has bytes which must be removed. Resolves when they are removed, or the attempt has
+   * failed.
+   */
   async rewrite(block: Block): Promise<void> {
     block.mustCompact = true;
     // The first round may have been about to end.
@@ -154,7 +157,7 @@ export class Maintenance {
       await host.beforeIndex();
       await this.saveState();
     } finally {
-      // After a failure too: they must not fill the disk.
+      // Release them after a failure too, so that they do not fill the disk.
       await host.formerIndexes.release(mark);
     }
   }
@@ -169,7 +172,7 @@ export class Maintenance {
     }
   }
 
-  /** All that has cause now; for tests and before a close. */
+  /** Does all maintenance that is due. Used by tests and before a close. */
   async now(): Promise<void> {
     await this.idle();
     this.start();

@@ -1,4 +1,4 @@
-/** Opening a file store: what is on disk becomes the state, silently, then its owner listens. */
+/** Opens a file store: recovers its state from disk without notifications, and then attaches the owner's listener. */
 
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
 import { censusKey, checkCensus } from './census.ts';
@@ -41,7 +41,7 @@ export async function openFileStore(
   return store;
 }
 
-/** What limits and age remove while a store is opened was removed before; only damage is told. */
+/** Reports only damage. Messages that limits and age remove while a store is opened count as removed before. */
 export class QuietListener implements StoreListener {
   private readonly owner: StoreListener;
 

@@ -221,7 +221,7 @@ export class Queries {
 
   private steps = 0;
 
-  /** Lets others run now and then. */
+  /** Yields to other work now and then. */
   private breathe(): Promise<void> | undefined {
     return ++this.steps % 16 === 0 ? this.questions.turns.next() : undefined;
   }
@@ -320,7 +320,7 @@ export class Queries {
   }
 }
 
-/** Puts ranges that touch together. */
+/** Merges adjacent ranges. */
 class RangeMerger {
   private readonly visit: (first: number, last: number) => boolean;
   private first = 0;

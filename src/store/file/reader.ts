@@ -29,16 +29,16 @@ export class Reader implements LastMatchesHost {
   readonly lasts: LastMatches;
   readonly lists: MatchLists;
   readonly indexes: Indexes;
-  /** Where the last `cold` came from. */
+  /** The block that caused the last `cold` result. */
   coldBlock: Block | undefined = undefined;
   coldSequence = 0;
   /** `record`: only that message. `turn`: nothing, the search was long and goes on in a later turn. */
   coldNeed: 'segment' | 'record' | 'index' | 'turn' = 'segment';
   /** The filter for which the index or the record is needed. */
   coldFilter = this.all;
-  /** Or it came from here: the subjects have to be asked for the last match. */
+  /** Set instead if the last `cold` result needs a search of the subjects for the last match of this filter. */
   coldSet: FilterSet | undefined = undefined;
-  /** What the last `locate` or search found. Without a segment, `at` is its row in `rows`. */
+  /** The result of the last `locate` or search. Without a segment, `at` is its row in `rows`. */
   segment: Segment | undefined = undefined;
   at = 0;
   sequence = 0;
@@ -88,7 +88,7 @@ export class Reader implements LastMatchesHost {
     return 'ok';
   }
 
-  /** Finds the subject and size of a live message, for those who go through the stream and need no more. */
+  /** Finds only the subject and size of a live message, for callers that scan the stream. */
   describe(block: Block, sequence: number): ReadResult {
     const result = this.locateIn(block, sequence);
     if (result !== 'cold') return result;
@@ -169,7 +169,7 @@ export class Reader implements LastMatchesHost {
     return this.nextListed(from, filter) ?? this.search(from, filter, everyBlock);
   }
 
-  /** Undefined: no list of matches has one. How far that is sure is kept with the filter. */
+  /** Returns undefined if no list of matches has a next one. The filter records up to which sequence that is certain. */
   private nextListed(from: number, filter: FilterSet): ReadResult | undefined {
     const { lists } = this;
     let at = filter.skip(from);
@@ -229,7 +229,10 @@ export class Reader implements LastMatchesHost {
     return this.keep(from, filter, core.lastSequence + 1, 'none');
   }
 
-  /** Before more of the stream is searched, or read: where few subjects match it may be known which message is next. */
+  /**
+   * If few subjects match, the table of subjects may know the next message. That saves searching or reading more of the
+   * stream.
+   */
   private nextOfFew(from: number, set: FilterSet): ReadResult | undefined {
     const { subjects } = this.core;
     const { version } = subjects.index.tree;

@@ -62,18 +62,18 @@ interface OpenedBlock {
   readonly block: Block;
   /** Why its key cannot be used. */
   readonly keyError?: string;
-  /** Of its index, if the saved state has the block as its file is now. */
+  /** The facts from its index, if the file has not changed since the saved state. */
   readonly savedFacts?: BlockFacts | undefined;
 }
 
 /**
- * So many sequences may be missing inside the blocks of a stream, and so many more for each block. Whoever writes them
- * begins a new one long before; only a forged record is so far from its neighbour, and would cost memory without end.
+ * How many sequences may be missing inside the blocks of a stream, and how many more for each block. Any writer begins a new block
+ * long before that. Only a forged record is so far from its neighbour, and it would cost unbounded memory.
  */
 const missingMax = 2 ** 26;
 const missingPerBlock = 2 ** 20;
 
-/** So many blocks are opened side by side, because most of that time is spent waiting for the disk. */
+/** This many blocks are opened concurrently, because most of that time is spent waiting for the disk. */
 const blocksTogether = 16;
 
 const msgIdName = Buffer.from('Nats-Msg-Id');
@@ -84,16 +84,19 @@ export class Rebuild {
   private readonly loader: Loader;
   private readonly files: IndexFiles;
   private readonly tombstones = new SequenceSet();
-  /** By the number of a block that has nothing but records: the last sequence among them. */
+  /** The last sequence of each block that contains only valid records, by block number. */
   private readonly ends = new Map<number, number>();
-  /** Those whose file has no bytes. */
+  /** The blocks whose file is empty. */
   private readonly empty: Block[] = [];
   private damage: Damage = { bad: [], cut: false };
   /** Messages of blocks read later are below this. */
   private ceiling = Number.POSITIVE_INFINITY;
   /** Messages through this one were purged. */
   private readonly purged: number;
-  /** What the tombstones of older versions say that limits took (record.ts): by the sequence they name, by subject, of the stream. */
+  /**
+   * The floors from tombstones of older versions, below which limits removed messages (record.ts): by the sequence that the tombstone
+   * names, by subject, and for the stream.
+   */
   private readonly floors = new Map<number, number>();
   private readonly subjectFloors = new Map<string, number>();
   private floor = 0;
@@ -102,7 +105,7 @@ export class Rebuild {
   /** How many more sequences may be missing inside blocks. */
   private missingLeft = missingMax;
   private readonly limited: boolean;
-  /** What was removed without a tombstone. */
+  /** The messages that were removed without a tombstone. */
   private readonly gone: GoneMessages;
   private highestTombstone = { sequence: 0, hi: 0, lo: 0 };
   private readonly wanted: { readonly ttls: boolean; readonly schedules: boolean };
@@ -186,7 +189,7 @@ export class Rebuild {
     try {
       block.cipher = (await this.keys.openBlock(number))?.blockCipher();
     } catch (error) {
-      // A disk that does not answer is no damage: the store is not opened then.
+      // A disk error is not damage to the store. The open fails instead.
       if (!(error instanceof StoreFormatError)) throw error;
       return { block, keyError: error.message };
     }
@@ -346,7 +349,7 @@ export class Rebuild {
     });
   }
 
-  /** Limits took it before something else was deleted. */
+  /** Whether limits removed the message before a later delete wrote a floor. */
   private isBelowFloor(segment: Segment, at: number, sequence: number): boolean {
     if (sequence < this.floor) return true;
     if (this.subjectFloors.size === 0) return false;
@@ -359,7 +362,7 @@ export class Rebuild {
       const kind = kindAt(view, at);
       if (kind === recordKinds.tombstone) return;
       const sequence = servedSequence(view, at);
-      // Sequences only grow; one that does not is an old erased one, or nothing.
+      // Sequences only grow. A record that breaks the order is an old erased one, or invalid.
       if (sequence <= block.lastSequence || sequence >= this.ceiling) return;
       const size = sizeAt(view, at);
       if (!this.isNear(block, sequence)) {
@@ -410,7 +413,7 @@ export class Rebuild {
     const header = headerOf(segment, at);
     if (header === undefined) return;
     if (sequence < this.firstWithId && header.includes(msgIdName)) this.firstWithId = sequence;
-    // Also where TTLs are not allowed: they may be later.
+    // Count them even if TTLs are not allowed, because they may be allowed later.
     if (expiryOf(header, hi, lo) > 0) block.ttls++;
     if (!this.wanted.ttls && !this.wanted.schedules) return;
     core.timed.recover(core, sequence, subjectOf(segment, at), header, hi, lo, this.wanted);
@@ -466,7 +469,7 @@ export class Rebuild {
 
   // ---- damage ----
 
-  /** Bytes that are no records: a copy is kept, the rest of the block is served. */
+  /** Reports bytes that are not records. A copy of them is kept, and the rest of the block is served. */
   private async report(block: Block): Promise<void> {
     const { core } = this;
     const { parts } = core;
@@ -506,7 +509,7 @@ export class Rebuild {
   }
 }
 
-/** Throws for sequences that numbers do not hold: such a stream is refused, not mangled. */
+/** Throws for a sequence that is not a safe integer, so that such a stream is refused rather than corrupted. */
 function servedSequence(view: DataView, at: number): number {
   const sequence = sequenceAt(view, at);
   if (sequence > Number.MAX_SAFE_INTEGER) throw new Error('sequences above 2^53 are not supported');

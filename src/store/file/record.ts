@@ -9,7 +9,7 @@
 import { type HighwayKey, hash64, recordBytesMin, sealRecord } from '../../codec/highway-hash.ts';
 
 export const emptyRecordBytes = recordBytesMin;
-/** As nats-server: what claims to be longer is no record. */
+/** As in nats-server, a record that claims to be longer is invalid. */
 export const recordBytesMax = 32 << 20;
 const subjectAt = 22;
 const checksumBytes = 8;
@@ -22,7 +22,7 @@ const erasedBit = 0x8000_0000;
 
 export const recordKinds = { message: 0, skipped: 1, tombstone: 2 } as const;
 
-/** What a record of these parts takes on disk, which is also what counts for max_bytes. */
+/** The size on disk of a record with these parts. It is also the size that counts for max_bytes. */
 export function recordSize(subjectSize: number, headerSize: number, payloadSize: number): number {
   const header = headerSize > 0 ? headerSize + 4 : 0;
   return emptyRecordBytes + subjectSize + header + payloadSize;
@@ -72,7 +72,10 @@ export function encodeRecord(
   sealRecord(key, buffer, at, size);
 }
 
-/** The pieces of a record without subject and header: what stands before the payload, the payload itself, the checksum. */
+/**
+ * Returns a record without subject and header in three pieces: the bytes before the payload, the payload itself, and the
+ * checksum.
+ */
 export function recordAround(
   payload: Buffer,
   sequence: number,
@@ -88,7 +91,7 @@ export function recordAround(
   return [head, payload, hash64(key, head.subarray(4, 20), payload)];
 }
 
-/** Short ones by hand: a call into the runtime costs more. */
+/** Short subjects are copied in a loop, because a call into the runtime costs more. */
 function writeSubject(buffer: Buffer, at: number, subject: string): number {
   const { length } = subject;
   if (length > 48) return at + buffer.latin1Write(subject, at, length);
@@ -118,8 +121,8 @@ export function encodeMark(
 }
 
 /**
- * What takes the place of a message whose bytes must go (secure delete): as long, erased sequence, no time,
- * `noise` for everything else.
+ * The record that overwrites a message in a secure delete. It has the same length, the sequence marked as erased, no time,
+ * and `noise` in all other bytes.
  */
 export function erasedRecord(
   size: number,
@@ -147,7 +150,7 @@ export function isZeroTime(hi: number, lo: number): boolean {
 
 // ---- reading; `at` is where the record begins ----
 
-/** Length of the record; garbage in, garbage out: see `plausibleSize`. */
+/** The length that the record claims. It is not validated; see `plausibleAt`. */
 export function sizeAt(view: DataView, at: number): number {
   return view.getUint32(at, true) & 0x7fff_ffff;
 }
@@ -158,7 +161,7 @@ export function kindAt(view: DataView, at: number): 0 | 1 | 2 {
   return (hi & tombstoneBit) !== 0 ? recordKinds.tombstone : recordKinds.message;
 }
 
-/** Without the bits that mark it. */
+/** The record's sequence, without the marking bits. */
 export function sequenceAt(view: DataView, at: number): number {
   return (view.getUint32(at + 8, true) & 0x3fff_ffff) * two32 + view.getUint32(at + 4, true);
 }

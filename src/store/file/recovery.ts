@@ -57,7 +57,7 @@ async function findState(core: StoreCore, keys: StoreKeys, gone: GoneMessages): 
   await new Rebuild(core, keys, gone).run();
 }
 
-/** Where segments of the last block begin, so that it can be appended to. False: it is damaged. */
+/** Finds the segments of the last block, so that it can be appended to. Resolves with false if it is damaged. */
 async function readTail(core: StoreCore, loader: Loader): Promise<boolean> {
   const last = core.blocks[core.blocks.length - 1] as Block;
   await loader.completeTable(last);
@@ -67,7 +67,7 @@ async function readTail(core: StoreCore, loader: Loader): Promise<boolean> {
   return last.segments.every((segment) => segment?.bad === undefined);
 }
 
-/** The stream allows TTLs from now on: those of the copies that it has count too. */
+/** Called when the stream begins to allow TTLs, because the TTLs of messages copied from other streams then apply too. */
 export function readAllTtls(core: StoreCore, loader: Loader): Promise<void> {
   return readTimedFrom(core, loader, { ttls: 1, schedules: 0 });
 }
@@ -113,8 +113,8 @@ function readTimedIn(core: StoreCore, block: Block, segment: Segment, from: Time
 }
 
 /**
- * The last sequence of each subject, from the last block on until all are known; where the stream keeps a history of each
- * all blocks are read, and everything of a subject is known.
+ * Finds the last sequence of each subject, reading backwards from the last block until all are known. If the stream keeps
+ * a history per subject, it reads all blocks and records every message of each subject.
  */
 async function findLasts(core: StoreCore, loader: Loader): Promise<void> {
   const { subjects } = core;

@@ -8,7 +8,7 @@ import type { Block } from './block.ts';
 import type { StoreCore } from './store-core.ts';
 
 export interface RemoverHost {
-  /** Awaited before a block goes that has older ones in front of it. */
+  /** Awaited before deleting a block that is not the oldest. */
   beforeGap(): Promise<void>;
   /** Removes the index of a block. It never rejects. */
   dropIndex(block: Block): Promise<void>;
@@ -26,7 +26,7 @@ function isNeededFor(staying: readonly Block[], { tombstones, number }: Block): 
 export class Remover {
   private readonly core: StoreCore;
   private readonly queue: Block[] = [];
-  /** What the disk refused to remove. */
+  /** The blocks whose files could not be deleted. */
   private readonly left: Block[] = [];
   /** The highest sequence of a block whose file may still be there after a crash; 0: none. */
   pendingThrough = 0;

@@ -17,7 +17,7 @@ import type { StoreCore } from './store-core.ts';
 
 const always = (): boolean => true;
 
-/** Where the live messages among some rows are, from one of them on. */
+/** The positions of the live messages in these rows, from row `from` on. */
 function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] {
   const places: RecordPlace[] = [];
   for (
@@ -44,7 +44,7 @@ export class Searches {
     this.loader = loader;
   }
 
-  /** Does what the reader's last `cold` waits for. */
+  /** Loads the data that the reader's last `cold` result needs. */
   loadCold(): Promise<void> {
     const { core, loader } = this;
     const { coldBlock, coldSequence, coldNeed, coldFilter, indexes } = this.reader;

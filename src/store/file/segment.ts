@@ -29,7 +29,7 @@ interface MatchList {
   readonly filter: FilterSet;
   /** Indexes of messages, ascending. */
   readonly hits: number[];
-  /** Messages looked at. */
+  /** The number of messages examined. */
   seen: number;
 }
 
@@ -69,7 +69,7 @@ export class Segment implements CacheEntry {
     return this.start + this.used;
   }
 
-  /** Memory it takes, about. */
+  /** Its approximate memory use. */
   get memoryBytes(): number {
     return this.buffer.length + this.offsets.length * 4 + 300;
   }
@@ -94,7 +94,7 @@ export class Segment implements CacheEntry {
     this.view = new DataView(grown.buffer, grown.byteOffset, grown.byteLength);
   }
 
-  /** Counts the message at `at` in; sequences ascend. */
+  /** Adds the message at `at`. Sequences must ascend. */
   addMessage(at: number, sequence: number): void {
     if (this.count === this.offsets.length) this.growOffsets();
     this.offsets[this.count++] = at;

@@ -15,11 +15,11 @@ import type { Block } from './block.ts';
 import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, viewOf } from './record.ts';
 import { Segment } from './segment.ts';
 
-/** Where records are larger a segment has only a few. */
+/** With larger records, a segment holds only a few. */
 const singleBytesMax = 16 << 10;
-/** So many segments are remembered as asked for. */
+/** The number of recently requested segments that are remembered. */
 const recentMax = 32;
-/** One of so many reads of a block loads the segment, so that whoever needs more than are kept at once gets them in the end. */
+/** Every nth read of a block loads the segment, so that a reader that needs more records than are kept gets them eventually. */
 const loadEvery = 64;
 
 /** All that are kept take at most this much memory. */
@@ -133,7 +133,7 @@ function forget(single: Segment): void {
   if (block.singles?.size === 0) block.singles = undefined;
 }
 
-/** It is known which bytes of the file have the message, and they are of many small records. */
+/** Whether the range of the file that has the message is known, and consists of many small records. */
 function hasPlainPlace(block: Block, sequence: number): boolean {
   if (block.removed || block.swapping !== undefined || block.fileSize >= 0) return false;
   return block.covers(sequence) && block.bytes <= block.msgs * singleBytesMax;

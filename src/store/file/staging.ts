@@ -38,7 +38,7 @@ export interface StagingParts {
   readonly applied: AppliedBlocks;
   readonly stream: StagedStream<Segment>;
   readonly tail: Tail;
-  /** Writes the block anew without its dead records. Others wait for that. */
+  /** Rewrites the block without its dead records. Callers of `settled` wait for that. */
   rewrite(block: Block): void;
   /** A record of the block is being overwritten. */
   onErasing(block: Block): void;
@@ -51,11 +51,11 @@ export class Staging {
   lastRecord: number;
   lastHi: number;
   lastLo: number;
-  /** Of the records staged. */
+  /** The total size of the staged records. */
   bytes = 0;
   /** The size of the message that was staged last. */
   lastSize = 0;
-  /** What others have to write together with an action, by its number in the queue. */
+  /** Extra writes that must be in the same batch as an action, by the action's number in the queue. */
   private others: { readonly place: number; readonly collect: (batch: CommitBatch) => void }[] = [];
   private readonly core: StoreCore;
   private readonly reader: Reader;
@@ -221,7 +221,7 @@ export class Staging {
     return isCheaper ? reader.describe(block, sequence) : 'cold';
   }
 
-  /** The last message of a subject leaves a marker when it goes by the clock, but for markers. */
+  /** The last message of a subject leaves a marker when it expires, unless it is a marker itself. */
   private wantsMarker(reason: RemovalReason, segment: Segment, at: number): boolean {
     if (reason !== 'age' && reason !== 'ttl') return false;
     if (this.core.config.subjectDeleteMarkerTtlNs <= 0n) return false;
@@ -250,7 +250,7 @@ export class Staging {
     this.others.push({ place: this.queue.tail - 1, collect });
   }
 
-  /** The batch takes what the queue says is collected. */
+  /** Adds the extra writes of the changes that the queue has marked as collected. */
   collectOthers(batch: CommitBatch): void {
     while (this.others.length > 0 && this.others[0]!.place < this.queue.collected) {
       this.others.shift()!.collect(batch);
@@ -258,8 +258,8 @@ export class Staging {
   }
 
   /**
-   * Everything through the last record goes at once: its blocks are left behind another one that keeps the position. A note
-   * in the same batch finishes that after a crash. `run` gets the number of the first block that stays.
+   * Purges everything through the last record at once, by beginning a new block that records the last sequence. A note in
+   * the same batch completes the purge after a crash. `run` gets the number of the first block that stays.
    */
   purgeAll(run: (firstBlock: number, through: number) => void): Promise<number> {
     const through = this.lastRecord;

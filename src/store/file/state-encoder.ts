@@ -81,7 +81,7 @@ export class StateEncoder implements SubjectWatcher {
     yield* this.index.finish(this.lastBlock, lastChecksum);
   }
 
-  /** What follows the head of the companion. Call it once, after `indexPieces` has ended. */
+  /** Returns the rest of the companion after its head. Call it once, after `indexPieces` has ended. */
   companionPieces(): Buffer[] {
     encodeCompanionEnd(this.companion, this.core.parts.committer.mode === 'always');
     return this.companion.chunks();
@@ -107,7 +107,7 @@ function indexState(core: StoreCore): IndexState {
 }
 
 function indexBlock(core: StoreCore, block: Block, isLast: boolean): IndexBlock {
-  // An empty block stands at the end of what was before it, as nats-server has it.
+  // As in nats-server, an empty block is positioned at the end of the messages before it.
   const end = isLast ? core.lastSequence : block.lastSequence;
   const last = block.msgs > 0 ? block.lastSequence : end;
   return {

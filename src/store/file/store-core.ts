@@ -17,12 +17,12 @@ import type { FileStoreParts } from './store-parts.ts';
 import { SubjectTable } from './subject-table.ts';
 import { TimedMessages } from './timed-messages.ts';
 
-/** What an index that cannot be used says of the last sequence, and of the blocks. */
+/** The last sequence and the blocks according to an index that cannot be used. */
 export interface PriorState {
   readonly lastSequence: number;
   readonly lastHi: number;
   readonly lastLo: number;
-  /** Those without a file. */
+  /** The blocks whose file is missing. */
   readonly missing: readonly Block[];
   readonly present: readonly Block[];
   /** No message has come or gone since it was written, except by age. */
@@ -65,7 +65,7 @@ export class StoreCore {
   keptIndexes = true;
   /** No message below has an id, as a start after a crash or a rebuild has seen. */
   msgIdsFrom = 0;
-  /** What an index.db that could not be used remembered. */
+  /** The state according to an index.db that could not be used. */
   prior: PriorState | undefined = undefined;
   /** Set while a start goes on from that index.db. The table of subjects has its subjects then. */
   saved: SavedState | undefined = undefined;
@@ -85,7 +85,7 @@ export class StoreCore {
     this.listener = listener;
   }
 
-  /** Back to nothing, before anything was appended. */
+  /** Resets to the empty state. Only valid before anything was appended. */
   reset(): void {
     this.subjects.clear();
     this.saved = undefined;
@@ -207,7 +207,7 @@ export class StoreCore {
     return block.segments[block.segmentOf(sequence)];
   }
 
-  /** Time of the first message of a block, when it can be told without waiting. False: it is not known. */
+  /** Sets the time of a block's first message if that needs no disk read. Returns false if it is still unknown. */
   settleFirstTime(block: Block): boolean {
     if (block.msgs === 0 || block.firstHi !== 0 || block.firstLo !== 0) return true;
     const segment = this.resident(block, block.firstSequence);

@@ -18,7 +18,7 @@ import type { SubjectTally } from './subject-tally.ts';
 
 /** The index keeps these with a subject: sizes of the first and last record (0: not known), and the list of those between. */
 const own = { firstSize: 0, lastSize: 1, between: 2 } as const;
-/** Of `between`; a list is 1 more than itself. */
+/** A value of `between`. A list is stored as its number plus 1. */
 const notKnown = 0;
 
 /** Stands for the sequence of a lost message between the first and the last one. */
@@ -45,13 +45,13 @@ export class SubjectTable {
     return this.index.size;
   }
 
-  /** The stream keeps so few messages of each subject that it is worth to know them all. */
+  /** Whether the stream keeps so few messages per subject that it pays to list them all. */
   get isHistory(): boolean {
     const { maxMsgsPerSubject } = this.stream.config;
     return maxMsgsPerSubject > 1 && maxMsgsPerSubject <= historyMax;
   }
 
-  /** -1: no message has it. */
+  /** The subject's entry, or -1 if no message has this subject. */
   find(subject: string): number {
     return this.index.findText(subject);
   }
@@ -106,7 +106,7 @@ export class SubjectTable {
     this.index.setOwn(entry, own.between, list + 1);
   }
 
-  /** What was said of the messages between first and last is void. */
+  /** Forgets the list of messages between the first and the last one. */
   forget(entry: number): void {
     if (!this.isKnown(entry)) return;
     this.lists.drop(this.list(entry));
@@ -175,7 +175,7 @@ export class SubjectTable {
 
   // ---- messages come ----
 
-  /** Counts the newest message of the stream in. */
+  /** Adds the newest message of the stream. */
   add(
     buffer: Buffer,
     start: number,
@@ -203,14 +203,14 @@ export class SubjectTable {
     return entry;
   }
 
-  /** This is the only message. */
+  /** Records the first and only message of a subject. */
   begin(entry: number, sequence: number, size: number): void {
     this.setFirst(entry, sequence, size);
     this.setLast(entry, sequence, size);
     this.setList(entry, 0);
   }
 
-  /** The last message is about to become one between; `next` comes behind it. */
+  /** Moves the last message to the list of those in between, because `next` becomes the last. */
   private keepLast(entry: number, next: number, total: number): void {
     const last = this.index.lastSequence(entry);
     if (next - last >= gapMax) this.forget(entry);
@@ -238,8 +238,8 @@ export class SubjectTable {
   }
 
   /**
-   * A message that was found while the stream is recovered, in any order; the caller counts. The subject is known when all
-   * were found, and none twice.
+   * Records a message found during recovery, in any order. The caller keeps the count. The subject is known when each of its
+   * messages was found exactly once.
    */
   found(entry: number, sequence: number, size: number): void {
     const { index, lists } = this;
@@ -275,7 +275,7 @@ export class SubjectTable {
 
   // ---- messages go ----
 
-  /** One message less; returns how many are left. With the last one the entry is gone. */
+  /** Removes a message, and returns how many the subject has left. Removing the last one removes the entry. */
   remove(entry: number, sequence: number): number {
     this.tally?.onRemoved(entry, sequence);
     return this.removeLost(entry, sequence);

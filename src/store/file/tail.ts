@@ -36,7 +36,7 @@ export class Tail {
   private dirty: Segment[] = [];
   private inFlight: Segment[] = [];
   private overwrites: Overwrite[] = [];
-  /** Those of the batch under way. */
+  /** The overwrites in the batch under way. */
   private overwriting: Overwrite[] = [];
 
   /** The block's table must be complete. */
@@ -47,7 +47,7 @@ export class Tail {
     this.segment = this.beginSegment(last, storeSizes.firstSegmentBytes);
   }
 
-  /** Room for a record of `size` bytes in `segment`, where `segment.used` is; `last` is the last sequence staged. */
+  /** Makes room for a record of `size` bytes at `segment.used`. `last` is the last staged sequence. */
   reserve(size: number, last: number, sequence: number): Segment {
     const { block } = this;
     const full = block.size > 0 && block.size + size > this.blockBytesMax;
@@ -69,8 +69,8 @@ export class Tail {
   }
 
   /**
-   * Of many streams that are written to each holds a segment: a small one when memory is short. Who fills them faster
-   * than they are committed wastes nothing with large ones.
+   * Every stream that is written to holds a segment, so segments are small when memory is short. A stream that fills
+   * them faster than they are committed wastes nothing with large ones.
    */
   private segmentBytesNow(): number {
     const { cache } = this.host;
@@ -142,7 +142,7 @@ export class Tail {
     const rest = this.dirty.splice(count);
     for (const segment of this.dirty) this.collectSegment(batch, segment);
     for (const { block, position, bytes } of this.overwrites) {
-      // Its file goes: it must not come back.
+      // The block's file is being deleted, and a write would create it again.
       if (block.removed) continue;
       block.cipher?.apply(bytes, position);
       batch.write(block.file, position, bytes);
@@ -178,7 +178,7 @@ export class Tail {
     for (const { block } of ended) block.pendingOverwrites--;
   }
 
-  /** What was staged is void: the last block that something was applied to ends there, and another begins. */
+  /** Discards the staged bytes. The last block with applied records ends after them, and a new block begins. */
   failed(block: Block | undefined, last: number): void {
     this.dirty = [];
     this.inFlight = [];

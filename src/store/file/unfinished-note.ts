@@ -21,7 +21,7 @@ export class UnfinishedNote {
   private readonly parts: FileStoreParts;
   private readonly keys: StoreKeys;
   private readonly key: string;
-  /** The journal has a note; and it had one before the batch that is under way. */
+  /** Whether the journal has a note, and whether it had one before the batch under way. */
   isThere: boolean;
   private wasThere = false;
   /** The number of notes and of purges in them. It is infinite while the notes may lack a purge that waits. */

@@ -63,7 +63,7 @@ async function writeFiles(
     const hash = await index.write(pieces);
     if (!encoder.isValid) return false;
     await companion.write([encodeCompanionHead(hash), ...encoder.companionPieces()]);
-    // It must not know more than the blocks.
+    // The index must not describe changes that are not yet durable in the blocks.
     await committer.whenDurable?.();
     await companion.install();
     for (const [side, bytes] of sides) {

@@ -1,16 +1,16 @@
 /**
- * Compressed blocks: `cmp`, the algorithm, the length of what it was, an S2 stream of all but
- * the last 8 bytes, and those as they are: the checksum of the last record stays at the end of the file.
+ * A compressed block consists of `cmp`, the algorithm, the uncompressed length, an S2 stream of all but the last
+ * 8 bytes, and those 8 bytes uncompressed. So the checksum of the last record stays at the end of the file.
  *
- * Compressing a whole block takes too long for one turn of the loop: `compressBlockInSteps` is to be left between
- * its steps.
+ * Compressing a whole block takes too long for one turn of the event loop, so the caller of
+ * `compressBlockInSteps` must yield between its steps.
  */
 import { encodeS2Chunk, s2StreamIdentifier } from '../../codec/s2-stream.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 
 const magic = Buffer.from('cmp\x01', 'latin1');
-/** They end a block, and stay as they are. */
+/** The last bytes of a block, which stay uncompressed. */
 export const checksumBytes = 8;
 /** nats-server puts 1 MiB into a chunk and accepts any; less keeps the steps short. */
 const stepBytes = 128 * 1024;

@@ -2,19 +2,20 @@ import type { Nanos } from '../../base/nanos.ts';
 import { StoreFormatError } from './format-error.ts';
 
 /**
- * Reads the fields of store files in order. Everything is checked against the end: what is cut throws
- * StoreFormatError. Whole numbers above 2^53 - 1 throw as well: such sequences are not served.
+ * Reads the fields of store files in order. Every read is checked against the end, and truncated
+ * input throws StoreFormatError. So do integers above 2^53 - 1, because such sequences are not
+ * served.
  */
 export class ByteReader {
   readonly buffer: Buffer;
   readonly end: number;
   at: number;
   private readonly what: string;
-  /** Halves of the last varint. */
+  /** The high and low 32 bits of the last varint. */
   private hi = 0;
   private lo = 0;
 
-  /** `what` begins the texts of errors. */
+  /** `what` is the prefix of error messages. */
   constructor(buffer: Buffer, what: string, at = 0, end = buffer.length) {
     this.buffer = buffer;
     this.what = what;
@@ -55,7 +56,7 @@ export class ByteReader {
     return this.whole(this.u32(), lo);
   }
 
-  /** A view. */
+  /** Returns a view, not a copy. */
   bytes(size: number): Buffer {
     const at = this.skip(size);
     return this.buffer.subarray(at, at + size);
@@ -66,7 +67,7 @@ export class ByteReader {
     return this.buffer.latin1Slice(at, at + size);
   }
 
-  /** Unsigned. */
+  /** Reads an unsigned varint. */
   uvarint(): number {
     const { buffer, at } = this;
     if (at < this.end && (buffer[at] as number) < 0x80) {
@@ -89,7 +90,7 @@ export class ByteReader {
     return sum;
   }
 
-  /** Signed, of 53 bits. */
+  /** Reads a signed varint of up to 53 bits. */
   varint(): number {
     this.halves();
     if (this.hi >= 2 ** 21) this.fail('number too large');

@@ -17,7 +17,7 @@ export interface Pieces {
 let kept: Buffer | undefined;
 const keptBytes = 5 << 18;
 
-/** Of a whole file that is not encrypted. Undefined: it is damaged. */
+/** Finds the pieces of a whole, unencrypted file. Returns undefined if it is damaged. */
 export function findPieces(file: Buffer): Pieces | undefined {
   try {
     return readPieces(file);

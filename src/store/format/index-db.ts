@@ -1,12 +1,12 @@
 /**
- * index.db, the full state of a file store: what lets it open without reading its blocks.
- * Written last, always optional, and used only when it agrees with the last block.
+ * index.db holds the full state of a file store, so that it can open without reading its blocks. It is written last, is always
+ * optional, and is used only when it agrees with the last block.
  *
- * A stream may have a million subjects: the encoder takes them one by one and builds chunks, the decoder hands
- * them over one by one, and both may be left between two of them. Blocks are few; they are objects.
+ * A stream may have a million subjects. So the encoder takes them one by one and builds chunks, the decoder passes them on one
+ * by one, and both can pause between two subjects. Blocks are few, so they are objects.
  *
- * The steps around the content, in this order: encode, seal if the store is encrypted, append the hash
- * (`closeIndexDb`); check the hash (`openIndexDb`), unseal, decode.
+ * The steps around the content, in this order: encode, seal if the store is encrypted, append the hash (`closeIndexDb`); check
+ * the hash (`openIndexDb`), unseal, decode.
  */
 import type { Nanos } from '../../base/nanos.ts';
 import {
@@ -22,7 +22,7 @@ import { SequenceSet } from './sequence-set.ts';
 import type { SubjectIndex } from './subject-index.ts';
 import { isZeroTime } from './zero-time.ts';
 
-/** Of the whole stream. Times as halves; both 0 are no time. */
+/** The state of the whole stream. Times are split into 32-bit halves; two zeros mean no time. */
 export interface IndexState {
   readonly messages: number;
   readonly bytes: number;
@@ -34,10 +34,10 @@ export interface IndexState {
   readonly lastTimeLo: number;
 }
 
-/** Of a block. Live messages are last - first + 1 - deleted.size. */
+/** The state of one block. It has last - first + 1 - deleted.size live messages. */
 export interface IndexBlock {
   readonly number: number;
-  /** Of the records of live messages. */
+  /** The total size of the records of live messages. */
   readonly bytes: number;
   /** The first live message; last + 1 when there is none. */
   readonly firstSequence: number;
@@ -63,7 +63,7 @@ export interface IndexDb extends IndexState {
   readonly lastChecksum: Buffer;
 }
 
-/** Hears each subject: its bytes in `buffer`, how many messages, hints on the first and the last block. */
+/** Called for each subject, with its bytes in `buffer`, its number of messages, and hints for its first and last block. */
 export type SubjectVisitor = (
   buffer: Buffer,
   start: number,
@@ -77,7 +77,7 @@ const magic = 11;
 const version = 4;
 const since = { ttls: 2, schedules: 3, lastBlockAlways: 4 };
 const hashBytes = 8;
-/** nats-server takes nothing shorter. */
+/** nats-server rejects a shorter file. */
 export const indexDbBytesMin = 32;
 const subjectBytesMin = 4;
 const blockBytesMin = 7;
@@ -252,7 +252,7 @@ function decodeState(from: ByteReader): IndexState {
   };
 }
 
-/** Into `time`: absolute, plus an offset. */
+/** Reads a time into `time`, and adds an offset to it. */
 function readTime(from: ByteReader, offsetHi = 0, offsetLo = 0): void {
   from.varintNanos(time);
   const lo = time.lo + offsetLo;
@@ -299,10 +299,10 @@ function decodeBlock(from: ByteReader, read: number, state: IndexState): IndexBl
   };
 }
 
-/** Nobody writes larger blocks. */
+/** No server writes larger blocks. */
 const blockBytesMax = 2 ** 28;
 
-/** The checks that nats-server makes before it believes a file: its sums over the blocks; and that these can be true. */
+/** Checks the sums over the blocks, as nats-server does before it trusts the file, and that those sums are possible. */
 export function indexDbError(db: IndexDb): string | undefined {
   let messages = 0;
   let bytes = 0;

@@ -34,7 +34,7 @@ const wordsPerEntry = 11;
 
 /** Work that goes through the subjects in pieces, and has to know what changes between them. */
 export interface SubjectWatcher {
-  /** What the owner knows of an existing subject is about to change, or it is about to be removed. */
+  /** The owner's data for an existing subject is about to change, or the subject is about to be removed. */
   onChanging(entry: number): void;
   /** A subject has changed or was added. */
   onChanged(entry: number): void;
@@ -50,7 +50,7 @@ export class SubjectIndex implements KeySource {
   private readonly bytes = new ByteSlots();
   private readonly table = new RowTable((entry) => this.entries.get(entry, words.hash));
   private count = 0;
-  /** While there are some, the owner calls `changing` and `changed`. */
+  /** While there are watchers, the owner calls `changing` and `changed`. */
   private readonly watchers = new Set<SubjectWatcher>();
   isWatched = false;
   private scratch = Buffer.alloc(256);
@@ -62,7 +62,7 @@ export class SubjectIndex implements KeySource {
     this.tree = new CritBitTree(this);
   }
 
-  /** Subjects. */
+  /** The number of subjects. */
   get size(): number {
     return this.count;
   }
@@ -102,7 +102,7 @@ export class SubjectIndex implements KeySource {
     return found >= 0 ? found : this.add(buffer, start, end, hash);
   }
 
-  /** So many subjects are about to be added to an empty index. */
+  /** Announces how many subjects are about to be added to an empty index. */
   expect(subjects: number): void {
     if (this.count === 0) this.table.expect(subjects);
   }
@@ -114,7 +114,7 @@ export class SubjectIndex implements KeySource {
   private toScratch(subject: string): Buffer {
     if (subject.length > this.scratch.length) this.scratch = Buffer.alloc(subject.length * 2);
     const { scratch } = this;
-    // Short ones by hand: a call into the runtime costs more.
+    // Short subjects are copied in a loop, because a call into the runtime costs more.
     if (subject.length > 48) scratch.latin1Write(subject, 0, subject.length);
     else for (let i = 0; i < subject.length; i++) scratch[i] = subject.charCodeAt(i);
     return scratch;
@@ -151,7 +151,7 @@ export class SubjectIndex implements KeySource {
 
   // ---- fields ----
 
-  /** Messages of the subject. */
+  /** The number of messages with this subject. */
   total(entry: number): number {
     return this.entries.getWide(entry, words.total);
   }
@@ -205,7 +205,7 @@ export class SubjectIndex implements KeySource {
 
   // ---- bytes ----
 
-  /** latin1 of the bytes. */
+  /** The subject, decoded as latin1. */
   subject(entry: number): string {
     const start = this.keyStart(entry);
     return this.keyBuffer(entry).latin1Slice(start, start + this.keyLength(entry));
@@ -240,7 +240,7 @@ export class SubjectIndex implements KeySource {
     this.isWatched = this.watchers.size > 0;
   }
 
-  /** What the owner knows of the subject is about to change. */
+  /** Notifies the watchers that the owner's data for the subject is about to change. */
   changing(entry: number): void {
     for (const watcher of this.watchers) watcher.onChanging(entry);
   }
@@ -258,8 +258,8 @@ export class SubjectIndex implements KeySource {
   }
 
   /**
-   * Visits those that match among `max` rows from `from` on; returns where to go on. Who goes on like that until `rows` sees each subject that
-   * is there throughout exactly once, in no order.
+   * Visits the matches among `max` rows from `from` on, and returns where to continue. A caller that continues until `rows` sees each
+   * subject that exists throughout exactly once, in no particular order.
    */
   visit(from: number, max: number, test: SubjectTest, visit: (entry: number) => void): number {
     const end = Math.min(this.entries.rows, from + max);
@@ -287,8 +287,8 @@ export class SubjectIndex implements KeySource {
   }
 
   /**
-   * The entries whose subject some of the filters match, each once. Undefined when that would need a look at more than `max`
-   * subjects: then it is work in pieces.
+   * The entries whose subject matches a filter, each once. Undefined if more than `max` subjects would have to be examined; the caller must
+   * then work in pieces.
    */
   few(filters: readonly SubjectFilter[], max: number): number[] | undefined {
     const found = new Set<number>();
@@ -314,7 +314,7 @@ export class SubjectIndex implements KeySource {
     return filters.some((filter) => filter.isPrefix && this.isPrefixOfAll(filter));
   }
 
-  /** A cursor may get by without a look at every subject. */
+  /** Whether a cursor for this filter may be able to skip some subjects. */
   isNarrowedBy(filter: SubjectFilter): boolean {
     return filter.isLiteral || filter.hasLaterLiteral || !this.isPrefixOfAll(filter);
   }
@@ -329,7 +329,7 @@ export class SubjectIndex implements KeySource {
     return test.matches(this.keyBuffer(entry), start, start + this.keyLength(entry));
   }
 
-  /** Entries whose subject matches, and some others, in the order of their bytes, as long as one asks. */
+  /** Iterates lazily, in byte order, over the entries whose subject matches. It may also return some that do not. */
   cursor(filter: SubjectFilter): SubjectCursor {
     return new SubjectCursor(this, this.tree, filter);
   }

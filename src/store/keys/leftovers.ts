@@ -1,4 +1,4 @@
-/** Files that nobody needs and that may hold plain text: an encrypted store is rid of them. */
+/** Removes unneeded files that may contain plain text from an encrypted store. */
 
 import { dirname } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
@@ -28,7 +28,7 @@ export async function removeDeleted(disk: Disk, directory: string): Promise<void
   await disk.syncDirectory(dirname(directory));
 }
 
-/** Without the file they are read from the messages. One without ids spares a start that reading. */
+/** Without the file, the ids are read from the messages. A file without ids saves a start that work. */
 async function hasIds(disk: Disk, directory: string): Promise<boolean> {
   const size = (await disk.stat(`${directory}/${msgIdsName}`))?.size ?? 0;
   return size > atOnce(encodeMsgIds(0, [])).length;

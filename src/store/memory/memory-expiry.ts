@@ -1,6 +1,6 @@
 /**
- * Which messages of a memory store go by themselves, and when: by the age of the stream, in order, or by their own
- * TTL. Stages their removal through the store; knows nothing of what the removal does.
+ * Decides when the messages of a memory store expire: by the stream's age limit, in order, or by their own TTL. It
+ * stages their removal through the store, and knows nothing of what the removal does.
  */
 
 import { millisOf, nanosToBigInt, nanosWithin, setNanosFromBigInt } from '../../base/nanos.ts';
@@ -9,7 +9,7 @@ import type { RemovalReason, StoreConfig } from '../stream-store.ts';
 import { DueHeap } from './due-heap.ts';
 import type { MemoryState } from './memory-state.ts';
 
-/** Entries of messages that are gone are swept out of the heap above so many. */
+/** The heap is swept when it has more than this many entries of removed messages. */
 const sweepSlack = 1024;
 const billion = 1_000_000_000n;
 
@@ -25,11 +25,11 @@ export class MemoryExpiry {
   private allowsTtls = false;
   private readonly stored: MemoryState;
   private readonly target: ExpiryTarget;
-  /** By seconds since 1970; entries of messages that are gone stay until they come up. */
+  /** Ordered by seconds since 1970. Entries of removed messages stay until they reach the top. */
   private readonly ttls = new DueHeap();
   /** Messages that are there and have a TTL. */
   private live = 0;
-  /** No message below can go by age. */
+  /** No message below this sequence can expire by age. */
   private ageCursor = 1;
 
   constructor(stored: MemoryState, target: ExpiryTarget) {
@@ -43,7 +43,7 @@ export class MemoryExpiry {
     this.rewind();
   }
 
-  /** Messages may go by age again that could not; what was staged was dropped. */
+  /** Called when staged removals were dropped, or messages that were exempt can expire by age again. */
   rewind(): void {
     this.ageCursor = this.stored.first;
   }
@@ -55,7 +55,7 @@ export class MemoryExpiry {
     this.ttls.add(expiresAt, sequence);
   }
 
-  /** The message did not go after all. */
+  /** Called when the removal of a message did not happen. */
   restore(sequence: number): void {
     if (this.stored.find(sequence)) this.ttls.add(this.stored.log.expiresAt, sequence);
   }
@@ -106,7 +106,10 @@ export class MemoryExpiry {
     return left;
   }
 
-  /** The first message that can go by age and is not about to go; -1: none. The cursor is on it. */
+  /**
+   * Moves the cursor to the first message that can expire by age and is not being removed. Returns its sequence,
+   * or -1.
+   */
   private nextByAge(): number {
     const { stored, target } = this;
     for (;;) {
@@ -130,7 +133,7 @@ export class MemoryExpiry {
     return left === 0;
   }
 
-  /** Exact, as the times in the heap are not. */
+  /** Checks the exact time, because the times in the heap are not exact. */
   private isTtlDue(seconds: number, nanos: number): boolean {
     if (this.nextTtl() > seconds + 1) return false;
     const { expiresSeconds, timeHi, timeLo } = this.stored.log;

@@ -130,7 +130,7 @@ export class MemoryReads implements LastMatchesHost {
     if (first >= from) return first;
     let back = index.lastSequence(entry);
     if (back < from) return -1;
-    // Who reads on comes from the message before.
+    // A reader that goes forward has just read the previous message.
     if (log.find(from - 1) && this.isOf(entry)) return log.after;
     for (let ahead = from; ; ahead++) {
       ahead = log.next(ahead);
@@ -250,7 +250,7 @@ export class MemoryReads implements LastMatchesHost {
     let ahead = index.firstSequence(entry);
     if (back <= upTo) return back;
     if (ahead > upTo) return 0;
-    // Who reads on comes from the message after it.
+    // A reader that goes backward has just read the next message.
     if (log.find(upTo + 1) && this.isOf(entry)) return log.before;
     for (;;) {
       log.find(back);

@@ -15,7 +15,7 @@ export class MemoryState {
   last = 0;
   lastTimeHi = 0;
   lastTimeLo = 0;
-  /** Of the message that `removeFound` removed: whether it was the only one of its subject. */
+  /** Whether the message that `removeFound` removed was the only one of its subject. */
   removedOnly = false;
   private readonly scratch = new StoredMsg();
 
@@ -58,7 +58,7 @@ export class MemoryState {
     return size;
   }
 
-  /** The two follow each other in their subject; 0 is an end. */
+  /** Links two consecutive messages of a subject. 0 marks an end of the list. */
   private link(before: number, after: number): void {
     const { log } = this;
     if (after !== 0 && log.find(after)) log.before = before;
@@ -107,7 +107,7 @@ export class MemoryState {
     if (this.msgs === 0) this.first = through + 1;
   }
 
-  /** All that are visible are gone; those that are staged stay. Returns the former. */
+  /** Removes all visible messages and returns them. Staged messages stay. */
   takeMessages(): MessageLog {
     this.index.clear();
     this.msgs = 0;

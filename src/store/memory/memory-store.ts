@@ -50,7 +50,7 @@ export interface MemoryStoreParts {
   readonly committer: Committer;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  /** Whose turns its long work takes: the name of the account. */
+  /** The account whose turns the store's long work uses. */
   readonly owner?: string;
   /** Seeds the hash of subjects; without it the clock does. */
   readonly random?: Random;
@@ -79,7 +79,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
   /** The bytes of the staged messages. */
   stagedBytes = 0;
   tailSequence = 0;
-  /** The last one ever given, lost ones included. */
+  /** The last sequence ever assigned, including those of lost messages. */
   private givenSequence = 0;
   private tailTimeHi = 0;
   private tailTimeLo = 0;
@@ -127,7 +127,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     };
   }
 
-  /** Of an empty store. */
+  /** Sets the first sequence of an empty store. */
   private startAt(first: number): void {
     this.stored.last = first - 1;
     this.stored.first = first;
@@ -226,7 +226,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     return 'ok';
   }
 
-  /** Without a look at the messages, when nobody wants to hear of each. */
+  /** Removes all messages without visiting them, if the listener does not need to be notified of each. */
   private removeAll(): Promise<number> | undefined {
     const { stored } = this;
     if (this.listener.onPurged === undefined) return undefined;
@@ -252,7 +252,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     return this.changes.settled();
   }
 
-  /** For what expires. */
+  /** Used by expiry. */
   isRemoving(sequence: number): boolean {
     return this.changes.isRemoving(sequence);
   }
@@ -352,7 +352,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     this.listener.onStored(sequence, subject, size);
   }
 
-  /** Remembers when a message is due, to go or as a schedule. */
+  /** Registers the expiry and the schedule of a message. */
   private watch(sequence: number, subject: string, hi: number, lo: number): void {
     const { log } = this.stored;
     log.find(sequence);

@@ -30,14 +30,14 @@ class Slab {
   used = 0;
   /** Bytes of records that are there. */
   liveBytes = 0;
-  /** Rows written, and those that are there. */
+  /** The number of rows written, and the number that are still live. */
   rows = 0;
   live = 0;
   sequences: Float64Array;
   offsets: Uint32Array;
   before: Float64Array;
   after: Float64Array;
-  /** No message here is younger; in halves. */
+  /** The latest time of any message in the slab, in 32-bit halves. */
   youngestHi = 0;
   youngestLo = 0;
 
@@ -240,7 +240,9 @@ export class MessageLog {
     this.slabs.length = 0;
   }
 
-  /** Gives back what a slab does not need: all of it, half of it, or the rest of its buffer (`closing`). */
+  /**
+   * Frees memory that a slab does not need: all of it, half of it, or the unused end of its buffer (`closing`).
+   */
   private tidy(index: number, closing: boolean): void {
     const slab = this.slabs[index] as Slab;
     if (slab.live === 0) {
@@ -452,7 +454,7 @@ export class MessageLog {
   }
 }
 
-/** nats-server adds so much to subject, header and payload for sequence and time. */
+/** nats-server adds this many bytes to subject, header and payload, for the sequence and the time. */
 export const messageOverhead = 16;
 
 function restart(slab: Slab): void {

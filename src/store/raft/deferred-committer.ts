@@ -1,10 +1,10 @@
 /**
- * The committer of one stream in a cluster. What a replicated stream stores is durable already, in the log of its
- * batch. So its store is told at once that a change is committed, and the bytes go to the server's committer later, in
- * large pieces. A crash takes the store back to an earlier moment, whole, and the log brings it forward again.
+ * The committer of one stream in a cluster. The data of a replicated stream is already durable in its Raft log. So its
+ * store is told at once that a change is committed, and the bytes go to the server's committer later, in large pieces.
+ * A crash takes the store back to a consistent earlier state, and the log brings it forward again.
  *
- * For that nothing may overtake the bytes that are held: whoever reads, replaces or removes a file waits for them.
- * While the stream is not replicated everything is passed on as it comes.
+ * This requires that nothing overtakes the deferred bytes: any read, replacement or removal of a file waits for them.
+ * While the stream is not replicated, everything is passed on at once.
  */
 
 import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
@@ -13,7 +13,7 @@ import { storeSizes } from '../sizes.ts';
 import { type StagedWrite, StagedWrites } from './staged-writes.ts';
 
 const deferredMsMax = 250;
-/** With so much not durable the owner waits. */
+/** The owner waits when this many bytes are not durable. */
 const backPressureBytes = 32 << 20;
 
 interface DeferredWrite {
@@ -51,19 +51,19 @@ export class DeferredCommitter implements Committer, CommitBatch {
     this.writes = new StagedWrites(real, time.timers);
   }
 
-  /** Nobody may have anything staged. */
+  /** Begins to defer writes. No participant may have anything staged. */
   defer(): void {
     this.state = 'deferring';
   }
 
-  /** Ends that. Rejects with the error of the disk; then it goes on. */
+  /** Stops deferring writes. Rejects with the error of the disk, and then keeps deferring. */
   async pass(): Promise<void> {
     while (this.enlisted.size + this.deferred.length > 0 || this.writes.isBusy)
       await this.settled();
     this.state = 'passing';
   }
 
-  /** The store is closed, or about to be removed: what the disk has not taken is left to the log. */
+  /** Called when the store is closed or about to be removed. Changes that are not on disk are left to the Raft log. */
   discard(): void {
     if (this.state !== 'passing') this.state = 'discarding';
     this.timer?.clear();
@@ -92,7 +92,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
     });
   }
 
-  /** What is staged becomes visible. False: there was nothing. */
+  /** Makes the staged changes visible. Returns false if there were none. */
   commitNow(): boolean {
     if (this.isCommitting || this.enlisted.size === 0) return false;
     const participants = [...this.enlisted];
@@ -235,7 +235,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
   }
 }
 
-/** In the file and in memory. */
+/** Whether `next` directly follows the write, both in the file and in memory. */
 function continues({ position, bytes }: DeferredWrite, at: number, next: Buffer): boolean {
   const follows =
     next.buffer === bytes.buffer && next.byteOffset === bytes.byteOffset + bytes.length;

@@ -1,4 +1,7 @@
-/** The journal has lost writes, and nobody can say whose. So every Raft member on this server may have forgotten a promise. */
+/**
+ * When the journal has lost writes, it is unknown whose they were. So every Raft member on this server may have forgotten a
+ * promise.
+ */
 
 import type { Disk } from '../../platform/disk.ts';
 import { foldersIn } from '../../platform/files/read-if-there.ts';

@@ -28,7 +28,7 @@ export interface Era {
   readonly isSealed: boolean;
 }
 
-/** What the marks have instead of an era whose entries are gone, until the member has caught up. */
+/** Replaces the era in the marks when its entries are lost, until the member has caught up. */
 export const lostEra = 'lost';
 
 export const encodeEra = ({ boot, run, number, isSealed }: Era): string =>

@@ -19,11 +19,11 @@ import type { StagedWrites } from './staged-writes.ts';
 /** Tests lower the sizes. */
 export const earlyLimits = {
   syncMs: 100,
-  /** A smaller file is not left for the other one. */
+  /** The log does not switch to the other file while the current one is smaller than this. */
   bytesMin: 256 << 10,
-  /** With so much, the journal is asked to take it without waiting for the timer. */
+  /** At this size, a sync of the journal is requested without waiting for the timer. */
   bytesBeforeSync: 4 << 20,
-  /** With so much, nothing more is written to a file, and members wait for the journal. */
+  /** At this size, nothing more is written to a file, and members wait for the journal. */
   bytesMax: 32 << 20,
 };
 const reopenMs = 5000;
@@ -35,7 +35,7 @@ export interface EarlyLogParts {
   readonly random: Random;
   readonly logger: Logger;
   readonly writes: StagedWrites;
-  /** Absolute. */
+  /** An absolute path. */
   readonly directory: string;
   readonly boot: string;
   /** The members encrypt what they add. */
@@ -61,7 +61,7 @@ export class EarlyLog {
   private readonly parts: EarlyLogParts;
   private log: OpenLog | undefined;
   private state: 'unopened' | 'opening' | 'open' | 'closed' = 'unopened';
-  /** What the disk is doing for it. It never rejects. */
+  /** The disk operation under way on this file. It never rejects. */
   private underWay: Promise<void> | undefined;
   private eras = 0;
   private waiting: (() => void)[] = [];
@@ -169,7 +169,7 @@ export class EarlyLog {
     else this.track(written.then(callBack));
   };
 
-  /** Undefined: it is over already. It never rejects. */
+  /** Returns undefined if the write has already ended. It never rejects. */
   private write(log: OpenLog, bytes: Buffer): Promise<void> | undefined {
     const { writes } = this.parts;
     if (log.current.end >= earlyLimits.bytesMin && log.other.needs <= writes.storedCount) {

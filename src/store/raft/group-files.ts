@@ -66,16 +66,16 @@ export interface MemberMarks {
 
 const noMarks: MemberMarks = { isJoining: false, isInDoubt: false };
 
-/** What a start finds. */
+/** The state of a group as it is read from disk at a start. */
 export interface FoundGroup extends MemberMarks {
   readonly term: number;
   readonly vote: PeerId;
   readonly snapshot: Snapshot | undefined;
-  /** Of `peers.idx`; the snapshot's count first. Undefined: the group is new here. */
+  /** The content of `peers.idx`; the snapshot's peers take precedence. Undefined if the group is new on this server. */
   readonly peers: PeerState | undefined;
   readonly log: readonly AppendEntry[];
   readonly commit: number;
-  /** Something could not be read, and was put aside. */
+  /** Something could not be read, and was quarantined. */
   readonly isDamaged: boolean;
   /** The files can be read, and have less than this member has promised (promise-ledger.ts). */
   readonly hasForgotten?: boolean;
@@ -99,7 +99,7 @@ export class GroupFiles {
   private readonly keys: StoreKeys;
   private marks = noMarks;
   private snapshotName = '';
-  /** While it is on its way to its file, or has none. */
+  /** The snapshot is kept here while it is being written, or has no file. */
   private snapshot: Snapshot | undefined;
   private isDestroyed = false;
 
@@ -130,7 +130,7 @@ export class GroupFiles {
     return this.parts.directory;
   }
 
-  /** nats-server wants a definition, as of a stream. */
+  /** nats-server expects a definition file like that of a stream. */
   private define(keys: StoreKeys): void {
     const { name, clock, random, writes, path } = this.parts;
     const json = Buffer.from(JSON.stringify(definition(name, new Date(clock.nowMs()))));
@@ -185,7 +185,7 @@ export class GroupFiles {
   ): Promise<{ log: AppendEntry[]; isDamaged: boolean }> {
     const log: AppendEntry[] = [];
     if (this.log instanceof MemoryLog) return { log, isDamaged: false };
-    // Without its snapshot a log says nothing.
+    // A log is useless without its snapshot.
     const base = snapshot === 'damaged' ? undefined : (snapshot ?? start);
     let last = base ?? start;
     const judge = ({ index, bytes }: FoundEntry): Judgement => {
@@ -202,7 +202,7 @@ export class GroupFiles {
     return { isDamaged: await this.log.open(judge), log };
   }
 
-  /** The newest one. What cannot be read is kept aside, and the member begins anew. */
+  /** Reads the newest snapshot. An unreadable one is quarantined, and the member starts from scratch. */
   private async readSnapshot(): Promise<Snapshot | 'damaged' | undefined> {
     const { disk, directory } = this.parts;
     const folder = `${directory}/${names.snapshots}`;
@@ -269,7 +269,7 @@ export class GroupFiles {
     this.replace(names.commit, Buffer.concat(withHash(this.key, [bytes])));
   }
 
-  /** Neither log nor snapshot is left. */
+  /** Removes the log and the snapshot. */
   clear(): void {
     this.log.truncate(-1);
     this.snapshot = undefined;
@@ -283,7 +283,7 @@ export class GroupFiles {
     this.saveSnapshot(snapshot);
   }
 
-  /** The log is needed behind it only. */
+  /** Saves a snapshot. Only the log after it is still needed. */
   saveSnapshot(snapshot: Snapshot): void {
     const { term, index } = snapshot;
     this.snapshot = snapshot;
@@ -301,7 +301,7 @@ export class GroupFiles {
     });
   }
 
-  /** Once what is staged next is durable. */
+  /** Removes the snapshot's file when the writes that are staged next are durable. */
   private removeSnapshot(): void {
     const { disk, directory, path, writes } = this.parts;
     const name = `${names.snapshots}/${this.snapshotName}`;
@@ -311,7 +311,7 @@ export class GroupFiles {
       await removeIfThere(disk, `${directory}/${name}`);
       await disk.syncDirectory(`${directory}/${names.snapshots}`);
     };
-    // An older one is found out at the next start.
+    // If this fails, the next start sees that the snapshot is outdated.
     writes.whenStored(
       () => void writes.committer.remove([`${path}/${name}`], leave).catch(() => {}),
     );
@@ -337,7 +337,7 @@ export class GroupFiles {
   }
 }
 
-/** What cannot be understood is `otherwise`. */
+/** Returns `otherwise` if the file cannot be decoded. */
 function decodeOr<T, E>(
   file: Buffer | undefined,
   decode: (from: Buffer) => T,
@@ -352,7 +352,7 @@ function decodeOr<T, E>(
   }
 }
 
-/** Too short for a term: none. Without a name there was no vote. */
+/** A file that is too short for a term means no term. One without a name means no vote. */
 function decodeVote(file: Buffer | undefined): { readonly term: number; readonly vote: PeerId } {
   if (file === undefined || file.length < 8) return { term: 0, vote: '' };
   const vote = file.length < 8 + peerIdBytes ? '' : readPeer(file, 8);
@@ -367,12 +367,12 @@ function decodeMarks(file: Buffer | undefined): MemberMarks {
   return typeof early === 'string' ? { ...marks, early } : marks;
 }
 
-/** Of a group that is not open. */
+/** Reads the marks of a group that is not open. */
 export async function readMarks(disk: Disk, directory: string): Promise<MemberMarks> {
   return decodeMarks(await readIfThere(disk, `${directory}/${names.marks}`));
 }
 
-/** Of a group that is not open, and of whose files the journal has nothing. Resolves when the mark is durable. */
+/** Marks a group that is not open, and whose files have no records in the journal. Resolves when the mark is durable. */
 export async function markInDoubt(disk: Disk, directory: string): Promise<void> {
   const path = `${directory}/${names.marks}`;
   const { isJoining, early } = await readMarks(disk, directory);

@@ -38,7 +38,7 @@ interface LogBlock {
   /** Where each entry begins, and where the last one ends. */
   readonly starts: number[];
   end: number;
-  /** Of its entries. Nobody reads it any more when a snapshot covers the block and its file is gone. */
+  /** The memory of its entries. It is no longer read once a snapshot covers the block and its file is gone. */
   readonly memory: Lease;
 }
 
@@ -47,7 +47,7 @@ const joinedBytesMax = 1 << 10;
 
 const lastOf = ({ first, starts }: LogBlock): number => first + starts.length - 1;
 
-/** Of an entry that was found: it belongs to the log, or a snapshot has it, or it follows nothing. */
+/** Classifies an entry found on disk: it belongs to the log, a snapshot covers it, or it does not follow the previous entry. */
 export type Judgement = 'kept' | 'covered' | 'wrong';
 
 export interface FoundEntry {
@@ -75,8 +75,8 @@ export class RaftLog {
   // ---- opening ----
 
   /**
-   * Reads all entries, in order. Behind a `wrong` one everything goes. Resolves with whether something was found that is no
-   * record: entries may be missing that this member confirmed.
+   * Reads all entries in order, and drops everything after a `wrong` one. Resolves with true if it found bytes that are not a
+   * record. Entries that this member confirmed may then be missing.
    */
   async open(judge: (entry: FoundEntry) => Judgement): Promise<boolean> {
     const { disk, directory, name, writes } = this.parts;
@@ -91,7 +91,7 @@ export class RaftLog {
     for (const number of numbers) {
       const { block, bytes } = await this.readBlock(number);
       const size = isOver ? 0 : walk(block, bytes, judge);
-      // What follows damage may still follow what came before it.
+      // The entries after the damage may still continue the log without a gap.
       if (block.starts.length > 0) isDamaged = false;
       if (size < bytes.length) {
         if (isOver || isEntryAt(block.key, bytes, size)) isOver = true;
@@ -105,7 +105,7 @@ export class RaftLog {
       if (block.starts.length > 0) this.blocks.push(block);
       else this.remove([number]);
     }
-    // nats-server's index is about other blocks from now on.
+    // nats-server's index will no longer describe these blocks.
     await removeIfThere(disk, `${folder}/${storeNames.index}`);
     return isDamaged;
   }
@@ -134,7 +134,7 @@ export class RaftLog {
 
   // ---- changes ----
 
-  /** The entry behind the last one. Its memory is used again when a snapshot covers it. For `mayWait` see `StagedWrites.add`. */
+  /** Appends an entry. Its memory is reused when a snapshot covers it. For `mayWait` see `StagedWrites.add`. */
   append(index: number, entry: Buffer, mayWait = false): void {
     const { writes, blockBytesMax } = this.parts;
     const last = this.blocks.at(-1);
@@ -203,7 +203,7 @@ export class RaftLog {
     });
   }
 
-  /** Blocks that nothing needs any more, once everything staged before is durable. */
+  /** Removes blocks that are no longer needed, once everything staged before is durable. */
   private remove(numbers: readonly number[], onRemoved?: () => void): void {
     if (numbers.length === 0) return;
     const { disk, directory, writes } = this.parts;
@@ -219,7 +219,7 @@ export class RaftLog {
     };
     const paths = names.map((name) => `${this.path}/${name}`);
     writes.whenStored(() => {
-      // What stays is found at the next start, and is not needed then either.
+      // Files that remain are found at the next start, and are not needed then either.
       writes.committer.remove(paths, leave).then(onRemoved, () => {});
     });
   }
@@ -227,8 +227,8 @@ export class RaftLog {
   // ---- reading ----
 
   /**
-   * The bytes of entries in a row, by one read: from `from`, through `through` at most, until they have `bytes` or a
-   * little more. None: the log does not have the first one, or not whole.
+   * Reads consecutive entries in one read, from `from` through at most `through`, until they reach `bytes`. Returns none if the
+   * first one is missing or incomplete.
    */
   async read(from: number, through: number, bytes: number): Promise<Buffer[]> {
     const { writes } = this.parts;

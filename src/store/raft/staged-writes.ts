@@ -1,22 +1,22 @@
 /**
- * What the Raft groups of a server have to write, as one participant of the committer: thousands of groups share each
- * sync, and cost it one call.
+ * Collects the writes of all Raft groups of a server as one participant of the committer. Thousands of groups share
+ * each sync, and cost the committer one call.
  *
- * A group of the committer that fails has not happened. So what was in it goes to the front again and is tried a
- * moment later, in the same order. Meanwhile nobody hears that it is stored: a member whose disk is full is silent, as
- * its peers expect of one that has failed.
+ * A commit batch that fails has no effect. Its writes return to the front and are tried again a moment later, in the
+ * same order. Meanwhile none is reported as stored: a member whose disk is full is silent, as its peers expect of a
+ * failed one.
  */
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { CommitBatch, CommitParticipant, Committer } from '../committer.ts';
 
-/** Adds something to a group of the committer. May be called again, for a later group. */
+/** Adds something to a commit batch. May be called again, for a later batch. */
 export type StagedWrite = (batch: CommitBatch) => void;
 
-/** With so much that is not durable, more should not come. */
+/** No more writes should be added while this many bytes are not durable. */
 const overrunBytes = 64 << 20;
 
 export class StagedWrites implements CommitParticipant {
-  /** Why the last group failed; undefined when all is well. */
+  /** Why the last commit batch failed; undefined when all is well. */
   error: Error | undefined;
   /** How many writes were added, and how many of them are durable. */
   addedCount = 0;
@@ -25,7 +25,7 @@ export class StagedWrites implements CommitParticipant {
   readonly committer: Committer;
   private readonly timers: Timers;
   private readonly retryDelayMs: number;
-  /** Of all that is not durable, and of the group under way. */
+  /** The size of all writes that are not durable, and of those in the batch under way. */
   private bytes = 0;
   private bytesNow = 0;
   private countNow = 0;
@@ -33,10 +33,10 @@ export class StagedWrites implements CommitParticipant {
   private leadingCount = 0;
   private writes: StagedWrite[] = [];
   private waiting: (() => void)[] = [];
-  /** Of the group under way. */
+  /** The writes of the batch under way. */
   private writesNow: StagedWrite[] = [];
   private waitingNow: (() => void)[] = [];
-  /** To be called back. */
+  /** Callbacks whose writes are durable, and that have not been called yet. */
   private readonly stored: (() => void)[] = [];
   private isClosed = false;
   private retry: Timer | undefined;
@@ -79,7 +79,7 @@ export class StagedWrites implements CommitParticipant {
     return this.writes.length + this.writesNow.length > 0;
   }
 
-  /** The disk refuses, or is far behind. */
+  /** The disk refuses writes, or is far behind. */
   get isOverrun(): boolean {
     return this.error !== undefined || this.bytes > overrunBytes;
   }
@@ -106,13 +106,13 @@ export class StagedWrites implements CommitParticipant {
     for (const done of this.waitingNow) this.stored.push(done);
     this.waitingNow = [];
     if (this.retry === undefined) return;
-    // The batch of somebody else has taken it along.
+    // A batch that another participant started has collected these writes.
     this.retry.clear();
     this.retry = undefined;
     this.enlist();
   }
 
-  /** The next group may be under way already. */
+  /** The next commit batch may be under way already. */
   announce(): void {
     for (const done of this.stored.splice(0)) done();
   }

@@ -28,7 +28,7 @@ import { buildTlsClient } from '../tls/tls-context.ts';
 import type { TlsClientSettings } from '../tls/tls-dial.ts';
 import { type ConnectLimit, reachingAll } from './http-agents.ts';
 
-/** As Go's client follows at most. */
+/** The same limit as in Go's client. */
 const redirectionsMax = 10;
 const connectionsMax = 16;
 const idleConnectionsMax = 10;
@@ -141,7 +141,7 @@ async function getOnce(
     return await ask();
   } catch (error) {
     if (!(error instanceof ClosedMeanwhile)) throw error;
-    // The others have waited as long.
+    // The other idle sockets have been idle just as long.
     for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy();
     return ask();
   }
@@ -211,7 +211,7 @@ async function readBody(response: http.IncomingMessage, bytesMax: number): Promi
   return Buffer.concat(pieces);
 }
 
-/** What a request meets whose connection is closed at the other end. */
+/** The errors of a request whose connection was closed at the other end. */
 const goneCodes: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE']);
 
 class ClosedMeanwhile extends Error {}

@@ -47,12 +47,12 @@ export interface HttpListenOptions {
   readonly port: number;
   /** Certificate and key: HTTPS; without `ocsp` no client is asked for a certificate. */
   readonly tls?: HttpsServerSettings | undefined;
-  /** What OCSP does in handshakes, and whether clients must show certificates. */
+  /** The OCSP settings for handshakes, and whether clients must present certificates. */
   readonly ocsp?: { of(): BlockOcsp | undefined; readonly requestCert: boolean } | undefined;
   readonly handler: HttpHandler;
   /** Undefined: a request for an upgrade is one like any other. */
   readonly upgrades?: HttpUpgrades | undefined;
-  /** Requests that come before are answered then; undefined: at once. */
+  /** Earlier requests wait until this resolves. If it is undefined, they are answered at once. */
   readonly opened?: Promise<void> | undefined;
   /** A client could not be served. */
   readonly onError: (error: Error) => void;
@@ -93,7 +93,7 @@ export async function listenHttp(options: HttpListenOptions): Promise<HttpListen
   server.on('connect', (request: http.IncomingMessage, socket: Socket) => {
     answerRaw(request, socket, options);
   });
-  // Nobody reads a body: it is not asked for either.
+  // No handler reads a body, so the client is not asked to send one.
   server.on('checkContinue', (request: http.IncomingMessage, response: http.ServerResponse) => {
     answer(request, response, options);
   });
@@ -187,7 +187,7 @@ async function listenHost(host: string): Promise<string | undefined> {
   return host === '' || host === '0.0.0.0' ? undefined : (await listenAddress(host)).address;
 }
 
-/** What a reload may change. Node keeps the callback that it got first. */
+/** The TLS settings that a reload may change. Node keeps the callback that it got first. */
 class ServerTls {
   settings: HttpsServerSettings | undefined;
 
@@ -331,7 +331,7 @@ function runHandler(
   }
 }
 
-/** The refusal of what Node's parser accepts and Go's does not. */
+/** Returns the refusal for a request that Node's parser accepts and Go's does not. */
 function requestProblem(request: http.IncomingMessage): string | undefined {
   const { host, 'transfer-encoding': encoding } = request.headers;
   if (request.httpVersionMajor !== 1) {
@@ -382,7 +382,7 @@ function formAnswer(
   return { lines, body: head ? Buffer.alloc(0) : bytes };
 }
 
-/** What Node's parser refuses is refused with the text of Go's. */
+/** Refuses a request that Node's parser rejects, with the text of Go's parser. */
 function refuseClient(error: NodeJS.ErrnoException, socket: Socket): void {
   // Without a handshake nothing can be written, and an end would wait for that.
   if (error.code === 'ERR_TLS_HANDSHAKE_TIMEOUT') {
@@ -395,7 +395,7 @@ function refuseClient(error: NodeJS.ErrnoException, socket: Socket): void {
   }
   switch (error.code) {
     case 'ERR_HTTP_REQUEST_TIMEOUT':
-      // Who never sent anything is not told.
+      // A client that never sent anything gets no response.
       if (socket.bytesRead === 0) socket.destroy();
       else endSocket(socket, refusalText('400 Bad Request', ''));
       return;

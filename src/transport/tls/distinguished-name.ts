@@ -24,7 +24,10 @@ interface CertificateAttribute {
   readonly value: string;
 }
 
-/** Reads the DER of a name, in its order. Throws for what Go refuses: strings that are none, no name. */
+/**
+ * Reads the DER of a name, in its order. Throws for input that Go refuses: invalid strings, or something
+ * other than a name.
+ */
 export function readName(der: Buffer): CertificateAttribute[][] {
   const parts = new DerReader(new DerReader(der).next(derTags.sequence).content);
   return parts.rest(derTags.set).map(({ content }) =>

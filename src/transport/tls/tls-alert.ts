@@ -27,7 +27,7 @@ const suites: Record<string, { cipher: string; keyBytes: number; hash: string }>
 interface Sender {
   readonly raw: net.Socket;
   secret: Buffer | undefined;
-  /** What was written when the client's last flight had come. */
+  /** The number of bytes written when the client's last flight had arrived. */
   bytesAtEnd: number | undefined;
 }
 
@@ -46,7 +46,7 @@ export function prepareAlert(secured: TLSSocket, raw: net.Socket): void {
   });
 }
 
-/** The peer may stay. */
+/** Called when the peer is accepted, so that no alert is needed. */
 export function forgetAlert(secured: TLSSocket): void {
   senders.delete(secured);
   secured.removeAllListeners('keylog');
@@ -97,7 +97,7 @@ function expandLabel(hash: string, secret: Buffer, label: string, bytes: number)
   return createHmac(hash, secret).update(info).digest().subarray(0, bytes);
 }
 
-/** Of everything, also of what TLS wrote beneath the socket. */
+/** The total number of bytes written, including those that TLS wrote beneath the socket. */
 function bytesWritten(raw: net.Socket): number | undefined {
   return (raw as unknown as { _handle?: { bytesWritten?: number } | null })._handle?.bytesWritten;
 }

@@ -1,7 +1,8 @@
 /**
- * Whom a tls block trusts. OpenSSL judges peers in the handshake by the same authorities, more narrowly than nats-server:
- * it wants to know the root above each of them, and key usages that Go does not look at. So whom it refuses is judged again
- * here, by Go's rules. Authorities of the system are not given to OpenSSL at all: hundreds would have to be loaded for each context.
+ * Decides which peers a tls block trusts. OpenSSL verifies peers in the handshake with the same authorities, but more strictly than
+ * nats-server: it requires the root above each of them, and key usages that Go ignores. So a peer that it refuses is verified again
+ * here, by Go's rules. The system's authorities are not given to OpenSSL at all, because hundreds would have to be loaded for each
+ * context.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -19,19 +20,19 @@ type ReadFile = (path: string) => Uint8Array;
 const sentMax = 16;
 
 export class Trust {
-  /** For OpenSSL; none: its verdict says nothing. */
+  /** The authorities for OpenSSL. If there are none, its verdict is meaningless. */
   readonly ca: string[];
   private readonly own: Authorities | undefined;
   private readonly role: PeerRole;
 
-  /** `role`: what the peers are. Reads the `ca_file`, if there is one; throws when it cannot. */
+  /** `role` is the role of the peers. Reads the `ca_file`, if there is one, and throws if that fails. */
   constructor({ caFile }: Pick<TlsOptions, 'caFile'>, role: PeerRole, readFile: ReadFile) {
     this.own = caFile === '' ? undefined : readAuthorities(caFile, readFile);
     this.ca = this.own?.toPem() ?? [];
     this.role = role;
   }
 
-  /** So that it is not the first peer who waits, and everybody else with it. */
+  /** Loads the authorities in advance, so that the first peer, and all others with it, need not wait. */
   load(): void {
     void this.authorities;
   }

@@ -1,6 +1,7 @@
 /**
- * Writes the copies of dead letters to their target (target-link.ts), until it has stored them. A copy waits for its turn, is in
- * flight, or rests after a failure, each time twice as long; one that rests holds up no other. Nothing is given up here.
+ * Writes the copies of dead letters to their target (target-link.ts) until it has stored them. A copy is queued, in flight, or
+ * waiting to be retried after a delay that doubles each time. A copy that waits for a retry holds up no other. No copy is ever
+ * given up here.
  */
 
 import { errorText } from '../../../base/error-text.ts';
@@ -20,7 +21,7 @@ type ConsumerView = Pick<ConsumerContext, 'host' | 'account' | 'stream' | 'name'
 export interface CopyListener {
   /** `gone`: the message is not in its stream. `letter`: it is a dead letter itself, and gets no copy. */
   onEnded(sequence: number, how: 'stored' | 'gone' | 'letter'): void;
-  /** It is tried again. */
+  /** The copy will be tried again. */
   onFailed(sequence: number, error: string): void;
 }
 
@@ -36,7 +37,7 @@ interface Copy {
   /** 0 unless it is in flight. */
   bytes: number;
   restMs: number;
-  /** Ends its flight, or its rest. */
+  /** The timeout while it is in flight, or the delay before a retry. */
   timer: Timer | undefined;
 }
 
@@ -55,7 +56,7 @@ export class CopySender {
   private readonly inFlight = { count: 0, bytes: 0 };
   private readonly link: TargetLink;
   private readonly msg = new StoredMsg();
-  /** Until the end of the turn, or until the disk has brought a message. */
+  /** Set until the end of the turn, or until a message has been loaded from disk. */
   private isBusy = false;
 
   constructor(consumer: ConsumerView, listener: CopyListener) {
@@ -96,7 +97,7 @@ export class CopySender {
     this.sendSoon();
   }
 
-  /** It neither waits, nor is in flight, nor rests. */
+  /** Takes a copy out of the queue, out of flight, or out of its retry delay. */
   private withdraw(copy: Copy): void {
     this.waiting.delete(copy);
     copy.timer?.clear();
@@ -109,7 +110,7 @@ export class CopySender {
 
   // ---- sending ----
 
-  /** Acknowledgements come in the middle of a delivery: nothing is published there. */
+  /** Acknowledgements arrive in the middle of a delivery, where nothing may be published. */
   private sendSoon(): void {
     if (this.isBusy || this.waiting.size === 0) return;
     this.isBusy = true;

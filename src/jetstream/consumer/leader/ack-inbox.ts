@@ -39,7 +39,7 @@ type LeaderView = Pick<
 >;
 
 const noPayload = Buffer.alloc(0);
-/** A delayed nak lets the timer of pending messages look again this soon. */
+/** After a delayed nak, the timer of pending messages checks again this soon. */
 const lookAgainMs = 10;
 
 export class AckInbox {
@@ -103,14 +103,14 @@ export class AckInbox {
     return true;
   }
 
-  /** The answer to what needs no durability. */
+  /** Responds at once, for requests that need no durability. */
   private respond(known: boolean, msg: InboundMsg): void {
     if (!known || !msg.hasReply) return;
     const reply = msg.reply();
     this.afterwards(() => this.consumer.account.publish(reply, noPayload));
   }
 
-  /** The answer says that the delivery outlives a crash. Without one the client asks again. */
+  /** The response promises that the delivery survives a crash. A client that gets none asks again. */
   private respondWhenSettled(reply: string): void {
     const { account } = this.consumer;
     this.afterwards(() => {

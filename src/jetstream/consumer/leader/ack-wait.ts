@@ -1,4 +1,4 @@
-/** The one timer of a consumer for acknowledgements that are due: their messages are delivered again, or given up. */
+/** A consumer's single timer for overdue acknowledgements. Their messages are redelivered, or given up. */
 
 import { afterWallTime, type Timer } from '../../../platform/clock.ts';
 import { inTurns, type Pieces, turnsOfAccount } from '../../../platform/work-turns.ts';
@@ -50,7 +50,7 @@ export class AckWait implements ExpiryRules {
     this.timer = null;
   }
 
-  /** The consumer has another ack_wait. */
+  /** Called when the consumer's ack_wait has changed. */
   onChanged(): void {
     if (this.timer !== null) this.arm(100);
   }

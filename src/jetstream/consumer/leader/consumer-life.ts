@@ -29,7 +29,10 @@ type ConsumerView = Pick<
 type LeaderView = Pick<LeaderContext, 'signal'>;
 
 const ephemeralMs = 5000;
-/** Pull consumers and those with the default live this much longer, by lot. */
+/**
+ * Pull consumers, and consumers with the default threshold, live longer by a random time of at least
+ * this.
+ */
 const spreadFromMs = 100;
 const spreadMs = 900;
 const askAgainMs = { first: 30_000, most: 300_000 };
@@ -79,7 +82,7 @@ export class ConsumerLife {
     const { random } = consumer.host;
     const spread = spreadFromMs + random.below(spreadMs);
     const threshold = Number(consumer.config.inactive_threshold ?? 0n) / 1e6;
-    // nats-server spreads those of its own default as well; they are told as five seconds all the same.
+    // nats-server adds jitter to its own default too, but still reports it as five seconds.
     const spreads =
       this.target.pull !== null || (threshold === ephemeralMs && !consumer.config.durable_name);
     this.thresholdMs = threshold > 0 ? threshold + (spreads ? spread : 0) : 0;
@@ -140,7 +143,7 @@ export class ConsumerLife {
     else this.end();
   }
 
-  /** In a cluster that is a request, which may get lost. */
+  /** In a cluster, the deletion is a request that may get lost. */
   private end(): void {
     if (this.consumer.isAssigned) {
       this.arm(this.askAgainMs);
@@ -160,7 +163,7 @@ export class ConsumerLife {
     return this.pendingMoreMs(consumer.nowMs);
   }
 
-  /** Who works on a message need not be heard of until it is due. */
+  /** A client that works on a message may stay silent until the acknowledgement is due. */
   private pendingMoreMs(nowMs: number): number {
     const { state, settings } = this.consumer;
     const { pending } = state;

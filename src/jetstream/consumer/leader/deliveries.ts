@@ -1,8 +1,9 @@
 /**
- * Hot: gives the message that a consumer has found to whoever is to get it. Budget beyond the copy of the message:
- * 2 µs, no object. Guarded by the bench rows of consumers.
+ * Hot: delivers the message that a consumer has found to its receiver. Budget beyond the copy of the message: 2
+ * µs, no object. Guarded by the bench rows of consumers.
  *
- * A message counts as delivered only when somebody takes it: sequences move after the delivery, in the same turn.
+ * A message counts as delivered only when a receiver takes it: sequences advance after the delivery, in the same
+ * turn.
  */
 
 import { NumberedReply } from '../../../deliver/numbered-reply.ts';
@@ -26,7 +27,7 @@ export class Deliveries {
   private readonly leader: LeaderView;
   private readonly finder: MessageFinder;
   private readonly target: Target;
-  /** Acknowledges the message at hand. */
+  /** The reply subject that acknowledges the current message. */
   private readonly reply: NumberedReply;
 
   constructor(consumer: ConsumerView, leader: LeaderView, finder: MessageFinder, target: Target) {
@@ -102,7 +103,7 @@ export class Deliveries {
   }
 }
 
-/** Who gets the messages of a consumer: exactly one of the two. */
+/** The receiver of a consumer's messages. Exactly one of the two is set. */
 export interface Target {
   readonly pull: PullTarget | null;
   readonly push: PushTarget | null;

@@ -9,11 +9,11 @@ import type { JetStreamHost } from '../../context/jetstream-host.ts';
 
 /** Messages that a consumer delivers before the next one has its turn. */
 export const messagesPerTurn = 64;
-/** How long consumers may hold the loop. */
+/** How long consumers may block the event loop. */
 const holdMs = turnBudgetsMs.deliveries;
 
 export interface TurnTaker {
-  /** Stands in the queue; only the queue changes it. */
+  /** Whether it is in the queue. Only the queue changes this. */
   queued: boolean;
   /** Delivers at most `messages`; true when there is more to do at once. */
   takeTurn(messages: number): boolean;
@@ -46,7 +46,7 @@ export class DeliveryTurns {
     this.run();
   };
 
-  /** Runs those that stand in the queue now: only where publishing is allowed. */
+  /** Runs the consumers that are queued now. Call it only where publishing is allowed. */
   run(): void {
     if (this.running || this.isResting || this.ready.length === 0) return;
     this.running = true;

@@ -23,13 +23,13 @@ type LeaderView = Pick<LeaderContext, 'features' | 'signalAfter'>;
  */
 export type Found = 'ok' | 'end' | 'full' | 'cold' | 'held';
 
-/** How long until a read is tried again that failed. */
+/** The delay before a failed read is tried again. */
 const retryReadMs = 250;
 
 export class MessageFinder {
   private readonly consumer: ConsumerView;
   private readonly leader: LeaderView;
-  /** What was found. */
+  /** The message that was found. */
   readonly msg = new StoredMsg();
   /** It was delivered before. */
   again = false;
@@ -108,7 +108,7 @@ export class MessageFinder {
         this.again = true;
         return 'ok';
       }
-      // What has not arrived yet stays pending, and comes due again.
+      // A message that has not reached this replica yet stays pending, and becomes due again.
       if (!isAheadOfReplica(stream, sequence)) state.remove(sequence);
       state.queue.delete(sequence);
       consumer.changed();
@@ -134,7 +134,7 @@ export class MessageFinder {
     const { store } = stream;
     const read = store.readNext(state.nextSequence, settings.filters, this.msg);
     if (read === 'ok') {
-      // What does not match is passed over, whether or not somebody takes the message.
+      // Skip the messages that do not match, whether or not this one can be delivered.
       state.nextSequence = this.msg.sequence;
       return 'ok';
     }
@@ -148,7 +148,7 @@ export class MessageFinder {
     return 'end';
   }
 
-  /** The disk brings it: look again then. */
+  /** Holds the consumer until the message is loaded, and then searches again. */
   private warm(warming: Promise<void>): Found {
     const { consumer } = this;
     const release = consumer.hold();
@@ -159,7 +159,7 @@ export class MessageFinder {
     return 'cold';
   }
 
-  /** The new message that was found is done with. */
+  /** Moves past the new message that was found. */
   passed(sequence: number): void {
     const { state, skipList } = this.consumer;
     state.nextSequence = skipList.pass(sequence);

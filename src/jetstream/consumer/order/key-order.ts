@@ -38,10 +38,10 @@ export interface BlockingKey extends LineLength {
 }
 
 export class KeyOrder implements OrderGate, PendingReader {
-  /** Undefined: the order was switched off, and what it has held goes out. */
+  /** Undefined if ordering was switched off. The held messages are then released. */
   readonly source: KeySource | undefined;
   readonly filters: readonly string[];
-  /** The consumer sequence of what was sent last, which need not be the highest; 0: nothing was. */
+  /** The consumer sequence of the message sent last, which need not be the highest; 0 if none was sent. */
   lastDelivery = 0;
   /** The sequence of the message that is being delivered. A receiver inside the server may acknowledge it meanwhile. */
   sending = 0;
@@ -60,7 +60,7 @@ export class KeyOrder implements OrderGate, PendingReader {
   private isLoaded = false;
   /** The oldest pending message, and since when it has been that. */
   private readonly oldest = { sequence: 0, sinceMs: 0 };
-  /** Of the new message that was asked about last. */
+  /** The key of the new message that was checked last. */
   private key = 0;
   /** That message could neither be sent nor held. */
   private wasRefused = false;
@@ -90,7 +90,7 @@ export class KeyOrder implements OrderGate, PendingReader {
   private async load(): Promise<void> {
     const { timers } = this.consumer.host;
     await readPending(this.consumer, this);
-    // What was finished before its key was read stands in no line.
+    // A message that was finished before its key was read is in no line.
     while (!this.isClosed && !this.isLoaded) {
       await this.leader.log.settled().then(
         () => {
@@ -141,7 +141,7 @@ export class KeyOrder implements OrderGate, PendingReader {
     return released.firstSequence;
   }
 
-  /** Not less than there are. */
+  /** An upper bound. */
   get releasedCount(): number {
     return this.firstReleased() === 0 ? 0 : this.released.size;
   }
@@ -158,7 +158,7 @@ export class KeyOrder implements OrderGate, PendingReader {
     return true;
   }
 
-  /** What becomes of a new message. `held`: it is pending from now on. `stalled`: the consumer reads no further. */
+  /** Decides about a new message. `held`: it is pending from now on. `stalled`: the consumer reads no further. */
   admit(msg: StoredMsg): 'free' | 'held' | 'stalled' {
     if (this.source === undefined) return 'free';
     const { sequence } = msg;

@@ -10,16 +10,19 @@ import { livePending } from '../state/recovered-state.ts';
 type ConsumerView = Pick<ConsumerContext, 'host' | 'stream' | 'state' | 'changed'>;
 
 export interface PendingReader {
-  /** Nothing more is wanted. */
+  /** The reading is to stop. */
   readonly isClosed: boolean;
   onPending(msg: StoredMsg): void;
 }
 
-/** Messages read before the loop has its turn. */
+/** The number of messages that are read before yielding to the event loop. */
 const pieceMsgs = 1024;
 export const readAgainMs = 100;
 
-/** In the order of their sequences. Waits for the disk and for a replica that is behind; what is gone is no longer pending. */
+/**
+ * Reads in the order of sequences. Waits for the disk and for a replica that is behind. Messages that are gone stop being
+ * pending.
+ */
 export async function readPending(consumer: ConsumerView, reader: PendingReader): Promise<void> {
   const { timers } = consumer.host;
   const pause = (): Promise<void> => sleep(timers, readAgainMs);

@@ -1,24 +1,26 @@
-/** What the info of a consumer tells beyond its delivery state. None of it is stored. */
+/** The fields of a consumer's info beyond its delivery state. None of them is stored. */
 import { GivenUpShare } from './given-up-share.ts';
 import { LagTrend } from './lag-trend.ts';
 
 export class InfoMarks {
-  /** Sequences are numbers here; a start beyond them is told as it was asked for. */
+  /** Sequences are numbers here. A start sequence too large for a number is reported as it was requested. */
   requestedStart = 0n;
-  /** The floor with which its group began: nats-server tells it as 0. */
+  /** The floor with which its group began. nats-server reports it as 0. */
   groupFloor = 0;
   /** Milliseconds since 1970; 0: never. */
   lastDeliveredMs = 0;
   lastAckedMs = 0;
   /** For findings: messages that limits of the stream took before they were acknowledged. */
   readonly missed = { count: 0, lastMs: 0 };
-  /** The same of messages that have reached max_deliver since the last acknowledgement. */
+  /** The same for messages that have reached max_deliver since the last acknowledgement. */
   readonly givenUp = { count: 0, lastMs: 0 };
   readonly givenUpShare = new GivenUpShare();
   readonly lagTrend = new LagTrend();
   /** For metrics. A reset of the consumer does not clear them. */
   readonly totals = { missed: 0, givenUp: 0, terminated: 0 };
-  /** Of the consumer of a mirror or source: when its start was last seen to lie beyond the end of the stream. */
+  /**
+   * For the consumer of a mirror or source: when its start was last seen to lie beyond the end of the stream.
+   */
   aheadMs = 0;
 
   onMissed(count: number, nowMs: number): void {

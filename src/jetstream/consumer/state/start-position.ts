@@ -22,7 +22,7 @@ export interface StartOf {
   readonly store: StreamStore;
   readonly config: ConsumerConfig;
   readonly settings: ConsumerSettings;
-  /** Of the stream; 1: every message is the last of its subject. */
+  /** The stream's limit. With 1, every message is the last of its subject. */
   readonly maxMsgsPerSubject: number;
 }
 

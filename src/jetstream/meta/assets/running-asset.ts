@@ -34,7 +34,7 @@ export class RunningAsset implements LocalAsset {
   /** That log, once its group has ended here. */
   private formerLog: FormerLog | undefined;
   private readonly record: AssetRecord;
-  /** It was not made empty for this assignment. */
+  /** It existed before, and was not created empty for this assignment. */
   private readonly wasThere: boolean;
 
   constructor(
@@ -86,7 +86,7 @@ export class RunningAsset implements LocalAsset {
     const { stream, consumer } = this;
     const source = streamConfigSource(this.record.cluster, () => this.assignment);
     if (consumer === undefined) await replayStreamLog(stream, log, source);
-    // One that has gone on alone is ahead of its log.
+    // A consumer that has continued alone is ahead of its log.
     else if (!consumer.isLeader) await replayConsumerLog(consumer, log);
   }
 
@@ -206,8 +206,8 @@ export class RunningAsset implements LocalAsset {
   }
 
   /**
-   * Only a snapshot tells of messages that are older than the group. The learners of a restored stream listen already: one
-   * that heard the log from its first entry would never ask for that snapshot.
+   * Only a snapshot reveals messages that are older than the group. The learners of a restored stream are listening
+   * already, and one that received the log from its first entry would never ask for that snapshot.
    */
   private quietUntilSnapshot(transport: RaftTransport): RaftTransport {
     if (this.consumer !== undefined || this.stream.store.state().lastSequence === 0)
@@ -222,7 +222,9 @@ export class RunningAsset implements LocalAsset {
     };
   }
 
-  /** Those that hold the data. The others begin as learners, or they could elect one of them with nothing. */
+  /**
+   * The peers that hold the data. The others begin as learners, because they could otherwise elect a leader without data.
+   */
   private firstMembers(): readonly string[] {
     const { assignment } = this;
     const { peers, preferred, desired } = assignment.group;

@@ -28,7 +28,7 @@ import { UnservedSteps } from './unserved-steps.ts';
 const consumersTogether = 64;
 const retryMs = { first: 1000, most: 30_000 } as const;
 
-/** What the reconcilers of a server share. */
+/** The parts that all reconcilers of a server share. */
 export interface ReconcilerParts {
   readonly cluster: ClusterContext;
   readonly view: ClusterKnowledge;
@@ -90,7 +90,7 @@ export class StreamReconciler {
     return assignment.kind === 'stream' ? this.streamRecord : this.markConsumer(assignment.name);
   }
 
-  /** With all of its consumers. */
+  /** Marks the stream and all its consumers for reconciliation. */
   markStream(): void {
     this.isStreamMarked = true;
   }

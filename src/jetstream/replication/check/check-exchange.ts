@@ -9,11 +9,13 @@ import { CheckPace } from './check-pace.ts';
 export interface CheckReport {
   readonly group: string;
   readonly peer: PeerId;
-  /** Of the entry; 0: this member has data that was never compared, and asks for that. */
+  /**
+   * The index of the log entry. 0 means that this member has data that was never compared, and requests a check.
+   */
   readonly index: number;
-  /** Among the checks of that entry, from 0. */
+  /** The position among the checks of that entry, from 0. */
   readonly place: number;
-  /** Empty: it cannot say. */
+  /** Empty if the member could not compute one. */
   readonly digest: string;
   /** See `Testimony`. */
   readonly copiedFrom: readonly PeerId[] | undefined;
@@ -39,7 +41,7 @@ export class CheckExchange {
     });
   }
 
-  /** Returns what ends it. */
+  /** Returns a function that stops listening. */
   listen(group: string, listener: (report: CheckReport) => void): () => void {
     const { listeners } = this;
     listeners.set(group, listener);

@@ -24,7 +24,7 @@ import {
 export interface Checked {
   /** For the log. */
   readonly label: string;
-  /** Undefined: it cannot say now. The log is not applied meanwhile. */
+  /** Returns undefined if no digest can be computed now. The log is not applied meanwhile. */
   digest(check: Check): string | undefined | Promise<string | undefined>;
   /** Whether one digest shows more messages than another. */
   readonly hasMore?: (digest: string, than: string) => boolean;
@@ -49,19 +49,19 @@ const keyOf = ({ index, place }: Position): string => `${index} ${place}`;
 
 interface Round {
   readonly reports: Map<PeerId, Testimony>;
-  /** Once it is applied here. */
+  /** Set once the check is applied on this server. */
   check?: Check;
   timer?: Timer;
   /** The version of this member's `CopySources` when it began its digest. */
   sourcesVersion?: number;
 }
 
-/** For members that are slow, away, or no tnatsd. */
+/** How long to wait for members that are slow, offline, or not tnatsd. */
 const responseMs = 3000;
 const roundsMax = 64;
 
 export class ReplicaCheck {
-  /** A range in which the members differ, and no majority says who is right. */
+  /** A range in which the members differ, without a majority for either side. */
   dispute: Check | undefined;
   private readonly parts: ReplicaCheckParts;
   private readonly checked: Checked;
@@ -70,9 +70,9 @@ export class ReplicaCheck {
   private last: Position = { index: 0, place: 0 };
   /** The last verdict that showed a difference. */
   private suspicion: Verdict | undefined;
-  /** What the log had at the start may be in the store already. */
+  /** Entries that the log had at the start may be in the store already. */
   private readonly replayedThrough: number;
-  /** Of a difference that nobody could decide; said once for each start. */
+  /** Whether it has warned of a difference that could not be decided. It does so once per start. */
   private hasWarned = false;
   private hasWarnedOfExcess = false;
   /** It could not make a digest for the last check. */
@@ -91,7 +91,7 @@ export class ReplicaCheck {
     return this.parts.group.core.members.peers;
   }
 
-  /** This member's data has come another way than by the log, or has missed checks. */
+  /** Requests a check, because this member got data other than through the log, or has missed checks. */
   want(): void {
     this.wantsCheck = true;
     if (this.parts.group.isCurrent) this.onCurrent();
@@ -103,7 +103,7 @@ export class ReplicaCheck {
     this.notify({ index: 0, place: 0 }, '');
   }
 
-  /** Undefined: it is done. */
+  /** Returns undefined if it has finished synchronously. */
   apply(entry: Buffer, index: number): Promise<void> | undefined {
     const { group } = this.parts;
     const check = decodeCheck(entry);

@@ -1,23 +1,23 @@
 /**
- * What the reports of one check say about one member. Pure.
+ * Pure functions that derive the verdict on one member from the reports of one check.
  *
- * A replica with more messages than another has either kept what the other has lost, or has got back what was deleted.
- * The numbers cannot tell which, so witnesses decide. A witness is a member that has made its data from its own log. Two
+ * A replica with more messages than another has either kept what the other has lost, or has got back what was deleted. The
+ * numbers cannot tell which, so witnesses decide. A witness is a member that has made its data from its own log. Two
  * witnesses that agree have not lost the same messages by chance, so more messages elsewhere do not overrule them. Members
  * that may have copied a loss from each other count for nothing against a replica with more messages.
  */
 import type { PeerId } from '../../../raft/words.ts';
 
 export type Verdict =
-  /** All that have answered have the same, and they are a majority. */
+  /** All members that have responded have the same digest, and they are a majority. */
   | 'equal'
   /** It has what a majority has, or it overrules all that differ from it. */
   | 'outvotes'
-  /** A majority has something else. */
+  /** A majority has a different digest. */
   | 'outvoted'
   /** Another member has more messages, and overrules this one. */
   | 'lacks'
-  /** All have answered, and no majority has the same. */
+  /** All members have responded, and no digest has a majority. */
   | 'disputed'
   /** There is a difference, which a member that is silent could settle. */
   | 'undecided'

@@ -42,7 +42,7 @@ export interface ConsumerReplicaParts extends ReplicaParts {
   readonly checks: CheckExchange;
   /** Notified when `assigned` may have changed, and when the consumer has followed it. */
   readonly assignments: Pick<Condition, 'until'>;
-  /** Undefined: the meta group passes through states of the past, or has no such consumer any more. */
+  /** Undefined while the meta group replays past states, or if it no longer has this consumer. */
   readonly assigned: () => Assigned<ConsumerConfig> | undefined;
 }
 
@@ -65,7 +65,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   private readonly settings: LoggedSettings;
   private readonly machine: ConsumerMachine;
   private readonly features: MemberFeatures;
-  /** Of the term in which this member leads. */
+  /** The log of the term in which this member leads. */
   private log: RaftCommitLog | undefined;
   /** The cluster layer was told that it leads. */
   private isAnnounced = false;
@@ -129,7 +129,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     return this.features.isLacking(feature, evenSilent);
   }
 
-  /** Of the leader; see RaftCommitLog. */
+  /** Only waits on the leader; see RaftCommitLog. */
   async whenFiltersCommitted(): Promise<void> {
     await this.log?.whenFiltersCommitted();
   }
@@ -147,7 +147,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     );
     if (count > 0) this.consumer.store?.markDirty(writeWithinMs);
     this.log?.onApplied(count);
-    // Its settings, or its members, may be others.
+    // Its settings or its members may have changed.
     if (this.log !== undefined && !entry.entries.areNormal)
       this.features.watch(this.consumer, this.checks.label);
   }
@@ -220,7 +220,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.parts.onLeader(true);
   }
 
-  /** Rejects with LeadershipLost; in vain it hands over. */
+  /** Rejects with LeadershipLost. If the settings do not arrive in time, it transfers leadership. */
   private async awaitSettings(): Promise<void> {
     const { consumer, group, settings } = this;
     const { term } = group.core;
@@ -249,8 +249,8 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   /**
-   * Who has made a consumer counts on where it begins, and on its interest in what is published next. A leader of the stream
-   * without `known_consumers` shows that it has the consumer only by answering in the consumer's group.
+   * The client that created a consumer relies on its start position, and on its interest in the next published message. A
+   * stream leader without `known_consumers` shows that it has the consumer only by responding in the consumer's group.
    */
   private async makeKnown(log: RaftCommitLog): Promise<void> {
     await log.settled();
@@ -271,7 +271,10 @@ export class ConsumerReplica implements Replica, StateMachine {
     }
   }
 
-  /** What counts as delivered is sent before another server takes over. `onIdle`: if all that it has proposed is applied. */
+  /**
+   * Sends the messages that count as delivered before another server takes over. Calls `onIdle` if all its proposals are
+   * applied.
+   */
   private async drain(onIdle?: () => void): Promise<void> {
     const { consumer, log } = this;
     if (log === undefined) return;
@@ -282,7 +285,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     release();
   }
 
-  /** Serves nobody from now on. The next leader tells the pull requests that the group knows of. */
+  /** Stops serving clients. The next leader notifies the pull requests that the group knows of. */
   private becomeFollower(): void {
     const { consumer } = this;
     const { leader } = consumer;
@@ -313,7 +316,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     const { log } = this;
     if (log !== undefined && this.isOnlyMember) this.goOnAlone();
     else this.machine.waiting.clear();
-    // What it does alone must not be on disk while the log still counts: a start would take it back.
+    // Changes that it makes alone must not reach the disk while the log still counts, because a start would undo them.
     const isAlone = consumer.isLeader && this.isOnlyMember;
     const flushed = isAlone ? recordLog(consumer, undefined) : consumer.store?.flush();
     await Promise.all([group.queue.stop(), group.abstain('dissolved'), flushed]);
@@ -336,7 +339,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 }
 
-/** What is to be delivered again at once is no part of a written state. */
+/** A written state does not include the messages that are queued for redelivery. */
 function moveDue({ queue }: DeliveryState, to: DeliveryState): void {
   for (let sequence = queue.first(); sequence > 0; sequence = queue.first()) {
     to.queue.add(sequence);

@@ -1,6 +1,7 @@
 /**
- * Has the state machine of a group apply what is committed, one index after the other, and takes its snapshots in
- * between. As long as the machine does not wait and the backlog is small, that happens in the turn that committed.
+ * Applies committed entries to the state machine of a group, one index after the other, and takes its snapshots in
+ * between. As long as the machine does not wait and the backlog is small, that happens in the turn that committed
+ * them.
  */
 
 import { invariant } from '../../../base/invariant.ts';
@@ -15,7 +16,7 @@ import type { StateMachine } from './state-machine.ts';
 
 export interface ApplyHost {
   readonly scheduler: Scheduler;
-  /** Of all groups. */
+  /** Shared by all groups. */
   readonly budget: ByteBudget;
   /** As `RaftLog.read`. */
   read(from: number, through: number, bytes: number): Promise<Buffer[]>;
@@ -23,9 +24,9 @@ export interface ApplyHost {
   onFailed(error: Error): void;
 }
 
-/** Of entries that are not applied yet; more is read again from the log. */
+/** The memory limit for entries that are not applied yet. Entries beyond it are read again from the log. */
 const heldBytesMax = 16 << 20;
-/** Read from the log at once. */
+/** The number of bytes that are read from the log at once. */
 const pieceBytes = 256 << 10;
 /** Ops that are applied before others have their turn. */
 const turnOpsMax = 4096;
@@ -36,14 +37,14 @@ const sizeOf = (entry: AppendEntry): number => entry.encoded?.length ?? 0;
 
 export class ApplyQueue {
   applied = 0;
-  /** Of all entries that were applied since the start. */
+  /** The total size of all entries that were applied since the start. */
   appliedBytes = 0;
   private readonly host: ApplyHost;
   private readonly machine: StateMachine;
   private readonly held = new Map<number, AppendEntry>();
   private bufferedBytes = 0;
   private through = 0;
-  /** Takes the place of everything applied so far. */
+  /** A snapshot that replaces everything applied so far. */
   private newState: Snapshot | undefined;
   private readonly between: (() => Promise<void>)[] = [];
   private isRunning = false;
@@ -65,7 +66,7 @@ export class ApplyQueue {
   hold(entry: AppendEntry): void {
     const size = sizeOf(entry);
     if (this.isStopped || this.bufferedBytes + size > heldBytesMax) return;
-    // A machine that keeps up frees it in a moment, however many others hang.
+    // A state machine that keeps up frees the memory in a moment, however many others hang.
     if (!this.isWaiting || this.host.budget.hasCapacity(size)) this.keep(entry);
   }
 
@@ -208,7 +209,10 @@ export class ApplyQueue {
     });
   }
 
-  /** Resolves when the machine is left alone. One that waits for other servers must give up by itself. */
+  /**
+   * Resolves when no call of the state machine is under way. A machine that waits for other servers must give up
+   * by itself.
+   */
   async stop(): Promise<void> {
     this.isStopped = true;
     this.truncate(0);

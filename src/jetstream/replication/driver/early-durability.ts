@@ -1,4 +1,4 @@
-/** What the groups of a server share for `durability: replicated`. */
+/** The state that the groups of a server share for `durability: replicated`. */
 import type { Logger } from '../../../platform/logger.ts';
 import { EarlyLog, type EarlyLogParts } from '../../../store/raft/early-log.ts';
 

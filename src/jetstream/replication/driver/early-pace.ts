@@ -1,8 +1,9 @@
 /**
- * What a leader asks its members for. Early confirmations alone are enough only while all members keep up. So when a majority
- * has an entry, the rest gets a few milliseconds. If that is not enough, the leader asks for a sync as well, and commits by
- * whichever comes first. It goes back when an entry passes the same test, which holds up nothing meanwhile. If a member stays
- * behind, early confirmations are useless, and the group works exactly as it does by default.
+ * Decides which kind of confirmation a leader asks its members for. Early confirmations alone are enough only while all
+ * members keep up. So when a majority has an entry, the others get a few milliseconds. If that is not enough, the leader asks
+ * for a sync as well, and commits by whichever comes first. It goes back when an entry passes the same test, which delays
+ * nothing meanwhile. If a member stays behind, early confirmations are useless, and the group works exactly as it does by
+ * default.
  */
 import type { Timer } from '../../../platform/clock.ts';
 import type { EarlyRequest } from '../../../raft/effects.ts';

@@ -16,9 +16,9 @@ export interface GroupStore {
   readonly logger: Logger;
   readonly disk: Disk;
   readonly committer: Committer;
-  /** Absolute. */
+  /** An absolute path. */
   readonly storeDir: string;
-  /** Of the system account: groups are below its folder. */
+  /** The name of the system account. The groups are below its folder. */
   readonly accountName: string;
   readonly encryption: Omit<StoreEncryption, 'account'> | undefined;
 }
@@ -33,7 +33,7 @@ export const groupPathOf = ({ accountName }: GroupStore, name: string): string =
 export const groupQuarantine = (store: GroupStore, name: string): string =>
   `${store.storeDir}.quarantine/${groupPathOf(store, name)}`;
 
-/** Of a group whose peers can repair it. */
+/** Logs the damage of a group that its peers can repair. */
 export function logDamagedGroup(store: GroupStore, name: string): void {
   store.logger.error(
     `Raft group ${name} has a damaged log or snapshot, which is kept in ${groupQuarantine(store, name)}: the group will be repaired from its peers`,

@@ -70,21 +70,21 @@ interface OpenedGroup {
 
 /** The reason for which a stream stands aside while it fetches messages from other members. */
 const fetchingReason = 'lacks messages';
-/** A follower is current when it has heard its leader within. */
+/** A follower is current if its last contact with the leader was within this time. */
 const currentMs = 2500;
-/** After so many shared heartbeats comes a real one, for whoever listens unknown. */
+/** A real heartbeat follows this many shared ones, for listeners that the leader does not know. */
 const sharedInRowMax = 60;
 
 export class RaftGroup implements Sleeper {
   readonly name: string;
-  /** To look at; what changes it goes through `act`. */
+  /** For reading only. All changes go through `act`. */
   readonly core: RaftCore;
   readonly snapshots: GroupSnapshots;
   readonly queue: ApplyQueue;
   readonly sources: CopySources;
   /** Notified after each step of the core, and when more is applied. */
   readonly changes: Condition;
-  /** Of the monotonic clock. */
+  /** A time on the monotonic clock. */
   readonly openedMs: number;
   /** It may propose, and answers clients. */
   leads = false;
@@ -93,10 +93,10 @@ export class RaftGroup implements Sleeper {
   lastContactMs = Number.NEGATIVE_INFINITY;
   /** Since when this follower has been current without a break; Infinity while it is not. */
   currentSinceMs = Number.POSITIVE_INFINITY;
-  /** Why it does not apply any more. */
+  /** Why it has stopped applying entries. */
   error: string | undefined;
   isClosed = false;
-  /** Runs before leadership is handed over, so that what is under way is answered. Never rejects, and ends soon. */
+  /** Runs before leadership is transferred, so that requests under way get their responses. It never rejects, and ends soon. */
   drain: (() => Promise<void>) | undefined;
   private readonly host: RaftGroupHost;
   private readonly rules: RaftGroupRules;
@@ -104,14 +104,14 @@ export class RaftGroup implements Sleeper {
   private readonly machine: StateMachine;
   private link: GroupLink | undefined;
   private readonly catchUps: CatchUps;
-  /** It has broken an assertion. */
+  /** An assertion has failed in this group. */
   private isHalted = false;
   private readonly proposed = new ProposedEntries();
   private sharedInRow: number;
   private isFlushAsked = false;
   /** Calls of `whenStored` that were not answered yet. */
   private unstored = 0;
-  /** What the files knew to be committed; -1 once that is applied. */
+  /** The commit index found in the files; -1 once that is applied. */
   private recoverThrough: number;
   private knownMembers: PeerState | undefined;
   private knownLeader = '';
@@ -151,7 +151,7 @@ export class RaftGroup implements Sleeper {
     this.lacksEarlyEntries = found.early !== undefined;
     this.recoverThrough = this.core.commitIndex;
     this.formerIndex = lastOpIndex(found);
-    // Out of step with the other groups.
+    // Starts at a random count, so that the groups do not all send real heartbeats at once.
     this.sharedInRow = random.below(sharedInRowMax);
     this.queue = new ApplyQueue(
       {
@@ -178,7 +178,7 @@ export class RaftGroup implements Sleeper {
       budgets: host.budgets,
       stalls: host.stalls,
       send: (outgoing) => this.link?.send(outgoing),
-      // A new snapshot takes the place of what cannot be read.
+      // A new snapshot replaces the data that cannot be read.
       onUnreadable: () => void this.stepDown().then(() => this.snapshots.take()),
     });
     this.snapshots.index = found.snapshot?.index ?? 0;
@@ -204,7 +204,7 @@ export class RaftGroup implements Sleeper {
     });
   }
 
-  /** From now on it hears its peers, and its machine is called. */
+  /** Starts receiving from its peers and calling its state machine. */
   start(): void {
     const { rules, host, machine } = this;
     if (this.isClosed) return;
@@ -223,7 +223,7 @@ export class RaftGroup implements Sleeper {
     return this.queue.applied;
   }
 
-  /** It leads, or follows a leader that it has heard lately, lacks nothing of its log, and has applied what it has missed. */
+  /** Whether it leads, or is a follower that has had recent contact with its leader, has the whole log, and has applied what it missed. */
   get isCurrent(): boolean {
     const { core } = this;
     if (this.isClosed || this.error !== undefined || this.applied === 0) return false;
@@ -322,7 +322,7 @@ export class RaftGroup implements Sleeper {
     this.act((core) => core.forgetLog());
   }
 
-  /** Does something with the core, and then what the core says. Not in the middle of a delivery. */
+  /** Calls the core, and then carries out its effects. Must not be called in the middle of a delivery. */
   act<T>(run: (core: RaftCore, nowMs: number) => T): T | undefined {
     if (this.isClosed || this.isHalted) return undefined;
     const nowMs = this.host.clock.monotonicMs();
@@ -352,14 +352,14 @@ export class RaftGroup implements Sleeper {
     return true;
   }
 
-  /** Somebody waits for what was proposed. */
+  /** Called when a client waits for the proposed ops. */
   hurry(): void {
     if (this.proposed.bytes === 0) return;
     this.pace.onAwaited();
     this.askFlush();
   }
 
-  /** For who writes an op in its place. Undefined: it does not lead. */
+  /** For callers that encode an op directly into the buffer. Undefined if this member does not lead. */
   proposing(): Pick<ProposedEntries, 'add' | 'buffer'> | undefined {
     if (!this.leads) return undefined;
     this.pace.onAwaited();
@@ -367,7 +367,7 @@ export class RaftGroup implements Sleeper {
     return this.proposed;
   }
 
-  /** Asks the leader to propose the op. Nobody answers. */
+  /** Asks the leader to propose the op. There is no response. */
   forward(op: Buffer): void {
     this.link?.forward(op);
   }
@@ -390,7 +390,7 @@ export class RaftGroup implements Sleeper {
     if (this.dueMs <= this.host.clock.monotonicMs()) this.pace.onCommit();
   }
 
-  /** Hands over, to `preferred` if that is there. */
+  /** Transfers leadership, to `preferred` if that peer is reachable. */
   async stepDown(preferred: PeerId = ''): Promise<void> {
     if (this.leads && this.drain !== undefined) await this.drain();
     this.flush();
@@ -457,7 +457,7 @@ export class RaftGroup implements Sleeper {
       this.host.early?.reportPossibleLoss(this.name, this.host.clock.nowMs());
   }
 
-  /** Stages what the core wants stored. False: nothing that anybody has to wait for. */
+  /** Stages the writes that the core asks for. Returns false if there is nothing to wait for. */
   private write(isEarly: boolean): boolean {
     const { core, files, queue } = this;
     const { truncateTo, hardState, install, append, applyThrough } = core.effects;
@@ -490,7 +490,7 @@ export class RaftGroup implements Sleeper {
     this.knownMembers = core.members;
     this.saveMarks();
     this.early?.endStep();
-    // Before anything that follows from it: a start knows of every stream that it finds.
+    // Save the commit index before any of its effects, so that a start knows of every stream that it finds.
     if (applyThrough > 0 && !this.rules.isManaged) files.saveCommit(applyThrough);
     if ((applyThrough > 0 || hardState !== undefined) && this.rules.inMemory !== true)
       this.host.ledger.note(this.name, core);
@@ -563,7 +563,7 @@ export class RaftGroup implements Sleeper {
 
   // ---- the end ----
 
-  /** Hands over, and leaves what nats-server would; the committer makes it durable when it closes. */
+  /** Transfers leadership, and leaves the files as nats-server would. The committer makes them durable when it closes. */
   async close(): Promise<void> {
     if (this.isClosed) return;
     await this.abstain('closing');
@@ -571,7 +571,7 @@ export class RaftGroup implements Sleeper {
     await this.end();
   }
 
-  /** Of a group that has ended. */
+  /** Only valid after the group has ended. */
   get formerLog(): FormerLog {
     const { name, files, core, applied } = this;
     invariant(this.isClosed, 'a former log does not change');

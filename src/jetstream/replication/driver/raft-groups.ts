@@ -1,4 +1,4 @@
-/** All Raft groups of this server: what they share, and where their files are. */
+/** All Raft groups of this server, with their shared resources and the location of their files. */
 
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
@@ -38,7 +38,7 @@ export interface RaftGroupsParts extends GroupStore {
 }
 
 export const metaGroupName = storeNames.metaGroup;
-/** Out of step with the other groups, or they would fail together again. */
+/** Differs from the delay of the other groups, because they would otherwise fail together again. */
 const metaRetryMs = 70;
 
 export class RaftGroups {
@@ -145,7 +145,7 @@ export class RaftGroups {
     return openFormerLog(this.parts, name);
   }
 
-  /** The server is about to stop: hands over all that it leads, and leads nothing again. */
+  /** Called before the server stops. Transfers leadership of all its groups, and never leads again. */
   async transferLeadership(): Promise<void> {
     this.isLeaving = true;
     await Promise.all([...this.all.values()].map((group) => group.abstain('leaving')));

@@ -38,9 +38,9 @@ import { type Subscription, scopes } from '../../../subject/subscription.ts';
 
 export interface GroupLink {
   send(outgoing: Outgoing): void;
-  /** To the leader. */
+  /** Sends an op to the leader. */
   forward(op: Buffer): void;
-  /** Whether it hears what is forwarded. */
+  /** Sets whether it receives forwarded ops. */
   lead(leads: boolean): void;
   close(): void;
 }
@@ -62,7 +62,7 @@ const voteResponseBytes = 17;
 
 const earlySuffixes = { 'instead of a sync': '+', 'beside a sync': '=' } as const;
 
-/** What the leader that has given this reply subject asks for. */
+/** The kind of early confirmation that the leader's reply subject asks for. */
 export function earlyRequestIn(reply: string): EarlyRequest | undefined {
   const last = reply[reply.length - 1];
   if (last === earlySuffixes['instead of a sync']) return 'instead of a sync';
@@ -153,7 +153,7 @@ export class SubjectTransport implements RaftTransport {
     if (subject !== '') this.client.publishForRaft(subject, encode(message), reply + suffix);
   }
 
-  /** Votes and what does not want to be answered have none. */
+  /** Vote responses, and other messages that expect no response, have no reply subject. */
   private replyTo({ kind }: RaftMessage, number: string, inbox: number): string {
     if (kind === 'voteResponse' || (kind === 'appendEntryResponse' && inbox === 0)) return '';
     if (inbox === 0) return `$NRG.R.${this.inbox}.${number}`;
@@ -162,7 +162,7 @@ export class SubjectTransport implements RaftTransport {
   }
 }
 
-/** What nobody understands is dropped, as by nats-server. */
+/** Messages that cannot be decoded are dropped, as in nats-server. */
 function decodeIfPossible(
   bytes: Buffer,
   decode: (bytes: Buffer) => RaftMessage,

@@ -1,10 +1,15 @@
-/** Finds damage that no client comes upon: reads a stream once, slowly. The store reports what it finds. */
+/**
+ * Reads a stream once, slowly, to find damage that no client has run into. The store reports what is found.
+ */
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
 import type { Waits } from '../../../platform/waits.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything, type StreamStore } from '../../../store/stream-store.ts';
 
-/** It reads so much, and rests so long: 25 MiB a second, one stream of a server at a time. */
+/**
+ * Reads this many bytes and then rests this long, which is 25 MiB a second. A server searches one stream at
+ * a time.
+ */
 const pace = { bytes: 256 << 10, restMs: 10, bytesPerMsg: 64 } as const;
 const searching = fewPerOwner(1);
 

@@ -28,7 +28,7 @@ interface Range {
 }
 
 const retryMs = 250;
-/** Streams of a server that fetch at a time. */
+/** The number of streams of a server that may fetch at the same time. */
 const fetchingMax = 8;
 const fetching = fewPerOwner(fetchingMax);
 
@@ -39,7 +39,7 @@ export class MessageFetch {
   private readonly wakeup: Waits;
   private readonly rounds: SyncRounds;
   private readonly op = new MessageOp();
-  /** Of this round: what ends the fetch. */
+  /** The final op of the fetch, if it has arrived in this round. It is staged when the round ends. */
   private last: Buffer | undefined;
   private onCancel = (): void => {};
 
@@ -116,7 +116,7 @@ export class MessageFetch {
     return true;
   }
 
-  /** What was decoded last. */
+  /** Stages the op that was decoded last. */
   private stage({ last, isMessage }: Range): void {
     const { store, applier } = this.host;
     const { local } = store;
@@ -125,7 +125,7 @@ export class MessageFetch {
       local.stageSkip(Math.min(last, this.through), local.stagedLastTimeHi, local.stagedLastTimeLo);
   }
 
-  /** Undefined: the end, or nothing that is understood. */
+  /** Returns undefined at the end, and for bytes that cannot be decoded. */
   private decode(bytes: Buffer): Range | undefined {
     if (isCorrection(bytes)) return undefined;
     try {

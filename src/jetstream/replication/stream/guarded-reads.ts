@@ -1,6 +1,6 @@
 /**
- * Hot: reads of a replicated stream. They go to the local store, unless that has holes which other members have not.
- * Then everything is cold until it is repaired, so that no consumer passes over a message. Budget: one test per read.
+ * Hot: reads of a replicated stream. They go to the local store, unless that is missing messages which other members have.
+ * Then every read is cold until it is repaired, so that no consumer skips a message. Budget: one test per read.
  */
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type {
@@ -13,7 +13,7 @@ import type {
 import type { SubjectPage } from '../../../store/subject-pages.ts';
 
 export class GuardedReads {
-  /** Another one after a repair. */
+  /** A repair replaces this store. */
   local: StreamStore;
   /** The state when the damage was found, and the end of the repair. */
   private closure: { readonly state: StoreState; readonly over: Promise<void> } | undefined;
@@ -37,7 +37,7 @@ export class GuardedReads {
     return this.closure?.over.then(() => ask(this.local)) ?? ask(this.local);
   }
 
-  /** Whoever comes upon the damage looks again, and waits then. */
+  /** A reader that runs into the damage tries again, and then waits for the repair. */
   private load(warm: (store: StreamStore) => Promise<void>): Promise<void> {
     return this.whenWhole(warm).catch((error: unknown) => {
       if (this.closure === undefined) throw error;

@@ -10,7 +10,7 @@ import type { SyncRounds } from './sync-round.ts';
 export interface LostMessages {
   /** Ascending. */
   readonly messages: readonly RestoredMsg[];
-  /** The leader's state: what it does not have goes here, too (correction.ts). */
+  /** The leader's state. Messages that it does not have are removed here too (correction.ts). */
   readonly correction: Buffer;
 }
 
@@ -18,7 +18,7 @@ type Range = readonly [first: number, last: number];
 
 /** They are held in memory, and each range is a round trip. Beyond that the whole stream is fetched. */
 const lostMax = { bytes: 128 << 20, ranges: 1024 } as const;
-/** What holding a message costs beside its bytes, about. */
+/** The approximate memory that a held message needs beyond its bytes. */
 const messageBytes = 300;
 
 /** `index`: what the store has applied. Undefined: too much is lost, or the leader does not answer as a tnatsd would. */
@@ -70,7 +70,7 @@ async function askState(
   }
 }
 
-/** Undefined: it is none. */
+/** Returns undefined if the bytes are not a message. */
 function decodeMessage(bytes: Buffer): RestoredMsg | undefined {
   if (bytes[0] !== streamOps.message && bytes[0] !== streamOps.compressed) return undefined;
   try {
@@ -97,7 +97,7 @@ export function lacksMessagesOf(
   return lostRanges(store, { ...state, first }).some(([from]) => from <= state.last);
 }
 
-/** What the store does not have, up to its end, though `theirs` does. */
+/** The ranges up to the end of the store that it is missing and `theirs` has. */
 export function lostRanges(
   store: Pick<StreamStore, 'state' | 'deletedRanges'>,
   theirs: Pick<StreamState, 'first' | 'deleted'>,

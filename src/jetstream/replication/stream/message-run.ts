@@ -16,12 +16,12 @@ export interface MessageRunParts {
   readonly store: Pick<StreamStore, 'readNext' | 'warmNext'>;
   readonly system: InternalClient;
   readonly time: { readonly clock: Clock; readonly timers: Timers; readonly scheduler: Scheduler };
-  /** Where confirmations come: with the bytes that they confirm, and when these left. */
+  /** The inbox for confirmations. Each names the bytes that it confirms, and when they were sent. */
   readonly inbox: string;
   readonly windowBytesMax: () => number;
 }
 
-/** Sent at once, and confirmed together. */
+/** This many bytes are sent at once, and confirmed together. */
 const pieceBytesMax = 256 << 10;
 const piecesPerWindowMin = 4;
 

@@ -20,7 +20,7 @@ export interface OrderedConfigParts extends AppliedConfigParts, Pick<ReplicaPart
   readonly group: RaftGroup;
 }
 
-/** Of a leader, from the proposal of another configuration until it is applied or the term is over. */
+/** A leader's change of configuration, from its proposal until it is applied or the term ends. */
 interface Change {
   readonly config: StreamConfig;
   readonly json: Buffer;
@@ -51,7 +51,10 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     if (this.files.index > lastIndex && !isInDoubt) this.files.index = 0;
   }
 
-  /** This server's clock says when messages expire: it leads, or its leader does not say so, and it lags in nothing. */
+  /**
+   * Whether this server's clock decides when messages expire. It does on the leader, and on a follower without lag whose leader
+   * does not log expiry.
+   */
   get expiresByClock(): boolean {
     const { group, stream, store } = this.parts;
     if (group.leads) return store.proposals !== undefined;

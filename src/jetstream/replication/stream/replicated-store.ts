@@ -35,7 +35,7 @@ const looked = new StoredMsg();
 export class ReplicatedStore extends GuardedReads implements StreamStore {
   readonly storage: StreamStore['storage'];
   readonly listener: StoreListener;
-  /** Of the leader. */
+  /** Set only on the leader. */
   proposals: Proposals | undefined;
   config: StoreConfig;
   readonly expiry = new LoggedExpiry();

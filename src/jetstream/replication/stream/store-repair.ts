@@ -38,7 +38,7 @@ export interface RepairHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
 const leaderWaitMs = 60_000;
 /** Reading all blocks may show more damage, and the leader may have been busy. */
 const patchesMax = 3;
-/** Before the second refill of a replica that differs again and again, and twice as long before each further one. */
+/** The delay before the second refill of a replica that keeps differing. It doubles for each further refill. */
 const againAfterMs = { first: 60_000, most: 3_600_000 } as const;
 
 export class StoreRepair {
@@ -57,7 +57,7 @@ export class StoreRepair {
     this.rounds = new SyncRounds(host);
   }
 
-  /** Also while it is outvoted. */
+  /** Also true while it is outvoted. */
   get isDamaged(): boolean {
     return this.releaseReads !== undefined;
   }
@@ -67,7 +67,7 @@ export class StoreRepair {
     return { ...account.storeParts(name), committer: this.host.committer };
   }
 
-  /** Before the group starts. */
+  /** Call it before the group starts. */
   async open(): Promise<void> {
     const { stream, store } = this.host;
     const { account, name } = stream;
@@ -80,7 +80,7 @@ export class StoreRepair {
     searchDamage(account.js, store.local, this.wakeup, () => !this.isClosed && !this.isDamaged);
   }
 
-  /** Nobody has more than the only member. */
+  /** The only member of a group has no peer to be repaired from. */
   private get mayBegin(): boolean {
     return !this.isDamaged && !this.isClosed && this.host.group.core.members.size > 1;
   }
@@ -154,7 +154,7 @@ export class StoreRepair {
     );
   }
 
-  /** Resolves with how many messages were fetched. Undefined: it cannot be mended so. */
+  /** Resolves with the number of messages fetched, or with undefined if the store cannot be repaired this way. */
   private async patch(through: number): Promise<number | undefined> {
     const { store, group, applier, committer } = this.host;
     let fetched = 0;
@@ -162,7 +162,7 @@ export class StoreRepair {
       const { local } = store;
       const lost = await fetchLost(this.rounds, local, group.applied);
       if (lost === undefined || !(local instanceof FileStreamStore)) return undefined;
-      // Only a store that was found anew from all its blocks knows what it has.
+      // A store knows exactly what it has only after it was rebuilt from all its blocks.
       if (patches > 0 && lost.messages.length === 0) {
         applier.correction.keep(lost.correction, through);
         await applier.correct(group.applied);
@@ -173,13 +173,13 @@ export class StoreRepair {
       await this.exchange(() => restoreMessages(this.files, local.blockEnds, lost.messages));
       fetched += lost.messages.length + through - store.local.tailSequence;
       if (store.local.tailSequence < through) await this.host.fetch(through, group.applied);
-      // Unreadable bytes go, or they would be reported again.
+      // Remove the unreadable bytes, or they would be reported again.
       if (store.local instanceof FileStreamStore) await store.local.maintain();
     }
     return undefined;
   }
 
-  /** An empty store takes the place of the old one. That it lacks messages a start sees by itself. */
+  /** Replaces the store with an empty one. A start detects by itself that it is missing messages. */
   private async refill(through: number): Promise<string> {
     const { host, files } = this;
     const { stream, store, group } = host;
@@ -252,14 +252,14 @@ export class StoreRepair {
     this.releaseReads = undefined;
   }
 
-  /** Nothing more begins. */
+  /** Prevents further repairs from starting. */
   stop(): void {
     this.isClosed = true;
     this.wakeup.wake();
     this.rounds.cancel();
   }
 
-  /** When the group has ended. */
+  /** Call it when the group has ended. */
   close(): void {
     this.host.store.local.listener = this.host.stream;
     this.release();

@@ -50,13 +50,13 @@ export interface ApplierHost {
   fetch(through: number, index: number): Promise<void>;
 }
 
-/** Undefined: it is done. */
+/** Undefined if the work has finished synchronously. */
 type Waiting = Promise<void> | undefined;
 
-/** Steps of long work before others have their turn. */
+/** The number of steps of long work before other work gets a turn. */
 const sliceMax = 2048;
 
-// One for all streams: nothing of them is used across a wait.
+// Shared by all streams, because nothing in them is used across a wait.
 const op = new MessageOp();
 const staged = new StagedMsg();
 const scan = new HeaderScan();
@@ -81,7 +81,7 @@ export class StreamApplier {
   }
 
   onConfig(): void {
-    // All members must draw the same for `{{random(n)}}`.
+    // All members must get the same value for `{{random(n)}}`.
     const below = (n: number): number =>
       Math.floor(((Math.imul(this.position, 0x9e37_79b1) >>> 0) / 2 ** 32) * n);
     this.rules = new IngestRules(this.host.stream.config, { below, bytes: (n) => Buffer.alloc(n) });
@@ -253,14 +253,14 @@ export class StreamApplier {
     invariant(stored === sequence, 'a message is stored under the sequence that the log gives it');
   }
 
-  /** What the next leader has to know of the header in `scan`. */
+  /** Records the fields of the header in `scan` that the next leader needs. */
   private remember({ timeHi, timeLo }: MessageOp, sequence: number): void {
     const { ingest, sources, config } = this.host.stream;
     if (scan.has(headers.streamSource) && config.mirror === undefined) {
       const position = parseSourceHeader(scan.text(headers.streamSource));
       if (position?.source) sources.positions.durable.set(position.source, position);
     }
-    // The leader has noted the id when it judged.
+    // The leader has already recorded the id when it validated the message.
     if (this.host.store.proposals !== undefined) return;
     const id = scan.text(headers.msgId);
     ingest.lastMsgId = id;
@@ -354,7 +354,7 @@ export class StreamApplier {
     for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);
   }
 
-  /** Nothing behind `last`. */
+  /** Removes nothing after `last`. */
   private async removeGone({ first, last, deleted }: StreamState): Promise<void> {
     const { local } = this;
     await local.settled();

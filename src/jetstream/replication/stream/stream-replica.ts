@@ -43,23 +43,23 @@ import type { UnwantedMessagesParts } from './unwanted-messages.ts';
 import { UnwantedMessages } from './unwanted-messages.ts';
 
 export interface StreamReplicaParts extends ReplicaParts {
-  /** Where the leader is asked for messages; of the assignment. */
+  /** The subject on which the leader is asked for messages. It comes from the assignment. */
   readonly syncSubject: string;
   readonly source: ConfigSource;
   readonly hasAssignmentsOf: UnwantedMessagesParts['hasAssignmentsOf'];
-  /** Known to be no tnatsd. */
+  /** Whether the peer is known not to be a tnatsd. */
   readonly isForeign: (peer: PeerId) => boolean;
   readonly checks: CheckExchange;
   /** See `ClusterResponses.whenWithdrawn`. */
   readonly whenWithdrawn: () => Promise<void>;
 }
 
-/** A follower looks so often whether it may answer direct gets, as in nats-server. */
+/** How often a follower checks whether it may answer direct gets, as in nats-server. */
 const joinReadsMs = 2000;
-/** A read on a follower waits so long for what its log has already. */
+/** How long a read on a follower waits for entries that are already in its log. */
 const readWaitMs = 100;
 const diskRetryMs = 250;
-/** Where no member has room, leadership goes round no faster. */
+/** The shortest time between transfers of leadership when no member has capacity. */
 const transferEveryMs = 30_000;
 const noCapacityHere = apiError('JSInsufficientResources').errCode;
 
@@ -78,13 +78,13 @@ export class StreamReplica implements Replica, StateMachine {
   private readonly features: MemberFeatures;
   private census: CensusTaker | undefined;
   private server: MessageServer | undefined;
-  /** Of the term in which this member leads, from its first strong read on. */
+  /** The barrier of the term in which this member leads. It is created by the first strong read. */
   private barrier: ReadBarrier | undefined;
-  /** While the group has no leader. */
+  /** Serves messages while the group has no leader. */
   private standIn: MessageServer | undefined;
   private fetching: MessageFetch | undefined;
   private joinTimer: Timer | undefined;
-  /** Of an interest stream in a group with a nats-server. */
+  /** Set for an interest stream in a group with a nats-server. */
   private unwanted: UnwantedMessages | undefined;
   private readonly reads: { readonly index: number; readonly wakeup: Waits }[] = [];
   private transferredMs = Number.NEGATIVE_INFINITY;
@@ -150,7 +150,10 @@ export class StreamReplica implements Replica, StateMachine {
     this.joinReadsSoon();
   }
 
-  /** What it has taken alone is answered, and no commit is under way, before the store changes its ways. */
+  /**
+   * Responds to all messages that it accepted alone, and waits for the commit under way, before the store switches
+   * to replication.
+   */
   private async stopServingAlone(): Promise<void> {
     const { stream, store, committer } = this;
     const wasServing = stream.leads;
@@ -199,7 +202,7 @@ export class StreamReplica implements Replica, StateMachine {
     return this.fetching?.lag || (this.repair.isDamaged ? 1 : 0);
   }
 
-  /** The same of a follower, as its leader knows it. */
+  /** The lag of a follower, as its leader knows it. */
   lagOf(peer: string): number {
     return this.server?.lagOf(peer) ?? 0;
   }
@@ -353,7 +356,7 @@ export class StreamReplica implements Replica, StateMachine {
     if (!this.isEnding) this.parts.onLeader(false);
   }
 
-  /** Limits are against a message. If they are those of this server, another one may have room. */
+  /** Called when limits refuse a message. If they are this server's limits, another server may have capacity. */
   onRefused({ errCode }: ApiError): void {
     const { clock, scheduler } = this.stream.host;
     const nowMs = clock.monotonicMs();
@@ -465,7 +468,10 @@ export class StreamReplica implements Replica, StateMachine {
     });
   }
 
-  /** A follower's log has more than its store: a client may have the leader's answer for that already. */
+  /**
+   * Whether a follower's log has entries that its store has not applied. A client may already have the leader's
+   * response for them.
+   */
   get isBehindLog(): boolean {
     const { leads, applied, core } = this.group;
     return !leads && applied < core.lastIndex;

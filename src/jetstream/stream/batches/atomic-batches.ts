@@ -46,7 +46,7 @@ const advisoryType = 'io.nats.jetstream.advisory.v1.stream_batch_abandoned';
 export class AtomicBatches {
   private readonly ingest: IngestContext;
   private readonly batches = new Map<string, Batch>();
-  /** One for all candidates: each is scanned again before it is staged. */
+  /** Shared by all candidates, because each is scanned again before it is staged. */
   private readonly scan = new HeaderScan();
 
   constructor(ingest: IngestContext) {
@@ -166,7 +166,10 @@ export class AtomicBatches {
     return true;
   }
 
-  /** Judges everything, then stages everything. `c` is the message that commits; its reply gets the answer. */
+  /**
+   * Validates all messages, and then stages all of them. `c` is the message that commits; its reply subject gets the
+   * response.
+   */
   private commit(batch: Batch, c: Candidate): ApiError | undefined {
     if (this.ingest.mayMakeRoom) throw new ColdRead(0);
     const { reply } = c;
@@ -221,12 +224,12 @@ export class AtomicBatches {
     open.atomicBytes -= batch.bytes;
   }
 
-  /** The message that commits cannot be judged: its batch is over. */
+  /** Called when the committing message cannot be validated. Its batch is dropped. */
   onLost(): void {
     for (const batch of [...this.batches.values()]) if (batch.committing) this.drop(batch);
   }
 
-  /** Nobody hears of these: the stream ends or allows no batches any more. */
+  /** Drops all batches without notifications, because the stream ends or no longer allows batches. */
   clear(): void {
     for (const batch of [...this.batches.values()]) this.drop(batch);
   }
@@ -245,7 +248,7 @@ export class AtomicBatches {
       reason,
     });
     const subject = `${advisorySubject}.${wireSubject(name)}`;
-    // A message may be in the middle of its delivery: nothing is published there.
+    // A message may be in the middle of its delivery, where nothing may be published.
     host.deliverer.afterwards(() => {
       if (account.client.hasInterest(subject)) account.publishJson(subject, build({}));
       host.publishSystem(subject, () => build({ account: account.name }));
@@ -253,14 +256,14 @@ export class AtomicBatches {
   }
 }
 
-/** Elsewhere numbers in headers begin anew there. */
+/** Whether the batch sequence exceeds 64 bits, where other numbers in headers wrap around. */
 function isBeyond64({ scan }: Candidate): boolean {
   return (
     scan.length(headers.batchSequence) > 19 && BigInt(scan.text(headers.batchSequence)) >> 64n > 0n
   );
 }
 
-/** The message that only ends a batch does not count; nats-server's count goes from zero to the greatest there is. */
+/** A message that only ends a batch does not count. nats-server's count wraps from zero to the maximum. */
 function sizeOf(sequence: number, commit: string | undefined): number {
   if (commit !== 'eob') return sequence;
   return sequence === 0 ? Number.MAX_SAFE_INTEGER : sequence - 1;

@@ -20,7 +20,7 @@ import type { FastReply } from './fast-reply.ts';
 import { batchLimits, IdleTimer, openBatches } from './open-batches.ts';
 
 const idMax = 64;
-/** Messages per flow message at most, shared by all batches of a stream. */
+/** The most messages per flow message, shared by all batches of a stream. */
 const flowShared = 500;
 
 interface Batch {
@@ -31,13 +31,13 @@ interface Batch {
   /** The highest sequence of the batch that was taken, and where that is in the stream. */
   last: number;
   streamSequence: number;
-  /** The highest that a flow message told of. */
+  /** The highest sequence that a flow message has reported. */
   reported: number;
-  /** A flow message is due every so many. */
+  /** A flow message is due after this many messages. */
   flow: number;
   /** Where the last message came from. */
   reply: string;
-  /** What is durable for certain, and a later point that will be. */
+  /** The last point that is certainly durable, and a later point that will be. */
   durable: Point;
   next: Point;
 }
@@ -87,7 +87,7 @@ export class FastBatches {
     if (c.header !== undefined) {
       c.setHeader(withoutRequiredLevel(c.header));
     }
-    // A message that is to be stored is judged first: what the judgement needs may be on disk.
+    // A message that is to be stored is validated first, because validation may need the disk.
     const verdict = reply.ping || reply.commitEob ? undefined : this.validate(c);
     const batch = known ?? this.begin(reply);
     batch.reply = c.reply;
@@ -97,7 +97,7 @@ export class FastBatches {
     return undefined;
   }
 
-  /** What is against the message as one of a batch. */
+  /** Checks the rules that apply to a message as part of a batch. */
   private validate(c: Candidate): ApiError | undefined {
     const { ingest } = this;
     const { rules } = ingest;
@@ -108,7 +108,7 @@ export class FastBatches {
     return checkInBatch(c, rules, new BatchTail(ingest, ingest.batchCapacity()));
   }
 
-  /** What is against it as any message: told as to any publisher, and the batch goes on. */
+  /** Checks the rules that apply to any message. The error is sent as to any publisher, and the batch continues. */
   private validateLast(c: Candidate): ApiError | undefined {
     const { ingest } = this;
     const expected = c.scan.text(headers.expectedLastMsgId);
@@ -137,7 +137,7 @@ export class FastBatches {
       streamSequence: 0,
       reported: 0,
       reply: '',
-      // Alone it may have what it asks for; others are to be found out slowly.
+      // The only batch gets the flow that it asks for. With several batches, each starts slowly.
       flow: this.batches.size > 0 ? 1 : Math.min(flowShared, flow),
       durable: nowhere,
       next: nowhere,
@@ -191,7 +191,7 @@ export class FastBatches {
     else this.refuse(batch, reply, c, verdict);
   }
 
-  /** False: the message comes where it cannot be taken. */
+  /** Returns false if the message cannot be taken at this position in the batch. */
   private countIn(batch: Batch, { sequence }: FastReply): boolean {
     const expected = batch.last + 1;
     if (expected !== sequence) {
@@ -257,7 +257,7 @@ export class FastBatches {
     this.ingest.responses.ackWith(batch.reply, batch.streamSequence, tail);
   }
 
-  /** The disk did not take what was staged: batches that had a part in it end with what is durable for certain. */
+  /** Called when a commit has failed. The affected batches end at their last certainly durable point. */
   onFailed(failure: Error, durable: number): void {
     const error = commitFailed(failure).body();
     for (const batch of [...this.batches.values()]) {

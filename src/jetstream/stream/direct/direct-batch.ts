@@ -19,7 +19,7 @@ import type { DirectGetRequest } from './direct-request.ts';
 
 /** Subjects that one request may name. */
 export const multiLastMax = 1024;
-/** Messages sent in a row. */
+/** The number of messages that are sent without yielding. */
 const pieceMsgs = 256;
 
 export class DirectBatch {
@@ -79,7 +79,7 @@ export class DirectBatch {
         if (most > 1 && i > 0) break;
         return this.direct.respond(this.reply, directStatus.notFound);
       }
-      // nats-server counts where it tells the count.
+      // nats-server counts only where it reports the count.
       if (pending > 0 && !request.noHeaders) pending--;
       from = this.msg.sequence + 1;
       this.send(isBatch, pending);
@@ -167,7 +167,7 @@ export class DirectBatch {
     this.direct.respond(this.reply, Buffer.from(`NATS/1.0 204 EOB\r\n${lines}\r\n`, 'latin1'));
   }
 
-  /** Others have their turn after so many messages, and a receiver that is behind has time. */
+  /** Yields to other work after a number of messages, and gives a receiver that is behind time to catch up. */
   private async pause(): Promise<void> {
     const { account } = this.direct.stream;
     if (++this.inPiece < pieceMsgs && !account.delivery.hasBackPressure) return;

@@ -39,7 +39,7 @@ type StreamView = Pick<
 >;
 
 export const directGroup = '_sys_';
-/** Requests of one stream that wait for the disk; beyond it they are dropped, as under a lost message. */
+/** How many requests of one stream may wait for the disk. Further ones are dropped, as if the message were lost. */
 export const waitingMax = 10_000;
 
 export const directStatus = {
@@ -50,7 +50,7 @@ export const directStatus = {
   tooMany: status('413 Too Many Results'),
   notFound: status('404 Message Not Found'),
   noResults: status('404 No Results'),
-  /** As from nobody: the stream is not there any more. */
+  /** The "no responders" status, because the stream no longer exists. */
   gone: status('503'),
   noMajority: status('503 No Majority'),
 };
@@ -73,7 +73,7 @@ export class DirectGet implements StreamPart {
     this.stream = stream;
   }
 
-  /** Who has led goes on answering, unless reads are strong. */
+  /** A former leader keeps answering, unless reads are strong. */
   onLeader(leads: boolean): void {
     if (leads) this.start();
     else this.onConfig();

@@ -1,6 +1,6 @@
 /**
- * What the table of subjects says about a filter that matches few subjects: which they are, and between which blocks
- * their messages lie. A search passes over all other blocks, and asks the Bloom filters of the rest.
+ * Uses the table of subjects to find the subjects of a filter that matches only a few, and the range of blocks that
+ * has their messages. A search skips all other blocks, and checks the Bloom filters of those in the range.
  */
 import type { FilterSet } from '../../filter-set.ts';
 import { storeSizes } from '../../sizes.ts';

@@ -21,7 +21,7 @@ import { IndexRows } from './rows.ts';
 
 const magic = 0x31494e54;
 const prefixBytes = 8;
-/** Nothing but damage makes a head longer. */
+/** A longer head can only be the result of damage. */
 const headBytesMax = 64 << 20;
 const namePattern = /^([1-9]\d*)\.(former\.)?(index|sealed)\.tnatsd$/;
 

@@ -29,7 +29,7 @@ export class Indexer {
   private timerMs = 0;
   /** The oldest block that was not full and committed at the last look. */
   private nextNumber = 0;
-  /** Blocks that may not be indexed before a time. */
+  /** Blocks that must not be indexed yet, with the time until which they wait. */
   private readonly resting = new WeakMap<Block, number>();
   /** Blocks in which a message was erased. They keep no former index, which could have its subject. */
   private readonly erased = new WeakSet<Block>();
@@ -213,7 +213,7 @@ export class Indexer {
     }
   }
 
-  /** What is not indexed by now is left to the next start. */
+  /** Stops indexing. The remaining blocks are indexed after the next start. */
   stop(): Promise<void> {
     this.isStopped = true;
     this.timer?.clear();

@@ -4,7 +4,7 @@ import type { Pieces } from '../../../platform/work-turns.ts';
 import type { FilterSet } from '../../filter-set.ts';
 import { ByteReader } from '../../format/byte-reader.ts';
 
-/** About what the objects around the numbers take. */
+/** The approximate size of the objects that hold the numbers. */
 const overheadBytes = 1000;
 
 export class IndexRows {

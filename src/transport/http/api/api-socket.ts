@@ -28,7 +28,7 @@ export interface SocketOwner<Peer> {
 export class ApiSocket<Peer> implements DuplexEvents, ExchangeSocket<Peer> {
   readonly peer: Peer;
   readonly duplex: StreamDuplex;
-  /** What it has sent that is not the body of a request with a valid login. */
+  /** The bytes received that are not the body of a request with a valid login. */
   bufferedBytes = 0;
   /** By when the next head, or the body that is being read, must be complete. */
   readDeadlineMs: number;

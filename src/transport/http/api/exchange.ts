@@ -1,7 +1,7 @@
 /** One HTTP request and its response. The body stays unread until `readBody` is called. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 
-/** What an exchange needs from its connection. */
+/** The parts of its connection that an exchange needs. */
 export interface ExchangeSocket<Peer> {
   readonly peer: Peer;
   /** No further request will be served on it. */

@@ -43,9 +43,11 @@ test('a large object goes up and down in little memory, and the nats CLI reads t
     Number(
       new RegExp(`${name}:\\s+(\\d+)`).exec(readFileSync(`/proc/${server.pid}/status`, 'utf8'))![1],
     );
-  const before = kibOf('VmRSS');
   const content = `seq 200000000 | head -c ${sampleCount(300, 1000)}000000`;
-  const url = `http://alice:secret@127.0.0.1:${port}/v1/obj/files/gr%C3%B6%C3%9Fe`;
+  const url = `http://alice:secret@127.0.0.1:${port}/v1/obj/files/gr%C3%B6%C3%9Fe?timeout=60000`;
+  // The first object makes the server load and compile code, whatever its size is.
+  assert.equal(await shell(`echo small | curl -T - ${url} >&2 && curl ${url}`), 'small\n');
+  const before = kibOf('VmRSS');
   const slowly = (script: string) => shell(script, 400_000);
   const sum = await slowly(`${content} | cksum`);
   assert.match(await slowly(`${content} | curl -T - ${url}`), /"digest"/);

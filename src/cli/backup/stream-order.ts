@@ -8,6 +8,8 @@ export interface Configured {
 
 /** An origin may be in another account, so every stream with its name counts. Cycles are cut anywhere. */
 export function originsFirst<Item extends Configured>(items: readonly Item[]): Item[] {
+  const byName = new Map<string, Item[]>();
+  for (const item of items) byName.set(item.stream, [...(byName.get(item.stream) ?? []), item]);
   const seen = new Set<Item>();
   const ordered: Item[] = [];
   const visit = (item: Item): void => {
@@ -15,7 +17,7 @@ export function originsFirst<Item extends Configured>(items: readonly Item[]): I
     seen.add(item);
     for (const origin of [item.config.mirror ?? [], listOf(item.config.sources)].flat()) {
       const name = textOf(objectOf(origin).name);
-      for (const other of items) if (other.stream === name) visit(other);
+      for (const other of byName.get(name) ?? []) visit(other);
     }
     ordered.push(item);
   };

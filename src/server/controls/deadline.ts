@@ -48,7 +48,7 @@ export class Deadline {
 }
 
 /** The first few of some names, for an error message. */
-export function listOf(names: Iterable<string>): string {
+export function namesOrNone(names: Iterable<string>): string {
   const all = [...new Set(names)];
   const more = all.length > 10 ? ` and ${all.length - 10} more` : '';
   return all.length === 0 ? 'none' : all.slice(0, 10).join(', ') + more;

@@ -3,8 +3,8 @@ import type { Account } from '../../account/account.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { roles, type Subscription } from '../../subject/subscription.ts';
 import type { Server } from '../server.ts';
-import { listOf } from './deadline.ts';
-import { textOf } from './recorder.ts';
+import { namesOrNone } from './deadline.ts';
+import { textOfSubject } from './recorder.ts';
 
 /** Says what there is instead. Undefined: a client has subscribed, and all of these servers know of it. */
 export function missingInterest(
@@ -20,7 +20,7 @@ export function missingInterest(
     const all = places.flatMap(({ account }) =>
       account.sublist.reverseMatch('>').filter(isOfClient),
     );
-    return `no client has a subscription that covers it. Clients have these subscriptions: ${listOf(all.map((sub) => textOf(sub.subject)))}`;
+    return `no client has a subscription that covers it. Clients have these subscriptions: ${namesOrNone(all.map((sub) => textOfSubject(sub.subject)))}`;
   }
   const isFromThere = ({ role, owner }: Subscription): boolean =>
     role === roles.remote && (owner as Connection).link?.remoteName === found.server.serverName;

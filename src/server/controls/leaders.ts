@@ -3,7 +3,7 @@ import type { Account } from '../../account/account.ts';
 import type { Consumer } from '../../jetstream/consumer/consumer.ts';
 import type { GroupView } from '../../jetstream/context/membership.ts';
 import type { Stream } from '../../jetstream/local/stream.ts';
-import { type Deadline, listOf } from './deadline.ts';
+import { type Deadline, namesOrNone } from './deadline.ts';
 import type { Member } from './member.ts';
 import type { Rig } from './rig.ts';
 
@@ -33,13 +33,13 @@ export function findLeader(rig: Rig, asset: Asset): Leader | string {
   );
   const replicas = all.filter(({ stream }) => stream.name === asset.stream);
   if (replicas.length === 0) {
-    const names = listOf(all.map(({ stream }) => stream.name));
+    const names = namesOrNone(all.map(({ stream }) => stream.name));
     return `there is no stream ${asset.stream}. The running servers have these streams: ${names}`;
   }
   const accounts = new Set(replicas.map(({ stream }) => stream.account.name));
   if (accounts.size > 1)
     throw new Error(
-      `the accounts ${listOf(accounts)} have a stream ${asset.stream}. Choose one with the option account`,
+      `the accounts ${namesOrNone(accounts)} have a stream ${asset.stream}. Choose one with the option account`,
     );
   if (asset.consumer !== undefined) return findConsumerLeader(replicas, asset.consumer);
   const found = replicas.find(({ stream }) => stream.leads);
@@ -88,9 +88,9 @@ function findConsumerLeader(
   const holders = replicas.filter(({ stream }) => stream.consumers.get(name) !== undefined);
   if (holders.length > 0) return `the consumer has no leader. ${holdersOf(holders)}`;
   const names = replicas.flatMap(({ stream }) => [...stream.consumers.all].map((one) => one.name));
-  return `there is no consumer ${name}. The stream has these consumers: ${listOf(names)}`;
+  return `there is no consumer ${name}. The stream has these consumers: ${namesOrNone(names)}`;
 }
 
 function holdersOf(holders: readonly { member: Member }[]): string {
-  return `Members that are running and connected: ${listOf(holders.map(({ member }) => member.server.serverName))}`;
+  return `Members that are running and connected: ${namesOrNone(holders.map(({ member }) => member.server.serverName))}`;
 }

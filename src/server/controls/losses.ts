@@ -4,7 +4,7 @@ import { ackVerbOf, ackVerbs } from '../../jetstream/consumer/leader/ack-verb.ts
 import { matchesSubject } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { StartDeadline } from './deadline.ts';
-import { textOf } from './recorder.ts';
+import { textOfSubject } from './recorder.ts';
 import type { Loss } from './test-api.ts';
 import type { Sighting, Traffic, TrafficRule } from './traffic.ts';
 
@@ -43,7 +43,7 @@ export function loseAcks(parts: LossParts, stream: string, consumer: string): Lo
 }
 
 export function loseReplies(parts: LossParts, pattern: string): Loss {
-  const call = `loseReplies('${textOf(pattern)}')`;
+  const call = `loseReplies('${textOfSubject(pattern)}')`;
   if (readsOfStreams.test(pattern))
     throw new TypeError(
       `${call} cannot lose the messages of a pull or a direct get. To get a message twice, use loseAcks`,

@@ -2,7 +2,7 @@
 import type { Account } from '../../account/account.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { checkCount, checkOptions } from './arguments.ts';
-import { listOf, type StartDeadline } from './deadline.ts';
+import { namesOrNone, type StartDeadline } from './deadline.ts';
 import type { RecordedMessage, Recorder } from './test-api.ts';
 import type { Sighting, Traffic, TrafficRule } from './traffic.ts';
 
@@ -11,14 +11,14 @@ const kept = { messagesMax: 10_000, bytesMax: 256 << 20 };
 const othersMax = 100;
 
 /** Subjects are kept with one character for each byte. */
-export const textOf = (wire: string): string => Buffer.from(wire, 'latin1').toString();
+export const textOfSubject = (wire: string): string => Buffer.from(wire, 'latin1').toString();
 
 export function startRecorder(
   { traffic, deadline }: { traffic: Traffic; deadline: StartDeadline },
   pattern: string,
   isWanted: (account: Account) => boolean,
 ): Recorder {
-  const call = `record('${textOf(pattern)}')`;
+  const call = `record('${textOfSubject(pattern)}')`;
   const messages: RecordedMessage[] = [];
   const others = new Set<string>();
   let bytes = 0;
@@ -29,7 +29,7 @@ export function startRecorder(
       const { account, msg, isFromClient } = sighting;
       if (!isFromClient || !isWanted(account)) return;
       if (!matchesSubject(pattern, msg.subject())) {
-        if (others.size < othersMax) others.add(textOf(msg.subject()));
+        if (others.size < othersMax) others.add(textOfSubject(msg.subject()));
         return;
       }
       bytes += msg.size;
@@ -55,7 +55,7 @@ export function startRecorder(
       await deadline(`${call}.waitFor(${count})`, timeout).until(() =>
         recorded().length >= count
           ? undefined
-          : `it has ${messages.length} of them. Other subjects that clients have published on: ${listOf(others)}`,
+          : `it has ${messages.length} of them. Other subjects that clients have published on: ${namesOrNone(others)}`,
       );
       return messages.slice(0, count);
     },
@@ -68,8 +68,8 @@ function copyOf({ account, msg }: Sighting): RecordedMessage {
   const string = (): string => Buffer.from(data).toString();
   return {
     account: account.name,
-    subject: textOf(msg.subject()),
-    reply: textOf(msg.reply()),
+    subject: textOfSubject(msg.subject()),
+    reply: textOfSubject(msg.reply()),
     headers: headersOf(msg.header()?.toString() ?? ''),
     data,
     string,

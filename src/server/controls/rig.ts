@@ -4,7 +4,7 @@ import type { CreateServerOptions } from '../embed/create-server-options.ts';
 import { missingInCluster } from '../jetstream/cluster-readiness.ts';
 import { wrongArgument } from './arguments.ts';
 import { ClockOffset } from './clock-offset.ts';
-import { Deadline, listOf, type StartDeadline } from './deadline.ts';
+import { Deadline, namesOrNone, type StartDeadline } from './deadline.ts';
 import { Member } from './member.ts';
 import { Partitions } from './partitions.ts';
 import { Traffic } from './traffic.ts';
@@ -94,6 +94,6 @@ export class Rig {
       server.operatorMode !== undefined || server.accounts.get(text) !== undefined;
     if (typeof name === 'string' && isKnown(name)) return (account) => account.name === name;
     const names = [...server.accounts.all()].map((account) => account.name);
-    throw wrongArgument('the account', `one of ${listOf(names)}`, name);
+    throw wrongArgument('the account', `one of ${namesOrNone(names)}`, name);
   }
 }

@@ -2,7 +2,7 @@
 import { closeReasons } from '../../connection/close-reason.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { checkCount, checkName, checkOptions, checkSubject, durationMs } from './arguments.ts';
-import { electionMs, listOf } from './deadline.ts';
+import { electionMs, namesOrNone } from './deadline.ts';
 import { missingInterest } from './interest.ts';
 import { type Asset, findLeader, type Leader, untilLeader } from './leaders.ts';
 import { type LossParts, loseAcks, loseReplies } from './losses.ts';
@@ -96,7 +96,7 @@ function disconnect(members: readonly Member[], filter: ClientFilter): number {
     wanted.every(([name, value]) => factsOf(client)[name as keyof ClientFilter] === value),
   );
   if (chosen.length === 0 && wanted.length > 0) {
-    const known = listOf(clients.map((client) => JSON.stringify(factsOf(client))));
+    const known = namesOrNone(clients.map((client) => JSON.stringify(factsOf(client))));
     throw new Error(
       `disconnect(${JSON.stringify(filter)}) matches no client. These are connected: ${known}`,
     );

@@ -1,6 +1,6 @@
 /** The objects that a test gets for a server and for a cluster. */
 import { checkName, checkOptions, wrongArgument } from './arguments.ts';
-import { type Deadline, electionMs, listOf } from './deadline.ts';
+import { type Deadline, electionMs, namesOrNone } from './deadline.ts';
 import { type Asset, untilLeader } from './leaders.ts';
 import type { Member } from './member.ts';
 import type { Rig } from './rig.ts';
@@ -67,7 +67,7 @@ export function testClusterOf(rig: Rig): TestCluster {
 export function indexOfServer(servers: readonly TestServer[], wanted: unknown): number {
   const index = servers.findIndex((server) => server === wanted || server.name === wanted);
   if (index >= 0) return index;
-  const names = listOf(servers.map(({ name }) => name));
+  const names = namesOrNone(servers.map(({ name }) => name));
   throw wrongArgument('the server', `a server of this cluster or its name (${names})`, wanted);
 }
 

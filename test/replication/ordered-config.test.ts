@@ -257,6 +257,28 @@ test('after a long rest much expires, in entries of bounded work', async () => {
   await assertEqual(cluster, 0);
 });
 
+for (const [num_replicas, storage] of [
+  [1, 'file'],
+  [1, 'memory'],
+  [3, 'file'],
+]) {
+  test(`messages above a lowered max_age stay expired when it is raised at once: ${num_replicas}, ${storage}`, async () => {
+    const { cluster, client } = await withStream();
+    await client.api('STREAM.DELETE.S');
+    await create(client, 'S', { num_replicas, storage });
+    await cluster.leaderOf('S');
+    for (let round = 0; round < 12; round++, await cluster.sleep(1000))
+      await Promise.all(Array.from({ length: 300 }, () => client.store('S.old')));
+    await cluster.sleep(5000);
+    await client.store('S.new');
+    await update(client, { num_replicas, storage, max_age: 3e9, duplicate_window: 1e9 });
+    await update(client, { num_replicas, storage, max_age: 0 });
+    await cluster.sleep(5000);
+    assert.equal((await client.api('STREAM.INFO.S')).state.messages, 1);
+    if (num_replicas === 3) await assertEqual(cluster, 1);
+  });
+}
+
 test('a consumer is not led by a member that has not heard of its new filter', async (t) => {
   const { cluster, client, n1, n3 } = await withStream();
   await leadMeta(cluster, n1);

@@ -22,6 +22,7 @@ import { SourceTransforms } from '../sourcing/source-transforms.ts';
 import { Sources } from '../sourcing/sources.ts';
 import { isMarkedLost } from '../stream/damage-mark.ts';
 import { DirectGet } from '../stream/direct/direct-get.ts';
+import { certainTime, expireAll, extendsMaxAge } from '../stream/expire-all.ts';
 import { StreamIngest } from '../stream/ingest.ts';
 import { IngestRules } from '../stream/ingest-rules.ts';
 import type { JsAccount } from './js-account.ts';
@@ -188,6 +189,12 @@ export function definitionOf({ config: now, createdNs }: Stream, config = now): 
  * begins to follow it, and the stream's parts follow in the same moment. Rejects when that fails; then nothing has changed.
  */
 export async function updateStream(stream: Stream, config: StreamConfig): Promise<void> {
+  // In a cluster, the limit of a stream that has not begun may have been raised long ago.
+  const isCurrent = stream.leads || !stream.account.js.isClustered;
+  if (isCurrent && extendsMaxAge(stream.config, config)) {
+    const { hi, lo } = certainTime(stream.host.clock);
+    await expireAll(stream.store, hi, lo);
+  }
   const finish = await changeConfig(stream, config);
   await finish();
 }

@@ -5,17 +5,17 @@
  *
  *     u32 high half, u32 low half of nanoseconds since 1970
  */
+
 import { millisOf, setNanosFromBigInt } from '../../../base/nanos.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
+import { expireAll } from '../../stream/expire-all.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 
 const entryBytes = 8;
 /** After a long rest an entry goes so far beyond the first message that is due, or further where that takes few. */
 const stepMsMin = 500;
 const fewMsgs = 4096;
-/** Tries that remove nothing, of a disk that does not give a block. The next entry tries again. */
-const futileMax = 8;
 
 export class LoggedExpiry {
   /** The leader has one entry under way at a time. */
@@ -30,6 +30,11 @@ export class LoggedExpiry {
     const limitMs = Math.ceil(dueMs + this.stepMs);
     if (limitMs < millisOf(nowHi, nowLo)) setNanosFromBigInt(time, BigInt(limitMs) * 1_000_000n);
     else this.stepMs = stepMsMin;
+    this.proposeThrough(group, time);
+  }
+
+  /** Proposes one entry that removes everything that is due at this time. */
+  proposeThrough(group: Pick<RaftGroup, 'propose'>, time: { hi: number; lo: number }): void {
     const entry = Buffer.allocUnsafe(entryBytes);
     entry.writeUInt32LE(time.lo, entry.writeUInt32LE(time.hi, 0));
     this.isProposed = group.propose(entry, entryTypes.expire);
@@ -45,16 +50,5 @@ export class LoggedExpiry {
     if (this.isProposed)
       this.stepMs = isFew ? 2 * this.stepMs : Math.max(stepMsMin, this.stepMs / 2);
     this.isProposed = false;
-  }
-}
-
-async function expireAll(store: StreamStore, hi: number, lo: number): Promise<void> {
-  for (let futile = 0; futile < futileMax; ) {
-    const { msgs } = store.state();
-    const hasMore = store.expire(hi, lo);
-    const loaded = store.loadedForExpiry?.();
-    await store.settled();
-    if (!hasMore && (await loaded) !== true) return;
-    futile = hasMore || store.state().msgs < msgs ? 0 : futile + 1;
   }
 }

@@ -7,9 +7,11 @@
  * The entry also says how far the leader has applied the meta group's log. It is repeated when that is news for the consumers of
  * an interest stream (meta/assets/known-consumers.ts).
  */
+
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import { certainTime, extendsMaxAge } from '../../stream/expire-all.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
 import type { Assigned, ReplicaParts } from '../replica.ts';
@@ -76,7 +78,10 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     while (group.leads) {
       const { assigned } = this;
       const isDue = this.differs(assigned) || (this.isPositionDue && assigned !== undefined);
-      if (this.change === undefined && isDue) this.propose();
+      if (this.change === undefined && isDue) {
+        this.finishExpiry();
+        this.propose();
+      }
       if (this.change === undefined) return this.files.finished;
       await this.change.done;
     }
@@ -116,6 +121,14 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     if (!this.parts.group.leads) return;
     this.isPositionDue = true;
     void this.follow();
+  }
+
+  /** A new leader does not do this, because the limit may have been raised long before its term. */
+  private finishExpiry(): void {
+    const { stream, group, store } = this.parts;
+    const { assigned } = this;
+    if (assigned !== undefined && extendsMaxAge(stream.config, assigned.config))
+      store.expiry.proposeThrough(group, certainTime(stream.host.clock));
   }
 
   private propose(): void {

@@ -4,6 +4,7 @@ import { useEffect, useErrorBoundary } from 'preact/hooks';
 import type { Status } from '../monitor/dashboard/documents.ts';
 import { Data } from './client/data.tsx';
 import { Messages } from './client/messages.tsx';
+import { keepLoginOverReloads } from './client/session.ts';
 import { Dialog } from './parts/dialog.tsx';
 import { ScopeNote } from './parts/findings.tsx';
 import { Header } from './parts/header.tsx';
@@ -82,4 +83,5 @@ function View({ name, ...props }: { name: string; status: Status; args: URLSearc
   return error ? <Problem text={`This page cannot be shown: ${error}`} /> : <Chosen {...props} />;
 }
 
+keepLoginOverReloads();
 render(<App />, document.getElementById('app')!);

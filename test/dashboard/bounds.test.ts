@@ -1,14 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { plainUser } from '../../src/auth/auth-user.ts';
 import { Dashboard } from '../../src/monitor/dashboard/dashboard.ts';
 import { DashboardSwitch } from '../../src/monitor/dashboard/dashboard-switch.ts';
 import { History } from '../../src/monitor/dashboard/history.ts';
 import { entriesPerStep, listPage } from '../../src/monitor/dashboard/list-page.ts';
 import { pageAnswer } from '../../src/monitor/dashboard/page-answer.ts';
 import { RateMeter, readingsMax } from '../../src/monitor/dashboard/rate-meter.ts';
+import { entriesMax, readingsPerStep, Trails } from '../../src/monitor/dashboard/trails.ts';
 import { Inspection } from '../../src/monitor/findings/inspection.ts';
 import { Query } from '../../src/monitor/query.ts';
 import { FakeContext } from '../../src/monitor/test-support/fake-context.ts';
+import {
+  afterCloseMs,
+  LoginTickets,
+  loginMsMax,
+  ticketsMax,
+} from '../../src/server/listeners/login-tickets.ts';
 import { crowdOf } from './crowd.ts';
 
 /** `pass` moves the clock, and fires every timer. */
@@ -68,6 +76,58 @@ test('one timer runs while nobody looks, and none when it is off', async () => {
   const late = dashboard.answer({ method: 'GET', target: '/ui/status' });
   dashboard.close();
   assert.deepEqual([(await late)?.status, due.size], [404, 0]);
+});
+
+test('trails keep 15 minutes, less of very many busy streams, and read a few at a step', () => {
+  const context = new FakeContext();
+  let [assets, read] = [[{}], 0];
+  const trails = new Trails(context.clock, function* () {
+    for (const asset of assets) {
+      read++;
+      yield { asset, count: context.nowMs / 100, lag: Number.NaN, unacked: 2 };
+    }
+  });
+  const pass = (steps: number) => {
+    for (let i = 0; i < steps; i++) {
+      [context.nowMs, read] = [context.nowMs + 200, 0];
+      trails.step();
+      assert.ok(read <= readingsPerStep);
+    }
+  };
+  pass(6000);
+  const points = trails.of(assets[0]);
+  assert.equal(points.length, 180);
+  assert.deepEqual({ ...points[0], timeMs: 0 }, { timeMs: 0, rate: 10, lag: null, unacked: 2 });
+  assets = Array.from({ length: 10_000 }, () => ({}));
+  pass(1300);
+  assert.equal(trails.of(assets.at(-1)).length, entriesMax / assets.length);
+  assert.deepEqual(trails.of({}), []);
+});
+
+test('tickets are bounded in number and in time, and are only for logins that can be repeated', () => {
+  const { context, due, pass } = timedContext();
+  const tickets = new LoginTickets(context);
+  const options = { user: 'a', pass: 'p', auth_token: '', jwt: '', sig: '' };
+  const holder = { user: plainUser('a'), options };
+  tickets.keep('open', '', holder);
+  for (let i = 0; i < ticketsMax; i++) tickets.keep(`${i}`, '', holder)();
+  assert.equal(due.size, ticketsMax - 1);
+  assert.deepEqual(
+    [tickets.redeem('0', ''), tickets.redeem('1', '')?.credentials.pass],
+    [undefined, 'p'],
+  );
+  pass(afterCloseMs);
+  assert.equal(tickets.redeem('2', ''), undefined);
+  tickets.keep('next', '', holder, tickets.redeem('open', '') ?? assert.fail());
+  pass(loginMsMax);
+  assert.equal(tickets.redeem('next', ''), undefined);
+  tickets.keep('signed', '', { ...holder, options: { ...options, sig: 'x' } });
+  tickets.keep('delegated', '', { options, user: { ...holder.user, isDelegated: true } });
+  tickets.keep('oidc', '', { options, user: { ...holder.user, verifiedToken: 't' } });
+  assert.deepEqual(
+    ['signed', 'delegated', 'oidc'].map((id) => tickets.redeem(id, '')?.credentials),
+    [undefined, undefined, { user: '', pass: '', token: 't', jwt: '' }],
+  );
 });
 
 test('rates come from two looks, for a bounded number of things', () => {

@@ -13,7 +13,7 @@ import {
 } from 'playwright-core';
 import { patienceMs, until } from '../patience.ts';
 
-/** Pictures are made: those that docs/pictures/ has are replaced, the others go to .cache/pictures/. */
+/** Pictures are made: those of manual-pictures.ts go to docs/pictures/, the others to .cache/pictures/. */
 export const makesManual = process.env.DASHBOARD_PICTURES === '1';
 
 function findChromium(): string {
@@ -107,6 +107,20 @@ export class Tab {
     return within.getByRole('button', named).or(within.getByRole('link', named)).first().click();
   }
 
+  /** A view of the menu, which a phone has to unfold first. */
+  async choose(view: string): Promise<void> {
+    const menu = this.page.getByRole('button', { name: 'Menu', expanded: false });
+    if (await menu.isVisible()) await menu.click();
+    await this.press(view, this.page.locator('header'));
+  }
+
+  /** A tab of a stream's page. */
+  async turnTo(part: string): Promise<void> {
+    const tabs = this.page.getByLabel('Parts of the stream');
+    await this.press(part, tabs);
+    await tabs.locator('[aria-current]', { hasText: part }).waitFor();
+  }
+
   async fill(fields: Record<string, string>): Promise<void> {
     for (const [label, text] of Object.entries(fields))
       await this.page.getByLabel(label, { exact: true }).fill(text);
@@ -150,12 +164,9 @@ export class Tab {
     );
   }
 
-  async picture(name: string): Promise<void> {
+  async picture(name: string, folder = '.cache/pictures'): Promise<void> {
     if (!makesManual) return;
-    const shown = join(__PROJECT_ROOT__, 'docs/pictures', `${name}.webp`);
-    const path = existsSync(shown)
-      ? shown
-      : join(__PROJECT_ROOT__, '.cache/pictures', `${name}.webp`);
+    const path = join(__PROJECT_ROOT__, folder, `${name}.webp`);
     const { width, height } = (await this.page.locator('body').boundingBox())!;
     await this.page.mouse.move(0, 0);
     const clip = { x: 0, y: 0, width, height: Math.min(height, 1100), scale: 1 };

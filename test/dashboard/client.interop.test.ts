@@ -155,6 +155,8 @@ test('a consumer is created, paused, resumed, edited and deleted', async (t) => 
   const info = () => jsm.consumers.info('JOBS', 'worker');
   const tab = await openTab(t, shop.url);
   await tab.logIn('data?account=SHOP&stream=JOBS', 'admin');
+  const managed = tab.page.locator('[aria-label="Manage consumers"] tr', { hasText: 'worker' });
+  await tab.turnTo('Consumers');
   await tab.press('New consumer');
   await tab.answer('Create', { Name: 'worker', Filter: 'jobs.*' });
   for (const verb of ['Pause', 'Resume']) {
@@ -162,10 +164,10 @@ test('a consumer is created, paused, resumed, edited and deleted', async (t) => 
     await tab.answer(verb);
     assert.equal((await info()).paused === true, verb === 'Pause');
   }
-  await tab.press('Edit', tab.row('worker'));
+  await tab.press('Edit', managed);
   await tab.answer('Save', { Filter: 'jobs.urgent' });
   assert.equal((await info()).config.filter_subject, 'jobs.urgent');
-  await tab.press('Delete', tab.row('worker'));
+  await tab.press('Delete', managed);
   await tab.answer('Delete');
   await assert.rejects(info(), /consumer not found/);
 });
@@ -278,7 +280,7 @@ test('hostile names, subjects, headers and payloads stay text, in their place', 
   await tab.row('evil').getByRole('link').click();
   await tab.page.locator('summary').click();
   await isText(subject);
-  await tab.press('Browse and edit');
+  await tab.turnTo('Messages');
   await isText('ff 00 3c');
   await tab.picture('hostile');
   await tab.row('src=x').getByRole('button').first().click();

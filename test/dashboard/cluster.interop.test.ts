@@ -3,6 +3,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { type CreateServerOptions, startTestCluster, startTestServer } from '../../src/testing.ts';
 import { freePort } from '../free-port.ts';
+import { until } from '../patience.ts';
 import { openTab } from './browser.ts';
 
 async function connected(t: TestContext, servers: string) {
@@ -29,12 +30,13 @@ test('a JetStream cluster: leaders, the lag that a follower counts, and a server
   await tab.press('Streams');
   await tab.sees(/ORDERS \$G orders.\* 5 .* n\d leader ?n\d ?n\d/);
   await tab.press('ORDERS');
+  await tab.turnTo('Consumers');
   await tab.sees(new RegExp(`eu ORDERS \\$G follower 2 [\\d -]+:\\d\\d:.* ${leader} leader`));
   await lost!.stop();
   const { name } = lost!.server;
-  await tab.sees(
-    new RegExp(`server ${name} is offline: .* Replicas .*${name} offline.* eu .*${name} offline`),
-  );
+  await tab.sees(new RegExp(`server ${name} is offline: .* eu .*${name} offline`));
+  await tab.turnTo('Summary');
+  await tab.sees(new RegExp(`server ${name} is offline: .* Replicas .*${name} offline`));
   await tab.audit();
   await tab.picture('replicas');
   await tab.press('Servers');
@@ -79,4 +81,16 @@ test('the map has routes, gateways and leaf nodes, and they are among the listen
   );
   await tab.audit();
   await tab.picture('servers');
+  await tab.page.setViewportSize({ width: 390, height: 720 });
+  // Every box is in sight, and large enough to be read.
+  await until(
+    () =>
+      tab.page.evaluate<number[][]>(
+        `[...document.querySelectorAll('.map rect')].map((box) => box.getBoundingClientRect()).map(({ left, right }) => [left, right])`,
+      ),
+    (boxes) =>
+      boxes.length === 6 &&
+      boxes.every(([left = 0, right = 0]) => left >= 0 && right <= 390 && right - left > 140),
+  );
+  await tab.picture('servers-phone');
 });

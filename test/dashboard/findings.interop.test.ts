@@ -9,9 +9,8 @@ import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
 import { connect, jwtAuthenticator } from '@nats-io/transport-node';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { makeCertificate } from '../ocsp/authority.ts';
-import { pause } from '../patience.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
-import { makesManual, openTab } from './browser.ts';
+import { openTab } from './browser.ts';
 import { isWell, on, open, overflow, pageOf, seesAll } from './watched-cluster.ts';
 
 const dayMs = 86_400_000;
@@ -65,7 +64,6 @@ test('three servers of tnatsd', async (t) => {
       /max_ack_pending of 2 .* Max unacknowledged 2 .* Replicas n2 Progress Lag 3 Behind since .* Unacked 2 Oldest unacked message 1, delivered \d+ times .* Ack floor 0 .* Waiting pulls 1 .* Delivered\/s \d.* lag 3 unacked 2 Consuming clients .* c\d+ n3 127\.0\.0\.1:\d+/,
     );
     assert.doesNotMatch(await tab.text(), /resize/);
-    if (makesManual) await pause(45_000);
     await tab.audit();
     await tab.picture('consumer');
     const passedOn = await openTab(t, pageOf(n2), {
@@ -79,10 +77,12 @@ test('three servers of tnatsd', async (t) => {
     await passedOn.page.close();
     await tab.press('ORDERS');
     await tab.sees(
-      /Stream ORDERS .* Age limit unlimited Replicas n2 Stored\/s 0 Largest lag of a consumer 5 .* invoices/,
+      /Stream ORDERS .* Age limit unlimited Replicas n2 Stored\/s 0 Largest lag of a consumer 5/,
     );
     await tab.audit();
     await tab.picture('stream');
+    await tab.turnTo('Consumers');
+    await tab.sees('invoices ORDERS');
     await tab.page.emulateMedia({ colorScheme: 'dark' });
     for (const width of [375, 1280]) {
       await tab.page.setViewportSize({ width, height: 720 });
@@ -93,7 +93,7 @@ test('three servers of tnatsd', async (t) => {
         Consumers: /Redelivered .* invoices/,
         Servers: /n3 up .* Links .* n3/,
       })) {
-        await tab.press(view);
+        await tab.choose(view);
         await tab.sees(wanted);
         await tab.audit();
         await tab.picture(`trouble-${view.toLowerCase()}-dark-${width}`);
@@ -297,6 +297,7 @@ test('what nats-server members run is shown and examined, too', async (t) => {
   await tab.press('Streams');
   await tab.sees(/FAR A FAR.\* 3 .* 6 3 n[23] leader ?n[23]/);
   await tab.press('FAR');
+  await tab.turnTo('Consumers');
   await tab.press('pushed');
   await tab.sees(/durable, push .* Delivered up to 3 .* Consuming clients .* c\d+ n2 127/);
   reply = '+ACK';

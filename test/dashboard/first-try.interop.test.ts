@@ -47,7 +47,8 @@ test('with -ui, a stored message is three clicks away, and no form is asked for'
   const tab = await openTab(t, url);
   for (const name of ['Data', 'GREET', 'greet.joe']) await tab.press(name);
   await tab.sees('hello', 'dialog');
-  await tab.answer('Close');
+  await tab.page.goBack();
+  await tab.sees(/^$/, 'dialog[open]');
   await tab.press('Messages');
   await tab.page.reload();
   await tab.submit('Subscribe', { 'Subscribe to': 'greet.*' });
@@ -60,13 +61,34 @@ test('with -ui, a stored message is three clicks away, and no form is asked for'
   await tab.sees(/MQTT devices .*No devices were found. Retained topics No entries were found./);
 });
 
-test('with -ui and a password, the page asks for it', async (t) => {
+test('with -ui and a password, the page asks for it once, and stores no password', async (t) => {
   const tab = await openTab(t, (await run(t, '-ui', '--user', 'ann', '--pass', 'secret')).url);
   await tab.press('Data');
   await tab.submit('Log in', { User: 'ann', Password: 'wrong' });
   await tab.sees('Authorization Violation');
   await tab.logIn('data', 'ann');
   await tab.sees('No streams were found.');
+  const { page } = tab;
+  const stored = `indexedDB.databases().then((all) => JSON.stringify([all, localStorage, sessionStorage, document.cookie, history.state]))`;
+  await page.addInitScript('window.handed = JSON.stringify(sessionStorage)');
+  for (let i = 0; i < 2; i++) {
+    await page.reload();
+    await tab.sees('No streams were found.');
+    await tab.sees(/ann in .* Log out/, 'header');
+    assert.equal(await page.evaluate(stored), '[[],{},{},"",null]');
+    const handed = await page.evaluate<string>('handed');
+    assert.match(handed, /[\da-f]{64}/);
+    assert.doesNotMatch(handed + page.url(), /secret/);
+  }
+  // A copy of the ticket is worth nothing after a logout.
+  await page.evaluate(`dispatchEvent(new Event('pagehide'))`);
+  const ended = page
+    .waitForEvent('websocket')
+    .then((socket) => socket.isClosed() || socket.waitForEvent('close'));
+  await tab.press('Log out');
+  await ended;
+  await page.reload();
+  await tab.sees(/Your login has ended.* Log in with/);
 });
 
 test('without the flag, the page names it', async (t) => {

@@ -57,6 +57,7 @@ test('5,000 streams and 20,000 consumers that are all stuck freeze neither page 
   await tab.press('Streams');
   await tab.fill({ 'Search streams': 's432' });
   await tab.press('S4321');
+  await tab.turnTo('Consumers');
   await tab.press('d');
   await tab.sees(/S4321 > d has 2 messages waiting.* Lag 2/);
   const longest = await Promise.all(watches.map((stop) => stop()));

@@ -61,6 +61,7 @@ test('a time, a sequence and a link lead to their message; a consumer is reset t
   await tab.sees('No messages were stored since 2200-01-01');
   await tab.submit('Show', { 'From time': '', 'From sequence': '33' });
   await tab.sees('Actions 33 ', list);
+  await tab.turnTo('Consumers');
   for (const [fields, seq] of [
     [{ 'From sequence': '30' }, 30],
     [{ 'From time': time }, 12],
@@ -145,6 +146,7 @@ test('forms take durations and sizes as people write them, and leave the rest as
     duplicate_window: 90e9,
     max_bytes: -1,
   });
+  await tab.turnTo('Consumers');
   await tab.press('New consumer');
   await inspect(tab, 'consumer-form');
   await tab.answer('Create', {
@@ -251,7 +253,8 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
   await tab.sees('QoS house/+/set 1 all/# 1', 'dialog');
   await tab.answer('Close');
   await tab.go('data?stream=$MQTT_msgs');
-  await tab.sees(/\w{8}_\w+ ?valve/, '[aria-label=Consumers]');
+  await tab.turnTo('Consumers');
+  await tab.sees(/\w{8}_\w+ ?valve/, '[aria-label="Manage consumers"]');
 });
 
 test('there is a sign while messages load', async (t) => {

@@ -46,7 +46,7 @@ test('MQTT consumers are hidden and counted, unless they are asked for or have a
   await tab.press('Overview');
   await tab.sees('invoices', '[aria-label="Largest lag"]');
   assert.doesNotMatch(await tab.text('[aria-label="Largest lag"]'), /\$MQTT_/);
-  await tab.go('streams?account=SHOP&stream=$MQTT_msgs');
+  await tab.go('streams?account=SHOP&stream=$MQTT_msgs&tab=consumers');
   await tab.sees('boiler device $MQTT_msgs', list);
 
   await shop.jsm.consumers.pause('$MQTT_msgs', queue!.name, new Date(Date.now() + 3_600_000));

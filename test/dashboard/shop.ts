@@ -117,7 +117,7 @@ async function addStreams(client: NatsConnection): Promise<void> {
   }
 }
 
-function trade(client: NatsConnection, tick: number): void {
+export function trade(client: NatsConnection, tick: number): void {
   const busy = 3 + Math.sin(tick / 70) + Math.sin(tick / 17) / 2;
   const order = JSON.stringify({ order: 1000 + tick, items: 1 + (tick % 4), currency: 'EUR' });
   for (let i = 0; i < busy * 10; i++)

@@ -9,6 +9,11 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { wsconnect } from '@nats-io/nats-core';
 import { WebSocket } from 'ws';
+import {
+  type TicketUse,
+  ticketOutcomes,
+  ticketProtocol,
+} from '../../src/monitor/dashboard/ticket-protocols.ts';
 import { type CreateServerOptions, startTestServer } from '../../src/testing.ts';
 import { upgradedMax } from '../../src/transport/http/http-upgrades.ts';
 import { until } from '../patience.ts';
@@ -98,6 +103,49 @@ test('dashboard_hosts and dashboard: false take effect with a reload', async (t)
   assert.equal(await knock(), '404');
   writeFileSync(configFile, 'dashboard_hosts: "http://nats.example"');
   await assert.rejects(started.server.reload(), /names without scheme, port or wildcard/);
+});
+
+test('a ticket logs in once, as its user, from its origin, and until a logout or a reload', async (t) => {
+  const twins = 'authorization { users: [{ user: a, password: p }, { user: b, password: p }] }';
+  const { started, origin, port } = await start(t, {
+    http: -1,
+    configFile: configFileOf(t, twins),
+  });
+  const ticket = (use: TicketUse, digit: number) => ticketProtocol(use, `${digit}`.repeat(64));
+  /** `PONG`, an error, or `ended`. */
+  const visit = (protocols: string[], login = {}, headers = {}) =>
+    new Promise<string>((resolve) => {
+      const offered = [...Object.values(ticketOutcomes), ...protocols];
+      const socket = new WebSocket(`ws://127.0.0.1:${port}/ui/socket`, offered, {
+        headers: { origin, ...headers },
+      });
+      socket.on('error', ({ message }) => resolve(message));
+      socket.on('close', () => resolve(socket.protocol === ticketOutcomes.ended ? 'ended' : ''));
+      socket.once('message', () => {
+        socket.send(`CONNECT ${JSON.stringify({ verbose: false, ...login })}\r\nPING\r\n`);
+        socket.once('message', (data: Buffer) => {
+          resolve(data.toString().trim());
+          socket.close();
+        });
+      });
+    });
+  const logIn = async (digit: number) =>
+    assert.equal(await visit([ticket('keep', digit)], { user: 'a', pass: 'p' }), 'PONG');
+  await logIn(1);
+  assert.match(await visit([ticket('resume', 1)], {}, { origin: 'http://127.0.0.1:1' }), /403/);
+  assert.equal(await visit([ticket('resume', 1), ticket('keep', 2)]), 'PONG');
+  assert.equal(await visit([ticket('resume', 1)]), 'ended');
+  assert.match(await visit([ticket('resume', 2)], { user: 'b' }), /Authorization Violation/);
+  assert.match(await visit([ticket('keep', 3)], { user: 'a', pass: 'x' }), /Violation/);
+  await logIn(4);
+  const otherName = { host: `localhost:${port}`, origin: `http://localhost:${port}` };
+  assert.equal(await visit([ticket('resume', 4)], {}, otherName), 'ended');
+  await logIn(5);
+  await visit([ticket('end', 5)]);
+  for (const digit of [3, 5]) assert.equal(await visit([ticket('resume', digit)]), 'ended');
+  await logIn(6);
+  await started.server.reload();
+  assert.equal(await visit([ticket('resume', 6)]), 'ended');
 });
 
 test('without the option there is no socket', async (t) => {

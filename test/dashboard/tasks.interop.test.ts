@@ -80,8 +80,8 @@ test('work with messages, keys and objects', async (t) => {
     assert.equal((await shop.stored('ORDERS', 3)).string(), '{"to":"us"}');
   });
   await task(t, tab, 'reset a consumer', 3, async () => {
-    await browse(tab, 'ORDERS');
-    await tab.press('Reset', tab.row('invoices'));
+    await tab.press('invoices');
+    await tab.press('Reset');
     await tab.page.locator('dialog').getByLabel('From sequence').fill('3');
     await tab.answer('Reset');
     assert.equal((await shop.jsm.consumers.info('ORDERS', 'invoices')).num_pending, 1);
@@ -194,9 +194,8 @@ test('find what is wrong', async (t) => {
     await tab.press('jobs.7');
     await tab.sees(/Sequence 7 .* job-7/, 'dialog');
   });
-  await t.test('a reload asks for the login again, and leads back to that message', async () => {
+  await t.test('a reload keeps the login, and leads back to that message', async () => {
     await tab.page.reload();
-    await tab.submit('Log in', { User: 'admin', Password: 'secret' });
     await tab.sees('Actions 7 jobs.7 job-7 ', '[aria-label="Stored messages"]');
   });
 

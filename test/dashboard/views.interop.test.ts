@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { jetstreamManager } from '@nats-io/jetstream';
 import { connectAsync } from 'mqtt';
+import type { Documents, TrailPoint } from '../../src/monitor/dashboard/documents.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { freePort } from '../free-port.ts';
-import { pause, until } from '../patience.ts';
+import { patienceMs, until } from '../patience.ts';
 import { makesManual, openTab } from './browser.ts';
+import { makeManualPictures } from './manual-pictures.ts';
 import { Shop } from './shop.ts';
 
 const shop = new Shop();
 before(async () => {
   await (await shop.start()).openForBusiness();
-  if (makesManual) await pause(75_000);
 });
 after(() => shop.close());
 
@@ -19,7 +21,7 @@ const views: [string, string, RegExp][] = [
   [
     'overview',
     'overview',
-    /Streams 2 Consumers 3 .*Messages\/s in [1-9]\S* out [1-9].*Disk syncs\/s [1-9].*Memory [\d.]+ MiB.* invoices ORDERS (SHOP )?idle \S+ [\d -]+:/,
+    /Streams 2 Consumers 3 .*Client messages\/s in [1-9]\S* out [1-9].*Disk syncs\/s [1-9].*Memory [\d.]+ MiB.* invoices ORDERS (SHOP )?idle \S+ [\d -]+:/,
   ],
   ['connections', 'connections', /checkout (SHOP \/ admin 127.0.0.1:\d+ )?[1-9]/],
   ['closed', 'connections?state=closed', /nightly-report .*Client Closed/],
@@ -34,7 +36,8 @@ const views: [string, string, RegExp][] = [
     'consumers',
     /invoices ORDERS (SHOP )?idle [1-9]\S* [\d -]+:\d\d:\d\d .*ledger PAYMENTS (SHOP )?active .*s \d+ 3 [1-9]/,
   ],
-  ['stream', 'streams?account=SHOP&stream=PAYMENTS', /Storage memory .* of 64 MiB .* ledger/],
+  ['stream', 'streams?account=SHOP&stream=PAYMENTS', /Storage memory .* of 64 MiB .* Stored\/s/],
+  ['stream-consumers', 'streams?account=SHOP&stream=PAYMENTS&tab=consumers', /ledger PAYMENTS/],
   ['single', 'servers', /no routes, gateways or leaf nodes/],
   ['login', 'data?stream=ORDERS', /Log in with/],
 ];
@@ -62,11 +65,13 @@ for (const [screen, options] of Object.entries(screens)) {
       await look(name, wanted);
     }
     await tab.logIn('data?stream=ORDERS', 'admin');
-    await look('data', /invoices .*"currency":"EUR"/);
+    await look('data', /Stream ORDERS .*"currency":"EUR"/);
+    await tab.turnTo('Consumers');
+    await look('manage', /invoices ORDERS .* Manage consumers .* invoices/);
     await tab.press('Edit');
     await look('dialog', /ORDERS/);
     await tab.answer('Cancel');
-    await tab.press('Messages');
+    await tab.choose('Messages');
     await tab.submit('Subscribe', { 'Subscribe to': 'payments.>' });
     await tab.sees(/Received payments.card [1-9]/);
     await tab.press('Freeze');
@@ -98,6 +103,39 @@ test('plots have the time before the tab was opened, and follow the chosen theme
   await tab.sees('Light', 'header');
   await tab.sees('Memory');
   await tab.picture('overview-dark');
+});
+
+test('one page has all of a stream, and its plots begin before it was opened', async (t) => {
+  const tab = await openTab(t, shop.url);
+  const client = await shop.connect('import');
+  const { streams, consumers } = await jetstreamManager(client);
+  const recorded = async (query: string): Promise<TrailPoint[]> =>
+    ((await (await fetch(`${shop.url}/trail?account=SHOP&${query}`)).json()) as Documents['trail'])
+      .points;
+  await streams.add({ name: 'RETURNS' });
+  await consumers.add('RETURNS', { durable_name: 'refunds', ack_policy: 'explicit' });
+  for (let i = 0; i < 7; i++) await client.request('RETURNS', '', { timeout: patienceMs });
+  await until(
+    () => recorded('stream=RETURNS'),
+    (points) => points.some(({ lag }) => lag === 7),
+  );
+  await streams.purge('RETURNS');
+  await tab.go('consumers?account=SHOP&stream=RETURNS&consumer=refunds');
+  await tab.sees('Progress Lag 0');
+  await tab.page.reload();
+  await tab.page.getByLabel('Waiting messages: at most 7').waitFor();
+  await tab.press('RETURNS');
+  await tab.page.getByLabel('Largest lag of a consumer: at most 7').waitFor();
+  await tab.turnTo('Configuration');
+  await tab.submit('Log in', { User: 'admin', Password: 'secret' });
+  await tab.sees(/Stream RETURNS .* "retention": "limits"/);
+  await tab.audit();
+  await tab.turnTo('Messages');
+  await tab.sees('Stored messages');
+  await tab.go('data?stream=ORDERS&seq=3');
+  await tab.sees(/Stream ORDERS .* Summary Messages Consumers Configuration .* Actions 3 orders/);
+  await tab.sees(/^Streams$/, 'header [aria-current]');
+  await streams.delete('RETURNS');
 });
 
 test('the keyboard alone leads through the tree to a subscriber', async (t) => {
@@ -161,3 +199,5 @@ test('offline it keeps what it has and says so; after a restart it goes on, stil
   await tab.picture('offline');
   assert.match(await tab.page.title(), /^Offline · shop-1/);
 });
+
+if (makesManual) test('the pictures of the manual', makeManualPictures);

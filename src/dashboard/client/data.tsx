@@ -2,19 +2,26 @@
 import { bytes, count } from '../format.ts';
 import { reload } from '../parts/dialog.tsx';
 import { Field, Form } from '../parts/form.tsx';
-import { Badge, Button, Card, Link, Note, Problem, Tabs, Text } from '../parts/layout.tsx';
-import { type Column, numberColumn, Pager, Search, Table, textColumn } from '../parts/table.tsx';
-import { linkTo, type ViewProps } from '../state/route.ts';
+import { Badge, Button, Card, Link, Problem, Tabs, Text } from '../parts/layout.tsx';
+import {
+  type Column,
+  nameColumn,
+  numberColumn,
+  Pager,
+  Search,
+  Table,
+  textColumn,
+} from '../parts/table.tsx';
+import { linkTo, linkToStream, type ViewProps } from '../state/route.ts';
 import type { Config } from './config-fields.ts';
 import { NewConfig } from './config-form.tsx';
 import { api, type StreamInfo, streamNames } from './jetstream-api.ts';
 import { Loading } from './loading.tsx';
-import { WithLogin } from './login.tsx';
 import { MqttDevices, RetainedTopics } from './mqtt-devices.tsx';
 import { session } from './session.ts';
-import { StreamData } from './stream-data.tsx';
 import { kindOf, plainStream, type StreamKind, streamKinds } from './stream-kinds.ts';
 import { useAnswer, useEach, useNames } from './use-answer.ts';
+import { WithAccount } from './with-account.tsx';
 
 const tabs = {
   ...Object.fromEntries(
@@ -39,11 +46,13 @@ function Unanswered({ error }: Pick<Row, 'error'>) {
   );
 }
 
+const pageOf = (stream: string): string => linkToStream(session.value.account, stream, 'messages');
+
 const columns: Column<Row>[] = [
-  textColumn('Name', ({ stream }) => (
-    <Link to={linkTo('data', { stream })} text={stream.slice(kindOf(stream).prefix.length)} />
+  nameColumn('Name', ({ stream }) => (
+    <Link to={pageOf(stream)} text={stream.slice(kindOf(stream).prefix.length)} />
   )),
-  textColumn('Subjects', ({ config, error }) =>
+  nameColumn('Subjects', ({ config, error }) =>
     config ? config.subjects?.join(', ') : <Unanswered error={error} />,
   ),
   textColumn('Storage', ({ config }) => config?.storage),
@@ -54,35 +63,12 @@ const columns: Column<Row>[] = [
 ];
 
 export function Data({ status, args }: ViewProps) {
+  const noun = args.get('kind');
+  const kind = streamKinds.find((one) => one.noun === noun) ?? plainStream;
   return (
-    <WithLogin status={status}>
-      <Chosen status={status} args={args} />
-    </WithLogin>
-  );
-}
-
-function Chosen({ status, args }: ViewProps) {
-  const [stream, meant, own] = [args.get('stream'), args.get('account'), session.value.account];
-  // The user's account may have another stream of that name.
-  if (meant && meant !== own)
-    return (
-      <Problem
-        text={`This link is for the account ${meant}, but you are logged in to ${own}. Log out, and log in as a user of ${meant}.`}
-      />
-    );
-  if (own !== undefined && own === status.systemAccount)
-    return (
-      <Note>
-        The system account has no streams of its own, and cannot read the streams of other accounts.
-        It shows the whole cluster under Findings, Streams, Consumers and Servers. To read messages,
-        log out and then log in as a user of the account that has the stream.
-      </Note>
-    );
-  const start = /^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0];
-  if (stream) return <StreamData stream={stream} start={start ? Number(start) : undefined} />;
-  if (args.get('kind') === 'mqtt') return <Mqtt />;
-  return (
-    <StreamList kind={streamKinds.find(({ noun }) => noun === args.get('kind')) ?? plainStream} />
+    <WithAccount status={status} account={args.get('account') ?? ''}>
+      {noun === 'mqtt' ? <Mqtt /> : <StreamList kind={kind} />}
+    </WithAccount>
   );
 }
 
@@ -110,9 +96,7 @@ function StreamList({ kind }: { kind: StreamKind }) {
         <Form
           inline
           verb="Open"
-          run={(values) =>
-            location.assign(linkTo('data', { stream: kind.prefix + values('Open by name') }))
-          }
+          run={(values) => location.assign(pageOf(kind.prefix + values('Open by name')))}
         >
           <Field name="Open by name" />
         </Form>

@@ -12,6 +12,7 @@ import { Choice, Field, Form, type Values } from '../parts/form.tsx';
 import { Card, Note, Problem } from '../parts/layout.tsx';
 import { useShared } from '../state/shared.ts';
 import { Loading } from './loading.tsx';
+import { LoginTicket, ownAddress } from './login-ticket.ts';
 import { encode } from './message.ts';
 import { logIn, session } from './session.ts';
 
@@ -19,6 +20,8 @@ type Listener = NonNullable<Status['websocket']>;
 
 interface Method {
   fields: ComponentChildren;
+  /** The server can repeat it after a reload, which it cannot do with a signature. */
+  isKept?: boolean;
   options(values: Values, data: FormData): ConnectionOptions | Promise<ConnectionOptions>;
 }
 
@@ -34,9 +37,14 @@ const methods: Record<string, Method> = {
         {secret('Password')}
       </>
     ),
+    isKept: true,
     options: (values) => ({ user: values('User'), pass: values('Password') }),
   },
-  Token: { fields: secret('Token'), options: (values) => ({ token: values('Token') }) },
+  Token: {
+    fields: secret('Token'),
+    isKept: true,
+    options: (values) => ({ token: values('Token') }),
+  },
   NKey: {
     fields: secret('Seed'),
     options: (values) => ({ authenticator: nkeyAuthenticator(encode(values('Seed').trim())) }),
@@ -49,6 +57,7 @@ const methods: Record<string, Method> = {
   },
   'Bearer JWT': {
     fields: secret('JWT'),
+    isKept: true,
     options: (values) => ({ authenticator: jwtAuthenticator(values('JWT').trim()) }),
   },
   [withoutLogin]: { fields: null, options: () => ({}) },
@@ -62,8 +71,8 @@ export function WithLogin({
   status: Status;
   children: ComponentChildren;
 }) {
-  const { client, problem } = useShared(session);
-  const isEntering = useOpenDoor(ownSocket?.asksLogin === false && !client);
+  const { client, problem, isResuming } = useShared(session);
+  const isEntering = useOpenDoor(ownSocket?.asksLogin === false && !client && !isResuming);
   if (client)
     return (
       <>
@@ -71,15 +80,14 @@ export function WithLogin({
         {children}
       </>
     );
-  if (isEntering) return <Loading when />;
+  if (isEntering || isResuming) return <Loading when />;
   const address = ownSocket ? ownAddress() : websocket && addressOf(websocket);
   return (
     <div class="narrow">
       <Card title="Log in">
         <Note>
           To read messages or change something, this page connects as a NATS client, with the
-          permissions of your user. It does not store your credentials, so it asks again after a
-          reload.
+          permissions of your user. The browser does not store your credentials.
         </Note>
         <Problem text={problem} />
         {address ? (
@@ -109,10 +117,6 @@ function useOpenDoor(isOpen: boolean): boolean {
   return isEntering;
 }
 
-function ownAddress(): string {
-  return `${location.origin.replace('http', 'ws')}${location.pathname.replace(/\/$/, '')}/socket`;
-}
-
 function NoListener() {
   return (
     <>
@@ -135,7 +139,8 @@ function Login({ address, asksLogin }: { address: string; asksLogin: boolean }) 
       values('Inbox prefix').trim(),
     ];
     const chosenOptions = { ...(await method.options(values, data)), servers, inboxPrefix };
-    await logIn(chosenOptions).catch((error) => Promise.reject(explained(error, servers)));
+    const ticket = method.isKept && servers === ownAddress() ? new LoginTicket() : undefined;
+    await logIn(chosenOptions, ticket).catch((error) => Promise.reject(explained(error, servers)));
   }
   return (
     <Form verb="Log in" run={run}>

@@ -1,17 +1,22 @@
 /**
  * The page as an ordinary client over WebSocket. All that reads messages or changes something goes through it, so the
- * server applies the permissions of that user. Credentials stay in the memory of the page.
+ * server applies the permissions of that user. The page stores no credentials: see login-ticket.ts for a reload.
  */
 import { type ConnectionOptions, type NatsConnection, wsconnect } from '@nats-io/nats-core';
 import { reasonOf } from '../format.ts';
 import { dialog, reload } from '../parts/dialog.tsx';
 import { Shared } from '../state/shared.ts';
+import { LoginTicket, leaveHandover, ownAddress, takeHandover } from './login-ticket.ts';
 
 interface Session {
   client?: NatsConnection;
   account?: string | undefined;
   /** Only of a login by name and password. */
   user?: string | undefined;
+  ticket?: LoginTicket | undefined;
+  inboxPrefix?: string | undefined;
+  /** The login from before a reload is being continued. */
+  isResuming?: boolean;
   /** Why it is interrupted, or has ended. */
   problem?: string | undefined;
 }
@@ -23,9 +28,18 @@ export const session = new Shared<Session>({});
 /** The last error that the server has sent. */
 let refusal: Error | undefined;
 
-export async function logIn(options: ConnectionOptions): Promise<void> {
+const endedText = 'Your login has ended. Log in again.';
+
+/** With a `ticket` the login survives a reload. `user` is the name to show. */
+export async function logIn(
+  options: ConnectionOptions,
+  ticket?: LoginTicket,
+  user = options.user,
+): Promise<void> {
+  const encrypted = location.protocol === 'https:';
   const client = await wsconnect({
     ...options,
+    ...(ticket && { wsFactory: async () => ({ socket: ticket.openSocket(), encrypted }) }),
     name: 'tnatsd dashboard',
     timeout: timeoutMs,
     maxReconnectAttempts: -1,
@@ -36,12 +50,35 @@ export async function logIn(options: ConnectionOptions): Promise<void> {
   await client.flush();
   logOut();
   const account = (client.info as { remote_account?: string }).remote_account;
-  session.set({ client, account, user: options.user });
+  session.set({ client, account, user, ticket, inboxPrefix: options.inboxPrefix });
+  if (ticket)
+    ticket.onEnded = () => {
+      if (session.value.client === client) session.set({ problem: endedText });
+      void client.close();
+    };
   void follow(client);
+}
+
+/** Continues the login of the page that this tab had before, and passes it on to the next. */
+export function keepLoginOverReloads(): void {
+  addEventListener('pagehide', () => {
+    const { ticket, user, inboxPrefix } = session.value;
+    if (ticket?.current) leaveHandover({ ticket: ticket.current, user, inboxPrefix });
+  });
+  // A page that the browser has kept in memory still has its ticket.
+  addEventListener('pageshow', takeHandover);
+  const handover = takeHandover();
+  if (handover === undefined) return;
+  const { ticket, user, inboxPrefix = '_INBOX' } = handover;
+  session.set({ isResuming: true });
+  logIn({ servers: ownAddress(), inboxPrefix }, new LoginTicket(ticket), user).catch(() =>
+    session.set({ problem: endedText }),
+  );
 }
 
 export function logOut(): void {
   void session.value.client?.close();
+  session.value.ticket?.end();
   dialog.set(undefined);
   session.set({});
 }

@@ -4,7 +4,7 @@ import { count, time } from '../format.ts';
 import { Action } from '../parts/dialog.tsx';
 import { Field, type Values } from '../parts/form.tsx';
 import { Badge, Card, Note, Problem, Text } from '../parts/layout.tsx';
-import { type Column, numberColumn, Pager, Table, textColumn } from '../parts/table.tsx';
+import { type Column, nameColumn, numberColumn, Pager, Table } from '../parts/table.tsx';
 import { type Config, consumerFields } from './config-fields.ts';
 import { EditConfig, NewConfig } from './config-form.tsx';
 import { DeviceOfConsumer, isOfMqtt } from './consumer-device.tsx';
@@ -24,7 +24,7 @@ interface ConsumerPage {
 }
 
 const columns: Column<ConsumerInfo>[] = [
-  textColumn('Consumer', ({ name, paused, config, stream_name: stream }) => (
+  nameColumn('Consumer', ({ name, paused, config, stream_name: stream }) => (
     <>
       <Text of={name} />{' '}
       {isOfMqtt(stream) && (
@@ -33,7 +33,7 @@ const columns: Column<ConsumerInfo>[] = [
       {paused && <Badge tone="warn">paused until {time(config.pause_until)}</Badge>}
     </>
   )),
-  textColumn('Filter', ({ config }) => config.filter_subject ?? config.filter_subjects?.join(', ')),
+  nameColumn('Filter', ({ config }) => config.filter_subject ?? config.filter_subjects?.join(', ')),
   numberColumn('Lag', (info) => count(info.num_pending)),
   numberColumn('Unacked', (info) => count(info.num_ack_pending)),
   numberColumn('Actions', (info) => <ConsumerActions {...info} />),
@@ -47,7 +47,7 @@ export function StreamConsumers({ stream }: { stream: string }) {
     }),
   );
   return (
-    <Card title="Consumers" tools={<NewConsumer stream={stream} />}>
+    <Card title="Manage consumers" tools={<NewConsumer stream={stream} />}>
       <Problem text={error} />
       <Problem
         text={
@@ -57,7 +57,7 @@ export function StreamConsumers({ stream }: { stream: string }) {
       />
       <Loading when={!page && !error} />
       <Table
-        label="Consumers"
+        label="Manage consumers"
         columns={columns}
         rows={page?.consumers.slice(0, rowsPerPage)}
         empty={
@@ -107,7 +107,7 @@ function ResetConsumer({ stream_name: stream, name, ack_floor: floor }: Consumer
   );
 }
 
-function ConsumerActions(info: ConsumerInfo) {
+export function ConsumerActions(info: ConsumerInfo) {
   const { stream_name: stream, name, config, paused } = info;
   const pause = (body?: object) => api(`CONSUMER.PAUSE.${stream}.${name}`, body);
   return (

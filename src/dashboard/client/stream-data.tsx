@@ -1,51 +1,39 @@
-/** One stream, bucket or object store: what is in it, and what can be done with it. */
-import { bytes, count } from '../format.ts';
-import { Action, reload } from '../parts/dialog.tsx';
+/** The parts of the page of a stream, bucket or object store that need a login: what is in it, and what can be done with it. */
+import { bytes, count, visible } from '../format.ts';
+import { Action } from '../parts/dialog.tsx';
 import { Field, type Values } from '../parts/form.tsx';
-import { Button, Card, Facts, Note, Problem } from '../parts/layout.tsx';
+import { Card, Note } from '../parts/layout.tsx';
 import { linkTo } from '../state/route.ts';
 import { EditConfig } from './config-form.tsx';
-import { api, checkedName, type StreamInfo } from './jetstream-api.ts';
+import { api, type StreamInfo } from './jetstream-api.ts';
 import { Keys } from './keys.tsx';
-import { Loading } from './loading.tsx';
 import { checkedSubject } from './message.ts';
 import { Objects } from './objects.tsx';
 import { session } from './session.ts';
 import { StoredMessages } from './stored-messages.tsx';
-import { StreamConsumers } from './stream-consumers.tsx';
 import { keyBucket, kindOf, objectStore, plainStream } from './stream-kinds.ts';
-import { useAnswer } from './use-answer.ts';
 
-export function StreamData({ stream, start }: { stream: string; start: number | undefined }) {
-  const { value: info, error } = useAnswer(stream, async () =>
-    api<StreamInfo>(`STREAM.INFO.${checkedName(stream)}`),
-  );
-  const kind = kindOf(stream);
-  const name = stream.slice(kind.prefix.length);
-  const tools = (
-    <div class="actions">
-      <Button onClick={reload}>Refresh</Button>
-      {info && <StreamActions info={info} label={`${kind.noun} ${name}`} />}
-    </div>
-  );
+export function StreamContent({ info, start }: { info: StreamInfo; start: number | undefined }) {
+  const kind = kindOf(info.config.name);
+  const name = info.config.name.slice(kind.prefix.length);
+  if (kind === objectStore) return <Objects bucket={name} />;
   return (
     <>
-      <Card title={name} tools={tools}>
-        <Problem text={error} />
-        <Loading when={!info && !error} />
-        {info && <Facts of={factsOf(info)} />}
-      </Card>
-      {info && kind === keyBucket && <Keys bucket={name} />}
-      {info && kind === objectStore && <Objects bucket={name} />}
-      {info && kind === plainStream && <StreamConsumers stream={stream} />}
-      {info && kind !== objectStore && (
-        <StoredMessages info={info} hasActions={kind === plainStream} start={start} />
-      )}
+      {kind === keyBucket && <Keys bucket={name} />}
+      <StoredMessages info={info} hasActions={kind === plainStream} start={start} />
     </>
   );
 }
 
-function factsOf({ config, state }: StreamInfo) {
+export function StreamConfiguration({ info }: { info: StreamInfo }) {
+  return (
+    <Card title="Configuration" tools={<small>Durations are in nanoseconds.</small>}>
+      <pre>{visible(JSON.stringify(info.config, null, 2))}</pre>
+    </Card>
+  );
+}
+
+export function briefFactsOf({ config, state }: StreamInfo) {
   return {
     Account: session.value.account,
     Subjects: config.subjects?.join(', '),
@@ -55,15 +43,17 @@ function factsOf({ config, state }: StreamInfo) {
   };
 }
 
-function StreamActions({ info: { config, state }, label }: { info: StreamInfo; label: string }) {
+export function StreamActions({ info: { config, state } }: { info: StreamInfo }) {
   const { name } = config;
+  const { noun, prefix } = kindOf(name);
+  const label = `${noun} ${name.slice(prefix.length)}`;
   function purge(values: Values) {
     const filter = values('Only this subject');
     return api(`STREAM.PURGE.${name}`, filter ? { filter: checkedSubject(filter) } : undefined);
   }
   async function remove(): Promise<void> {
     await api(`STREAM.DELETE.${name}`);
-    location.replace(linkTo('data', { kind: kindOf(name).noun }));
+    location.replace(linkTo('data', { kind: noun }));
   }
   return (
     <>

@@ -21,6 +21,9 @@ export const reload = (): void => changes.set(changes.value + 1);
 
 const close = (): void => dialog.set(undefined);
 
+// It belongs to the view that opened it, which the browser's Back button leaves.
+addEventListener('hashchange', close);
+
 export function Dialog() {
   const content = useShared(dialog);
   const element = useRef<HTMLDialogElement>(null);

@@ -1,6 +1,7 @@
+import { useEffect, useState } from 'preact/hooks';
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import { logOut, session } from '../client/session.ts';
-import { linkTo } from '../state/route.ts';
+import { linkTo, route } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
 import { isDark, switchTheme } from '../state/theme.ts';
 import { isFrozen } from '../state/use-document.ts';
@@ -18,8 +19,13 @@ export function Header({
   const [frozen, dark] = [useShared(isFrozen), useShared(isDark)];
   const { client, user, account } = useShared(session);
   const links = Object.fromEntries(views.map((name) => [name, linkTo(name.toLowerCase())]));
+  const [isOpen, setOpen] = useState(false);
+  useEffect(() => setOpen(false), [useShared(route)]);
   return (
-    <header>
+    <header class={isOpen ? 'open' : ''}>
+      <button type="button" class="menu" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        Menu
+      </button>
       <div class="identity">
         <strong>tnatsd</strong>
         <Text of={status?.name} />
@@ -29,7 +35,7 @@ export function Header({
           </Badge>
         )}
       </div>
-      <Tabs label="Views" links={links} current={current} />
+      <Tabs label="Views" links={links} current={current} onChoose={() => setOpen(false)} />
       <div class="actions">
         <Button class={frozen ? 'primary' : ''} onClick={() => isFrozen.set(!frozen)}>
           {frozen ? 'Unfreeze' : 'Freeze'}

@@ -12,7 +12,7 @@ interface Parent {
 export function Text({ of = '', whole = false }: { of: string | undefined; whole?: boolean }) {
   if (whole) return <bdi class="whole">{visible(of, 8192)}</bdi>;
   return (
-    <bdi class="line" title={of.length > 24 ? visible(of, 1024) : undefined}>
+    <bdi class="line" title={of.length > 8 ? visible(of, 1024) : undefined}>
       {visible(of, 120)}
     </bdi>
   );
@@ -110,15 +110,22 @@ export function Tabs({
   label,
   links,
   current,
+  onChoose,
 }: {
   label: string;
   links: Record<string, string>;
   current: string;
+  onChoose?: () => void;
 }) {
   return (
     <nav aria-label={label}>
       {Object.entries(links).map(([name, href]) => (
-        <a key={name} href={href} aria-current={name === current ? 'page' : undefined}>
+        <a
+          key={name}
+          href={href}
+          onClick={onChoose}
+          aria-current={name === current ? 'page' : undefined}
+        >
           {name}
         </a>
       ))}

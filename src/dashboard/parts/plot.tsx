@@ -6,7 +6,8 @@ import { useShared } from '../state/shared.ts';
 import { isDark } from '../state/theme.ts';
 import { Card } from './layout.tsx';
 
-type Sample<Name extends string> = Record<Name | 'timeMs', number>;
+/** Null leaves a gap in its line. */
+type Sample<Name extends string> = Record<Name, number | null> & { timeMs: number };
 
 export interface PlotSpec<Name extends string = string> {
   title: string;
@@ -37,14 +38,15 @@ export function Plot<Name extends string>({
   const [pointed, setPointed] = useState<number | undefined>(undefined);
   const box = usePlot(spec, samples, setPointed);
   const shown = samples.at(pointed ?? -1);
+  const textOf = (value: number | null = null) => (value === null ? '–' : spec.format(value));
   const legend = spec.lines.map(([name, label], i) => (
     <span key={name} class={label && `legend line-${i}`}>
-      {label} <b>{shown ? spec.format(shown[name]) : '–'}</b>
+      {label} <b>{textOf(shown?.[name])}</b>
     </span>
   ));
   const highest = Math.max(
     0,
-    ...spec.lines.flatMap(([name]) => samples.map((sample) => sample[name])),
+    ...spec.lines.flatMap(([name]) => samples.map((sample) => sample[name] ?? 0)),
   );
   return (
     <div class={spec.isLarge ? 'plot large' : 'plot'}>
@@ -97,14 +99,14 @@ function dataOf<Name extends string>(
   samples: Sample<Name>[],
 ): uPlot.AlignedData {
   const seconds = samples.map(({ timeMs }) => timeMs / 1000);
-  const values = lines.map(([name]) => samples.map((sample): number => sample[name]));
+  const values = lines.map(([name]) => samples.map((sample): number | null => sample[name]));
   return [seconds, ...(isSmoothed ? values.map(smoothed) : values)];
 }
 
-function smoothed(values: number[]): number[] {
+function smoothed(values: (number | null)[]): number[] {
   return values.map((_, at) => {
     const some = values.slice(Math.max(0, at + 1 - smoothedSamples), at + 1);
-    return some.reduce((sum, value) => sum + value) / some.length;
+    return some.reduce<number>((sum, value) => sum + (value ?? 0), 0) / some.length;
   });
 }
 

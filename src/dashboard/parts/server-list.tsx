@@ -6,7 +6,7 @@ import { useDocument } from '../state/use-document.ts';
 import { Card, Note, Problem } from './layout.tsx';
 import { Pager, Search, Table, type TableProps } from './table.tsx';
 
-type ListName = Exclude<keyof Documents, 'status'>;
+type ListName = Exclude<keyof Documents, 'status' | 'trail'>;
 
 interface Props<Name extends ListName>
   extends Omit<TableProps<Documents[Name]['rows'][number]>, 'rows'> {

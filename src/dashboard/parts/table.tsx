@@ -11,6 +11,8 @@ export interface Column<Row> {
   sort?: string | undefined;
   numeric?: boolean;
   minor?: boolean;
+  /** It gets the width that the other columns leave, and its text is cut to fit. */
+  shrinks?: boolean;
 }
 
 export const textColumn = <Row,>(
@@ -18,6 +20,12 @@ export const textColumn = <Row,>(
   cell: Column<Row>['cell'],
   sort?: string,
 ): Column<Row> => ({ title, cell, sort });
+
+export const nameColumn = <Row,>(
+  title: string,
+  cell: Column<Row>['cell'],
+  sort?: string,
+): Column<Row> => ({ title, cell, sort, shrinks: true });
 
 export const numberColumn = <Row,>(
   title: string,
@@ -30,10 +38,11 @@ export const minorColumn = <Row,>(title: string, cell: Column<Row>['cell']): Col
   title,
   cell,
   minor: true,
+  shrinks: true,
 });
 
-const classOf = ({ numeric, minor }: Column<never>): string =>
-  numeric ? 'numeric' : minor ? 'minor' : '';
+const classOf = ({ numeric, minor, shrinks }: Column<never>): string =>
+  [numeric && 'numeric', minor && 'minor', shrinks && 'shrinks'].filter(Boolean).join(' ');
 
 interface Sorting {
   /** `-name` descends. */
@@ -89,9 +98,10 @@ export function Cells<Row>({ row, columns }: { row: Row; columns: Column<Row>[] 
   const cells = columns.map((column) => {
     const value = column.cell(row);
     const isText = typeof value === 'string' && !column.numeric;
+    const content = isText ? <Text of={value} /> : value;
     return (
       <td key={column.title} class={classOf(column)}>
-        {isText ? <Text of={value} /> : value}
+        {column.shrinks ? <div class="fitted">{content}</div> : content}
       </td>
     );
   });

@@ -12,7 +12,11 @@ export type Arguments = Record<string, string | number | boolean>;
 
 function readRoute() {
   const [view = '', query] = location.hash.slice(1).split('?');
-  return { view, args: new URLSearchParams(query) };
+  const args = new URLSearchParams(query);
+  if (view !== 'data' || !args.get('stream')) return { view, args };
+  // Released versions had a second page for each stream there, and people have links to it.
+  args.set('tab', 'messages');
+  return { view: 'streams', args };
 }
 
 export const route = new Shared(readRoute());
@@ -25,6 +29,16 @@ export function withArguments(path: string, args: Arguments): string {
 
 export const linkTo = (view: string, args: Arguments = {}): string =>
   withArguments(`#${view}`, args);
+
+export type StreamTab = 'summary' | 'messages' | 'consumers' | 'configuration';
+
+/** Without an account it is that of the user who logs in. */
+export const linkToStream = (
+  account: string | undefined,
+  stream: string,
+  tab: StreamTab,
+  more: Arguments = {},
+): string => linkTo('streams', { ...(account && { account }), stream, tab, ...more });
 
 /** State that is there again after the browser's Back and Reload. */
 export function useRemembered<Value>(name: string, initial: Value): [Value, (next: Value) => void] {

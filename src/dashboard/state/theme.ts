@@ -1,4 +1,4 @@
-/** Light or dark: as the system is, until the user chooses. The only thing that the page stores. */
+/** Light or dark: as the system is, until the user chooses. The only thing that the page stores for good. */
 import { Shared } from './shared.ts';
 
 const storageKey = 'tnatsd-theme';

@@ -1,13 +1,39 @@
-/** What a stream or consumer did since its page was opened: the server keeps no history of each. */
-import { useMemo, useRef } from 'preact/hooks';
-import { samplesMax } from '../../monitor/dashboard/documents.ts';
+/** What a stream or consumer did: what this server has recorded, and then what the page has seen itself. */
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { samplesMax, type TrailPoint } from '../../monitor/dashboard/documents.ts';
 import type { AssetRow } from '../../monitor/survey/rows.ts';
+import type { Arguments } from './route.ts';
+import { fetchDocument } from './use-document.ts';
 
-export type TrailPoint = Record<'timeMs' | 'rate' | 'lag' | 'unacked', number>;
+const spanMs = 15 * 60_000;
 
 type Measured = AssetRow & { lag: number | undefined; unacked?: number };
 
-export function useTrail(row: Measured | undefined): TrailPoint[] {
+/** `args` name it, and do not change. */
+export function useTrail(args: Arguments, row: Measured | undefined): TrailPoint[] {
+  const [recorded, seen] = [useRecorded(args), useSeen(row)];
+  return useMemo(() => {
+    const seenMs = seen[0]?.timeMs ?? Number.POSITIVE_INFINITY;
+    const all = [...recorded.filter(({ timeMs }) => timeMs < seenMs), ...seen];
+    return all.filter(({ timeMs }) => all.at(-1)!.timeMs - timeMs <= spanMs);
+  }, [recorded, seen]);
+}
+
+function useRecorded(args: Arguments): TrailPoint[] {
+  const [recorded, setRecorded] = useState<TrailPoint[]>([]);
+  useEffect(() => {
+    const stop = new AbortController();
+    // If it fails, the plots begin now.
+    fetchDocument('trail', args, stop.signal).then(
+      ({ points }) => setRecorded(points),
+      () => {},
+    );
+    return () => stop.abort();
+  }, []);
+  return recorded;
+}
+
+function useSeen(row: Measured | undefined): TrailPoint[] {
   const trail = useRef<TrailPoint[]>([]);
   return useMemo(() => {
     const lastMs = trail.current.at(-1)?.timeMs ?? 0;

@@ -2,7 +2,7 @@ import type { ConnectionRow, SubscriptionRow } from '../../monitor/dashboard/doc
 import { bytes, compact, count, millis, time } from '../format.ts';
 import { Badge, Card, Facts, Link, Note, Problem, Tabs, Text } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
-import { type Column, minorColumn, numberColumn, textColumn } from '../parts/table.tsx';
+import { type Column, minorColumn, nameColumn, numberColumn, textColumn } from '../parts/table.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
 
@@ -14,7 +14,7 @@ const typeOf = ({ type, kind }: Info): string => type ?? kind.toLowerCase();
 
 const whoColumns: Column<ConnectionRow>[] = [
   textColumn('ID', ({ info }) => info.cid, 'cid'),
-  textColumn(
+  nameColumn(
     'Name',
     ({ info }) => (
       <>
@@ -28,7 +28,7 @@ const whoColumns: Column<ConnectionRow>[] = [
     'name',
   ),
   minorColumn('Account / user', ({ account, user }) => (user ? `${account} / ${user}` : account)),
-  minorColumn('Address', ({ info }) => addressOf(info)),
+  { title: 'Address', cell: ({ info }) => addressOf(info), minor: true },
 ];
 
 const totalColumns: Column<ConnectionRow>[] = [

@@ -5,7 +5,7 @@ import { retainedStream } from '../client/mqtt-records.ts';
 import { compact, count, duration, time } from '../format.ts';
 import { Badge, Card, Link } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
-import { type Column, minorColumn, Table, textColumn } from '../parts/table.tsx';
+import { type Column, minorColumn, nameColumn, Table, textColumn } from '../parts/table.tsx';
 import { type Arguments, linkTo, useRemembered } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
 import { noneOf, replicaColumns, reportedColumn, troubleOf } from './asset-columns.tsx';
@@ -35,8 +35,8 @@ function DeviceLink({ row }: { row: ConsumerRow }) {
 
 function columnsOf(status: Status): Column<ConsumerRow>[] {
   return [
-    textColumn('Consumer', nameOf, 'name'),
-    textColumn(
+    nameColumn('Consumer', nameOf, 'name'),
+    nameColumn(
       'Stream',
       ({ account, stream }) => <Link to={linkTo('streams', { account, stream })} text={stream} />,
       'stream',

@@ -1,14 +1,19 @@
-import type { Status } from '../../monitor/dashboard/documents.ts';
+import type { Status, TrailPoint } from '../../monitor/dashboard/documents.ts';
 import type { ConsumerRow } from '../../monitor/survey/rows.ts';
 import { useDeviceId } from '../client/consumer-device.tsx';
+import { api, type ConsumerInfo, checkedName } from '../client/jetstream-api.ts';
+import { ConsumerActions } from '../client/stream-consumers.tsx';
+import { kindOf, plainStream } from '../client/stream-kinds.ts';
+import { useAnswer } from '../client/use-answer.ts';
+import { useIsMember } from '../client/with-account.tsx';
 import { compact, count, duration, millis, time } from '../format.ts';
 import { FindingsOf } from '../parts/findings.tsx';
 import { Card, Facts, Link, Note, Problem } from '../parts/layout.tsx';
 import { Plot, type PlotSpec } from '../parts/plot.tsx';
 import { Copies } from '../parts/replicas.tsx';
-import { linkTo } from '../state/route.ts';
+import { linkTo, linkToStream } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
-import { type TrailPoint, useTrail } from '../state/use-trail.ts';
+import { useTrail } from '../state/use-trail.ts';
 import { limitOf } from './asset-columns.tsx';
 import { behindOf, stateOf } from './consumer-list.tsx';
 import { Receivers } from './receivers.tsx';
@@ -35,13 +40,15 @@ interface Props {
 export function ConsumerPage({ status, args }: Props) {
   const { value, error } = useDocument('consumers', args);
   const row = value?.rows[0];
-  const trail = useTrail(row);
+  const trail = useTrail(args, row);
   const { account, stream } = args;
   const device = useDeviceId({ account, stream, name: args.consumer }) ?? row?.device;
+  const mayChange = useIsMember(status, account) && kindOf(stream) === plainStream;
   const tools = (
     <>
       {row && stateOf(row)}
-      <a href={linkTo('data', { account, stream })}>Browse and edit</a>
+      <a href={linkToStream(account, stream, 'messages')}>Browse and edit</a>
+      {mayChange && <Actions {...args} />}
     </>
   );
   return (
@@ -69,6 +76,18 @@ export function ConsumerPage({ status, args }: Props) {
       )}
     </>
   );
+}
+
+/** Nothing for a user who may not look at the consumer. */
+function Actions({ stream, consumer }: Props['args']) {
+  const { value: info } = useAnswer('', async () =>
+    api<ConsumerInfo>(`CONSUMER.INFO.${checkedName(stream)}.${checkedName(consumer)}`),
+  );
+  return info ? (
+    <div class="actions">
+      <ConsumerActions {...info} />
+    </div>
+  ) : null;
 }
 
 function settingsOf(row: ConsumerRow, status: Status, device: string | undefined) {
@@ -113,7 +132,7 @@ function oldestOf({ oldest, unacked, ackFloor, account, stream }: ConsumerRow) {
   const { sequence, deliveries } = oldest;
   return (
     <>
-      <a class="inline" href={linkTo('data', { account, stream, seq: sequence })}>
+      <a class="inline" href={linkToStream(account, stream, 'messages', { seq: sequence })}>
         message {count(sequence)}
       </a>
       , delivered {deliveries === 1 ? 'once' : `${count(deliveries)} times`}

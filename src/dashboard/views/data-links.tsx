@@ -8,7 +8,7 @@ import { useAnswer } from '../client/use-answer.ts';
 import { count } from '../format.ts';
 import { Text } from '../parts/layout.tsx';
 import { Search } from '../parts/table.tsx';
-import { linkTo, type ViewProps } from '../state/route.ts';
+import { linkTo, linkToStream, type ViewProps } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
 import { fetchDocument } from '../state/use-document.ts';
 
@@ -64,7 +64,11 @@ function DataLink({ account, name, hasAccount }: Named & { hasAccount: boolean }
   const isMqtt = name === sessionsStream;
   const notes = [kind !== plainStream && kind.noun, hasAccount && account].filter(Boolean);
   return (
-    <a href={linkTo('data', isMqtt ? { account, kind: 'mqtt' } : { account, stream: name })}>
+    <a
+      href={
+        isMqtt ? linkTo('data', { account, kind: 'mqtt' }) : linkToStream(account, name, 'messages')
+      }
+    >
       <Text of={isMqtt ? 'MQTT devices' : name.slice(kind.prefix.length)} />{' '}
       {notes.length > 0 && (
         <small>

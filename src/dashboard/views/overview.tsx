@@ -12,10 +12,10 @@ const ofBytes = { format: bytes, topMin: 1024, isBytes: true };
 
 const plots: PlotSpec<SeriesName>[] = [
   {
-    title: 'Messages/s',
+    title: 'Client messages/s',
     lines: [
-      ['inMsgs', 'in'],
-      ['outMsgs', 'out'],
+      ['inClientMsgs', 'in'],
+      ['outClientMsgs', 'out'],
     ],
     format: compact,
     topMin: 10,
@@ -23,10 +23,10 @@ const plots: PlotSpec<SeriesName>[] = [
     isSmoothed: true,
   },
   {
-    title: 'Bytes/s',
+    title: 'Client bytes/s',
     lines: [
-      ['inBytes', 'in'],
-      ['outBytes', 'out'],
+      ['inClientBytes', 'in'],
+      ['outClientBytes', 'out'],
     ],
     ...ofBytes,
     isLarge: true,
@@ -52,8 +52,33 @@ const plots: PlotSpec<SeriesName>[] = [
   { title: 'Event-loop delay', lines: [['loopDelayMs', '']], format: millis, topMin: 20 },
 ];
 
+/** They include what servers send each other, which an idle cluster does too. */
+const totalPlots: PlotSpec<SeriesName>[] = [
+  {
+    title: 'All messages/s',
+    lines: [
+      ['inMsgs', 'in'],
+      ['outMsgs', 'out'],
+    ],
+    format: compact,
+    topMin: 10,
+    isLarge: true,
+    isSmoothed: true,
+  },
+  {
+    title: 'All bytes/s',
+    lines: [
+      ['inBytes', 'in'],
+      ['outBytes', 'out'],
+    ],
+    ...ofBytes,
+    isLarge: true,
+    isSmoothed: true,
+  },
+];
+
 export function Overview({ status }: ViewProps) {
-  const { connections, subscriptions, jetstream, samples } = status;
+  const { connections, subscriptions, clientSubscriptions, jetstream, samples } = status;
   const {
     streams = jetstream?.streams ?? 0,
     consumers = jetstream?.consumers ?? 0,
@@ -62,7 +87,12 @@ export function Overview({ status }: ViewProps) {
   const counted = (view: string, value: number) => <a href={linkTo(view)}>{count(value)}</a>;
   const tiles = {
     Connections: counted('connections', connections),
-    Subscriptions: counted('subjects', subscriptions),
+    Subscriptions: (
+      <>
+        {counted('subjects', clientSubscriptions)}
+        <small>and {count(Math.max(0, subscriptions - clientSubscriptions))} of servers</small>
+      </>
+    ),
     Streams: (jetstream || streams > 0) && counted('streams', streams),
     Consumers: (jetstream || streams > 0) && counted('consumers', consumers),
     'Stored in files': jetstream && <Used {...jetstream.store} />,
@@ -76,8 +106,7 @@ export function Overview({ status }: ViewProps) {
           {isPartial === false
             ? 'The stream and consumer counts cover the whole cluster. All other'
             : 'All'}{' '}
-          figures are for this server only. The rates include the messages that servers send each
-          other.
+          figures are for this server only.
         </Note>
       )}
       <DataLinks status={status} streams={streams} />
@@ -88,6 +117,12 @@ export function Overview({ status }: ViewProps) {
       </div>
       {status.threads.length > 1 && <Threads threads={status.threads} />}
       {consumers > 0 && <FurthestBehind status={status} />}
+      <Note>The following plots include the messages that servers send each other.</Note>
+      <div class="plots">
+        {totalPlots.map((spec) => (
+          <Plot key={spec.title} spec={spec} samples={samples} />
+        ))}
+      </div>
     </>
   );
 }

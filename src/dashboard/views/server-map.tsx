@@ -1,12 +1,14 @@
-/** This server in the middle, and around it all that it is linked to. */
-import { useLayoutEffect, useRef } from 'preact/hooks';
+/** This server in the middle, and around it all that it is linked to. On a phone they are below it. */
 import type { LinkRow, Links, Status } from '../../monitor/dashboard/documents.ts';
 import { compact, count, millis, visible } from '../format.ts';
 import { Note } from '../parts/layout.tsx';
+import { isPhone } from '../state/screen.ts';
+import { useShared } from '../state/shared.ts';
 
 const nodesMax = 16;
 const box = { width: 190, height: 66 };
 const columnX = 310;
+const narrowColumnX = 115;
 const rowHeight = 86;
 
 interface Point {
@@ -15,22 +17,17 @@ interface Point {
 }
 
 export function ServerMap({ status, links }: { status: Status; links: Links }) {
-  const placed = place(links.rows.slice(0, nodesMax));
-  const top = Math.min(0, ...placed.map(({ y }) => y)) - rowHeight / 2;
-  const left = -columnX - box.width / 2 - 4;
-  const frame = useRef<HTMLElement>(null);
-  // On a narrow screen it begins with this server in sight.
-  useLayoutEffect(() => {
-    const { scrollWidth, clientWidth } = frame.current!;
-    frame.current!.scrollLeft = (scrollWidth - clientWidth) / 2;
-  }, []);
+  const isNarrow = useShared(isPhone);
+  const placed = (isNarrow ? placeBelow : placeAround)(links.rows.slice(0, nodesMax));
+  const ys = [0, ...placed.map(({ y }) => y)];
+  const [top, bottom] = [Math.min(...ys) - rowHeight / 2, Math.max(...ys) + rowHeight / 2];
+  const right = (isNarrow ? narrowColumnX : columnX) + box.width / 2 + 4;
   return (
     <>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, also by keyboard */}
-      <section ref={frame} class="scrolls" aria-label="Map" tabIndex={0}>
+      <section aria-label="Map">
         <svg
           class="map"
-          viewBox={`${left} ${top} ${-2 * left} ${-2 * top}`}
+          viewBox={`${-right} ${top} ${2 * right} ${bottom - top}`}
           role="img"
           aria-label="Map of the links in the table below"
         >
@@ -55,7 +52,7 @@ export function ServerMap({ status, links }: { status: Status; links: Links }) {
 }
 
 /** Its own cluster on the left and the rest on the right; half and half if one side would be empty. */
-function place(rows: LinkRow[]): (LinkRow & Point)[] {
+function placeAround(rows: LinkRow[]): (LinkRow & Point)[] {
   const routes = rows.filter(({ kind }) => kind === 'route').length;
   const split = routes > 0 && routes < rows.length ? routes : Math.ceil(rows.length / 2);
   const column = (side: LinkRow[], x: number) =>
@@ -63,15 +60,29 @@ function place(rows: LinkRow[]): (LinkRow & Point)[] {
   return [...column(rows.slice(0, split), -columnX), ...column(rows.slice(split), columnX)];
 }
 
-function Linked({ x, y, kind, name, connections, rttMs, inRate, outRate }: LinkRow & Point) {
+function placeBelow(rows: LinkRow[]): (LinkRow & Point)[] {
+  return rows.map((row, i) => ({
+    ...row,
+    x: i % 2 ? narrowColumnX : -narrowColumnX,
+    y: (Math.floor(i / 2) + 1) * rowHeight,
+  }));
+}
+
+function pathTo({ x, y }: Point): string {
   const edge = (Math.sign(x) * box.width) / 2;
+  if (Math.abs(x) === narrowColumnX)
+    return `M${Math.sign(x) * 4} ${box.height / 2}V${y}H${x - edge}`;
+  return `M${edge} 0C${x / 2} 0 ${x / 2} ${y} ${x - edge} ${y}`;
+}
+
+function Linked({ x, y, kind, name, connections, rttMs, inRate, outRate }: LinkRow & Point) {
   const lines =
     connections > 0
       ? [`${kind} · ${millis(rttMs)}`, `${compact(inRate)}/s in · ${compact(outRate)}/s out`]
       : [kind, 'offline'];
   return (
     <g data-kind={connections > 0 ? kind : 'offline'}>
-      <path d={`M${edge} 0C${x / 2} 0 ${x / 2} ${y} ${x - edge} ${y}`} />
+      <path d={pathTo({ x, y })} />
       <Box x={x} y={y} name={name} lines={lines} />
     </g>
   );

@@ -1,13 +1,29 @@
-import type { Status } from '../../monitor/dashboard/documents.ts';
+/** The one page of a stream, bucket or object store. Its summary and its consumers are shown without a login. */
+import type { Status, TrailPoint } from '../../monitor/dashboard/documents.ts';
 import type { StreamRow } from '../../monitor/survey/rows.ts';
+import { api, checkedName, type StreamInfo } from '../client/jetstream-api.ts';
+import { Loading } from '../client/loading.tsx';
+import { session } from '../client/session.ts';
+import { StreamConsumers } from '../client/stream-consumers.tsx';
+import {
+  briefFactsOf,
+  StreamActions,
+  StreamConfiguration,
+  StreamContent,
+} from '../client/stream-data.tsx';
+import { keyBucket, kindOf, objectStore, plainStream } from '../client/stream-kinds.ts';
+import { useAnswer } from '../client/use-answer.ts';
+import { useIsMember, WithAccount } from '../client/with-account.tsx';
 import { bytes, compact, count, duration, time } from '../format.ts';
+import { reload } from '../parts/dialog.tsx';
 import { FindingsOf } from '../parts/findings.tsx';
-import { Card, Facts, Note, Problem } from '../parts/layout.tsx';
+import { Button, Card, Facts, Note, Problem, Tabs } from '../parts/layout.tsx';
 import { Plot, type PlotSpec } from '../parts/plot.tsx';
 import { Copies } from '../parts/replicas.tsx';
-import { linkTo } from '../state/route.ts';
+import { linkToStream, type StreamTab, type ViewProps } from '../state/route.ts';
+import { useShared } from '../state/shared.ts';
 import { useDocument } from '../state/use-document.ts';
-import { type TrailPoint, useTrail } from '../state/use-trail.ts';
+import { useTrail } from '../state/use-trail.ts';
 import { limitOf, troubleOf } from './asset-columns.tsx';
 import { ConsumerList } from './consumer-list.tsx';
 
@@ -25,39 +41,131 @@ const plots: PlotSpec<keyof TrailPoint>[] = [
 export const sizeOf = (row: StreamRow): string =>
   bytes(row.bytes) + (row.maxBytes > 0 ? ` of ${bytes(row.maxBytes)}` : '');
 
-interface Props {
-  status: Status;
-  args: { account: string; stream: string };
+type Named = { account: string; stream: string };
+
+const contentLabels = new Map([
+  [keyBucket, 'Keys'],
+  [objectStore, 'Objects'],
+]);
+
+const labelsOf = (stream: string): Record<StreamTab, string> => ({
+  summary: 'Summary',
+  messages: contentLabels.get(kindOf(stream)) ?? 'Messages',
+  consumers: 'Consumers',
+  configuration: 'Configuration',
+});
+
+function titleOf(stream: string): string {
+  const { noun, prefix } = kindOf(stream);
+  return `${noun[0]!.toUpperCase()}${noun.slice(1)} ${stream.slice(prefix.length)}`;
 }
 
-export function StreamPage({ status, args }: Props) {
-  const { value, error } = useDocument('streams', args);
-  const row = value?.rows[0];
-  const trail = useTrail(row);
+export function StreamPage({ status, args }: ViewProps) {
+  const own = useShared(session).account ?? '';
+  const [account, stream] = [args.get('account') || own, args.get('stream') ?? ''];
+  const tabs = Object.keys(labelsOf(stream)) as StreamTab[];
+  const tab = tabs.find((one) => one === args.get('tab')) ?? 'summary';
+  const start = Number(/^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0]) || undefined;
+  const isMember = useIsMember(status, account);
+  // Only a login tells which account is meant.
+  if (account === '' && !isMember)
+    return (
+      <WithAccount status={status} account="">
+        {null}
+      </WithAccount>
+    );
+  // What one user has loaded must not be shown to the next.
+  return (
+    <Page
+      key={`${account} ${isMember}`}
+      {...{ status, tab, start, isMember }}
+      named={{ account, stream }}
+    />
+  );
+}
+
+interface Props {
+  status: Status;
+  named: Named;
+  tab: StreamTab;
+  /** The first message to show. */
+  start: number | undefined;
+  isMember: boolean;
+}
+
+function Page({ status, named, tab, start, isMember }: Props) {
+  const { account, stream } = named;
+  const surveyed = useDocument('streams', named);
+  const row = surveyed.value?.rows[0];
+  const { value: info, error } = useAnswer('', async () =>
+    isMember ? api<StreamInfo>(`STREAM.INFO.${checkedName(stream)}`) : undefined,
+  );
+  const isSummary = tab === 'summary';
+  const facts = isSummary && row ? factsOf(row, status) : info && briefFactsOf(info);
   const tools = (
-    <>
+    <div class="actions">
       {row && troubleOf(row)}
-      <a href={linkTo('data', args)}>Browse and edit</a>
-    </>
+      {isMember && <Button onClick={reload}>Refresh</Button>}
+      {info && <StreamActions info={info} />}
+    </div>
   );
   return (
     <>
-      <FindingsOf args={args} />
-      <Card title={`Stream ${args.stream}`} tools={tools}>
-        <Problem text={error} />
-        {row && <Facts of={factsOf(row, status)} />}
-        {value && !row && (
+      <FindingsOf args={named} />
+      <Card title={titleOf(stream)} tools={tools}>
+        <StreamTabs named={named} tab={tab} />
+        <Problem text={isSummary ? surveyed.error : error} />
+        <Loading when={isMember && !facts && !error} />
+        {facts && <Facts of={facts} />}
+        {isSummary && surveyed.value && !row && (
           <Note>This stream was not found on the servers that this page shows.</Note>
         )}
       </Card>
-      {row?.presence === 'reported' && (
-        <div class="plots">
-          {plots.map((spec) => (
-            <Plot key={spec.title} spec={spec} samples={trail} />
-          ))}
-        </div>
+      {isSummary && row?.presence === 'reported' && <Plots named={named} row={row} />}
+      {tab === 'consumers' && <Consumers status={status} named={named} mayChange={!!info} />}
+      {(tab === 'messages' || tab === 'configuration') && (
+        <WithAccount status={status} account={account}>
+          {info && tab === 'messages' && <StreamContent info={info} start={start} />}
+          {info && tab === 'configuration' && <StreamConfiguration info={info} />}
+        </WithAccount>
       )}
-      <ConsumerList status={status} args={args} />
+    </>
+  );
+}
+
+function StreamTabs({ named: { account, stream }, tab }: Pick<Props, 'named' | 'tab'>) {
+  const labels = labelsOf(stream);
+  const links = Object.entries(labels).map(([one, label]) => [
+    label,
+    linkToStream(account, stream, one as StreamTab),
+  ]);
+  return (
+    <Tabs label="Parts of the stream" links={Object.fromEntries(links)} current={labels[tab]} />
+  );
+}
+
+function Plots({ named, row }: { named: Named; row: StreamRow }) {
+  const trail = useTrail(named, row);
+  return (
+    <div class="plots">
+      {plots.map((spec) => (
+        <Plot key={spec.title} spec={spec} samples={trail} />
+      ))}
+    </div>
+  );
+}
+
+function Consumers({
+  status,
+  named,
+  mayChange,
+}: Pick<Props, 'status' | 'named'> & { mayChange: boolean }) {
+  return (
+    <>
+      <ConsumerList status={status} args={named} />
+      {mayChange && kindOf(named.stream) === plainStream && (
+        <StreamConsumers stream={named.stream} />
+      )}
     </>
   );
 }

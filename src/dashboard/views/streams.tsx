@@ -3,7 +3,7 @@ import type { StreamRow } from '../../monitor/survey/rows.ts';
 import { compact, count, duration } from '../format.ts';
 import { Link } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
-import { type Column, minorColumn, numberColumn, textColumn } from '../parts/table.tsx';
+import { type Column, minorColumn, nameColumn, numberColumn } from '../parts/table.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
 import { noneOf, replicaColumns, reportedColumn, troubleOf } from './asset-columns.tsx';
 import { StreamPage, sizeOf } from './stream-page.tsx';
@@ -19,7 +19,7 @@ function nameOf(row: StreamRow) {
 
 function columnsOf(status: Status): Column<StreamRow>[] {
   return [
-    textColumn('Stream', nameOf, 'name'),
+    nameColumn('Stream', nameOf, 'name'),
     minorColumn('Account', (row) => row.account),
     minorColumn('Subjects', (row) =>
       [...row.subjects, ...row.upstreams.map(({ name }) => `from ${name}`)].join(', '),
@@ -37,9 +37,8 @@ function columnsOf(status: Status): Column<StreamRow>[] {
 }
 
 export function Streams({ status, args }: ViewProps) {
-  const [stream, down] = [args.get('stream'), args.get('down')];
-  if (stream)
-    return <StreamPage status={status} args={{ account: args.get('account') ?? '', stream }} />;
+  if (args.get('stream')) return <StreamPage status={status} args={args} />;
+  const down = args.get('down');
   return (
     <ServerList
       name="streams"

@@ -21,7 +21,7 @@ import { buildSubjects } from './subjects.ts';
 import { surveyed } from './surveyed.ts';
 import { SystemRequests } from './system-requests.ts';
 
-type ListName = Exclude<keyof Documents, 'status' | SurveyedName>;
+type ListName = Exclude<keyof Documents, 'status' | 'trail' | SurveyedName>;
 
 /** Each throws BadArgumentError before its first step. */
 const lists: { [Name in ListName]: (from: Dashboard, query: Query) => Steps<Documents[Name]> } = {
@@ -58,6 +58,7 @@ export class Dashboard {
     if (name === '') return pageAnswer(request, this.context.options.websocket);
     const query = new Query(rawQuery);
     if (name === 'status') return jsonAnswer(buildStatus(this, query));
+    if (name === 'trail') return jsonAnswer(buildTrail(this, query));
     try {
       const steps = await this.stepsOf(name, query);
       return steps && jsonAnswer(new JsonLater(() => steps));
@@ -77,6 +78,15 @@ export class Dashboard {
     if (!Object.hasOwn(surveyed, name)) return undefined;
     return surveyed[name as SurveyedName]({ inspection, scope: inspection.openScope }, query);
   }
+}
+
+function buildTrail({ context, history }: Dashboard, query: Query): Documents['trail'] {
+  const account = context.jetstream?.()?.accounts.get(query.text('account'));
+  const stream = account?.streams.get(query.text('stream'));
+  const consumer = query.text('consumer');
+  return {
+    points: history.trails.of(consumer === '' ? stream : stream?.consumers.all.get(consumer)),
+  };
 }
 
 function jsonAnswer(document: object): HttpAnswer {

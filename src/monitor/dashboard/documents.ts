@@ -24,6 +24,10 @@ export const seriesNames = [
   'cpuPercent',
   'loopDelayMs',
   'diskSyncs',
+  'inClientMsgs',
+  'outClientMsgs',
+  'inClientBytes',
+  'outClientBytes',
 ] as const;
 export type SeriesName = (typeof seriesNames)[number];
 /** One second: `slowConsumers` are the new ones, `loopDelayMs` is the longest. */
@@ -39,7 +43,9 @@ export interface Status {
   /** Its users see the whole cluster. */
   systemAccount: string | undefined;
   connections: number;
+  /** With those of the server itself and of other servers. */
   subscriptions: number;
+  clientSubscriptions: number;
   jetstream: { streams: number; consumers: number; store: Usage; memory: Usage } | undefined;
   websocket: { port: number; advertise: string; tls: boolean } | undefined;
   /** With `dashboard_login`: the page connects to /ui/socket. */
@@ -49,6 +55,14 @@ export interface Status {
   samples: Sample[];
   /** As the argument `after`, it leaves out the samples that were told. */
   cursor: string;
+}
+
+/** Of a stream, `lag` is the largest of its consumers. Null: only the consumer's leader knows it. */
+export interface TrailPoint {
+  timeMs: number;
+  rate: number;
+  lag: number | null;
+  unacked: number;
 }
 
 export interface ThreadRow {
@@ -186,4 +200,6 @@ export interface Documents {
   streams: ListPage<StreamRow>;
   consumers: Consumers;
   links: Links;
+  /** What this server has recorded of one stream or consumer, oldest first. */
+  trail: { points: TrailPoint[] };
 }

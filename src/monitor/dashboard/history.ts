@@ -4,6 +4,8 @@ import type { Timer } from '../../platform/clock.ts';
 import type { MonitorContext } from '../context.ts';
 import { type ThreadLoad, threadLoads } from '../thread-loads.ts';
 import { type Sample, samplesMax, seriesNames, type ThreadRow } from './documents.ts';
+import { readingsOf } from './trail-readings.ts';
+import { Trails } from './trails.ts';
 
 /** The delay of the event loop is how late a timer of this length fires. */
 const probeMs = 200;
@@ -11,12 +13,13 @@ const sampleMs = 1000;
 
 type Source = Pick<
   MonitorContext,
-  'clock' | 'timers' | 'counters' | 'process' | 'openConnectionCount' | 'workerLoads'
+  'clock' | 'timers' | 'counters' | 'process' | 'openConnectionCount' | 'workerLoads' | 'jetstream'
 >;
 
 export class History {
   /** Of the last sample. */
   threads: ThreadRow[] = [];
+  readonly trails: Trails;
   private threadsBefore: ThreadLoad[];
   private readonly source: Source;
   private readonly ring = new Float64Array(samplesMax * seriesNames.length);
@@ -29,6 +32,7 @@ export class History {
 
   constructor(source: Source) {
     this.source = source;
+    this.trails = new Trails(source.clock, () => readingsOf(source));
     this.epoch = source.clock.nowMs().toFixed(0);
     this.before = totalsOf(source);
     this.threadsBefore = threadLoads(source);
@@ -63,6 +67,7 @@ export class History {
       const nowMs = clock.monotonicMs();
       this.loopDelayMs = Math.max(this.loopDelayMs, nowMs - dueMs);
       if (nowMs - this.before.atMs > sampleMs - probeMs / 2) this.keep(this.measure());
+      this.trails.step();
       this.timer = this.probe();
     });
   }
@@ -101,6 +106,10 @@ export class History {
       cpuPercent: rate('cpuSeconds') * 100,
       loopDelayMs,
       diskSyncs: rate('diskSyncs'),
+      inClientMsgs: rate('inClientMsgs'),
+      outClientMsgs: rate('outClientMsgs'),
+      inClientBytes: rate('inClientBytes'),
+      outClientBytes: rate('outClientBytes'),
     };
   }
 }

@@ -1,5 +1,7 @@
 /** /ui/status: who the server is, and its history. */
+import { connectionKinds } from '../../connection/connection.ts';
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
+import type { MonitorContext } from '../context.ts';
 import { jetStreamTotals } from '../jetstream-numbers.ts';
 import type { Query } from '../query.ts';
 import type { Dashboard } from './dashboard.ts';
@@ -19,6 +21,7 @@ export function buildStatus({ context, history }: Dashboard, query: Query): Stat
     systemAccount: context.systemAccount?.name,
     connections: context.openConnectionCount(),
     subscriptions: [...context.accounts()].reduce((sum, { sublist }) => sum + sublist.count, 0),
+    clientSubscriptions: clientSubscriptionsOf(context),
     jetstream: js && jetStreamOf(js),
     websocket: port > 0 ? { port, advertise, tls: tls !== undefined } : undefined,
     ownSocket: context.options.dashboardLogin ? { asksLogin: !!info.auth_required } : undefined,
@@ -26,6 +29,14 @@ export function buildStatus({ context, history }: Dashboard, query: Query): Stat
     samples: history.after(query.text('after')),
     cursor: history.cursor,
   };
+}
+
+function clientSubscriptionsOf(context: MonitorContext): number {
+  let sum = 0;
+  for (const { kind, subs } of context.connections()) {
+    if (kind === connectionKinds.client) sum += subs.size;
+  }
+  return sum;
 }
 
 function jetStreamOf(js: JetStream): Status['jetstream'] {

@@ -39,6 +39,7 @@ export function acceptUpgraded(
   below: Stream,
   upgraded: Upgraded,
   tls: TlsState | undefined,
+  onConnection?: (connection: Connection) => void,
 ): void {
   const { acceptLeafNode } = host;
   const leafNode = upgraded.kind === 'leafnode';
@@ -59,6 +60,7 @@ export function acceptUpgraded(
     connection.tls = tls;
     connection.cookies = upgraded.cookies;
     connection.label = labelOf(connection, upgraded.forwardedFor);
+    onConnection?.(connection);
   };
   if (leafNode) acceptLeafNode?.(finished(stream), prepare, upgraded.settings.compression);
   else if (upgraded.kind === 'mqtt') host.mqtt?.accept(finished(stream), prepare);

@@ -1,8 +1,10 @@
 /**
  * With `dashboard_login`, /ui/socket of the monitoring port is a WebSocket for the dashboard's own page. Who comes in
- * there is a WebSocket client like any other, and logs in like one.
+ * there is a WebSocket client like any other, and logs in like one, or with the ticket of an earlier login.
  */
 import { joinHostPort } from '../../base/go-url.ts';
+import type { Connection } from '../../connection/connection.ts';
+import { offeredTicket, ticketOutcomes } from '../../monitor/dashboard/ticket-protocols.ts';
 import { joinPath } from '../../monitor/paths.ts';
 import type { Scheduler } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
@@ -18,8 +20,9 @@ import {
 } from '../../transport/websocket/upgrade.ts';
 import { acceptUpgraded, type UpgradedHost } from './accept-upgraded.ts';
 import { guardStranger } from './guard-stranger.ts';
+import { defaultsFor, LoginTickets, type TicketHost } from './login-tickets.ts';
 
-export interface DashboardSocketHost extends UpgradedHost {
+export interface DashboardSocketHost extends UpgradedHost, TicketHost {
   readonly scheduler: Scheduler;
   readonly ready: boolean;
   mayLog(line: string): boolean;
@@ -55,9 +58,11 @@ interface Refusal {
 export class DashboardSocket implements HttpUpgrades {
   private readonly host: DashboardSocketHost;
   private readonly path: string;
+  private readonly tickets: LoginTickets;
 
   constructor(host: DashboardSocketHost) {
     this.host = host;
+    this.tickets = new LoginTickets(host);
     this.path = joinPath(`/${host.options.httpBasePath}`, 'ui/socket');
   }
 
@@ -65,29 +70,69 @@ export class DashboardSocket implements HttpUpgrades {
     return this.host.options.dashboard && path === this.path;
   }
 
-  onUpgrade(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void {
+  onUpgrade(
+    request: HttpRequestHead,
+    stream: Stream,
+    tls: TlsDescription | undefined,
+    closed: Promise<void>,
+  ): void {
     guardStranger(this.host.faults, stream);
-    guardStream(stream, () => this.answer(request, stream, tls));
+    guardStream(stream, () => this.answer(request, stream, tls, closed));
   }
 
-  private answer(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void {
+  private answer(
+    request: HttpRequestHead,
+    stream: Stream,
+    tls: TlsDescription | undefined,
+    closed: Promise<void>,
+  ): void {
+    const { host } = this;
     const upgraded = this.validate(request, tls !== undefined);
     if ('reason' in upgraded) {
       this.refuse(stream, upgraded);
       return;
     }
-    send(stream, upgraded.answer);
-    acceptUpgraded(
-      this.host,
-      this.host.scheduler,
-      stream,
-      upgraded,
-      tls && { ...tls, first: false },
+    const offered = request.headers.get('Sec-Websocket-Protocol')?.join() ?? '';
+    const prepare = this.useTickets(offered, originOf(request), closed);
+    const outcome = prepare === undefined ? ticketOutcomes.ended : ticketOutcomes.accepted;
+    const chosen = offered.includes(outcome) ? `Sec-WebSocket-Protocol: ${outcome}\r\n` : '';
+    send(stream, `${upgraded.answer.slice(0, -2)}${chosen}\r\n`);
+    if (prepare === undefined) stream.end();
+    else
+      acceptUpgraded(
+        host,
+        host.scheduler,
+        stream,
+        upgraded,
+        tls && { ...tls, first: false },
+        prepare,
+      );
+  }
+
+  /** Returns what the connection needs. Undefined: the login has ended, and must not go on as that of a guest. */
+  private useTickets(
+    offered: string,
+    origin: string,
+    closed: Promise<void>,
+  ): ((connection: Connection) => void) | undefined {
+    const { tickets } = this;
+    const [kept, shown, ended] = (['keep', 'resume', 'end'] as const).map((use) =>
+      offeredTicket(use, offered),
     );
+    if (ended !== undefined) {
+      tickets.end(ended);
+      return undefined;
+    }
+    const resumed = shown === undefined ? undefined : tickets.redeem(shown, origin);
+    if (shown !== undefined && resumed === undefined) return undefined;
+    return (connection) => {
+      if (resumed !== undefined) connection.cookies = defaultsFor(connection, resumed);
+      if (kept !== undefined) void closed.then(tickets.keep(kept, origin, connection, resumed));
+    };
   }
 
   private validate(request: HttpRequestHead, secure: boolean): Upgraded | Refusal {
-    const page = { host: request.host, origin: request.headers.get('Origin')?.[0] ?? '', secure };
+    const page = { host: request.host, origin: originOf(request), secure };
     const foreign = foreignPageProblem(page, this.host.options.dashboardHosts);
     if (foreign !== undefined) return { status: 403, reason: foreign };
     if (!this.host.ready) return { status: 503, reason: 'the server is not ready' };
@@ -107,6 +152,8 @@ export class DashboardSocket implements HttpUpgrades {
     stream.end();
   }
 }
+
+const originOf = ({ headers }: HttpRequestHead): string => headers.get('Origin')?.[0] ?? '';
 
 function send(stream: Stream, text: string): void {
   stream.write(Buffer.from(text, 'latin1'), 0, text.length);

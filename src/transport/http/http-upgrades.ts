@@ -11,7 +11,12 @@ export interface HttpUpgrades {
   /** Requests for other paths, and those with a body, are answered as if they asked for no upgrade. */
   takes(path: string): boolean;
   /** Nothing is answered yet, and the stream is not read before `resume`. */
-  onUpgrade(request: HttpRequestHead, stream: Stream, tls: TlsDescription | undefined): void;
+  onUpgrade(
+    request: HttpRequestHead,
+    stream: Stream,
+    tls: TlsDescription | undefined,
+    closed: Promise<void>,
+  ): void;
 }
 
 /** They count among the connections of the listener, and must leave room for health probes. */
@@ -56,7 +61,8 @@ export function serveUpgrades(server: Server, upgrades: HttpUpgrades): () => voi
     socket.once('close', () => sockets.delete(socket));
     socket.setTimeout(0);
     const tls = 'encrypted' in socket ? describeTls(socket as TLSSocket) : undefined;
-    upgrades.onUpgrade(headOf(request), new LateStream(socket), tls);
+    const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()));
+    upgrades.onUpgrade(headOf(request), new LateStream(socket), tls, closed);
   });
   return () => {
     for (const socket of sockets) socket.destroy();

@@ -25,6 +25,7 @@ import { defaultsFor, LoginTickets, type TicketHost } from './login-tickets.ts';
 export interface DashboardSocketHost extends UpgradedHost, TicketHost {
   readonly scheduler: Scheduler;
   readonly ready: boolean;
+  readonly stopped: Promise<unknown>;
   mayLog(line: string): boolean;
 }
 
@@ -63,6 +64,9 @@ export class DashboardSocket implements HttpUpgrades {
   constructor(host: DashboardSocketHost) {
     this.host = host;
     this.tickets = new LoginTickets(host);
+    // Their timers would keep the process alive.
+    const endAll = () => this.tickets.endAll();
+    host.stopped.then(endAll, endAll);
     this.path = joinPath(`/${host.options.httpBasePath}`, 'ui/socket');
   }
 

@@ -84,6 +84,10 @@ export class LoginTickets {
     this.tickets.delete(id);
   }
 
+  endAll(): void {
+    for (const id of this.tickets.keys()) this.end(id);
+  }
+
   private makeRoom(): boolean {
     for (const [id, { expiry }] of this.tickets) {
       if (this.tickets.size < ticketsMax) break;

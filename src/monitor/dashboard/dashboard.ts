@@ -85,7 +85,7 @@ function buildTrail({ context, history }: Dashboard, query: Query): Documents['t
   const stream = account?.streams.get(query.text('stream'));
   const consumer = query.text('consumer');
   return {
-    points: history.trails.of(consumer === '' ? stream : stream?.consumers.all.get(consumer)),
+    points: history.trails.of(consumer === '' ? stream : stream?.consumers.get(consumer)),
   };
 }
 

@@ -82,9 +82,7 @@ test('with -ui and a password, the page asks for it once, and stores no password
   }
   // A copy of the ticket is worth nothing after a logout.
   await page.evaluate(`dispatchEvent(new Event('pagehide'))`);
-  const ended = page
-    .waitForEvent('websocket')
-    .then((socket) => socket.isClosed() || socket.waitForEvent('close'));
+  const ended = page.waitForEvent('websocket').then((socket) => until(() => socket.isClosed()));
   await tab.press('Log out');
   await ended;
   await page.reload();

@@ -97,10 +97,14 @@ class Business {
     const client = (this.client = await this.connect('checkout'));
     this.jsm = await jetstreamManager(client, { timeout: patienceMs, checkAPI: false });
     const { streams } = this.jsm;
-    await until(() =>
-      streams
-        .add({ name: 'ORDERS', subjects: ['orders.>'], num_replicas: 3 })
-        .catch(() => pause(200)),
+    // A request that comes before the cluster has a leader gets no response.
+    const orders = JSON.stringify({ name: 'ORDERS', subjects: ['orders.>'], num_replicas: 3 });
+    await until(
+      () =>
+        client
+          .request('$JS.API.STREAM.CREATE.ORDERS', orders, { timeout: 2000 })
+          .then((msg) => msg.string(), String),
+      (response) => response.includes('"created"'),
     );
     await streams.add({ name: 'PAYMENTS', subjects: ['payments.>'], num_replicas: 3 });
     await streams.add({

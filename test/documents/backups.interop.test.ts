@@ -36,6 +36,7 @@ async function fill(site: Site): Promise<void> {
   await site.type('nats --context billing kv add RATES');
   await site.type('nats --context billing kv add CACHE --storage memory');
   await site.type('nats --context billing kv put RATES vat 19');
+  await site.type('nats --context billing stream add ALL --source KV_RATES --defaults');
 }
 
 test('two accounts are backed up twice, and restored into a new cluster', async (t) => {
@@ -103,6 +104,14 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
       /Skipped SHOP > ORDERS.*\nRestored SHOP > ARCHIVE\n.*\nexit 0/,
     );
     await site.type('nats stream info ARCHIVE --json', '"num_replicas": 3');
+  });
+
+  await t.test('a stream with sources is restored with a warning', async () => {
+    await site.type('nats --context billing stream rm ALL --force');
+    assert.match(
+      await once('tnatsd backup restore --partial --skip-existing backups billing'),
+      /Restored BILLING > ALL\nWarning: BILLING > ALL has sources, and copies all messages/,
+    );
   });
 
   await site.type('nats stream rm ORDERS --force');

@@ -195,4 +195,10 @@ test('-t and --test_reload fail for an expired certificate, and for a ca_file wi
   assert.match(check(oldFile!), /^1 .*cert\.pem" for clients expired at .*\n.*all authorities in/);
   assert.match(check(nextFile!, '--test_reload', oldFile!), /^1 .*for clients expired at/);
   assert.match(check(oldFile!, '--test_reload', nextFile!), /^0 .*can be reloaded/s);
+  const from = (notBeforeMs: number) =>
+    makeCertificate({ name: 'server', issuer: ca, notBeforeMs, notAfterMs: notBeforeMs + dayMs });
+  next.present(from(Date.now() + dayMs));
+  assert.match(check(nextFile!), /^1 .*for clients is not valid before /);
+  next.present(from(Date.now() + 60_000));
+  assert.match(check(nextFile!), /^0 /);
 });

@@ -39,7 +39,8 @@ export async function createBackup(
       continue;
     }
     await forStream(login, stream, errors, async () => {
-      streams.unshift(await saveStream(login, stream, folder));
+      const hasSources = listOf(config.sources).length > 0;
+      streams.unshift({ ...(await saveStream(login, stream, folder)), hasSources });
       say(`Saved and validated ${login.account} > ${stream}`);
     });
   }
@@ -85,7 +86,11 @@ async function forStream(
   }
 }
 
-async function saveStream(login: Login, stream: string, backup: string): Promise<SavedStream> {
+async function saveStream(
+  login: Login,
+  stream: string,
+  backup: string,
+): Promise<Omit<SavedStream, 'hasSources'>> {
   const folder = streamFolder(backup, login.account, stream);
   try {
     await login.run(['backup', 'stream', '--no-progress', '--consumers', '--', stream, folder]);

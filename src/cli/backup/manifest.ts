@@ -9,6 +9,7 @@ import { isTexts, listOf, objectOf, parseObject, textOf } from '../../base/forei
 export interface SavedStream {
   readonly account: string;
   readonly stream: string;
+  readonly hasSources: boolean;
   /** The SHA-256 of each file, by its name. */
   readonly files: Readonly<Record<string, string>>;
 }
@@ -81,9 +82,14 @@ export async function readManifest(backup: string): Promise<Manifest> {
 }
 
 function decodeStream(value: unknown): SavedStream {
-  const { account, stream, files } = objectOf(value);
+  const { account, stream, hasSources, files } = objectOf(value);
   const sums = Object.entries(objectOf(files)).map(([name, sum]) => [name, textOf(sum)] as const);
-  return { account: textOf(account), stream: textOf(stream), files: Object.fromEntries(sums) };
+  return {
+    account: textOf(account),
+    stream: textOf(stream),
+    hasSources: hasSources === true,
+    files: Object.fromEntries(sums),
+  };
 }
 
 /** One line for each stream whose files are not those that were written. */

@@ -21,6 +21,10 @@ interface Step extends SavedStream {
   readonly exists: boolean;
 }
 
+/** A restored origin has a new creation time, by which its readers take it for another stream. */
+const copiesAgain =
+  'has sources, and copies all messages of a restored origin again. To have each only once, delete it and create it again';
+
 /** Resolves with the errors. */
 export async function restoreBackup(
   options: RestoreOptions,
@@ -39,6 +43,7 @@ export async function restoreBackup(
     try {
       if (!step.exists) await restoreStream(backup, step, options.replicas);
       say(step.exists ? `Skipped ${name}, which exists` : `Restored ${name}`);
+      if (step.hasSources && !step.exists) say(`Warning: ${name} ${copiesAgain}`);
     } catch (error) {
       errors.push(`stream ${name} was not restored: ${errorText(error)}`);
     }

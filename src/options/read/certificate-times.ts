@@ -71,12 +71,21 @@ function validityOf(der: Buffer): Validity[] {
   }
 }
 
-/** One sentence for each of them that has expired. */
+/** The clock of the authority that has just issued a certificate may be ahead. */
+const issuerSkewMs = 5 * 60_000;
+
+const timeText = (ms: number): string => new Date(ms).toISOString().replace('.000', '');
+
+/** One sentence for each of them that has expired, and for each `cert_file` that is not valid yet. */
 export function expiryProblems(times: readonly CertificateTime[], nowMs: number): string[] {
+  const isEarly = ({ option, issuedMs }: CertificateTime): boolean =>
+    option === 'cert_file' && issuedMs > nowMs + issuerSkewMs;
   return times
-    .filter(({ endMs }) => endMs < nowMs)
-    .map(({ block, option, file, endMs }) => {
-      const when = new Date(endMs).toISOString().replace('.000', '');
+    .filter((one) => one.endMs < nowMs || isEarly(one))
+    .map(({ block, option, file, issuedMs, endMs }) => {
+      if (endMs >= nowMs)
+        return `tls: the certificate "${file}" for ${block} is not valid before ${timeText(issuedMs)}, so new connections fail. Check the clock, or keep the old certificate until then`;
+      const when = timeText(endMs);
       return option === 'cert_file'
         ? `tls: the certificate "${file}" for ${block} expired at ${when}, so new connections fail. Renew it`
         : `tls: all authorities in the ca_file "${file}" for ${block} had expired by ${when}, so no peer is trusted. Add a valid one`;

@@ -86,7 +86,9 @@ test('with -ui and a password, the page asks for it once, and stores no password
   await tab.press('Log out');
   await ended;
   await page.reload();
+  const reloadedMs = performance.now();
   await tab.sees(/Your login has ended.* Log in with/);
+  assert.ok(performance.now() - reloadedMs < 9000, 'it does not wait for the timeout of 10 s');
 });
 
 test('without the flag, the page names it', async (t) => {

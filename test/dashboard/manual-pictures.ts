@@ -207,7 +207,7 @@ async function pictureGoodDay(t: TestContext, tab: Tab, url: string): Promise<vo
   await tab.sees(/49.00 .* Stored messages .* 49.00/);
   await take(tab, 'keys');
   await tab.go('data?kind=mqtt');
-  await tab.sees(/scanner-oslo-1 offline .* picks 0 0 .* 62 %/);
+  await tab.sees(/scanner-oslo-1 offline .*picks 0 0 .* 62 %/);
   await take(tab, 'mqtt');
 }
 

@@ -48,7 +48,8 @@ export async function logIn(
   });
   // The server names the account after its first PONG.
   await client.flush();
-  logOut();
+  // While a login is being continued, the session has its ticket already.
+  if (ticket === undefined || session.value.ticket !== ticket) logOut();
   const account = (client.info as { remote_account?: string }).remote_account;
   session.set({ client, account, user, ticket, inboxPrefix: options.inboxPrefix });
   if (ticket)
@@ -69,11 +70,14 @@ export function keepLoginOverReloads(): void {
   addEventListener('pageshow', takeHandover);
   const handover = takeHandover();
   if (handover === undefined) return;
-  const { ticket, user, inboxPrefix = '_INBOX' } = handover;
-  session.set({ isResuming: true });
-  logIn({ servers: ownAddress(), inboxPrefix }, new LoginTicket(ticket), user).catch(() =>
-    session.set({ problem: endedText }),
-  );
+  const { user, inboxPrefix = '_INBOX' } = handover;
+  const ticket = new LoginTicket(handover.ticket);
+  // The user may have logged in anew by the time that the attempt fails.
+  ticket.onEnded = () => {
+    if (session.value.ticket === ticket) session.set({ problem: endedText });
+  };
+  session.set({ isResuming: true, ticket, user, inboxPrefix });
+  logIn({ servers: ownAddress(), inboxPrefix }, ticket, user).catch(() => ticket.onEnded());
 }
 
 export function logOut(): void {

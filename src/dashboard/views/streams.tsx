@@ -17,6 +17,9 @@ function nameOf(row: StreamRow) {
   );
 }
 
+/** A phone leaves it out, to have room for the name and the lag. */
+const wideOnly = (column: Column<StreamRow>): Column<StreamRow> => ({ ...column, minor: true });
+
 function columnsOf(status: Status): Column<StreamRow>[] {
   return [
     nameColumn('Stream', nameOf, 'name'),
@@ -26,11 +29,13 @@ function columnsOf(status: Status): Column<StreamRow>[] {
     ),
     reportedColumn('Messages', (row) => count(row.msgs), 'msgs'),
     reportedColumn('Size', sizeOf, 'bytes'),
-    reportedColumn('Msgs/s', (row) => compact(row.rate), 'rate'),
-    reportedColumn('Last message', ({ lastMs, reportedMs }) =>
-      lastMs ? `${duration(reportedMs - lastMs)} ago` : '–',
+    wideOnly(reportedColumn('Msgs/s', (row) => compact(row.rate), 'rate')),
+    wideOnly(
+      reportedColumn('Last message', ({ lastMs, reportedMs }) =>
+        lastMs ? `${duration(reportedMs - lastMs)} ago` : '–',
+      ),
     ),
-    numberColumn('Consumers', (row) => count(row.consumers), 'consumers'),
+    wideOnly(numberColumn('Consumers', (row) => count(row.consumers), 'consumers')),
     reportedColumn('Largest lag', (row) => count(row.lag), 'lag'),
     ...replicaColumns(status),
   ];

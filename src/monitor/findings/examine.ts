@@ -3,6 +3,7 @@
 import { nameHash } from '../../base/name-hash.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
+import { unreachableReason } from '../survey/fetch-report.ts';
 import { inTurns } from '../survey/in-turns.ts';
 import { hasJustStarted, isStarting } from '../survey/own-server.ts';
 import { peerName } from '../survey/roll-call.ts';
@@ -84,8 +85,9 @@ function* ofServers(from: Examined): Generator<Finding> {
   // A new route carries requests only when the other server has sent its subscriptions.
   const isYoung = hasJustStarted(context.startMs, context.clock.nowMs());
   for (const { name, state, reason } of survey.servers.values()) {
-    if (state === 'missing' && (!isYoung || lasting.hasSettled(`report ${name}`)))
-      yield reportMissing(name, reason);
+    if (state !== 'missing') continue;
+    const mayPass = isYoung && reason === unreachableReason;
+    if (!mayPass || lasting.hasSettled(`report ${name}`)) yield reportMissing(name, reason);
   }
   for (const [name, facts] of survey.serverFacts)
     yield* serverFindings(name, facts, lasting, afterMs);

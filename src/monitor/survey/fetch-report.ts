@@ -14,6 +14,8 @@ import { inTurns, itemsPerTurn } from './in-turns.ts';
 import { assetsOfJsz, serverOfVarz } from './jsz-facts.ts';
 import type { Member } from './roll-call.ts';
 
+export const unreachableReason = 'it cannot be reached in the system account';
+
 export const reportTimeoutMs = 6000;
 export const reportBytesMax = 32 << 20;
 export const assetsMax = 100_000;
@@ -74,7 +76,7 @@ export async function fetchReport(
   const question = { subject: requestSubject(id, 'JSZ'), payload: JSON.stringify(options), header };
   const arrival = new Arrival();
   const outcome = await askServer(context, question, reportTimeoutMs, (part) => arrival.take(part));
-  if (outcome === 'unasked') return 'it cannot be reached in the system account';
+  if (outcome === 'unasked') return unreachableReason;
   if (outcome === 'late') return `its report did not arrive within ${reportTimeoutMs / 1000} s`;
   if (arrival.jsz !== undefined) {
     const assets = assetsOfJsz(name, arrival.jsz, assigned);

@@ -1,7 +1,6 @@
 /** Findings about a server. */
 
 import type { ServerFacts } from '../survey/facts.ts';
-import { hasJustStarted } from '../survey/own-server.ts';
 import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
@@ -93,10 +92,9 @@ const passingError =
 
 /** A healthy server also fails /healthz for a moment: while it starts or stops, during an election, and while a new stream has no leader. */
 function* unhealthy(server: string, facts: ServerFacts, lasting: Lasting): Generator<Finding> {
-  const isYoung = hasJustStarted(facts.startMs, facts.nowMs);
   const [first] = facts.errors.filter(({ text, isOfAsset }) => {
     if (text === facts.clockError) return false;
-    const mayPass = isYoung || isOfAsset || passingError.test(text);
+    const mayPass = isOfAsset || passingError.test(text);
     return !mayPass || lasting.hasSettled(`health ${server} ${text}`);
   });
   if (first === undefined) return;

@@ -9,6 +9,7 @@ import { afterWallTime, certainMs, type Timer } from '../../platform/clock.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
+import { certainNs } from './expire-all.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { produce, readSchedule } from './scheduled-msg.ts';
 import { settledSoon } from './settled-soon.ts';
@@ -155,8 +156,7 @@ export class StreamTimers implements StreamPart {
 
   /** The latest time that has certainly been reached. */
   private readTime(): bigint {
-    const { clock } = this.stream.host;
-    const ns = clock.doubtMs ? BigInt(Math.floor(certainMs(clock))) * 1_000_000n : clock.nowNs();
+    const ns = certainNs(this.stream.host.clock);
     setNanosFromBigInt(this.time, ns);
     return ns;
   }

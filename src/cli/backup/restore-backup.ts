@@ -23,7 +23,7 @@ interface Step extends SavedStream {
 
 /** A restored origin has a new creation time, by which its readers take it for another stream. */
 const copiesAgain =
-  'has sources, and copies all messages of a restored origin again. To have each only once, delete it and create it again';
+  'has sources, and copies all messages of a restored origin again. If the origins still have all the messages that you need, delete this stream and create it again to remove the duplicates';
 
 /** Resolves with the errors. */
 export async function restoreBackup(

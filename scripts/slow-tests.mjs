@@ -75,6 +75,7 @@ export const slowTests = [
   'security/cycles.test.ts',
   'security/guests.test.ts',
   'replication/ordered-config.test.ts',
+  'replication/unreadable-disk.test.ts',
   'auth/callout.test.ts',
   'jetstream/sourcing-leftovers.test.ts',
   'security/canary.test.ts',

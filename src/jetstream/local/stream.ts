@@ -225,6 +225,10 @@ export class Stream implements StreamContext, StoreListener {
     await markLost(this);
   }
 
+  readForChange<T>(read: () => Promise<T>): Promise<T> {
+    return this.replica?.readForChange(read) ?? read();
+  }
+
   onLimitsStalled(file: string, error: Error): void {
     const text = `JetStream stream ${this.label} exceeds its limits until ${file} can be read`;
     this.account.js.warnOfLimits(`${text}: ${errorText(error)}`, 'error');

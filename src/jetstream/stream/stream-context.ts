@@ -67,6 +67,8 @@ export interface StreamMembership extends GroupMembership {
   passBarrier(read: (isCurrent: boolean) => void): void;
   /** As a snapshot has it. Undefined: not now. */
   encodeState(): Promise<Buffer | undefined>;
+  /** Repeats a read that the disk has refused until it succeeds, because the other members make the change too. */
+  readForChange<T>(read: () => Promise<T>): Promise<T>;
   /** Limits are against a message. */
   onRefused(error: ApiError): void;
 }

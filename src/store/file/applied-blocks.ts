@@ -139,13 +139,13 @@ export class AppliedBlocks implements AppliedMessages {
   }
 
   count(set: FilterSet, through: number): Promise<number> {
-    return this.parts.queries.countThrough(set, through);
+    return this.core.readForChange(() => this.parts.queries.countThrough(set, through));
   }
 
   load(): Promise<void> {
     const { hasCorrected } = this;
     this.hasCorrected = false;
     this.loading = this.reader.coldBlock;
-    return hasCorrected ? Promise.resolve() : this.parts.searches.loadCold();
+    return hasCorrected ? Promise.resolve() : this.parts.searches.loadForChange();
   }
 }

@@ -88,8 +88,8 @@ export class Expiry {
   private load(): void {
     const { coldBlock, coldSequence } = this.reader;
     if (this.loading !== undefined || coldBlock === undefined) return;
-    this.loading = this.loader
-      .load(coldBlock, coldSequence)
+    this.loading = this.core
+      .readForChange(() => this.loader.load(coldBlock, coldSequence))
       .catch((error: unknown) => this.host.onLoadFailed(coldBlock, error as Error))
       .finally(() => {
         this.loading = undefined;

@@ -32,6 +32,8 @@ function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] 
   return places;
 }
 
+type ColdResult = Pick<Reader, 'coldBlock' | 'coldSequence' | 'coldNeed' | 'coldFilter'>;
+
 export class Searches {
   private readonly core: StoreCore;
   private readonly reader: Reader;
@@ -44,10 +46,18 @@ export class Searches {
     this.loader = loader;
   }
 
+  /** Loads what a change needs. Other searches may run before the read is repeated, so the result is copied. */
+  loadForChange(): Promise<void> {
+    const { coldBlock, coldSequence, coldNeed, coldFilter } = this.reader;
+    const cold = { coldBlock, coldSequence, coldNeed, coldFilter };
+    return this.core.readForChange(() => this.loadCold(cold));
+  }
+
   /** Loads the data that the reader's last `cold` result needs. */
-  loadCold(): Promise<void> {
+  loadCold(cold: ColdResult = this.reader): Promise<void> {
     const { core, loader } = this;
-    const { coldBlock, coldSequence, coldNeed, coldFilter, indexes } = this.reader;
+    const { indexes } = this.reader;
+    const { coldBlock, coldSequence, coldNeed, coldFilter } = cold;
     if (core.closed) return Promise.reject(new StoreClosedError());
     if (coldNeed === 'turn') return core.turns.next();
     if (coldNeed === 'index') return indexes.load(coldBlock!, coldFilter);

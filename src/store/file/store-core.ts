@@ -121,6 +121,11 @@ export class StoreCore {
     this.changes++;
   }
 
+  /** As in StoreListener. */
+  readForChange<T>(read: () => Promise<T>): Promise<T> {
+    return this.listener.readForChange?.(read) ?? read();
+  }
+
   /** Limits or age have to remove messages of a block that cannot be read. */
   reportStall(block: Block | undefined, error: Error): void {
     if (this.closed || block?.removed === true) return;

@@ -200,7 +200,7 @@ export class StreamApplier {
     scan.scan(op.header!, 0, op.header!.length);
     if (scan.length(headers.expectedLastMsgId) > 0 && op.reply !== validatedReply) {
       const found = isNew ? 'none' : local.read(sequence, looked);
-      if (found === 'cold') return this.applyMessageAfter(local.warm(sequence), bytes, start, end);
+      if (found === 'cold') return this.applyMessageAfter(this.warm(sequence), bytes, start, end);
       if (!this.meetsExpectation(found === 'ok')) {
         this.position--;
         this.failed++;
@@ -222,6 +222,10 @@ export class StreamApplier {
     const done = Promise.all(purges).then(() => {});
     host.stream.ingest.responses.holdFor(sequence, done);
     return done;
+  }
+
+  private warm(sequence: number): Promise<void> {
+    return this.host.stream.readForChange(() => this.local.warm(sequence));
   }
 
   /** `isStored`: it was decided before a restart, and `looked` has the message that got the sequence. */

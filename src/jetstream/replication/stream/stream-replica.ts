@@ -189,6 +189,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   get error(): string | undefined {
     if (this.group.error !== undefined) return `stream write error: ${this.group.error}`;
+    if (this.group.reads.error !== undefined) return `stream read error: ${this.group.reads.error}`;
     if (this.differs) return 'stream differs from its other replicas';
     return this.lag > 0 ? 'stream catching up' : undefined;
   }
@@ -230,6 +231,10 @@ export class StreamReplica implements Replica, StateMachine {
 
   applyCheck(entry: Buffer, index: number): Promise<void> | undefined {
     return this.checks.member.apply(entry, index);
+  }
+
+  readForChange<T>(read: () => Promise<T>): Promise<T> {
+    return this.group.reads.run(read);
   }
 
   private async awaitDisk(): Promise<void> {

@@ -1,0 +1,119 @@
+/** A replica whose disk refuses reads for a while makes the same changes as the others, only later. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { sampleCombinations } from '../../src/base/test-support/sample.ts';
+import { withSizes } from '../../src/store/test-support/shrink-sizes.ts';
+import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
+import type { JsClient } from './harness/js-client.ts';
+import type { SimJsCluster } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
+import { logged, streamOn, untilHealthy, withStream } from './healing-steps.ts';
+import { healthOf, store } from './reconcile-world.ts';
+
+const sizes = {
+  cacheBytes: 1,
+  blockBytes: 2500,
+  segmentBytes: 500,
+  listedPerSubject: 1,
+  listedPerKey: 1,
+};
+const messages = 90;
+
+interface Change {
+  readonly config?: object;
+  readonly make: (client: JsClient, cluster: SimJsCluster) => Promise<unknown>;
+  /** The number of messages after the change. */
+  readonly left: number;
+}
+
+const changes = {
+  max_msgs: { config: { max_msgs: messages }, make: (c) => c.store('S.0', 'x'), left: 90 },
+  max_msgs_per_subject: {
+    config: { max_msgs_per_subject: 30 },
+    make: async (c) => [await c.store('S.0', 'x'), await c.store('S.0', 'x')],
+    left: 90,
+  },
+  max_age: { config: { max_age: 20e9 }, make: (_, cluster) => cluster.sleep(21_000), left: 0 },
+  delete: { make: (c) => c.api('STREAM.MSG.DELETE.S', { seq: 5 }), left: 89 },
+  purge: { make: (c) => c.api('STREAM.PURGE.S', { filter: 'S.1' }), left: 60 },
+  'purge with keep': { make: (c) => c.api('STREAM.PURGE.S', { filter: 'S.*', keep: 7 }), left: 7 },
+} satisfies Record<string, Change>;
+
+async function withFailingReads({ config, make }: Change) {
+  const { cluster, client, n2: node } = await withStream(config);
+  for (let i = 0; i < messages; i++) await client.store(`S.${i % 3}`, 'x'.repeat(100));
+  await node.stop();
+  await node.start();
+  await untilHealthy(cluster, node);
+  node.disk.fail('read', 'EIO', { path: '.blk', times: Number.POSITIVE_INFINITY });
+  await make(client, cluster);
+  await cluster.sleep(8000);
+  assert.match(await healthOf(cluster, node), /stream read error: EIO.*msgs\/\d+\.blk/);
+  return { cluster, client, node };
+}
+
+async function assertCaughtUp(cluster: SimJsCluster, node: SimJsNode, left: number): Promise<void> {
+  await untilHealthy(cluster, node);
+  await cluster.sleep(1500);
+  assert.equal(streamOn(node).store.state().msgs, left);
+  assert.equal(await cluster.time.drive(differenceOf(copiesOf(cluster, 'S'))), undefined);
+  assert.deepEqual(logged(node, /differs|stopped applying/), []);
+}
+
+const ends = {
+  'the disk recovers': async (node: SimJsNode) => node.disk.clearFaults(),
+  'a clean shutdown': async (node: SimJsNode) => {
+    await node.stop();
+    node.disk.clearFaults();
+    await node.start();
+  },
+  'a kill': async (node: SimJsNode) => {
+    await node.kill();
+    node.disk.clearFaults();
+    await node.start();
+  },
+};
+
+const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T & string)[];
+
+for (const { kind, end } of sampleCombinations({ kind: keysOf(changes), end: keysOf(ends) }, 4)) {
+  test(`${kind} on a replica that cannot read is completed after ${end}`, () =>
+    withSizes(sizes, async () => {
+      const { cluster, node } = await withFailingReads(changes[kind]);
+      await ends[end](node);
+      await assertCaughtUp(cluster, node, changes[kind].left);
+    }));
+}
+
+test('a file that stays unreadable can be moved away', () =>
+  withSizes(sizes, async () => {
+    const { cluster, node } = await withFailingReads(changes.delete);
+    await node.stop();
+    node.disk.clearFaults();
+    await cluster.time.drive(node.disk.rename(`${store}/A/streams/S/msgs/1.blk`, '/data/1.blk'));
+    await node.start();
+    await assertCaughtUp(cluster, node, changes.delete.left);
+  }));
+
+test('a stream is deleted while a replica waits for its disk', () =>
+  withSizes(sizes, async () => {
+    const { cluster, client, node } = await withFailingReads(changes.purge);
+    await client.api('STREAM.DELETE.S');
+    await cluster.until('the replica is gone', () => streamOn(node) === undefined);
+    assert.equal(await healthOf(cluster, node), 'ok');
+  }));
+
+test('a leader that cannot read hands the stream to another replica', () =>
+  withSizes(sizes, async () => {
+    const { cluster, client, n1 } = await withStream({ max_msgs: messages });
+    for (let i = 0; i < messages; i++) await client.store('S.0', 'x'.repeat(100));
+    await cluster.sleep(5000);
+    n1.disk.fail('read', 'EIO', { path: '.blk', times: Number.POSITIVE_INFINITY });
+    client.store('S.0', 'x').catch(() => {});
+    await cluster.sleep(8000);
+    const leader = await cluster.leaderOf('S');
+    assert.notEqual(leader.name, n1.name);
+    assert.equal(await cluster.client(leader).store('S.0', 'x'), messages + 2);
+    n1.disk.clearFaults();
+    await assertCaughtUp(cluster, n1, messages);
+  }));

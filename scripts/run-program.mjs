@@ -8,7 +8,12 @@ export async function runProgram(file, ...others) {
   await ensureBuilt();
   const { bundleTests } = await import('./bundle.mjs');
   const { pathOf } = await bundleTests([file, ...others]);
-  const args = ['--enable-source-maps', pathOf(file), ...process.argv.slice(2)];
+  const args = [
+    '--enable-source-maps',
+    '--min-semi-space-size=16',
+    pathOf(file),
+    ...process.argv.slice(2),
+  ];
   // An exception must end the server, where it would otherwise only close a connection.
   const env = { ...process.env, TNATSD_EXIT_ON_FAULT: '1' };
   const child = spawn(process.execPath, args, { cwd: root, stdio: 'inherit', env });

@@ -28,6 +28,25 @@ test('writers that wait, and have begun one after the other, come to share their
   assert.ok(core.lastIndex - before < 120, `${core.lastIndex - before} entries for 100 rounds`);
 });
 
+test('the next entry of a slow writer tells followers of the commit, and a heartbeat of the last one', async (t) => {
+  const { cluster, leader, stream, client } = await start();
+  for (const node of cluster.nodes) node.disk.costMs = { read: 0, sync: 2 };
+  const follower = cluster.others(leader)[0]!.jetstream!.account('A')!.streams.get('S')!;
+  await cluster.sleep(100);
+  const { mock } = t.mock.method(follower.replica!.group.core, 'receive');
+  const beganMs = cluster.time.nowMs();
+  for (let i = 0; i < 100; i++) await client.store('S.x');
+  const eachMs = (cluster.time.nowMs() - beganMs) / 100;
+  mock.resetCalls();
+  for (let i = 0; i < 100; i++) {
+    await cluster.sleep(0.8);
+    await client.store('S.x');
+  }
+  assert.ok(mock.callCount() < 120, `${mock.callCount()} messages for 100 entries`);
+  await cluster.sleep(eachMs + 4);
+  assert.equal(follower.store.state().msgs, stream.store.state().msgs);
+});
+
 test('a lone message waits for nobody, also after a crowd', async () => {
   const { cluster, client, stream } = await start();
   await Promise.all(Array.from({ length: 20 }, () => client.store('S.x')));

@@ -6,7 +6,8 @@
  *   take turns, so what has gathered waits for them: as long as they have come sooner than a commit takes.
  * - What nobody waits for, such as acknowledgements without a reply subject, lingers until something else leaves.
  * - The next entry tells of a commit for nothing. So the heartbeat that would tell of it waits a moment, if a proposal
- *   came that soon the last time, as from a publisher who awaits each acknowledgement.
+ *   came that soon the last time, as from a publisher who awaits each acknowledgement. On a machine where commits are slow,
+ *   publishers are slow too, so "soon" grows with the time that a commit takes.
  */
 import type { Clock, Timer, Timers } from '../../../platform/clock.ts';
 
@@ -35,6 +36,8 @@ export class CommitPace {
   private awaited = 0;
   /** Of the last commit, if no proposal came since. */
   private commitMs: number | undefined;
+  /** A proposal that comes within this time after that commit is taken for the next one of a publisher who waits. */
+  private soonMs = 0;
   private expectsProposal = false;
   private isWaiting = false;
   /** Such proposals that have left since all were committed last, and when the last of them did. */
@@ -52,7 +55,8 @@ export class CommitPace {
   }
 
   onAwaited(): void {
-    this.awaited++;
+    if (this.awaited++ > 0 || this.commitMs === undefined) return;
+    this.expectsProposal = this.time.clock.monotonicMs() - this.commitMs < this.soonMs;
   }
 
   /** At the end of a turn with proposals or a commit. `isCommitted`: all that has left is. */
@@ -102,13 +106,12 @@ export class CommitPace {
     this.awaited = 0;
     this.sentMs = nowMs;
     this.stopGathering();
-    if (this.commitMs === undefined) return;
-    this.expectsProposal = nowMs - this.commitMs < waitMs / 2;
     this.commitMs = undefined;
   }
 
   onCommit(): void {
     this.commitMs = this.time.clock.monotonicMs();
+    this.soonMs = Math.min(Math.max(this.commitMs - this.sentMs, waitMs / 2), waitMs);
     if (!this.expectsProposal) this.group.notify();
     else if (!this.isWaiting) this.wait();
   }
@@ -117,8 +120,10 @@ export class CommitPace {
     this.isWaiting = true;
     this.time.timers.after(waitMs, () => {
       this.isWaiting = false;
-      if (this.commitMs === undefined) return;
-      if (this.time.clock.monotonicMs() - this.commitMs < waitMs / 2) this.wait();
+      // What has gathered leaves in a moment, and tells of the commit.
+      const isLeaving = this.awaited > 0 && this.group.proposed.bytes > 0;
+      if (this.commitMs === undefined || isLeaving) return;
+      if (this.time.clock.monotonicMs() - this.commitMs < this.soonMs) this.wait();
       else this.group.notify();
     });
   }

@@ -21,7 +21,7 @@ export interface StoreFile {
   /** A short description of its content. */
   readonly holds: string;
   /** `nats-server` is that server's format. It ignores the files in the other formats. */
-  readonly format: 'nats-server' | 'binary' | 'JSON' | 'mark';
+  readonly format: 'nats-server' | 'binary' | 'JSON' | 'text' | 'mark';
   readonly hasChecksum: boolean;
   /** The effect if it has a flipped bit, or is truncated, emptied, missing or an older copy. */
   readonly effect: string;
@@ -103,6 +103,8 @@ export const storeFiles = {
     effect: 'The replica may keep removed messages, and is then corrected by the other two.' },
   'repair marks': { folder: 'stream', names: ['damaged.tnatsd', 'outvoted.tnatsd'], holds: 'that the replica is to be repaired', format: 'mark', hasChecksum: false,
     effect: 'Only its presence counts. Without it, the replica serves until a comparison finds the difference.' },
+  'unreadable blocks': { folder: 'stream', names: ['unreadable.tnatsd'], holds: 'the blocks that the replica could not read', format: 'text', hasChecksum: false,
+    effect: 'If such a block is removed too, the replica may serve until a comparison finds the difference.' },
   'loss mark': { folder: 'stream', names: ['lost.tnatsd'], holds: 'that a stream with one replica has lost messages', format: 'mark', hasChecksum: false,
     effect: 'Only its presence counts. Without it, the finding `stream_damaged` ends.' },
   'restore mark': { folder: 'stream', names: ['restore.unfinished'], holds: 'that a restore, move or removal is under way', format: 'mark', hasChecksum: false,

@@ -156,6 +156,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   'configuration index': { prepare: limitForAWhile, finish: limitForAWhile, leaves: 2 },
   correction: { prepare: catchUpBySnapshot, leaves: 4 },
   'repair marks': { plants: ['damaged.tnatsd', 'outvoted.tnatsd'] },
+  'unreadable blocks': { plants: ['unreadable.tnatsd'] },
   'loss mark': { plants: ['lost.tnatsd'] },
   'restore mark':
     'It exists only during a restore, move or removal, which have their own crash tests.',

@@ -8,7 +8,7 @@ import type { JsClient } from './harness/js-client.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { logged, streamOn, untilHealthy, withStream } from './healing-steps.ts';
-import { healthOf, store } from './reconcile-world.ts';
+import { healthOf } from './reconcile-world.ts';
 
 const sizes = {
   cacheBytes: 1,
@@ -85,14 +85,34 @@ for (const { kind, end } of sampleCombinations({ kind: keysOf(changes), end: key
     }));
 }
 
-test('a file that stays unreadable can be moved away', () =>
+for (const { kind, end } of sampleCombinations(
+  { kind: ['max_msgs', 'delete', 'purge with keep'], end: ['stop', 'kill'] },
+  1,
+)) {
+  test(`a block that ${kind} cannot read is moved away after a ${end}, and its messages are fetched`, () =>
+    withSizes(sizes, async () => {
+      const { cluster, node } = await withFailingReads(changes[kind]);
+      const [block] = /\/data\S+\.blk/.exec(await healthOf(cluster, node))!;
+      await node[end]();
+      node.disk.clearFaults();
+      await cluster.time.drive(node.disk.rename(block, '/data/moved.blk'));
+      await node.start();
+      // Before a comparison could find a difference.
+      await untilHealthy(cluster, node);
+      assert.equal(streamOn(node).store.state().msgs, changes[kind].left);
+      await assertCaughtUp(cluster, node, changes[kind].left);
+    }));
+}
+
+test('a block that could be read again, and that limits have removed since, is not missed', () =>
   withSizes(sizes, async () => {
-    const { cluster, node } = await withFailingReads(changes.delete);
-    await node.stop();
+    const { cluster, client, node } = await withFailingReads(changes.max_msgs);
     node.disk.clearFaults();
-    await cluster.time.drive(node.disk.rename(`${store}/A/streams/S/msgs/1.blk`, '/data/1.blk'));
+    for (let i = 0; i < messages; i++) await client.store('S.0', 'x');
+    await node.stop();
     await node.start();
-    await assertCaughtUp(cluster, node, changes.delete.left);
+    await assertCaughtUp(cluster, node, messages);
+    assert.deepEqual(logged(node, /damaged|missing/), []);
   }));
 
 test('a stream is deleted while a replica waits for its disk', () =>

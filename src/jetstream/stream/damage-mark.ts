@@ -40,7 +40,8 @@ export async function isMarkedLost({ account, config }: MarkedStream): Promise<b
   return (await disk.stat(`${directory}/${lostMarkName}`)) !== undefined;
 }
 
-async function writeMark(
+/** Resolves as `markDamaged` does. */
+export async function writeMark(
   { account, config }: MarkedStream,
   name: string,
   text: string,

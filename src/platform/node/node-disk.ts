@@ -31,12 +31,19 @@ function notePromptWrite(begin: number, end: number): void {
   promptWrites.pauseMs = Math.min(pauseMsMax, pauseMs * 4);
 }
 
+/** Node names the file only in the errors of calls that take a path. */
+function withPath(error: NodeJS.ErrnoException, path: string): NodeJS.ErrnoException {
+  return Object.assign(error, { path, message: `${error.message} '${path}'` });
+}
+
 /** Reads and writes by callback: the promises of `fs` take twice the time on our side of the call. */
 class NodeFileHandle implements FileHandle {
   private readonly handle: fs.promises.FileHandle;
+  private readonly path: string;
   private readonly syncsPerWrite: 0 | 1;
 
-  constructor(handle: fs.promises.FileHandle, syncsPerWrite: 0 | 1 = 0) {
+  constructor(handle: fs.promises.FileHandle, path: string, syncsPerWrite: 0 | 1 = 0) {
+    this.path = path;
     this.syncsPerWrite = syncsPerWrite;
     this.handle = handle;
   }
@@ -45,7 +52,7 @@ class NodeFileHandle implements FileHandle {
     return new Promise((resolve, reject) => {
       fs.read(this.handle.fd, buffer, offset, length, position, (error, count) => {
         if (error === null) resolve(count);
-        else reject(error);
+        else reject(withPath(error, this.path));
       });
     });
   }
@@ -160,13 +167,13 @@ const DIRECTORY_PERMISSIONS = 0o750;
 
 async function openDurable(path: string): Promise<FileHandle> {
   const flags = fs.constants.O_RDWR | fs.constants.O_DSYNC;
-  return new NodeFileHandle(await fs.promises.open(path, flags), 1);
+  return new NodeFileHandle(await fs.promises.open(path, flags), path, 1);
 }
 
 export const nodeDisk: Disk = {
   ...(hasDurableWrites(process.platform) ? { openDurable } : {}),
   async open(path, mode, permissions = DEFAULT_PERMISSIONS) {
-    return new NodeFileHandle(await fs.promises.open(path, mode, permissions));
+    return new NodeFileHandle(await fs.promises.open(path, mode, permissions), path);
   },
   readFile,
   writeFile: (path, data, permissions = DEFAULT_PERMISSIONS) =>

@@ -28,10 +28,11 @@ export class InsistentReads {
     this.onChange = onChange;
   }
 
-  /** Rejects only with an error that cannot pass, or after `stop`. */
-  run<T>(read: () => Promise<T>): Promise<T> {
+  /** Rejects only with an error that cannot pass, or after `stop`. `onWaiting` gets the first error of a read that is repeated. */
+  run<T>(read: () => Promise<T>, onWaiting?: (error: NodeJS.ErrnoException) => void): Promise<T> {
     return read().catch((error: unknown) => {
       if (!mayPass(error)) throw error;
+      onWaiting?.(error as NodeJS.ErrnoException);
       return this.repeat(read, error);
     });
   }

@@ -39,6 +39,7 @@ import { StoreRepair } from './store-repair.ts';
 import { StreamApplier } from './stream-applier.ts';
 import { decodeRemove, streamOps } from './stream-op.ts';
 import { leaderlessSubject } from './sync-request.ts';
+import { UnreadableBlocks } from './unreadable-blocks.ts';
 import type { UnwantedMessagesParts } from './unwanted-messages.ts';
 import { UnwantedMessages } from './unwanted-messages.ts';
 
@@ -76,6 +77,7 @@ export class StreamReplica implements Replica, StateMachine {
   private readonly repair: StoreRepair;
   private readonly part: StreamPart;
   private readonly features: MemberFeatures;
+  private unreadable!: UnreadableBlocks;
   private census: CensusTaker | undefined;
   private server: MessageServer | undefined;
   /** The barrier of the term in which this member leads. It is created by the first strong read. */
@@ -128,6 +130,7 @@ export class StreamReplica implements Replica, StateMachine {
     const isStoreAhead = (): boolean => this.applier.isStoreAhead;
     this.config = new OrderedConfig({ stream, store, group, source, hasFeature, isStoreAhead });
     this.checks = this.makeChecks();
+    this.unreadable = new UnreadableBlocks(stream, group);
     await this.stopServingAlone();
     committer.defer();
     stream.store = store;
@@ -135,7 +138,11 @@ export class StreamReplica implements Replica, StateMachine {
     stream.add(this.part);
     stream.account.streams.set(stream.name, stream);
     await this.config.open();
-    await Promise.all([this.repair.open(), this.applier.correction.open()]);
+    await Promise.all([
+      this.repair.open(),
+      this.applier.correction.open(),
+      this.unreadable.open(() => this.repair.onLacking()),
+    ]);
     this.census = new CensusTaker({
       committer,
       timers: stream.host.timers,
@@ -234,7 +241,7 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   readForChange<T>(read: () => Promise<T>): Promise<T> {
-    return this.group.reads.run(read);
+    return this.unreadable.read(read);
   }
 
   private async awaitDisk(): Promise<void> {

@@ -134,8 +134,8 @@ export interface StoreListener {
   onDamage(report: DamageReport): void;
   /** Some time after `onDamage`: the counts of subjects no longer include the lost messages. */
   onRecounted?(): void;
-  /** Runs a read that limits, expiry, a delete or a purge depend on. The owner may repeat it if it fails. */
-  readForChange?<T>(read: () => Promise<T>): Promise<T>;
+  /** Runs disk operations that limits, expiry, a delete or a purge depend on. The owner may repeat them if they fail. */
+  insistOn?<T>(work: () => Promise<T>): Promise<T>;
   /** Limits or age have to remove messages from a file that cannot be read. They will try again. */
   onLimitsStalled?(file: string, error: Error): void;
 }

@@ -1,4 +1,4 @@
-/** A replica whose disk refuses reads for a while makes the same changes as the others, only later. */
+/** A replica whose disk refuses an operation for a while makes the same changes as the others, only later. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCombinations } from '../../src/base/test-support/sample.ts';
@@ -48,7 +48,7 @@ async function withFailingReads({ config, make }: Change) {
   node.disk.fail('read', 'EIO', { path: '.blk', times: Number.POSITIVE_INFINITY });
   await make(client, cluster);
   await cluster.sleep(8000);
-  assert.match(await healthOf(cluster, node), /stream read error: EIO.*msgs\/\d+\.blk/);
+  assert.match(await healthOf(cluster, node), /stream disk error: EIO.*msgs\/\d+\.blk/);
   return { cluster, client, node };
 }
 
@@ -113,6 +113,31 @@ test('a block that could be read again, and that limits have removed since, is n
     await node.start();
     await assertCaughtUp(cluster, node, messages);
     assert.deepEqual(logged(node, /damaged|missing/), []);
+  }));
+
+test('an erasure whose index cannot be removed is completed when the disk recovers', () =>
+  withSizes({ ...sizes, indexedBytesMin: 1, indexDelayMs: 20 }, async () => {
+    const { cluster, client, n2 } = await withStream();
+    for (let i = 0; i < messages; i++) await client.store('S.0', 'x'.repeat(100));
+    await cluster.sleep(5000);
+    n2.disk.fail('syncDirectory', 'EIO', { path: '/S/msgs', times: Number.POSITIVE_INFINITY });
+    await client.api('STREAM.MSG.DELETE.S', { seq: 5 });
+    await cluster.sleep(3000);
+    assert.match(await healthOf(cluster, n2), /stream disk error: EIO: syncDirectory/);
+    n2.disk.clearFaults();
+    await assertCaughtUp(cluster, n2, messages - 1);
+  }));
+
+test('a purge that ends before an unreadable block is applied', () =>
+  withSizes(sizes, async () => {
+    const { cluster, client, n2 } = await withStream();
+    for (let i = 0; i < messages; i++) await client.store('S.0', 'x'.repeat(100));
+    await cluster.sleep(5000);
+    n2.disk.fail('read', 'EIO', { path: '/2.blk', times: Number.POSITIVE_INFINITY });
+    for (let seq = 20; seq <= 24; seq++) await client.api('STREAM.PURGE.S', { seq });
+    await cluster.sleep(3000);
+    n2.disk.clearFaults();
+    await assertCaughtUp(cluster, n2, messages - 23);
   }));
 
 test('a stream is deleted while a replica waits for its disk', () =>

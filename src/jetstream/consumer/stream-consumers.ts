@@ -380,7 +380,9 @@ export class StreamConsumers implements StreamPart {
     const isInside = ({ filters }: Audience): boolean =>
       filters.every((one) => isSubsetMatch(one, filter));
     const matters = filter !== '' && this.audiences.near(filter).some(isInside);
-    const left = matters ? await firstMatch(store, first, [filter]) : first;
+    const left = matters
+      ? await this.stream.insistOn(() => firstMatch(store, first, [filter]))
+      : first;
     if (this.stream.closed) return;
     const { firstSequence, lastSequence } = this.stream.store.state();
     if (filter === '') {

@@ -225,8 +225,8 @@ export class Stream implements StreamContext, StoreListener {
     await markLost(this);
   }
 
-  readForChange<T>(read: () => Promise<T>): Promise<T> {
-    return this.replica?.readForChange(read) ?? read();
+  insistOn<T>(work: () => Promise<T>): Promise<T> {
+    return this.replica?.insistOn(work) ?? work();
   }
 
   onLimitsStalled(file: string, error: Error): void {

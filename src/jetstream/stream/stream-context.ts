@@ -47,6 +47,8 @@ export interface StreamContext {
   /** All messages were purged on purpose: from now on it tells where it begins, also while it is empty. */
   onEmptied(): void;
   onDamage(report: DamageReport): void;
+  /** As in StreamMembership. A stream without a Raft group tries once. */
+  insistOn<T>(work: () => Promise<T>): Promise<T>;
 }
 
 export interface StreamMembership extends GroupMembership {
@@ -67,8 +69,8 @@ export interface StreamMembership extends GroupMembership {
   passBarrier(read: (isCurrent: boolean) => void): void;
   /** As a snapshot has it. Undefined: not now. */
   encodeState(): Promise<Buffer | undefined>;
-  /** Repeats a read that the disk has refused until it succeeds, because the other members make the change too. */
-  readForChange<T>(read: () => Promise<T>): Promise<T>;
+  /** Repeats work that the disk has refused until it succeeds, because the other members make the change too. */
+  insistOn<T>(work: () => Promise<T>): Promise<T>;
   /** Limits are against a message. */
   onRefused(error: ApiError): void;
 }

@@ -139,7 +139,7 @@ export class AppliedBlocks implements AppliedMessages {
   }
 
   count(set: FilterSet, through: number): Promise<number> {
-    return this.core.readForChange(() => this.parts.queries.countThrough(set, through));
+    return this.core.insistOn(() => this.parts.queries.countThrough(set, through));
   }
 
   load(): Promise<void> {

@@ -89,7 +89,7 @@ export class Expiry {
     const { coldBlock, coldSequence } = this.reader;
     if (this.loading !== undefined || coldBlock === undefined) return;
     this.loading = this.core
-      .readForChange(() => this.loader.load(coldBlock, coldSequence))
+      .insistOn(() => this.loader.load(coldBlock, coldSequence))
       .catch((error: unknown) => this.host.onLoadFailed(coldBlock, error as Error))
       .finally(() => {
         this.loading = undefined;

@@ -438,7 +438,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (core.msgs === 0 || core.settleFirstTime(core.head)) return;
     const block = core.head;
     this.later(async () => {
-      await this.loader.load(block, block.firstSequence);
+      // No change depends on it, and the next commit tries again.
+      await this.loader.load(block, block.firstSequence).catch(() => {});
       core.settleFirstTime(block);
     });
   }
@@ -476,7 +477,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (!this.damage.isNew(block)) return;
     this.indexer.discard(block);
     this.core.listener.onSuspect?.(block.file.path);
-    this.later(() => this.damage.examine(block, this.loader).then(() => this.lostSubjects.running));
+    const examine = (): Promise<void> => this.damage.examine(block, this.loader);
+    this.later(() => this.core.insistOn(examine).then(() => this.lostSubjects.running));
   }
 
   private dropLost(block: Block, sequence: number): void {

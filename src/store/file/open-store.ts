@@ -57,8 +57,8 @@ export class QuietListener implements StoreListener {
   onDamage(report: Parameters<StoreListener['onDamage']>[0]): void {
     this.owner.onDamage(report);
   }
-  readForChange<T>(read: () => Promise<T>): Promise<T> {
-    return this.owner.readForChange?.(read) ?? read();
+  insistOn<T>(work: () => Promise<T>): Promise<T> {
+    return this.owner.insistOn?.(work) ?? work();
   }
   onLimitsStalled(file: string, error: Error): void {
     this.owner.onLimitsStalled?.(file, error);

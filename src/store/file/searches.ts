@@ -50,7 +50,7 @@ export class Searches {
   loadForChange(): Promise<void> {
     const { coldBlock, coldSequence, coldNeed, coldFilter } = this.reader;
     const cold = { coldBlock, coldSequence, coldNeed, coldFilter };
-    return this.core.readForChange(() => this.loadCold(cold));
+    return this.core.insistOn(() => this.loadCold(cold));
   }
 
   /** Loads the data that the reader's last `cold` result needs. */

@@ -122,8 +122,8 @@ export class StoreCore {
   }
 
   /** As in StoreListener. */
-  readForChange<T>(read: () => Promise<T>): Promise<T> {
-    return this.listener.readForChange?.(read) ?? read();
+  insistOn<T>(work: () => Promise<T>): Promise<T> {
+    return this.listener.insistOn?.(work) ?? work();
   }
 
   /** Limits or age have to remove messages of a block that cannot be read. */

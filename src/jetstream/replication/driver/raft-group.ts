@@ -2,8 +2,8 @@
  * One Raft group on this server: does what the core says, in the order that raft/effects.ts asks for. The proposals of
  * a turn become one append entry.
  *
- * A member whose disk fails is silent: what it would confirm waits until it is stored, and it takes no more. One that cannot
- * read what it has to apply does not lead, and tries again (insistent-reads.ts). One whose state machine fails
+ * A member whose disk fails is silent: what it would confirm waits until it is stored, and it takes no more. One whose disk
+ * refuses a part of applying an entry does not lead, and tries again (disk-retries.ts). One whose state machine fails
  * does not know any more what the others know. It steps down, and only stores and votes until the server is started
  * again. One that breaks an assertion cannot be trusted with that either, and is silent from then on.
  */
@@ -28,13 +28,13 @@ import { ApplyQueue } from './apply-queue.ts';
 import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
 import type { CopySources } from './copy-sources.ts';
+import { DiskRetries } from './disk-retries.ts';
 import type { EarlyDurability } from './early-durability.ts';
 import { EarlyMember } from './early-member.ts';
 import { FormerLog } from './former-log.ts';
 import type { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
-import { InsistentReads } from './insistent-reads.ts';
 import { ProposedEntries } from './proposed-entries.ts';
 import type { RaftAlarms, Sleeper } from './raft-alarms.ts';
 import type { GroupLink, RaftTransport } from './raft-transport.ts';
@@ -83,7 +83,7 @@ export class RaftGroup implements Sleeper {
   readonly core: RaftCore;
   readonly snapshots: GroupSnapshots;
   readonly queue: ApplyQueue;
-  readonly reads: InsistentReads;
+  readonly retries: DiskRetries;
   readonly sources: CopySources;
   /** Notified after each step of the core, and when more is applied. */
   readonly changes: Condition;
@@ -156,12 +156,13 @@ export class RaftGroup implements Sleeper {
     this.formerIndex = lastOpIndex(found);
     // Starts at a random count, so that the groups do not all send real heartbeats at once.
     this.sharedInRow = random.below(sharedInRowMax);
-    this.reads = new InsistentReads(timers, (error) => this.onReadError(error));
+    this.retries = new DiskRetries(timers, (error) => this.onDiskError(error));
     this.queue = new ApplyQueue(
       {
         scheduler,
         budget: host.budgets.unapplied,
-        read: (from, through, bytes) => this.reads.run(() => files.log.read(from, through, bytes)),
+        read: (from, through, bytes) =>
+          this.retries.run(() => files.log.read(from, through, bytes)),
         onApplied: (index) => this.onApplied(index),
         onFailed: (error) => this.fail(error),
       },
@@ -231,7 +232,7 @@ export class RaftGroup implements Sleeper {
   get isCurrent(): boolean {
     const { core } = this;
     if (this.isClosed || this.error !== undefined || this.applied === 0) return false;
-    if (this.reads.error !== undefined) return false;
+    if (this.retries.error !== undefined) return false;
     if (this.leads) return true;
     const hasInterest =
       core.leader !== '' && this.host.clock.monotonicMs() - this.lastContactMs <= currentMs;
@@ -549,21 +550,21 @@ export class RaftGroup implements Sleeper {
     this.noteCurrent();
   }
 
-  private onReadError(error: string | undefined): void {
+  private onDiskError(error: string | undefined): void {
     const { logger } = this.host;
     if (this.isClosed || this.abstains.has('closing')) return;
     if (error === undefined) logger.notice(`Raft group ${this.name} no longer waits for the disk`);
     else
       logger.error(
-        `Raft group ${this.name} applies no entries until the disk can be read again: ${error}`,
+        `Raft group ${this.name} waits for the disk, and does not lead on this server meanwhile: ${error}`,
       );
-    void this.standAside('cannot read', error !== undefined);
+    void this.standAside('waits for the disk', error !== undefined);
   }
 
   /** An entry that waits for the disk stays unapplied, so that the next start applies it. */
-  private stopReading(): void {
-    if (this.reads.error !== undefined) void this.queue.stop();
-    this.reads.stop();
+  private stopRetries(): void {
+    if (this.retries.error !== undefined) void this.queue.stop();
+    this.retries.stop();
   }
 
   private fail(error: Error): void {
@@ -588,7 +589,7 @@ export class RaftGroup implements Sleeper {
   /** Transfers leadership, and leaves the files as nats-server would. The committer makes them durable when it closes. */
   async close(): Promise<void> {
     if (this.isClosed) return;
-    this.stopReading();
+    this.stopRetries();
     await this.abstain('closing');
     await this.snapshots.take();
     await this.end();
@@ -621,7 +622,7 @@ export class RaftGroup implements Sleeper {
 
   private cease(): void {
     const hadEra = this.early?.mark !== undefined;
-    this.stopReading();
+    this.stopRetries();
     this.early?.close();
     if (hadEra) this.saveMarks();
     this.setLeads(false);

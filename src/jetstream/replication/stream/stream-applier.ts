@@ -225,7 +225,7 @@ export class StreamApplier {
   }
 
   private warm(sequence: number): Promise<void> {
-    return this.host.stream.readForChange(() => this.local.warm(sequence));
+    return this.host.stream.insistOn(() => this.local.warm(sequence));
   }
 
   /** `isStored`: it was decided before a restart, and `looked` has the message that got the sequence. */

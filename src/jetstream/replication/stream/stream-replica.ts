@@ -196,7 +196,8 @@ export class StreamReplica implements Replica, StateMachine {
 
   get error(): string | undefined {
     if (this.group.error !== undefined) return `stream write error: ${this.group.error}`;
-    if (this.group.reads.error !== undefined) return `stream read error: ${this.group.reads.error}`;
+    if (this.group.retries.error !== undefined)
+      return `stream disk error: ${this.group.retries.error}`;
     if (this.differs) return 'stream differs from its other replicas';
     return this.lag > 0 ? 'stream catching up' : undefined;
   }
@@ -240,8 +241,8 @@ export class StreamReplica implements Replica, StateMachine {
     return this.checks.member.apply(entry, index);
   }
 
-  readForChange<T>(read: () => Promise<T>): Promise<T> {
-    return this.unreadable.read(read);
+  insistOn<T>(work: () => Promise<T>): Promise<T> {
+    return this.unreadable.insistOn(work);
   }
 
   private async awaitDisk(): Promise<void> {

@@ -14,7 +14,7 @@ const blockName = /\b\d+\.blk$/;
 
 export class UnreadableBlocks {
   private readonly stream: Stream;
-  private readonly group: Pick<RaftGroup, 'name' | 'reads'>;
+  private readonly group: Pick<RaftGroup, 'name' | 'retries'>;
   private readonly names = new Set<string>();
 
   constructor(stream: Stream, group: UnreadableBlocks['group']) {
@@ -35,10 +35,10 @@ export class UnreadableBlocks {
     await this.write();
   }
 
-  /** As `InsistentReads.run`. A block stays recorded if its read is given up. */
-  async read<T>(read: () => Promise<T>): Promise<T> {
+  /** As `DiskRetries.run`. A block stays recorded if the work is given up. */
+  async insistOn<T>(work: () => Promise<T>): Promise<T> {
     let failed: string | undefined;
-    const result = await this.group.reads.run(read, ({ path = '' }) => {
+    const result = await this.group.retries.run(work, ({ path = '' }) => {
       failed = blockName.exec(path)?.[0];
       if (failed === undefined) return;
       this.names.add(failed);

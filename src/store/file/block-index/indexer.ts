@@ -88,7 +88,7 @@ export class Indexer {
     this.rest(block, storeSizes.indexDelayMs);
     if (block.index === undefined && !this.formers.has(block)) return undefined;
     this.core.cache.dropIndex(block);
-    const erased = this.line.then(() => this.files.erase(block));
+    const erased = this.line.then(() => this.core.insistOn(() => this.files.erase(block)));
     this.line = erased.catch(() => {});
     return erased;
   }

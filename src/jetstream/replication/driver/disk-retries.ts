@@ -1,5 +1,5 @@
 /**
- * Repeats the reads that a member needs to apply an entry, until the disk returns the data. A member that gave up would skip a
+ * Repeats the disk operations that a member needs to apply an entry, until they succeed. A member that gave up would skip a
  * change that the others make.
  */
 import { errorText } from '../../../base/error-text.ts';
@@ -15,34 +15,34 @@ function mayPass(error: unknown): boolean {
   return (syscall !== undefined || code === 'EIO') && code !== 'ENOENT';
 }
 
-export class InsistentReads {
-  /** The error of a read that is being repeated. */
+export class DiskRetries {
+  /** The error of an operation that is being repeated. */
   error: string | undefined;
   private readonly waits: Waits;
   private readonly onChange: (error: string | undefined) => void;
   private failing = 0;
 
-  /** `onChange` is called when the first read fails, and without an error when no read is failing any more. */
+  /** `onChange` is called when the first operation fails, and without an error when none is failing any more. */
   constructor(timers: Timers, onChange: (error: string | undefined) => void) {
     this.waits = new Waits(timers);
     this.onChange = onChange;
   }
 
-  /** Rejects only with an error that cannot pass, or after `stop`. `onWaiting` gets the first error of a read that is repeated. */
-  run<T>(read: () => Promise<T>, onWaiting?: (error: NodeJS.ErrnoException) => void): Promise<T> {
-    return read().catch((error: unknown) => {
+  /** Rejects only with an error that cannot pass, or after `stop`. `onWaiting` gets the first error of work that is repeated. */
+  run<T>(work: () => Promise<T>, onWaiting?: (error: NodeJS.ErrnoException) => void): Promise<T> {
+    return work().catch((error: unknown) => {
       if (!mayPass(error)) throw error;
       onWaiting?.(error as NodeJS.ErrnoException);
-      return this.repeat(read, error);
+      return this.repeat(work, error);
     });
   }
 
-  private async repeat<T>(read: () => Promise<T>, firstError: unknown): Promise<T> {
+  private async repeat<T>(work: () => Promise<T>, firstError: unknown): Promise<T> {
     if (this.failing++ === 0) this.setError(errorText(firstError));
     try {
       for (let tries = 0; await this.waits.wait(backoffMs(pauseMs, tries)); tries++) {
         try {
-          return await read();
+          return await work();
         } catch (error) {
           if (!mayPass(error)) throw error;
         }

@@ -128,11 +128,12 @@ test('an erasure whose index cannot be removed is completed when the disk recove
     await assertCaughtUp(cluster, n2, messages - 1);
   }));
 
-test('a purge that ends before an unreadable block is applied', () =>
-  withSizes(sizes, async () => {
+test('purges that need only the index of an unreadable block are applied', () =>
+  withSizes({ ...sizes, indexedBytesMin: 1, indexDelayMs: 20 }, async () => {
     const { cluster, client, n2 } = await withStream();
     for (let i = 0; i < messages; i++) await client.store('S.0', 'x'.repeat(100));
     await cluster.sleep(5000);
+    n2.disk.costMs = { read: 5, sync: 0 };
     n2.disk.fail('read', 'EIO', { path: '/2.blk', times: Number.POSITIVE_INFINITY });
     for (let seq = 20; seq <= 24; seq++) await client.api('STREAM.PURGE.S', { seq });
     await cluster.sleep(3000);

@@ -11,6 +11,7 @@ import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { mapConcurrently } from '../../src/base/concurrently.ts';
+import { sample } from '../../src/base/test-support/sample.ts';
 import { nodePlatform } from '../../src/platform/node/node.ts';
 import { openCommitter } from '../../src/store/commit/open-committer.ts';
 import {
@@ -215,42 +216,48 @@ async function withTheirs(
   }
 }
 
-for (const kind of kinds) {
-  for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
-    test(`a stream goes back and forth: ${kind.name}, ${signal}`, settings, async () => {
-      const directory = mkdtempSync(join(tmpdir(), 'tnatsd-store-'));
-      const config = { ...plainConfig, subjects: ['s.>'], compression: kind.compression };
-      const scene: Scene = { directory, kind, config };
-      try {
-        let known = await ours(scene, async (store, parts) => {
-          await writeStreamMeta(parts, definition(scene));
-          await churn(store);
-          return contentsOf(store);
+const turns = kinds.flatMap((kind) =>
+  (['SIGTERM', 'SIGKILL'] as const).map((signal) => ({ kind, signal })),
+);
+
+for (const { kind, signal } of sample(turns, {
+  oneIn: 6,
+  nameOf: (turn) => `${turn.kind.name}, ${turn.signal}`,
+  areasOf: (turn) => [turn.kind.name, turn.signal],
+})) {
+  test(`a stream goes back and forth: ${kind.name}, ${signal}`, settings, async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'tnatsd-store-'));
+    const config = { ...plainConfig, subjects: ['s.>'], compression: kind.compression };
+    const scene: Scene = { directory, kind, config };
+    try {
+      let known = await ours(scene, async (store, parts) => {
+        await writeStreamMeta(parts, definition(scene));
+        await churn(store);
+        return contentsOf(store);
+      });
+      for (let round = 0; round < 2; round++) {
+        await withTheirs(scene, signal, async (nc) => {
+          assert.deepEqual(await theirContents(nc), known);
+          const js = jetstream(nc);
+          const jsm = await jetstreamManager(nc);
+          for (let i = 0; i < 500; i++) await js.publish(`s.${i % 13}.x`, `theirs ${i}`);
+          for (let i = 1500; i < 1550; i++) {
+            if (known.has(i)) await jsm.streams.deleteMessage('S', i, i % 2 === 0);
+          }
+          known = await theirContents(nc);
         });
-        for (let round = 0; round < 2; round++) {
-          await withTheirs(scene, signal, async (nc) => {
-            assert.deepEqual(await theirContents(nc), known);
-            const js = jetstream(nc);
-            const jsm = await jetstreamManager(nc);
-            for (let i = 0; i < 500; i++) await js.publish(`s.${i % 13}.x`, `theirs ${i}`);
-            for (let i = 1500; i < 1550; i++) {
-              if (known.has(i)) await jsm.streams.deleteMessage('S', i, i % 2 === 0);
-            }
-            known = await theirContents(nc);
-          });
-          await ours(scene, async (store) => {
-            assert.deepEqual(await contentsOf(store), known);
-            for (let i = 0; i < 300; i++) {
-              store.stage(msg(`s.${i % 13}.x`, `ours ${i}`, { timeHi: 418_000_000 }));
-            }
-            await store.settled();
-            await store.maintain();
-            known = await contentsOf(store);
-          });
-        }
-      } finally {
-        rmSync(directory, { recursive: true, force: true });
+        await ours(scene, async (store) => {
+          assert.deepEqual(await contentsOf(store), known);
+          for (let i = 0; i < 300; i++) {
+            store.stage(msg(`s.${i % 13}.x`, `ours ${i}`, { timeHi: 418_000_000 }));
+          }
+          await store.settled();
+          await store.maintain();
+          known = await contentsOf(store);
+        });
       }
-    });
-  }
+    } finally {
+      rmSync(directory, { recursive: true, force: true });
+    }
+  });
 }

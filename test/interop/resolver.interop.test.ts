@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { createAccount } from '@nats-io/jwt';
+import { sample } from '../../src/base/test-support/sample.ts';
 import { findReference, type TargetKind } from '../conformance/target.ts';
 import { accountJwt, deleteJwt, makeTrust } from '../resolver/world.ts';
 import {
@@ -53,7 +54,7 @@ const folder =
   (dir: string) =>
     `{ type: ${type}, dir: "${dir}", timeout: "100ms", ${more} }`;
 
-for (const [name, resolver, strict] of [
+const resolvers = [
   ['MEMORY', () => 'MEMORY', false],
   ['full', folder('full'), false],
   ['full, deletes', folder('full', 'allow_delete: true'), false],
@@ -62,7 +63,13 @@ for (const [name, resolver, strict] of [
   ['full, two at most', folder('full', 'limit: 2'), false],
   ['cache', folder('cache', 'ttl: "1m"'), false],
   ['cache, strict operator', folder('cache', 'ttl: "1m"'), true],
-] as const) {
+] as const;
+
+for (const [name, resolver, strict] of sample(resolvers, {
+  oneIn: 4,
+  nameOf: ([title]) => title,
+  areasOf: ([title]) => title.split(',', 1),
+})) {
   test(`resolver ${name}: the same answers and files as nats-server's`, settings, async (t) => {
     const players = cast(await makeTrust(strict));
     const jwts = await writeJwts(players);

@@ -54,7 +54,7 @@ async function playReplicated(
   run: RunClient,
 ): Promise<void> {
   const admin = await cluster.connect(cluster.nodes[0]);
-  const played = sampleOfScenarios(t.name, 2).filter(({ jetStream }) => jetStream);
+  const played = sampleOfScenarios(t.name, 3).filter(({ jetStream }) => jetStream);
   for (const [i, { name }] of played.entries()) {
     const { host, ports } = nodes[i % nodes.length]!;
     await t.test(name, () => run(name, `${host}:${ports.client}`, async () => {}, 3));
@@ -111,7 +111,7 @@ export function interopSuite(language: string, client: Client): void {
         const { cluster, leafs } = await hubWithBothKinds(t);
         await playReplicated(t, cluster, leafs, client.run);
       });
-    for (const scenario of isBaseline ? sampleOfScenarios(language, 6) : scenarios)
+    for (const scenario of isBaseline ? sampleOfScenarios(language, 12) : scenarios)
       test(`${language} client with ${kind}: ${scenario.name}`, { timeout: 60_000 }, async (t) => {
         if (scenario.jetStream && !(await jetStreamOf(kind))) {
           console.error(

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { findingsOf } from '../dashboard/sim-findings.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
@@ -9,7 +10,7 @@ import type { SimJsNode } from './harness/sim-js-node.ts';
 import { asHub, asLeaf, placeStream } from './hub-stories.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
 
-const seeds = [1, 2, 3];
+const seeds = [1, 2, 3].slice(0, sampleCount(1, 3));
 const slow = { readMs: 2, syncMs: 10, turnMs: 2 };
 
 function slowCluster(options: SimJsClusterOptions): SimJsCluster {
@@ -101,7 +102,7 @@ test("a leaf cluster's domain is reached from the hub, and from behind a gateway
 });
 
 test('a cluster whose servers are all healthy places a stream on all of them', async () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= sampleCount(4, 12); seed++) {
     const cluster = slowCluster({ seed });
     await cluster.startAll();
     const isHealthy = (node: SimJsNode) =>

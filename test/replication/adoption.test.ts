@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -51,7 +52,7 @@ test('streams and consumers of a single server become those of its cluster, and 
 });
 
 test('an adoption that a crash interrupts loses no consumer and no message', async () => {
-  for (let seed = 1; seed <= 6; seed++) {
+  for (let seed = 1; seed <= 6; seed += sampleCount(2, 1)) {
     const { cluster, single } = await offered((client) => withJobs(client, 150), seed);
     await cluster.startAll();
     const assigned = () => [...(clusterOf(single.jetstream)?.meta.applied.all() ?? [])].length;

@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isWhole, sampleCombinations } from '../../src/base/test-support/sample.ts';
+import { sampleCombinations, sampleCount } from '../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import type { LocalAsset } from '../../src/jetstream/meta/cluster-part.ts';
@@ -23,7 +23,7 @@ export interface MemberChange {
   readonly stream: object;
   /** How many replicas stream and consumer have in the end. */
   readonly replicas: readonly [number, number];
-  /** With WHOLE=1. Otherwise a seed plays every third step, and three seeds in a row (TIMES=3) play all. */
+  /** With WHOLE=1, other changes play every third step. Without it, all play every fifth, and five seeds in a row (TIMES=5) play all. */
   readonly playsEachStep?: true;
   /** `leader`: of the stream. */
   begin(client: JsClient, stream: string, leader: string): Promise<unknown>;
@@ -135,7 +135,7 @@ async function crashAtEachStep(change: MemberChange, crash: Crash): Promise<void
     Object.assign(cluster.platform, { machine });
     await cluster.form();
     await cluster.ready();
-    const stride = change.playsEachStep && isWhole ? 1 : 3;
+    const stride = sampleCount(5, change.playsEachStep ? 1 : 3);
     let step = 1 + (seed % stride);
     try {
       while (await playStep(cluster, { change, crash, step })) step += stride;

@@ -188,7 +188,7 @@ function allCells(): Cell[] {
 /** Plays one column of the sample, which has every kind of file in at least one of the three. */
 export function testDamages(others: Others): void {
   const cells = sample(allCells(), {
-    oneIn: 6,
+    oneIn: 12,
     nameOf: (cell) => `${cell.kind}, ${cell.damage}, ${cell.others}`,
     areasOf: (cell) => [cell.kind, `${cell.damage}, ${cell.others}`],
   });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { headerEntries, withHeader } from '../../src/deliver/message-header.ts';
 import { copiesInFlightMax } from '../../src/jetstream/consumer/dead-letters/copy-sender.ts';
 import { repliesMax } from '../../src/jetstream/consumer/dead-letters/dead-letters.ts';
@@ -200,7 +201,7 @@ test('while the target is full or gone the message stays, keeps its key, and is 
   ));
 
 test('a power cut at any moment loses no dead letter, and makes no second copy', async () => {
-  for (let afterMs = 0; afterMs < 12; afterMs += 0.5) {
+  for (let afterMs = 0; afterMs < 12; afterMs += sampleCount(1.5, 0.5)) {
     const jobs = await Jobs.start(1, { retention: 'workqueue' });
     await prepare(jobs, { ...withLetters(), max_deliver: 1 });
     await jobs.publish(['a']);

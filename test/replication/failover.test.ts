@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -36,7 +37,7 @@ async function timeToLeaders(cluster: SimJsCluster, nodes: readonly SimJsNode[])
 
 for (const servers of [3, 5]) {
   test(`of ${servers} servers a leader is killed: all its groups work again within a second`, async () => {
-    for (let seed = 1; seed <= 4; seed++) {
+    for (let seed = 1; seed <= sampleCount(2, 4); seed++) {
       const { cluster, leader, followers } = await start({ seed, servers, streams: 6 });
       await leader.kill();
       const tookMs = await timeToLeaders(cluster, followers);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { nameHash } from '../../src/base/name-hash.ts';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { foldStore } from '../../src/cli/fold-store.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { MessageFetch } from '../../src/jetstream/replication/stream/fetch-messages.ts';
@@ -130,7 +131,7 @@ test('it does so when it crashes again at any moment of its start', async () => 
   const world = await scaledDown({ retention: 'workqueue' });
   const { cluster, node } = world;
   const servesAlone = () => assetsOf(node).filter((one) => one.leads && !one.replica).length === 2;
-  for (let isDone = false, ms = 0; !isDone; ms++) {
+  for (let isDone = false, ms = 0; !isDone; ms += sampleCount(3, 1)) {
     await node.start();
     await cluster.until(
       'the new assignment',

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import { test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import {
   deletedCheckMs,
   deletedKeptMs,
@@ -211,7 +212,7 @@ test('the stream is deleted with a warning when the disk has no room for the mov
 });
 
 test('a power cut on the way into quarantine loses nothing, and gives nothing to a new stream of the name', async () => {
-  for (let afterMs = 0, isOver = false; !isOver; afterMs += 12) {
+  for (let afterMs = 0, isOver = false; !isOver; afterMs += sampleCount(36, 12)) {
     const { cluster, client, node } = await started();
     await node.kill();
     await cluster.leaderOf('S');

@@ -1,6 +1,7 @@
 /** Files of a server that was away: what the cluster has deleted leaves the disk, and nothing else does. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { encodeOwner, ownerFileName } from '../../src/jetstream/context/owner-file.ts';
 import { deletedKeptMs } from '../../src/jetstream/meta/reconcile/deleted-streams.ts';
 import { replaceFile } from '../../src/platform/files/replace-file.ts';
@@ -127,7 +128,7 @@ test('a stream with one replica that is made again behind a partition begins emp
 });
 
 test('a power cut at any moment of the return brings no old message back, and leaves none', async () => {
-  for (let afterMs = 0; ; afterMs += 9) {
+  for (let afterMs = 0; ; afterMs += sampleCount(27, 9)) {
     const { cluster, client, away } = await started();
     for (const name of ['GONE', 'AGAIN']) await fill(client, name);
     await cluster.sleep(500);
@@ -253,7 +254,7 @@ test('nothing is deleted when the snapshot is that of servers which began anew',
 });
 
 test('a power cut on the way into quarantine loses nothing', async () => {
-  for (let afterMs = 0, isOver = false; !isOver; afterMs += 15) {
+  for (let afterMs = 0, isOver = false; !isOver; afterMs += sampleCount(45, 15)) {
     const { cluster, client, away } = await started();
     await fill(client, 'S', onlyOn(away));
     for (const node of cluster.nodes) {

@@ -48,11 +48,11 @@ const quick =
   pull-policies-file push-policies-file rare-lists restart sources-file stores-plain streams-file
   r1-consumers-per-subject r3-consumers-per-subject`.split(/\s+/);
 
-/** A single server plays all scenarios. A cluster plays each area with one replica and with three: `r1-pull`, `r3-pull`, and so on. */
+/** A single server plays all scenarios. A cluster plays each area with three replicas (`r3-pull`), and a few scenarios with one. */
 const inClusters: SampleRule<RecordedScenario> = {
-  oneIn: 12,
+  oneIn: 30,
   nameOf: ({ name }) => name,
-  areasOf: ({ name }) => [name.split('-', 2).join('-')],
+  areasOf: ({ name }) => [name.startsWith('r1-') ? 'r1' : name.split('-', 2).join('-')],
 };
 
 function partOf({ name, isClustered }: RecordedScenario): Part {

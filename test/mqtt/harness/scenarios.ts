@@ -132,7 +132,7 @@ export function scenarios(
     const all = collect(kind, versions, define);
     // A single tnatsd plays all scenarios, and the others play a sample of each suite.
     const isRepetition = kind !== 'tnatsd' || isClustered();
-    const list = isRepetition ? sample(all, { oneIn: 3, nameOf: ({ title }) => title }) : all;
+    const list = isRepetition ? sample(all, { oneIn: 5, nameOf: ({ title }) => title }) : all;
     if (list.length > 0)
       addSuite(
         () =>

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { addMesh } from './topology.ts';
 
-const servers = 50;
+const servers = sampleCount(25, 50);
 const subscriptions = 10_000;
 
 test(`${servers} servers that know only the first one find each other, and route ${subscriptions} subscriptions right`, async () => {

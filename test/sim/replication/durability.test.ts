@@ -5,7 +5,7 @@ import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { simulateReplication } from './replication-simulation.ts';
 
 test('random clusters with `durability: replicated` keep their promises', async () => {
-  const runs = await eachSeed(sampleCount(4, 20), (seed) =>
+  const runs = await eachSeed(sampleCount(3, 20), (seed) =>
     simulateReplication(seed, undefined, 'replicated'),
   );
   for (const { problems, story, tail } of runs)

@@ -43,7 +43,7 @@ export const storeFiles = {
   lock: { folder: 'store', names: ['.tnatsd.lock/<claim>', '.tnatsd.lock.<id>/<claim>'], holds: 'which server has the store', format: 'mark', hasChecksum: false,
     effect: 'A stopped server does not need it. Do not remove it while the server runs.' },
 
-  ledger: { folder: 'system', names: ['promises.tnatsd'], holds: 'the term, vote and committed index of each group', format: 'JSON', hasChecksum: true,
+  ledger: { folder: 'system', names: ['promises.tnatsd'], holds: 'the term, the vote and the end of the log of each group', format: 'JSON', hasChecksum: true,
     effect: 'The next start cannot notice a shortened Raft log or a lost vote.' },
   'early log': { folder: 'system', names: ['early.<n>.tnatsd'], holds: 'with `durability: replicated`, the entries that are not synced yet', format: 'binary', hasChecksum: true,
     effect: 'After a crash, the members that have confirmed entries early are in doubt. An older copy from the same run is not noticed.' },

@@ -10,7 +10,7 @@ import { StagedWrites } from './staged-writes.ts';
 
 const folder = `${storeDirectory}/a/_js_/G`;
 const ledgerPath = `${storeDirectory}/a/${ledgerFileName}`;
-const promised: Promiser = { term: 5, votedFor: 'server_1', commitIndex: 10, isInDoubt: false };
+const promised: Promiser = { term: 5, votedFor: 'server_1', lastIndex: 10, isInDoubt: false };
 
 interface Files {
   readonly term: number;
@@ -109,7 +109,7 @@ for (const isInDoubt of [true, false]) {
     afterPromise(promised, async (world) => {
       await run(world, async (ledger) => {
         await ledger.verify('G', foundOf(lacksAnEntry));
-        ledger.note('G', { ...promised, commitIndex: 9, isInDoubt });
+        ledger.note('G', { ...promised, lastIndex: 9, isInDoubt });
       });
       assert.equal((await verify(world, lacksAnEntry)).includes('in doubt'), isInDoubt);
     }));
@@ -135,12 +135,22 @@ for (const [what, release] of Object.entries(releases)) {
 }
 
 test('a promise is durable after two seconds, without a clean shutdown', () =>
-  afterPromise({ ...promised, commitIndex: 1 }, async (world) => {
+  afterPromise({ ...promised, lastIndex: 1 }, async (world) => {
     const { ledger } = await open(world);
     ledger.note('G', promised);
     await world.sleep(2000);
     world.kill();
     assert.equal(await verify(world, lacksAnEntry), '5, server_1, in doubt, reported');
+  }));
+
+test('a log that a leader has cut is not taken for a loss after a crash right behind the cut', () =>
+  afterPromise(promised, async (world) => {
+    const { ledger, committer } = await open(world);
+    await ledger.verify('G', foundOf({ ...lacksAnEntry, entries: 10 }));
+    ledger.note('G', { ...promised, lastIndex: 9 });
+    await committer.settled();
+    world.kill();
+    assert.equal(await verify(world, lacksAnEntry), '5, server_1');
   }));
 
 test('a ledger that the disk does not let it read is an error, and is read at the next try', () =>

@@ -3,7 +3,10 @@
  * entries, a missing file or an older copy cannot be told from a member that had promised less, except by this file. It is
  * a lower bound: it follows the groups within a second or so, and is exact after a clean shutdown.
  *
- *     JSON { "<group>": [term, vote, committed index] } · checksum
+ * It has the end of the log, not the commit index, because a leader commits an entry before its followers hear of that. When a
+ * log is cut, the file changes in the same commit batch. Version 0.6.0 writes its commit index there, which is a lower bound too.
+ *
+ *     JSON { "<group>": [term, vote, last index] } · checksum
  */
 import { parseObject } from '../../base/foreign-json.ts';
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
@@ -20,12 +23,14 @@ const key = HighwayKey.from('tnatsd promises 1');
 /** With many groups the file is larger, and is written less often. */
 const delayMs = { least: 1000, perGroup: 1 } as const;
 
-type Promised = readonly [term: number, vote: PeerId, commit: number];
+type Promised = readonly [term: number, vote: PeerId, index: number];
+
+const nothingPromised: Promised = [0, '', 0];
 
 export interface Promiser {
   readonly term: number;
   readonly votedFor: PeerId;
-  readonly commitIndex: number;
+  readonly lastIndex: number;
   readonly isInDoubt: boolean;
 }
 
@@ -44,6 +49,8 @@ export class PromiseLedger {
   private readonly promised = new Map<string, Promised>();
   private loaded: Promise<void> | undefined;
   private timer: Timer | undefined;
+  /** A write waits for the next commit batch. */
+  private isStaged = false;
   private isClosed = false;
 
   constructor(parts: LedgerParts) {
@@ -56,11 +63,11 @@ export class PromiseLedger {
       this.loaded = undefined;
       throw error;
     }));
-    const [term, vote, commit] = this.promised.get(group) ?? [0, '', 0];
+    const [term, vote, index] = this.promised.get(group) ?? nothingPromised;
     const lastIndex = (found.snapshot?.index ?? 0) + found.log.length;
     const lacksVote =
       term > found.term || (term === found.term && ![found.vote, ''].includes(vote));
-    if (!lacksVote && commit <= lastIndex) return found;
+    if (!lacksVote && index <= lastIndex) return found;
     const hasForgotten = !found.isInDoubt;
     return { ...found, ...(lacksVote && { term, vote }), isInDoubt: true, hasForgotten };
   }
@@ -78,11 +85,14 @@ export class PromiseLedger {
   }
 
   /** To be called after the member's own writes are staged. */
-  note(group: string, { term, votedFor, commitIndex, isInDoubt }: Promiser): void {
+  note(group: string, { term, votedFor, lastIndex, isInDoubt }: Promiser): void {
+    const known = this.promised.get(group) ?? nothingPromised;
     // Until it has caught up, the next start is to find the same gap.
-    const owed = isInDoubt ? (this.promised.get(group)?.[2] ?? 0) : 0;
-    this.promised.set(group, [term, votedFor, Math.max(commitIndex, owed)]);
-    this.writeSoon();
+    const index = isInDoubt ? Math.max(lastIndex, known[2]) : lastIndex;
+    if (term === known[0] && votedFor === known[1] && index === known[2]) return;
+    this.promised.set(group, [term, votedFor, index]);
+    if (index < known[2]) this.write();
+    else this.writeSoon();
   }
 
   /** The group has no member on this server any more. */
@@ -93,23 +103,25 @@ export class PromiseLedger {
   private writeSoon(): void {
     if (this.isClosed) return;
     const waitMs = delayMs.least + this.promised.size * delayMs.perGroup;
-    this.timer ??= this.parts.timers.after(waitMs, () => this.write());
+    this.timer ??= this.parts.timers.after(waitMs, () => {
+      this.timer = undefined;
+      // A disk that refuses would otherwise collect a write each second.
+      if (this.parts.writes.isOverrun) this.writeSoon();
+      else this.write();
+    });
   }
 
+  /** The content is taken when the batch is collected, so it describes what that batch and the earlier ones have. */
   private write(): void {
     const { writes, accountName } = this.parts;
-    this.timer = undefined;
-    // A disk that refuses would otherwise collect a copy each second.
-    if (writes.isOverrun) {
-      this.writeSoon();
-      return;
-    }
     const path = `${accountName}/${ledgerFileName}`;
-    const json = Buffer.from(JSON.stringify(Object.fromEntries(this.promised)));
-    const bytes = Buffer.concat(withHash(key, [json]));
+    if (this.isStaged) return;
+    this.isStaged = true;
     writes.add((batch) => {
+      this.isStaged = false;
+      const json = Buffer.from(JSON.stringify(Object.fromEntries(this.promised)));
       writes.committer.file(path).writeLazily?.();
-      batch.replace(path, bytes);
+      batch.replace(path, Buffer.concat(withHash(key, [json])));
     });
   }
 

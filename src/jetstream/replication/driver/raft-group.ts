@@ -498,8 +498,7 @@ export class RaftGroup implements Sleeper {
     this.early?.endStep();
     // Save the commit index before any of its effects, so that a start knows of every stream that it finds.
     if (applyThrough > 0 && !this.rules.isManaged) files.saveCommit(applyThrough);
-    if ((applyThrough > 0 || hardState !== undefined) && this.rules.inMemory !== true)
-      this.host.ledger.note(this.name, core);
+    if (this.rules.inMemory !== true) this.host.ledger.note(this.name, core);
     return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
   }
 

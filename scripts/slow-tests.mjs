@@ -77,7 +77,6 @@ export const slowTests = [
   'replication/ordered-config.test.ts',
   'replication/unreadable-disk.test.ts',
   'file/saved-state.test.ts',
-  'block-index/block-index.test.ts',
   'auth/callout.test.ts',
   'jetstream/sourcing-leftovers.test.ts',
   'security/canary.test.ts',

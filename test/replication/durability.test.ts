@@ -127,6 +127,14 @@ test('a publisher does not wait for a sync, and neither does a consumer', async 
   assert.ok((await world.consume()) < syncMs);
 });
 
+test('the banner does not promise a sync for every acknowledgement', async () => {
+  const { leader } = await World.start();
+  assert.match(
+    leader.log.find((line) => line.includes('  Durability: ')) ?? '',
+    /or earlier where "durability: replicated" applies$/,
+  );
+});
+
 test('a stream with two replicas waits for the sync', async () => {
   const world = await World.start({ stream: { num_replicas: 2 } });
   assert.ok((await world.publish(20)) >= syncMs);

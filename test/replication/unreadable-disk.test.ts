@@ -163,3 +163,22 @@ test('a leader that cannot read hands the stream to another replica', () =>
     n1.disk.clearFaults();
     await assertCaughtUp(cluster, n1, messages);
   }));
+
+for (const code of ['EIO', 'EROFS', 'ENOSPC']) {
+  test(`a leader that cannot write its blocks (${code}) lets another member lead`, async () => {
+    const { cluster, client, n1 } = await withStream();
+    const fault = { path: '/streams/S/msgs/', times: Number.POSITIVE_INFINITY };
+    n1.disk.fail('write', code, fault);
+    const payload = 'x'.repeat(20_000);
+    let stored = 0;
+    for (let i = 0; i < 300; i++) {
+      if (await client.store('S.0', payload).catch(() => 0)) stored++;
+      else await cluster.sleep(500);
+    }
+    assert.ok(stored >= 298, `${stored} were stored`);
+    assert.notEqual(await cluster.leaderOf('S'), n1);
+    assert.equal(logged(n1, /a file cannot be written: .*\d\.blk/).length, 1);
+    n1.disk.clearFaults();
+    await assertCaughtUp(cluster, n1, stored);
+  });
+}

@@ -71,7 +71,7 @@ export interface StreamMembership extends GroupMembership {
   encodeState(): Promise<Buffer | undefined>;
   /** Repeats work that the disk has refused until it succeeds, because the other members make the change too. */
   insistOn<T>(work: () => Promise<T>): Promise<T>;
-  /** Limits are against a message. */
+  /** Limits or the disk have refused a message. */
   onRefused(error: ApiError): void;
 }
 

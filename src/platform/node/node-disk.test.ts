@@ -13,3 +13,19 @@ test('the error of a read names the file', { skip: process.platform === 'win32' 
     message: `EISDIR: illegal operation on a directory, read '${path}'`,
   });
 });
+
+test('the errors of writes and syncs name the file', {
+  skip: process.platform !== 'linux',
+}, async (t) => {
+  const path = '/dev/full';
+  const handle = await nodeDisk.open(path, 'r+');
+  t.after(() => handle.close());
+  const bytes = Buffer.alloc(1);
+  const named = { path, message: /^E[A-Z]+: .* '\/dev\/full'$/ };
+  await assert.rejects(handle.write(bytes, 0, 1, 0), named);
+  await assert.rejects(handle.writev([bytes, bytes], 0), named);
+  assert.throws(() => handle.writeNow?.(bytes, 0), named);
+  await assert.rejects(handle.datasync(), named);
+  await assert.rejects(handle.sync(), named);
+  await assert.rejects(handle.truncate(0), named);
+});

@@ -41,6 +41,9 @@ class NodeFileHandle implements FileHandle {
   private readonly handle: fs.promises.FileHandle;
   private readonly path: string;
   private readonly syncsPerWrite: 0 | 1;
+  private readonly fail = (error: unknown): never => {
+    throw withPath(error as NodeJS.ErrnoException, this.path);
+  };
 
   constructor(handle: fs.promises.FileHandle, path: string, syncsPerWrite: 0 | 1 = 0) {
     this.path = path;
@@ -62,7 +65,7 @@ class NodeFileHandle implements FileHandle {
     return new Promise((resolve, reject) => {
       fs.write(this.handle.fd, buffer, offset, length, position, (error, count) => {
         if (error === null) resolve(count);
-        else reject(error);
+        else reject(withPath(error, this.path));
       });
     });
   }
@@ -71,9 +74,13 @@ class NodeFileHandle implements FileHandle {
     const begin = performance.now();
     if (begin < promptWrites.fromMs) return 0;
     activity.syncs += this.syncsPerWrite;
-    const count = fs.writeSync(this.handle.fd, bytes, 0, bytes.length, position);
-    notePromptWrite(begin, performance.now());
-    return count;
+    try {
+      const count = fs.writeSync(this.handle.fd, bytes, 0, bytes.length, position);
+      notePromptWrite(begin, performance.now());
+      return count;
+    } catch (error) {
+      return this.fail(error);
+    }
   }
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<number> {
@@ -81,23 +88,23 @@ class NodeFileHandle implements FileHandle {
     return new Promise((resolve, reject) => {
       fs.writev(this.handle.fd, buffers, position, (error, count) => {
         if (error === null) resolve(count);
-        else reject(error);
+        else reject(withPath(error, this.path));
       });
     });
   }
 
   datasync(): Promise<void> {
     activity.syncs++;
-    return this.handle.datasync();
+    return this.handle.datasync().catch(this.fail);
   }
 
   sync(): Promise<void> {
     activity.syncs++;
-    return this.handle.sync();
+    return this.handle.sync().catch(this.fail);
   }
 
   truncate(length: number): Promise<void> {
-    return this.handle.truncate(length);
+    return this.handle.truncate(length).catch(this.fail);
   }
 
   async size(): Promise<number> {

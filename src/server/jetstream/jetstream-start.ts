@@ -157,6 +157,8 @@ export function syncsAlways(options: Options): boolean {
 
 /** Describes the guarantee of an acknowledgement. */
 function durabilityText(options: Options): string {
+  if (options.jetstream.durability === 'replicated' && sharesJetStream(options))
+    return 'acknowledged after sync (group commit), or earlier where "durability: replicated" applies';
   if (syncsAlways(options)) return 'acknowledged after sync (group commit)';
   const seconds = Number(options.jetstream.syncIntervalNs) / 1e9;
   return `acknowledged before sync, synced every ${seconds} s`;

@@ -50,6 +50,7 @@ export class Checkpoints {
   /** Batches below need not be kept once a batch says so. */
   base: number;
   error: string | undefined;
+  private errorCode: string | undefined;
   private readonly parts: CheckpointParts;
   private timer: Timer | undefined;
   private running: Promise<void> | undefined;
@@ -146,10 +147,13 @@ export class Checkpoints {
     await host.settled().catch(() => this.later(retryDelayMs));
   }
 
-  private failed(error: Error, batch: readonly JournaledFile[]): void {
+  private failed(error: NodeJS.ErrnoException, batch: readonly JournaledFile[]): void {
     const text = `a file cannot be synced: ${errorText(error)}`;
-    if (this.error !== text) this.parts.logger.error(`JetStream store: ${text}`);
+    // Each try may name another file.
+    if (this.error === undefined || this.errorCode !== error.code)
+      this.parts.logger.error(`JetStream store: ${text}`);
     this.error = text;
+    this.errorCode = error.code;
     for (const file of batch) this.parts.files.touch(file);
     if (isOutOfSpace(error)) this.later(retryDelayMs);
     else this.soon();

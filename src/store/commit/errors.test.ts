@@ -394,3 +394,21 @@ test('on a full disk the journal goes on where it ended, and files get what is t
     assert.deepEqual(world.journalFiles(), []);
     assert.equal(world.exists(journalDirectoryName), false);
   }));
+
+for (const [operation, text] of [
+  ['write', 'written'],
+  ['sync', 'synced'],
+] as const) {
+  test(`files that cannot be ${text} for the same reason are logged once`, () =>
+    each(async (world) => {
+      const committer = await world.open('always');
+      const writer = world.writer(committer);
+      world.platform.disk.fail(operation, 'EIO', { path: '.blk', times: Number.POSITIVE_INFINITY });
+      for (let n = 1; n <= 4; n++) {
+        writer.write(`a/${n}.blk`, 0, 'committed');
+        await writer.committed();
+        await world.sleep(6000);
+      }
+      assert.equal(world.log.filter((line) => line.includes(`cannot be ${text}`)).length, 1);
+    }));
+}

@@ -25,7 +25,7 @@ const retryDelayMs = 250;
 const writersMax = 2;
 
 export class Flusher {
-  error: Error | undefined;
+  error: NodeJS.ErrnoException | undefined;
   private readonly files: FileTable;
   private readonly timers: Timers;
   private readonly logger: Logger;
@@ -114,8 +114,9 @@ export class Flusher {
     this.error = undefined;
   }
 
-  private note(error: Error): void {
-    if (this.error?.message !== error.message) {
+  private note(error: NodeJS.ErrnoException): void {
+    // Each try may name another file.
+    if (this.error === undefined || this.error.code !== error.code) {
       this.logger.error(`JetStream store: a file cannot be written: ${errorText(error)}`);
     }
     this.error = error;

@@ -15,8 +15,8 @@ import type { PeerId } from '../../../raft/words.ts';
 import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RemovalReason } from '../../../store/stream-store.ts';
 import type { ApiError } from '../../errors/api-error.ts';
-import { apiError } from '../../errors/error-table.ts';
 import type { Stream } from '../../local/stream.ts';
+import { publishErrors, storeFailed } from '../../stream/publish-errors.ts';
 import { settledSoon } from '../../stream/settled-soon.ts';
 import type { StreamPart } from '../../stream/stream-context.ts';
 import type { CheckExchange } from '../check/check-exchange.ts';
@@ -60,9 +60,10 @@ const joinReadsMs = 2000;
 /** How long a read on a follower waits for entries that are already in its log. */
 const readWaitMs = 100;
 const diskRetryMs = 250;
-/** The shortest time between transfers of leadership when no member has capacity. */
+/** The shortest time between transfers of leadership when no member can store messages. */
 const transferEveryMs = 30_000;
-const noCapacityHere = apiError('JSInsufficientResources').errCode;
+/** The refusals that come from this server's limits or disk. */
+const localRefusals = [publishErrors.insufficient.errCode, storeFailed('').errCode];
 
 export class StreamReplica implements Replica, StateMachine {
   readonly stream: Stream;
@@ -369,11 +370,11 @@ export class StreamReplica implements Replica, StateMachine {
     if (!this.isEnding) this.parts.onLeader(false);
   }
 
-  /** Called when limits refuse a message. If they are this server's limits, another server may have capacity. */
+  /** Called when limits or the disk refuse a message. If the reason is on this server, another server may be able to store it. */
   onRefused({ errCode }: ApiError): void {
     const { clock, scheduler } = this.stream.host;
     const nowMs = clock.monotonicMs();
-    if (errCode !== noCapacityHere || nowMs - this.transferredMs < transferEveryMs) return;
+    if (!localRefusals.includes(errCode) || nowMs - this.transferredMs < transferEveryMs) return;
     this.transferredMs = nowMs;
     // The publisher is told first.
     scheduler.yieldThen(() => scheduler.endOfTurn(() => void this.group.stepDown()));

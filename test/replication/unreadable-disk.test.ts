@@ -182,3 +182,22 @@ for (const code of ['EIO', 'EROFS', 'ENOSPC']) {
     await assertCaughtUp(cluster, n1, stored);
   });
 }
+
+test('a consumer repeats a failed read four times a second, and delivers when it succeeds', async (t) => {
+  const { cluster, client } = await withStream();
+  await client.store('S.0', 'x');
+  const config = { durable_name: 'C', ack_policy: 'explicit' };
+  const made = await client.api('CONSUMER.CREATE.S.C', { stream_name: 'S', config });
+  const { store } = streamOn(cluster.node(made.cluster.leader));
+  const reads = t.mock.method(store, 'readNext', () => 'cold');
+  const loads = t.mock.method(store, 'warmNext', () => Promise.reject(new Error('EIO')));
+  const fetched = client.fetch('S', 'C', 1, 4000);
+  await cluster.sleep(2000);
+  assert.ok(
+    loads.mock.callCount() >= 7 && loads.mock.callCount() <= 10,
+    `${loads.mock.callCount()} reads`,
+  );
+  reads.mock.restore();
+  loads.mock.restore();
+  assert.equal((await fetched).length, 1);
+});

@@ -13,7 +13,16 @@ import type { LeaderContext, OrderGate } from './leader-context.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'stream' | 'settings' | 'state' | 'skipList' | 'count' | 'events' | 'hold' | 'changed' | 'closed'
+  | 'stream'
+  | 'settings'
+  | 'state'
+  | 'skipList'
+  | 'count'
+  | 'events'
+  | 'hold'
+  | 'changed'
+  | 'closed'
+  | 'steadyMs'
 >;
 type LeaderView = Pick<LeaderContext, 'features' | 'signalAfter'>;
 
@@ -35,6 +44,8 @@ export class MessageFinder {
   again = false;
   /** It has its consumer sequence, and was never sent. */
   isReleased = false;
+  /** When to read again after a failure, or 0. */
+  private retryAtMs = 0;
 
   constructor(consumer: ConsumerView, leader: LeaderView) {
     this.consumer = consumer;
@@ -42,6 +53,7 @@ export class MessageFinder {
   }
 
   next(): Found {
+    if (this.retryAtMs !== 0 && this.awaitsRetry()) return 'cold';
     const { state, settings } = this.consumer;
     this.isReleased = false;
     if (state.queue.size > 0) {
@@ -153,10 +165,18 @@ export class MessageFinder {
     const { consumer } = this;
     const release = consumer.hold();
     warming.then(release, () => {
-      this.leader.signalAfter(retryReadMs);
+      this.retryAtMs = consumer.steadyMs + retryReadMs;
       release();
     });
     return 'cold';
+  }
+
+  /** Many things wake a consumer, the end of its hold among them. None of them may repeat a failed read at once. */
+  private awaitsRetry(): boolean {
+    const restMs = Math.ceil(this.retryAtMs - this.consumer.steadyMs);
+    if (restMs > 0) this.leader.signalAfter(restMs);
+    else this.retryAtMs = 0;
+    return restMs > 0;
   }
 
   /** Moves past the new message that was found. */

@@ -175,7 +175,7 @@ for (const code of ['EIO', 'EROFS', 'ENOSPC']) {
       if (await client.store('S.0', payload).catch(() => 0)) stored++;
       else await cluster.sleep(500);
     }
-    assert.ok(stored >= 298, `${stored} were stored`);
+    assert.equal(stored, 299, 'only one message is refused');
     assert.notEqual(await cluster.leaderOf('S'), n1);
     assert.equal(logged(n1, /a file cannot be written: .*\d\.blk/).length, 1);
     n1.disk.clearFaults();

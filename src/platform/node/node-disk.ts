@@ -1,5 +1,6 @@
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
+import { fileErrorText } from '../../base/error-text.ts';
 import { activity } from '../activity.ts';
 import type { Disk, FileHandle } from '../disk.ts';
 import { hasDurableWrites, onceClosed, syncIfPossible } from '../files/disk-differences.ts';
@@ -31,9 +32,12 @@ function notePromptWrite(begin: number, end: number): void {
   promptWrites.pauseMs = Math.min(pauseMsMax, pauseMs * 4);
 }
 
-/** Node names the file only in the errors of calls that take a path. */
+/**
+ * Node names the file only in the errors of calls that take a path. The message stays as it is, because a failed write is
+ * reported to clients of all accounts, and the path has the name of a stream.
+ */
 function withPath(error: NodeJS.ErrnoException, path: string): NodeJS.ErrnoException {
-  return Object.assign(error, { path, message: `${error.message} '${path}'` });
+  return Object.assign(error, { path });
 }
 
 /** Reads and writes by callback: the promises of `fs` take twice the time on our side of the call. */
@@ -55,7 +59,7 @@ class NodeFileHandle implements FileHandle {
     return new Promise((resolve, reject) => {
       fs.read(this.handle.fd, buffer, offset, length, position, (error, count) => {
         if (error === null) resolve(count);
-        else reject(withPath(error, this.path));
+        else reject(Object.assign(error, { message: fileErrorText(withPath(error, this.path)) }));
       });
     });
   }

@@ -27,7 +27,7 @@
  * 8. the end of the committer
  */
 
-import { errorText } from '../../base/error-text.ts';
+import { fileErrorText } from '../../base/error-text.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
@@ -240,7 +240,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   get error(): string | undefined {
     const { writer, flusher, checkpoints } = this;
     if (writer.error !== undefined) return writer.error;
-    return flusher.error === undefined ? checkpoints.error : errorText(flusher.error);
+    return flusher.error === undefined ? checkpoints.error : fileErrorText(flusher.error);
   }
 
   // ---- batches ----

@@ -2,7 +2,7 @@
  * Writes a batch: large pieces to their files, the rest to the journal. Afterwards readers see all of it.
  */
 
-import { errorText } from '../../base/error-text.ts';
+import { fileErrorText } from '../../base/error-text.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { GatheredBatch } from './commit-batch.ts';
@@ -92,7 +92,7 @@ export class BatchWriter {
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       const isKnown = this.error !== undefined && this.errorCode === code;
-      this.error = `the journal cannot be written: ${errorText(error)}`;
+      this.error = `the journal cannot be written: ${fileErrorText(error)}`;
       this.errorCode = code;
       // Each try may name another segment.
       if (!isKnown) this.parts.logger.error(`JetStream store: ${this.error}`);

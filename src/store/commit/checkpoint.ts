@@ -4,7 +4,7 @@
  * interval; if the journal becomes large before that, it is enough that the files are written.
  */
 
-import { errorText } from '../../base/error-text.ts';
+import { fileErrorText } from '../../base/error-text.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
@@ -148,7 +148,7 @@ export class Checkpoints {
   }
 
   private failed(error: NodeJS.ErrnoException, batch: readonly JournaledFile[]): void {
-    const text = `a file cannot be synced: ${errorText(error)}`;
+    const text = `a file cannot be synced: ${fileErrorText(error)}`;
     // Each try may name another file.
     if (this.error === undefined || this.errorCode !== error.code)
       this.parts.logger.error(`JetStream store: ${text}`);

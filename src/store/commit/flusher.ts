@@ -5,7 +5,7 @@
  *
  * A write that failed is never tried again in the same turn of the event loop.
  */
-import { errorText } from '../../base/error-text.ts';
+import { fileErrorText } from '../../base/error-text.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { FileTable } from './file-table.ts';
@@ -117,7 +117,7 @@ export class Flusher {
   private note(error: NodeJS.ErrnoException): void {
     // Each try may name another file.
     if (this.error === undefined || this.error.code !== error.code) {
-      this.logger.error(`JetStream store: a file cannot be written: ${errorText(error)}`);
+      this.logger.error(`JetStream store: a file cannot be written: ${fileErrorText(error)}`);
     }
     this.error = error;
     if (isOutOfSpace(error)) this.onFull();

@@ -1,6 +1,7 @@
 /** What monitoring tells of a cluster: the meta group, the health of what runs here, and the Raft groups. */
 
 import { formatDuration } from '../../../base/duration.ts';
+import { fileErrorText } from '../../../base/error-text.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { ClusterContext } from '../cluster-context.ts';
@@ -62,7 +63,7 @@ export class ClusterStatus {
     const { meta, groups, self } = this.cluster;
     const { group } = meta;
     if (groups.error !== undefined)
-      return `JetStream meta layer write error: ${groups.error.message}`;
+      return `JetStream meta layer write error: ${fileErrorText(groups.error)}`;
     if (group.error !== undefined) return `JetStream meta layer apply error: ${group.error}`;
     if (group.isClosed) return 'JetStream meta layer is not running';
     if (meta.state === 'replaying') return 'JetStream is still recovering meta layer';

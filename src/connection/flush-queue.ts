@@ -16,7 +16,6 @@ const gatheredMax = 4 * 1024 * 1024;
 export class FlushQueue {
   readonly scheduler: Scheduler;
   private dirty: Outbound[] = [];
-  private spare: Outbound[] = [];
   private scheduled = false;
   private gathered = 0;
   private flushing = false;
@@ -60,19 +59,17 @@ export class FlushQueue {
     if (this.gathered > gatheredMax) this.flushAll();
   }
 
-  /** What a flush itself makes dirty is left for the next run: the two lists are both in use. */
+  /** What a flush itself makes dirty is left for the next run. */
   flushAll(): void {
     this.gathered = 0;
     if (this.flushing) return;
     this.flushing = true;
     const batch = this.dirty;
-    this.dirty = this.spare;
+    this.dirty = [];
     for (const outbound of batch) {
       outbound.dirty = false;
       outbound.flush();
     }
-    batch.length = 0;
-    this.spare = batch;
     this.flushing = false;
   }
 }

@@ -72,11 +72,11 @@ export class Effects {
   hardState: HardState | undefined;
   /** The leader's state takes the place of the log. */
   install: Snapshot | undefined;
-  readonly append: AppendEntry[] = [];
-  readonly atOnce: Outgoing[] = [];
+  append: AppendEntry[] = [];
+  atOnce: Outgoing[] = [];
   /** Sent when everything above, and the effects of all earlier calls, are durable. */
-  readonly onceStored: Outgoing[] = [];
-  readonly catchUp: CatchUpWork[] = [];
+  onceStored: Outgoing[] = [];
+  catchUp: CatchUpWork[] = [];
   /** The committed index to apply through, after the snapshot if one was installed. 0 if nothing new is committed. */
   applyThrough = 0;
   /**
@@ -87,14 +87,15 @@ export class Effects {
   /** It was the leader, was removed from the group, and has transferred leadership. It does nothing any more. */
   isRemoved = false;
 
+  /** Starts new lists, so the caller may keep the old ones. That also costs less than emptying them. */
   clear(): void {
     this.truncateTo = -1;
     this.hardState = undefined;
     this.install = undefined;
-    this.append.length = 0;
-    this.atOnce.length = 0;
-    this.onceStored.length = 0;
-    this.catchUp.length = 0;
+    this.append = [];
+    this.atOnce = [];
+    this.onceStored = [];
+    this.catchUp = [];
     this.applyThrough = 0;
     this.leads = undefined;
     this.isRemoved = false;

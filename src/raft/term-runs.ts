@@ -14,7 +14,7 @@ export class TermRuns {
   }
 
   get lastTerm(): number {
-    return this.terms.at(-1)!;
+    return this.terms[this.terms.length - 1]!;
   }
 
   /** The entry behind the last one. */

@@ -5,9 +5,13 @@
  */
 import { takeMemory } from '../base/reused-memory.ts';
 
+// Shared, because each message that the server itself publishes has a record of its own.
+const noBytes = Buffer.alloc(0);
+const noView = new DataView(new ArrayBuffer(0));
+
 export class InboundMsg {
-  buffer: Buffer = Buffer.alloc(0);
-  view: DataView = new DataView(new ArrayBuffer(0));
+  buffer: Buffer = noBytes;
+  view: DataView = noView;
   /** Where `buffer` lies in the arena, -1 outside. */
   base = -1;
   /** `buffer` was made for this one message: the first who asks may keep it. */

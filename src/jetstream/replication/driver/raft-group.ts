@@ -427,13 +427,10 @@ export class RaftGroup implements Sleeper {
   private carryOut(link: GroupLink, nowMs: number): void {
     const { core } = this;
     const { effects } = core;
-    const { leads, applyThrough } = effects;
+    const { leads, applyThrough, atOnce, onceStored, catchUp } = effects;
     const isChanged = this.knownMembers !== core.members || this.knownLeader !== core.leader;
     const request = this.early?.beginStep(this.knownMembers !== core.members);
     const isWritten = this.write(request !== undefined);
-    const atOnce = effects.atOnce.splice(0);
-    const onceStored = effects.onceStored.splice(0);
-    const catchUp = effects.catchUp.splice(0);
     effects.clear();
     this.knownLeader = core.leader;
     this.hadLeader ||= core.leader !== '';

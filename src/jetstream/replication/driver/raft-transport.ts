@@ -69,6 +69,27 @@ export function earlyRequestIn(reply: string): EarlyRequest | undefined {
   return last === earlySuffixes['beside a sync'] ? 'beside a sync' : undefined;
 }
 
+/** The parts of one of this server's reply subjects. */
+interface Address {
+  readonly subject: string;
+  readonly group: string;
+  readonly inbox: number;
+  readonly round: number | undefined;
+}
+
+function addressOf(subject: string): Address {
+  const plain = earlyRequestIn(subject) ? subject.slice(0, -1) : subject;
+  const [, , , number = '', catchUp = '0'] = plain.split('.');
+  const dash = number.indexOf('-');
+  const round = dash < 0 ? undefined : countOf(Number(number.slice(dash + 1)));
+  return {
+    subject,
+    group: dash < 0 ? number : number.slice(0, dash),
+    inbox: Number(catchUp),
+    round,
+  };
+}
+
 export class SubjectTransport implements RaftTransport {
   private readonly client: InternalClient;
   private readonly inbox: string;
@@ -88,21 +109,20 @@ export class SubjectTransport implements RaftTransport {
   }
 
   private on(subject: string, decode: (bytes: Buffer) => RaftMessage): void {
+    // The responses of a busy group come in a row.
+    let last = addressOf('');
     this.subscribe(subject, decode, (heard) => {
-      const [, , , number = '', catchUp = '0'] = (
-        earlyRequestIn(heard) ? heard.slice(0, -1) : heard
-      ).split('.');
-      const dash = number.indexOf('-');
-      if (dash < 0) return { receive: this.groups.get(number), inbox: Number(catchUp) };
-      const round = countOf(Number(number.slice(dash + 1)));
-      return { receive: this.groups.get(number.slice(0, dash)), inbox: Number(catchUp), round };
+      if (heard !== last.subject) last = addressOf(heard);
+      return { receive: this.groups.get(last.group), inbox: last.inbox, round: last.round };
     });
   }
 
   private subscribe(
     subject: string,
     decode: (bytes: Buffer) => RaftMessage,
-    receiverOf: (heard: string) => { receive: Receive | undefined; inbox: number; round?: number },
+    receiverOf: (
+      heard: string,
+    ) => { receive: Receive | undefined } & Pick<Incoming, 'inbox' | 'round'>,
   ): Subscription {
     return this.client.subscribe(
       subject,

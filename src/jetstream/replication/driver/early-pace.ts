@@ -6,16 +6,19 @@
  * default.
  */
 import type { Timer } from '../../../platform/clock.ts';
+import type { AppendEntry } from '../../../raft/append-entry.ts';
 import type { EarlyRequest } from '../../../raft/effects.ts';
 import type { EarlyMemberParts } from './early-member.ts';
 
 const patienceMs = 3;
 const awayMs = 250;
+/** Beside a sync, a larger entry is not confirmed early: writing it twice costs more than the chance to be first saves. */
+const besideBytesMax = 16 << 10;
 
 type PaceParts = Omit<EarlyMemberParts, 'writes' | 'isAllowed' | 'send'>;
 
 export class EarlyPace {
-  request: EarlyRequest | undefined = 'beside a sync';
+  private request: EarlyRequest | undefined = 'beside a sync';
   private readonly parts: PaceParts;
   private readonly isAble: () => boolean;
   /** The last index that was tested. */
@@ -27,6 +30,11 @@ export class EarlyPace {
   constructor(parts: PaceParts, isAble: () => boolean) {
     this.parts = parts;
     this.isAble = isAble;
+  }
+
+  requestFor({ entries }: AppendEntry): EarlyRequest | undefined {
+    const isLarge = entries.end - entries.start > besideBytesMax;
+    return isLarge && !this.needsNoSync ? undefined : this.request;
   }
 
   private get needsNoSync(): boolean {

@@ -46,6 +46,8 @@ export interface ConsumerOptions {
 
 /** The number of consumers that are stopped in one piece of work. */
 const pieceConsumers = 64;
+/** Among more consumers than this, one is almost always led by this server. */
+const inspectedMax = 8;
 
 export class StreamConsumers implements StreamPart {
   private readonly stream: StreamContext;
@@ -101,6 +103,14 @@ export class StreamConsumers implements StreamPart {
       if (consumer.replica !== undefined && !consumer.isLeader) continue;
       consumer.count.recount().catch((error) => consumer.complain(error));
     }
+  }
+
+  /** False only if all consumers are known to be led by other servers. */
+  get mayDeliverHere(): boolean {
+    if (this.all.size > inspectedMax || this.making.size > 0) return true;
+    for (const { replica, isLeader } of this.all)
+      if (replica === undefined || isLeader) return true;
+    return false;
   }
 
   get size(): number {

@@ -103,8 +103,9 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private scheduled = false;
   private underWay = false;
   private batchBytes = 0;
-  /** The number of network reads when the last batch was formed. */
+  /** The number of network reads when the last batch was formed, plus those that were ignored since. */
   private readsBefore = 0;
+  private ignoredRead = 0;
 
   constructor(parts: BatchCommitterParts) {
     this.mode = parts.mode;
@@ -272,6 +273,12 @@ export class BatchCommitter implements Committer, CheckpointHost {
     const before = this.readsBefore;
     this.readsBefore = this.scheduler.reads?.() ?? 0;
     return this.readsBefore - before === 1;
+  }
+
+  ignoreRead(): void {
+    const read = this.scheduler.reads?.() ?? 0;
+    if (read !== this.ignoredRead) this.readsBefore++;
+    this.ignoredRead = read;
   }
 
   private form(): void {

@@ -12,7 +12,7 @@ import { errorText } from '../../../base/error-text.ts';
 import { InvariantError, invariant } from '../../../base/invariant.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../../platform/clock.ts';
 import type { Logger } from '../../../platform/logger.ts';
-import { encodeAppendEntry } from '../../../raft/append-entry.ts';
+import { type AppendEntry, encodeAppendEntry } from '../../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../../raft/effects.ts';
 import { EntryList, entryTypes } from '../../../raft/entry-list.ts';
 import type { PeerState } from '../../../raft/peer-state.ts';
@@ -24,6 +24,7 @@ import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts'
 import type { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
 import type { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import { Condition } from '../../context/condition.ts';
+import { ApplyPace } from './apply-pace.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
@@ -121,6 +122,7 @@ export class RaftGroup implements Sleeper {
   /** The leader that was found to contradict this member. */
   private contradicted: PeerId | undefined;
   private readonly pace: CommitPace;
+  private readonly applyPace: ApplyPace;
   private readonly early: EarlyMember | undefined;
   /** The start found that it had confirmed entries before a sync, and could not get them back. */
   private lacksEarlyEntries: boolean;
@@ -168,6 +170,7 @@ export class RaftGroup implements Sleeper {
       },
       machine,
     );
+    this.applyPace = new ApplyPace(host, this.queue);
     this.snapshots = new GroupSnapshots({
       core: this.core,
       files,
@@ -285,6 +288,7 @@ export class RaftGroup implements Sleeper {
     const incoming = this.host.writes.isOverrun ? withoutEntries(heard) : heard;
     if (incoming === undefined) return;
     const isEntry = incoming.message.kind === 'appendEntry';
+    if (incoming.message.kind === 'appendEntryResponse') this.host.writes.committer.ignoreRead?.();
     this.act((core, nowMs) => {
       if (isEntry && nowMs - this.lastContactMs > currentMs)
         this.currentSinceMs = Number.POSITIVE_INFINITY;
@@ -427,7 +431,7 @@ export class RaftGroup implements Sleeper {
   private carryOut(link: GroupLink, nowMs: number): void {
     const { core } = this;
     const { effects } = core;
-    const { leads, applyThrough, atOnce, onceStored, catchUp } = effects;
+    const { leads, applyThrough, append, atOnce, onceStored, catchUp } = effects;
     const isChanged = this.knownMembers !== core.members || this.knownLeader !== core.leader;
     const request = this.early?.beginStep(this.knownMembers !== core.members);
     const isWritten = this.write(request !== undefined);
@@ -442,12 +446,18 @@ export class RaftGroup implements Sleeper {
     if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
     else this.host.alarms.set(this);
     if (leads !== undefined) this.setLeads(leads);
-    if (applyThrough > 0) this.queue.applyThrough(applyThrough);
+    if (applyThrough > 0) this.onCommitted(applyThrough, append[0]);
     if (this.lacksEarlyEntries && !core.isInDoubt) this.onDoubtEnded();
     if (isChanged) this.machine.onChange?.();
     this.early?.onStep();
     this.machine.onStep?.();
     this.changes.notify();
+  }
+
+  private onCommitted(index: number, arrived: AppendEntry | undefined): void {
+    const isSteady = arrived !== undefined && this.core.role === 'follower' && this.core.isLevel;
+    if (isSteady && this.machine.mayLag?.() === true) this.applyPace.soon(index, arrived);
+    else this.applyPace.now(index);
   }
 
   private get hasUnstored(): boolean {
@@ -585,6 +595,7 @@ export class RaftGroup implements Sleeper {
   /** Transfers leadership, and leaves the files as nats-server would. The committer makes them durable when it closes. */
   async close(): Promise<void> {
     if (this.isClosed) return;
+    this.applyPace.flush();
     this.stopRetries();
     await this.abstain('closing');
     await this.snapshots.take();
@@ -619,6 +630,7 @@ export class RaftGroup implements Sleeper {
   private cease(): void {
     const hadEra = this.early?.mark !== undefined;
     this.stopRetries();
+    this.applyPace.cancel();
     this.early?.close();
     if (hadEra) this.saveMarks();
     this.setLeads(false);

@@ -8,6 +8,8 @@ export interface StateMachine {
    * covers.
    */
   apply(entry: AppendEntry): void | Promise<void>;
+  /** Whether nothing on this follower waits for entries, so that they may be applied a few milliseconds later (apply-pace.ts). */
+  mayLag?(): boolean;
   /** Everything that was applied so far, for a snapshot. Undefined: not at this index. */
   encodeState(): Buffer | undefined | Promise<Buffer | undefined>;
   /** Encodes the state from before the first log entry; from now on only the log changes it. Undefined if there is none. */

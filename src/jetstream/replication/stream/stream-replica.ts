@@ -238,6 +238,10 @@ export class StreamReplica implements Replica, StateMachine {
       : waiting.then(() => this.onApplied(index));
   }
 
+  mayLag(): boolean {
+    return !this.isEnding && this.reads.length === 0 && !this.stream.consumers.mayDeliverHere;
+  }
+
   applyCheck(entry: Buffer, index: number): Promise<void> | undefined {
     return this.checks.member.apply(entry, index);
   }

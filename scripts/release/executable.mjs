@@ -17,20 +17,37 @@ function programFiles() {
   );
 }
 
+/**
+ * With these flags V8 uses its quick optimizer sooner, and its expensive one only for the hottest code. A server that gets load
+ * right after its start then spends less time on compiling (docs/PERFORMANCE.md). They were measured only with Linux's Node.
+ */
+const v8Flags = {
+  linux: [
+    '--invocation-count-for-maglev=100',
+    '--minimum-invocations-after-ic-update=100',
+    '--invocation-count-for-turbofan=30000',
+  ],
+};
+
+const systemOf = (platform) => platform.split('-')[0];
+
 /** The same version of Node must write it that will read it. */
-function buildBlob(version, files) {
+function buildBlob(platform, files) {
   const cwd = scratchFolder();
   const assets = Object.fromEntries(files.map((path) => [basename(path), path]));
   const config = {
     main: 'launch.cjs',
     output: 'blob',
     disableExperimentalSEAWarning: true,
+    execArgv: v8Flags[systemOf(platform)],
     assets,
   };
   // The blob has the path of the main script.
   copyFileSync(join(root, 'bin', config.main), join(cwd, config.main));
   writeFileSync(join(cwd, 'sea.json'), JSON.stringify(config));
-  output(runtimeOf(hostPlatform, version), ['--experimental-sea-config', 'sea.json'], { cwd });
+  output(runtimeOf(hostPlatform, versionOf(platform)), ['--experimental-sea-config', 'sea.json'], {
+    cwd,
+  });
   return readFileSync(join(cwd, config.output));
 }
 
@@ -107,7 +124,7 @@ async function makeCaches(path) {
 export async function buildExecutable(platform, path) {
   const node = runtimeOf(platform);
   const write = (to, files) =>
-    writers[platform.split('-')[0]](to, readFileSync(node), buildBlob(versionOf(platform), files));
+    writers[systemOf(platform)](to, readFileSync(node), buildBlob(platform, files));
   const files = programFiles();
   if (platform === hostPlatform) {
     const first = join(scratchFolder(), basename(path));

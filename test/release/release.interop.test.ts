@@ -37,6 +37,13 @@ describe('the executable', () => {
     assert.deepEqual(cachesAfter({ NODE_OPTIONS: '--max-old-space-size=500' }), ['tnatsd']);
   });
 
+  test('runs V8 with its own flags', (t) => {
+    const file = join(temporaryFolder(t), 'ask.cjs');
+    writeFileSync(file, 'console.log(process.execArgv.join())');
+    const env = { NODE_OPTIONS: `--require ${file}` };
+    assert.match(run([executable, '-v'], { env }), /--invocation-count-for-turbofan=30000/);
+  });
+
   test('starts the demo, however it is called', checkDemo);
 
   test('knows time zones and Unicode, whatever the language of its user', (t) => {

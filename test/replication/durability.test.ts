@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { MessageCompressor } from '../../src/jetstream/replication/stream/stream-op.ts';
 import { RaftCore } from '../../src/raft/raft-core.ts';
 import { earlyLimits } from '../../src/store/raft/early-log.ts';
 import { GroupFiles } from '../../src/store/raft/group-files.ts';
@@ -195,6 +196,26 @@ test('without one member the group is as fast as by default, and it falls back o
   away.pause();
   const byDefault = await world.publish(41);
   assert.ok(ms >= syncMs && ms < byDefault + 1, `${ms} and ${byDefault} ms`);
+});
+
+test('a large message is confirmed early, but is not written twice while the group syncs', async (t) => {
+  const world = await World.start();
+  const bytes = earlyLimits.besideSyncBytesMax + 1;
+  t.mock.method(MessageCompressor.prototype, 'wants', () => false);
+  assert.ok((await world.publish(5, bytes)) < syncMs / 2);
+  const [away, other] = world.followers as [SimJsNode, SimJsNode];
+  away.pause();
+  await world.publish(1);
+  const mocks = [world.leader, other].map((node) => t.mock.method(earlyOf(node).log, 'add').mock);
+  await world.publish(2, bytes);
+  await world.publish(1);
+  for (const mock of mocks) assert.equal(mock.callCount(), 1);
+  away.resume();
+  await world.untilEarly();
+  // The early logs now have a gap where the large messages were.
+  await Promise.all(world.cluster.nodes.map((node) => node.kill()));
+  assert.deepEqual(await world.start(world.followers), [false, false]);
+  assert.deepEqual(await world.lost(), []);
 });
 
 test('a disk that stops syncing stops early confirmations', async () => {

@@ -8,12 +8,11 @@
 import type { Timer } from '../../../platform/clock.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import type { EarlyRequest } from '../../../raft/effects.ts';
+import { earlyLimits } from '../../../store/raft/early-log.ts';
 import type { EarlyMemberParts } from './early-member.ts';
 
 const patienceMs = 3;
 const awayMs = 250;
-/** Beside a sync, a larger entry is not confirmed early: writing it twice costs more than the chance to be first saves. */
-const besideBytesMax = 16 << 10;
 
 type PaceParts = Omit<EarlyMemberParts, 'writes' | 'isAllowed' | 'send'>;
 
@@ -33,7 +32,7 @@ export class EarlyPace {
   }
 
   requestFor({ entries }: AppendEntry): EarlyRequest | undefined {
-    const isLarge = entries.end - entries.start > besideBytesMax;
+    const isLarge = entries.end - entries.start > earlyLimits.besideSyncBytesMax;
     return isLarge && !this.needsNoSync ? undefined : this.request;
   }
 

@@ -288,6 +288,12 @@ export class RaftCore {
     this.askAgainMs = this.state.electionMs;
   }
 
+  /** All peers have the new group, so its preferred leader need not give them more time. */
+  onPeersReady(nowMs: number): void {
+    const { state } = this;
+    if (this.advance(nowMs) && state.isPreferred && state.term === 0) onElectionTimeout(state);
+  }
+
   /** Shortens the wait for an election to less than a second, unless a leader is known. */
   campaignSoon(nowMs: number): void {
     if (this.advance(nowMs) && this.state.leader === '') this.state.campaignSoon();

@@ -1,9 +1,14 @@
 /** How many append entries a load costs, and that their memory can be used again. In simulated time. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { snapshotLimits } from '../../src/jetstream/replication/driver/group-snapshots.ts';
+import { raftTimes } from '../../src/raft/rules.ts';
+import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer } from './meta-steps.ts';
+import { streamOf } from './reconcile-world.ts';
 import { create, lead, messagesOf } from './stream-works.ts';
 
 async function start(more: object = {}) {
@@ -45,6 +50,73 @@ test('the next entry of a slow writer tells followers of the commit, and a heart
   assert.ok(mock.callCount() < 120, `${mock.callCount()} messages for 100 entries`);
   await cluster.sleep(eachMs + 4);
   assert.equal(follower.store.state().msgs, stream.store.state().msgs);
+});
+
+/** Publishes one message after the other, and resolves with how many committed entries a member had not applied at most. */
+async function highestLag(client: JsClient, node: SimJsNode, body: Buffer | string = '') {
+  const { group } = streamOf(node, 'S')!.replica!;
+  let highest = 0;
+  for (let i = 0; i < 100; i++) {
+    await client.store('S.x', body);
+    highest = Math.max(highest, group.core.commitIndex - group.applied);
+  }
+  return highest;
+}
+
+/** With these syncs, the commit of each message reaches the followers with the next one. */
+async function startBusy(more: object = {}) {
+  const started = await start(more);
+  const { cluster, leader } = started;
+  for (const node of cluster.nodes) node.disk.costMs = { read: 0, sync: 2 };
+  await cluster.sleep(1000);
+  return { ...started, follower: cluster.others(leader)[0]! };
+}
+
+test('a busy follower applies small entries together, within 10 ms, and large ones at once', async () => {
+  const { client, follower } = await startBusy();
+  const lag = await highestLag(client, follower);
+  assert.ok(lag >= 2 && lag <= 5, `${lag} entries of at least 2 ms each`);
+  assert.equal(await highestLag(client, follower, randomBytes(40_000)), 0);
+});
+
+test('a follower that leads a consumer applies each entry at once', async () => {
+  const { cluster, client, leader, follower } = await startBusy();
+  await addConsumer(client, 'S', 'C');
+  await cluster.until('the follower leads the consumer', async () => {
+    if ((await cluster.leaderOf('S', 'C')) === follower) return true;
+    const placement = { preferred: follower.name };
+    await client.tryApi('CONSUMER.LEADER.STEPDOWN.S.C', { placement });
+    return false;
+  });
+  assert.equal(await highestLag(client, follower), 0);
+  assert.ok((await highestLag(client, cluster.others(leader)[1]!)) > 0);
+});
+
+test('a read on a busy follower waits only for the next commit', async () => {
+  const { client, follower } = await startBusy();
+  const replica = streamOf(follower, 'S')!.replica!;
+  const publishing = highestLag(client, follower);
+  const { core } = replica.group;
+  for (let i = 0; i < 20; i++) {
+    await replica.group.changes.until(() => replica.isBehindLog, 100);
+    const { lastIndex } = core;
+    await replica.caughtUp();
+    assert.equal(replica.group.applied, lastIndex);
+  }
+  await publishing;
+});
+
+test('a new group elects its leader as soon as all members have it, and waits for a late one', async () => {
+  const { cluster, client, leader } = await start();
+  const electionMs = async (name: string) => {
+    const beganMs = cluster.time.nowMs();
+    await addConsumer(client, 'S', name);
+    return cluster.time.nowMs() - beganMs;
+  };
+  for (const node of cluster.nodes) node.disk.costMs = { read: 0, sync: 0.1 };
+  for (const name of ['A', 'B', 'C']) assert.ok((await electionMs(name)) < raftTimes.preferred);
+  cluster.others(leader)[0]!.disk.costMs = { read: 0, sync: 100 };
+  for (const name of ['D', 'E', 'F']) assert.ok((await electionMs(name)) >= raftTimes.preferred);
 });
 
 test('a lone message waits for nobody, also after a crowd', async () => {

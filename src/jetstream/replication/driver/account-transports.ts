@@ -37,6 +37,7 @@ class AccountTransport implements RaftTransport {
     return {
       send: (outgoing) => link.send(outgoing),
       forward: (op) => link.forward(op),
+      whenJoined: (members, callback) => link.whenJoined?.(members, callback),
       lead: (leads) => {
         isLeading = leads;
         link.lead(leads);

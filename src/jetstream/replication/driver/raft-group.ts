@@ -32,6 +32,7 @@ import type { CopySources } from './copy-sources.ts';
 import { DiskRetries } from './disk-retries.ts';
 import type { EarlyDurability } from './early-durability.ts';
 import { EarlyMember } from './early-member.ts';
+import { campaignIfPreferred } from './first-campaign.ts';
 import { FormerLog } from './former-log.ts';
 import type { GroupBudgets } from './group-budgets.ts';
 import type { RaftGroupRules } from './group-rules.ts';
@@ -220,10 +221,9 @@ export class RaftGroup implements Sleeper {
       receive: (incoming) => this.receive(incoming),
       onForwarded: (op) => machine.onForwarded?.(op),
     });
-    this.act((core, nowMs) => {
-      const isFirst = rules.isNew && rules.isPreferred === true && core.term === 0;
-      if (isFirst) core.campaignFirst(nowMs);
-    });
+    // The first step carries out what the core was restored with.
+    this.act(() => {});
+    campaignIfPreferred(this, rules, this.link, host.scheduler);
     this.onApplied(this.applied);
   }
 

@@ -35,6 +35,7 @@ import {
 } from '../../../raft/messages.ts';
 import { RaftFormatError } from '../../../raft/words.ts';
 import { type Subscription, scopes } from '../../../subject/subscription.ts';
+import { AwaitedSubscribers } from './awaited-subscribers.ts';
 
 export interface GroupLink {
   send(outgoing: Outgoing): void;
@@ -42,6 +43,8 @@ export interface GroupLink {
   forward(op: Buffer): void;
   /** Sets whether it receives forwarded ops. */
   lead(leads: boolean): void;
+  /** Calls back when this many members, including this one, have joined. The callback must not send anything. */
+  whenJoined?(members: number, callback: () => void): void;
   close(): void;
 }
 
@@ -94,10 +97,12 @@ export class SubjectTransport implements RaftTransport {
   private readonly client: InternalClient;
   private readonly inbox: string;
   private readonly groups = new Map<string, Receive>();
+  private readonly awaited: AwaitedSubscribers;
   private joined = 0;
 
   constructor(client: InternalClient, random: Random) {
     this.client = client;
+    this.awaited = new AwaitedSubscribers(client.account.sublist);
     this.inbox = random.bytes(6).toString('base64url');
     this.on(`$NRG.R.${this.inbox}.*`, (bytes) =>
       bytes.length === voteResponseBytes
@@ -156,7 +161,9 @@ export class SubjectTransport implements RaftTransport {
       lead,
       forward: (op) => client.publishForRaft(`$NRG.P.${group}`, op),
       send: (outgoing) => this.send(group, number, outgoing),
+      whenJoined: (members, callback) => this.awaited.add(`$NRG.AE.${group}`, members, callback),
       close: () => {
+        this.awaited.remove(`$NRG.AE.${group}`);
         lead(false);
         groups.delete(number);
         for (const sub of subs) client.unsubscribe(sub);

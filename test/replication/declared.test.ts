@@ -41,7 +41,8 @@ test('/healthz waits for the first try', async () => {
   for (const other of cluster.others(node)) other.disk.latencyMs = 100;
   await node.start();
   const seen = new Set<string>();
-  await cluster.until('health', async () => seen.add(await healthOf(cluster, node)).has('ok'));
+  const isHealthy = async () => seen.add(await healthOf(cluster, node)).has('ok');
+  await cluster.until('health', isHealthy, undefined, 1);
   assert.ok(seen.has('JetStream is creating the declared streams'), [...seen].join());
   assert.ok((await cluster.client().api('STREAM.INFO.S')).config);
 });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import { test } from 'node:test';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import {
   deletedCheckMs,
   deletedKeptMs,
@@ -153,6 +154,9 @@ test('a stream that was moved away and then deleted is kept', async () => {
   const putBack = await copyOf(cluster, node, '/data');
   await node.start();
   await cluster.leaderOf('S');
+  // The server answers for its stream before the meta leader has heard that it is back.
+  const { self } = clusterOf(node.jetstream)!;
+  await cluster.until('its report', () => !clusterOf(leader.jetstream)!.peers.isOffline(self));
   await client.api('STREAM.UPDATE.S', { name: 'S', ...onlyOn(leader) });
   await cluster.until('the move', () => !metaOf(leader).applied.stream('A', 'S')?.group.desired);
   await deleteEverywhere(cluster);

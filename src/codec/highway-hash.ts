@@ -38,7 +38,7 @@ export class HighwayKey {
 /** Length word, sequence, time, subject length, checksum. */
 export const recordBytesMin = 30;
 export const checksumBytes = 8;
-const subjectLengthAt = 20;
+export const subjectLengthAt = 20;
 const subjectAt = 22;
 
 const instance = instantiateHighway();

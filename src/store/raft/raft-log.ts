@@ -8,7 +8,7 @@
 
 import { invariant } from '../../base/invariant.ts';
 import { giveBackMemory, type Lease } from '../../base/reused-memory.ts';
-import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
+import { checkRecord, HighwayKey, subjectLengthAt } from '../../codec/highway-hash.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { CommitFile } from '../committer.ts';
 import { keepDamaged } from '../file/quarantine.ts';
@@ -278,6 +278,8 @@ function notThere(error: NodeJS.ErrnoException): number {
 
 function isEntryAt(key: HighwayKey, bytes: Buffer, at: number, view = viewOf(bytes)): boolean {
   if (!plausibleAt(view, at, bytes.length)) return false;
+  // The checksum does not cover the length of the subject, which is empty in a log.
+  if (view.getUint16(at + subjectLengthAt, true) !== 0) return false;
   return checkRecord(key, bytes, at, sizeAt(view, at));
 }
 

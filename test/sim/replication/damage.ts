@@ -1,4 +1,6 @@
 /** The storage faults that a cluster is to survive on one server: which files there are, and what can happen to them. */
+import { subjectLengthAt } from '../../../src/codec/highway-hash.ts';
+import { plausibleAt, sizeAt, viewOf } from '../../../src/store/file/record.ts';
 import { kindOfPath, patternOf, type StoreFileKind } from '../../../src/store/store-files.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { simStoreDir } from '../../replication/harness/sim-js-node.ts';
@@ -64,6 +66,30 @@ export function filesOfKind(node: SimJsNode, kind: StoreFileKind): string[] {
   return filesOf(node).filter((path) => kindOfPath(path) === kind && isUsed(path));
 }
 
+/** The positions of the two lengths in each record of an unencrypted block that nats-server's checksum leaves out. */
+export function uncheckedLengths(block: Buffer): { subject: number; header?: number }[] {
+  const view = viewOf(block);
+  const found = [];
+  for (let at = 0; plausibleAt(view, at, block.length); at += sizeAt(view, at)) {
+    const subject = at + subjectLengthAt;
+    const header = subject + 2 + view.getUint16(subject, true);
+    found.push(block[at + 3]! >= 0x80 ? { subject, header } : { subject });
+  }
+  return found;
+}
+
+/**
+ * A server has to find these flips by itself. It cannot find a small change of an unchecked length (docs/SAFETY.md), so those
+ * have a test of their own, test/replication/unchecked-lengths.test.ts.
+ */
+function drawBit(disk: SimJsNode['disk'], path: string, bytes: number): number {
+  const lengths = damageable.block.test(path) ? uncheckedLengths(disk.readFileSync(path)) : [];
+  for (;;) {
+    const bit = disk.random.below(8 * bytes);
+    if (!lengths.some(({ subject, header }) => (header ?? subject) === bit >> 3)) return bit;
+  }
+}
+
 /** The server is down. A file that `older` does not have yet is missing in that copy. */
 export function damageFile(
   { disk }: SimJsNode,
@@ -73,7 +99,7 @@ export function damageFile(
 ): void {
   const usedBytes = usedBytesOf(disk.readFileSync(path));
   const before = older.get(path);
-  if (damage === 'bit flip') disk.flipBit(path, disk.random.below(8 * usedBytes));
+  if (damage === 'bit flip') disk.flipBit(path, drawBit(disk, path, usedBytes));
   else if (damage === 'truncated') disk.cutFile(path, disk.random.below(usedBytes));
   else if (damage === 'emptied') disk.cutFile(path, 0);
   else if (damage === 'older copy' && before !== undefined) disk.writeFileSync(path, before);
@@ -88,7 +114,7 @@ export function flipBit({ disk }: SimJsNode, kind: keyof typeof damageable): str
     .filter((path) => damageable[kind].test(path) && sizeOf(path) > 0);
   if (paths.length === 0) return undefined;
   const path = disk.random.pick(paths);
-  const bit = disk.random.below(8 * sizeOf(path));
+  const bit = drawBit(disk, path, sizeOf(path));
   disk.flipBit(path, bit);
   return `byte ${bit >> 3} of ${sizeOf(path)} in ${path}`;
 }

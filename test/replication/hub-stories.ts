@@ -84,6 +84,22 @@ export async function untilStored(
   );
 }
 
+/** nats-server confirms a consumer before other servers know of its subscription. An invalid pull shows when they do. */
+async function untilReachable(
+  cluster: JsCluster,
+  client: JsClient,
+  consumer: string,
+): Promise<void> {
+  await cluster.until(`the subscription of ${consumer}`, async () => {
+    const [status] = await client.requestMany(
+      `$JS.API.CONSUMER.MSG.NEXT.${consumer}`,
+      '{',
+      () => true,
+    );
+    return status?.header?.startsWith('NATS/1.0 400');
+  });
+}
+
 /** The leaf nodes are down. `place`: the name of their cluster. */
 export async function playExtension(
   cluster: JsCluster,
@@ -108,7 +124,9 @@ export async function playExtension(
   assert.deepEqual((await atEdge.api('STREAM.NAMES')).streams, ['HUB', 'NEAR', 'PLACED']);
   assert.equal(await untilStored(cluster, atHub, 'NEAR', 'from the hub'), 1);
   assert.equal(await untilStored(cluster, atEdge, 'HUB', 'from the edge'), 1);
-  await addConsumer(atHub, 'NEAR', 'C');
+  const { leader } = (await addConsumer(atHub, 'NEAR', 'C')).cluster;
+  if (leafs.some((node) => node.name === leader && 'kind' in node && node.kind === 'nats-server'))
+    await untilReachable(cluster, atEdge, 'NEAR.C');
   const [first] = await atEdge.fetch('NEAR', 'C', 1, 10_000);
   assert.equal(first?.payload.toString(), 'from the hub');
   assert.ok(await atEdge.ack(first));

@@ -91,7 +91,7 @@ export class Membership {
   /** Where `peer` was taken out for good, as far as this still knows; else 0. */
   removedAt(peer: PeerId): number {
     const last = this.known.findLast((one) => one.changed === peer);
-    return last === undefined || last.peers.includes(peer) ? 0 : last.index;
+    return last === undefined || last.peers.includes(peer) || this.has(peer) ? 0 : last.index;
   }
 
   /** What held at `index`, for a snapshot. */

@@ -37,7 +37,7 @@ import type { Progress } from './leadership.ts';
 import type { PeerState } from './peer-state.ts';
 import { RaftState, type Randomness, type RestoredGroup, type Role } from './raft-state.ts';
 import { beginRound, isRoundConfirmed, noteRound } from './read-rounds.ts';
-import { endRescue, evictPeers, rescueQuorum } from './rescue.ts';
+import { type Eviction, endRescue, evictPeers, rescueQuorum } from './rescue.ts';
 import { followAtRest, hearAtRest, isDueAtRest, type Rest, skipHeartbeat } from './rest.ts';
 import { type RaftRules, raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
@@ -361,8 +361,8 @@ export class RaftCore {
   }
 
   /** Returns the peers that were removed. See rescue.ts. */
-  evict(peers: readonly PeerId[], nowMs: number): PeerId[] {
-    return this.advance(nowMs) ? evictPeers(this.state, peers) : [];
+  evict(eviction: Eviction, nowMs: number): PeerId[] {
+    return this.advance(nowMs) ? evictPeers(this.state, eviction) : [];
   }
 
   /** Returns an error if it is not possible. See rescue.ts. */

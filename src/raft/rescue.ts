@@ -6,14 +6,26 @@ import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
-/** Takes members out without the log, unless the others could elect a leader that this member does not hear. */
-export function evictPeers(state: RaftState, removed: readonly PeerId[]): PeerId[] {
+export interface Eviction {
+  readonly removed: readonly PeerId[];
+  /** The remaining peers that are known to have the data. */
+  readonly holders: readonly PeerId[];
+}
+
+/**
+ * Takes members out without the log, unless the others could elect a leader that this member does not hear. If the only peer
+ * with the data had just left the group, it takes the place of all members, and the others wait for it.
+ */
+export function evictPeers(state: RaftState, { removed, holders }: Eviction): PeerId[] {
   const { members, self, rules, leader } = state;
-  if (!rules.isManaged || leader !== '' || !members.has(self)) return [];
+  if (!rules.isManaged || leader !== '') return [];
   const others = members.current.peers.filter((peer) => peer !== self);
   const gone = others.filter((peer) => removed.includes(peer));
   if (gone.length === 0 || others.length - gone.length >= members.majority) return [];
-  members.evict(gone);
+  if (members.has(self) && holders.some((peer) => members.has(peer))) members.evict(gone);
+  else if (holders.length === 1 && holders[0] === self)
+    members.restart({ ...members.current, size: 1, peers: [self] }, state.log.baseIndex);
+  else return [];
   for (const peer of gone) state.votes.delete(peer);
   state.campaignSoon();
   return gone;

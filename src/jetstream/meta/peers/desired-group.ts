@@ -5,7 +5,7 @@
 import type { AssignedGroup, Assignment, DesiredGroup } from '../group/assignment.ts';
 import { isReplicated } from '../group/assignment.ts';
 import { holdersOf, type Peers, union, without } from '../place/peer-sets.ts';
-import { newGroupName, type Planner } from '../place/place-group.ts';
+import { newGroupName, type Planner, presentFirst } from '../place/place-group.ts';
 
 export type ChangingGroup = AssignedGroup & { readonly desired: DesiredGroup };
 
@@ -45,25 +45,39 @@ export function namedFor(
     : { ...group, name: newGroupName(planner, kind, { ...group, peers }) };
 }
 
-/** They are out at once, with whatever they have. If nobody is left, it begins empty where it is to end. */
-export function dropPeers(group: ChangingGroup, gone: Peers): ChangingGroup {
+/**
+ * Takes peers out at once, with whatever they have. If nobody is left, the group starts empty on its desired peers. If only
+ * learners are left, they cannot elect a leader, so one of them starts a new group with what it has received.
+ */
+export function dropPeers(
+  planner: Planner,
+  kind: Assignment['kind'],
+  group: ChangingGroup,
+  gone: Peers,
+): ChangingGroup {
   const { desired } = group;
   const left = without(group.peers, gone);
-  const peers = left.length > 0 ? left : desired.peers;
   const members = without(holdersOf(group), gone);
+  const continues = members.length > 0;
+  const hasOnlyLearners = !continues && left.length > 0;
+  const kept = hasOnlyLearners ? presentFirst(planner, left).slice(0, 1) : left;
+  const peers = kept.length > 0 ? kept : desired.peers;
   const unlessGone = (id: string | undefined) => (id && gone.includes(id) ? undefined : id);
   return {
     ...group,
+    name: hasOnlyLearners
+      ? newGroupName(planner, kind, { ...group, peers: desired.peers })
+      : group.name,
     peers,
     preferred: unlessGone(group.preferred),
-    scale_up: left.length > 0 && group.scale_up,
+    scale_up: continues && group.scale_up,
     desired: {
       ...desired,
       // A group that begins anew counts its terms anew.
-      term: left.length > 0 ? desired.term : undefined,
+      term: continues ? desired.term : undefined,
       preferred: unlessGone(desired.preferred),
       removed: union(desired.removed ?? [], gone),
-      members: members.length > 0 ? members : peers,
+      members: continues ? members : peers,
     },
   };
 }

@@ -71,7 +71,12 @@ function reassign(
   const aim = { peers, cluster, scale_down: group.desired?.scale_down };
   const next = withGroup(
     consumer,
-    dropPeers(aimAt(planner, namedFor(planner, consumer, peers), aim), gone),
+    dropPeers(
+      planner,
+      consumer.kind,
+      aimAt(planner, namedFor(planner, consumer, peers), aim),
+      gone,
+    ),
   );
   const replicas = consumerReplicas(config, stream.config);
   const isRight = config.num_replicas === 0 || config.num_replicas === replicas;

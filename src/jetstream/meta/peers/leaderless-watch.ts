@@ -5,7 +5,7 @@ import { raftTimes } from '../../../raft/rules.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { labelOf } from '../group/assignment.ts';
-import { without } from '../place/peer-sets.ts';
+import { holdersOf, without } from '../place/peer-sets.ts';
 import type { ClusterAdvisories } from '../status/cluster-advisories.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta'>;
@@ -67,7 +67,8 @@ export class LeaderlessWatch implements ClusterPart {
     if (!meta.group.isCurrent || !group?.peers.includes(self)) return;
     const removed = without(group.desired?.removed ?? [], group.peers);
     if (removed.length === 0) return;
-    const evicted = replica?.group.act((core, nowMs) => core.evict(removed, nowMs)) ?? [];
+    const eviction = { removed, holders: holdersOf(group) };
+    const evicted = replica?.group.act((core, nowMs) => core.evict(eviction, nowMs)) ?? [];
     if (evicted.length === 0) return;
     js.host.logger.notice(
       `JetStream cluster evicted peers [${evicted.join(' ')}] for ${assignment.kind} '${labelOf(assignment)}'`,

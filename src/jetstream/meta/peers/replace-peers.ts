@@ -75,7 +75,7 @@ function filledUp(planner: Planner, stream: StreamAssignment, leaving: Peers): P
 /** Undefined: nothing would change, or nobody would be left. */
 function replaced(
   planner: Planner,
-  group: AssignedGroup,
+  { kind, group }: Assignment,
   peers: Peers,
   dropped: Peers,
 ): AssignedGroup | undefined {
@@ -83,6 +83,8 @@ function replaced(
     isSameSet(peers, (group.desired ?? group).peers) && among(group.peers, dropped).length === 0;
   if (isSame || peers.length === 0) return undefined;
   return dropPeers(
+    planner,
+    kind,
     aimAt(planner, group, { peers, scale_down: group.desired?.scale_down }),
     dropped,
   );
@@ -97,7 +99,7 @@ export function replaceInStream(
 ): StreamAssignment | undefined {
   const peers = filledUp(planner, stream, [peer]);
   const isDropped = how === 'drop' && !isNeeded(planner, stream, peer);
-  const group = replaced(planner, stream.group, peers, isDropped ? [peer] : []);
+  const group = replaced(planner, stream, peers, isDropped ? [peer] : []);
   // Else healing would bring it back.
   const excluded =
     peers.length < stream.config.num_replicas
@@ -120,7 +122,7 @@ export function replaceInConsumer(
   ]).slice(0, before.length);
   if (peers.length < consumerReplicas(consumer.config, stream.config)) return undefined;
   const isDropped = how === 'drop' && !isNeededBy(planner, consumer, peer);
-  const group = replaced(planner, consumer.group, peers, isDropped ? [peer] : []);
+  const group = replaced(planner, consumer, peers, isDropped ? [peer] : []);
   return group && withGroup(consumer, group);
 }
 
@@ -132,7 +134,7 @@ export function isStranded(topology: Topology, { group }: StreamAssignment): boo
 /** Drops peers that were removed from the cluster, and finds those that the stream lacks. */
 export function healStream(planner: Planner, stream: StreamAssignment): MetaOp[] {
   const removed = without(involvedPeers(stream.group), planner.members);
-  const group = replaced(planner, stream.group, filledUp(planner, stream, removed), removed);
+  const group = replaced(planner, stream, filledUp(planner, stream, removed), removed);
   const excluded = among(stream.group.excluded ?? [], planner.members);
   if (group !== undefined) return withConsumers(planner, withGroup(stream, { ...group, excluded }));
   // A server that was removed may come again, as a new one.

@@ -52,10 +52,14 @@ export function isOnlyHolder(assignment: Assignment, peer: PeerId): boolean {
   return isSameSet(holdersOf(assignment.group), [peer]) || sourceOf(assignment) === peer;
 }
 
-/** Whether some of what a majority has confirmed may be with none of so many holders. */
+/**
+ * Whether some of what a majority has confirmed may be with none of so many holders. A leader reports that it has removed a
+ * member only afterwards. So while a group changes, one of these holders may have left it already.
+ */
 export function mayLackConfirmed(group: AssignedGroup, holders: number): boolean {
-  const size = holdersOf(group).length + (group.desired?.removed?.length ?? 0);
-  return holders <= size - majorityOf(size);
+  const left = group.desired === undefined ? 0 : 1;
+  const size = holdersOf(group).length + (group.desired?.removed?.length ?? 0) - left;
+  return holders - left <= size - majorityOf(size);
 }
 
 /** The stream is on its way, and not yet far enough for consumers to follow. */

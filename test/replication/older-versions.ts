@@ -7,7 +7,6 @@ import { freePort } from '../free-port.ts';
 import { lastingDevice } from '../mqtt-device.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { untilStored } from './hub-stories.ts';
-import { addConsumer, addStream } from './meta-steps.ts';
 
 export class OlderStore {
   readonly cluster: ProcessJsCluster;
@@ -42,37 +41,54 @@ export class OlderStore {
       node.config += `mqtt { listen: "127.0.0.1:${ports[0]}" }\n`;
     }
     await Promise.all(cluster.nodes.map((node) => node.startVersion(version)));
-    await cluster.ready();
     const store = new OlderStore(cluster, ports[0]!);
     await store.fill();
     return store;
   }
 
+  /**
+   * Only the older nats-server runs here. On a busy machine it confirms a stream before its meta leader knows it, and loses
+   * responses. So this repeats its requests as a program would, and all of them are idempotent.
+   */
   private async fill(): Promise<void> {
-    const client = this.cluster.client();
+    const { cluster } = this;
+    const client = cluster.client();
+    const create = (subject: string, body: object) =>
+      cluster.until(
+        subject,
+        async () => (await client.tryApi(subject, body, { timeoutMs: 1000 }))?.config,
+      );
+    const consumer = { durable_name: 'C', ack_policy: 'explicit' };
     // Programs create at each start, and before 2.14.5 that gives the assignment a new time.
     for (let time = 0; time < 2; time++) {
       for (const [name, config] of Object.entries(this.streams)) {
-        await addStream(client, name, config);
-        await addConsumer(client, name, 'C');
+        await create(`STREAM.CREATE.${name}`, { name, ...config });
+        await create(`CONSUMER.CREATE.${name}.C`, { stream_name: name, config: consumer });
       }
     }
-    const num_replicas = this.cluster.nodes.length;
-    await client.api('STREAM.CREATE.COPY', {
+    await create('STREAM.CREATE.COPY', {
       name: 'COPY',
-      num_replicas,
+      num_replicas: cluster.nodes.length,
       sources: [{ name: 'PACKED' }],
     });
     for (const name of Object.keys(this.streams)) {
-      for (const text of ['done', 'round 0']) await client.store(name, text);
+      for (const text of ['done', 'round 0']) await untilStored(cluster, client, name, text);
       assert.ok(await client.ack((await client.fetch(name, 'C', 1, 10_000))[0]!));
     }
-    const reader = await this.device('reader');
-    await reader.client.subscribeAsync('jobs', { qos: 1 });
-    await reader.client.endAsync();
-    await this.publishByMqtt();
+    // MQTT.js waits for ever if the server closes the connection instead of responding.
+    await cluster.until('an MQTT session', () =>
+      Promise.race([this.fillSession().catch(() => false), cluster.sleep(15_000)]),
+    );
     // It writes consumers a little later.
     await this.cluster.sleep(1000);
+  }
+
+  private async fillSession(): Promise<true> {
+    const { client } = await this.device('reader');
+    await client.subscribeAsync('jobs', { qos: 1 });
+    await client.endAsync();
+    await this.publishByMqtt();
+    return true;
   }
 
   private device(clientId: string) {

@@ -198,21 +198,17 @@ test('without one member the group is as fast as by default, and it falls back o
   assert.ok(ms >= syncMs && ms < byDefault + 1, `${ms} and ${byDefault} ms`);
 });
 
-test('a large message is confirmed early, but is not written twice while the group syncs', async (t) => {
+test('publishers of large messages stop waiting for syncs when a paused member is back', async (t) => {
   const world = await World.start();
-  const bytes = earlyLimits.besideSyncBytesMax + 1;
   t.mock.method(MessageCompressor.prototype, 'wants', () => false);
-  assert.ok((await world.publish(5, bytes)) < syncMs / 2);
-  const [away, other] = world.followers as [SimJsNode, SimJsNode];
+  const away = world.followers[0]!;
+  away.disk.costMs = { read: 0, sync: 1.5 * syncMs };
   away.pause();
-  await world.publish(1);
-  const mocks = [world.leader, other].map((node) => t.mock.method(earlyOf(node).log, 'add').mock);
-  await world.publish(2, bytes);
-  await world.publish(1);
-  for (const mock of mocks) assert.equal(mock.callCount(), 1);
+  await world.publish(20, 20_000);
   away.resume();
-  await world.untilEarly();
-  // The early logs now have a gap where the large messages were.
+  const medians = await Promise.all([1, 2, 3, 4].map(() => world.publish(60, 20_000)));
+  assert.ok(Math.max(...medians) < syncMs / 2, String(medians));
+  // The early logs have a gap where the group only synced.
   await Promise.all(world.cluster.nodes.map((node) => node.kill()));
   assert.deepEqual(await world.start(world.followers), [false, false]);
   assert.deepEqual(await world.lost(), []);

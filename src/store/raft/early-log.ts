@@ -25,8 +25,6 @@ export const earlyLimits = {
   bytesBeforeSync: 4 << 20,
   /** At this size, nothing more is written to a file, and members wait for the journal. */
   bytesMax: 32 << 20,
-  /** A larger entry that is synced at once is not written here as well, because that would cost more time than it saves. */
-  besideSyncBytesMax: 16 << 10,
 };
 const reopenMs = 5000;
 

@@ -5,7 +5,6 @@
 
 import { snapshotLimits } from '../../../src/jetstream/replication/driver/group-snapshots.ts';
 import { sharedHeartbeatLimits } from '../../../src/jetstream/replication/driver/shared-heartbeats.ts';
-import { earlyLimits } from '../../../src/store/raft/early-log.ts';
 import {
   SimJsCluster,
   type SimJsClusterOptions,
@@ -89,8 +88,6 @@ export class Trial {
     patches.assign(sharedHeartbeatLimits, {
       groupsMin: setup.sharesHeartbeats ? 0 : sharedHeartbeatLimits.groupsMin,
     });
-    // The workloads have few large entries.
-    if ((setup.seed ?? 1) % 3 === 0) patches.assign(earlyLimits, { besideSyncBytesMax: 150 });
     process.on('unhandledRejection', crash);
     try {
       await trial.begin(setup);

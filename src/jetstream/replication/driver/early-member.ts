@@ -62,9 +62,8 @@ export class EarlyMember {
 
   /** While it leads, its new entries carry what it asks of the others. */
   withRequest(outgoing: Outgoing): Outgoing {
-    const { to, message } = outgoing;
-    const isEntry = to === targets.everyone && message.kind === 'appendEntry';
-    const early = isEntry && this.isAble ? this.pace.requestFor(message) : undefined;
+    const isEntry = outgoing.to === targets.everyone && outgoing.message.kind === 'appendEntry';
+    const early = isEntry && this.isAble ? this.pace.request : undefined;
     return early === undefined ? outgoing : { ...outgoing, early };
   }
 
@@ -88,7 +87,7 @@ export class EarlyMember {
     }
     const heard = onceStored.length === 1 ? earlyRequestIn(onceStored[0]!.to) : undefined;
     if (append.length === 0) return this.era !== undefined && this.hasUnsynced ? heard : undefined;
-    const asked = core.role === 'leader' ? this.pace.requestFor(append[0]!) : heard;
+    const asked = core.role === 'leader' ? this.pace.request : heard;
     const request = asked !== undefined && this.isAble ? asked : undefined;
     this.mustBlock = request === undefined || this.era === undefined;
     if (request === undefined) return undefined;

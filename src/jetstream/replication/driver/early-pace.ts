@@ -6,9 +6,7 @@
  * default.
  */
 import type { Timer } from '../../../platform/clock.ts';
-import type { AppendEntry } from '../../../raft/append-entry.ts';
 import type { EarlyRequest } from '../../../raft/effects.ts';
-import { earlyLimits } from '../../../store/raft/early-log.ts';
 import type { EarlyMemberParts } from './early-member.ts';
 
 const patienceMs = 3;
@@ -17,7 +15,7 @@ const awayMs = 250;
 type PaceParts = Omit<EarlyMemberParts, 'writes' | 'isAllowed' | 'send'>;
 
 export class EarlyPace {
-  private request: EarlyRequest | undefined = 'beside a sync';
+  request: EarlyRequest | undefined = 'beside a sync';
   private readonly parts: PaceParts;
   private readonly isAble: () => boolean;
   /** The last index that was tested. */
@@ -29,11 +27,6 @@ export class EarlyPace {
   constructor(parts: PaceParts, isAble: () => boolean) {
     this.parts = parts;
     this.isAble = isAble;
-  }
-
-  requestFor({ entries }: AppendEntry): EarlyRequest | undefined {
-    const isLarge = entries.end - entries.start > earlyLimits.besideSyncBytesMax;
-    return isLarge && !this.needsNoSync ? undefined : this.request;
   }
 
   private get needsNoSync(): boolean {

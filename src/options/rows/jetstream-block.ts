@@ -338,7 +338,7 @@ export const jetstreamRows: Row[] = [
     shape: { oneOf: ['duration', { values: ['always'] }] },
     ...factsOf({
       shownBy: shows('sync_interval'),
-      doc: 'With a duration, the store is synced to disk at this interval, and messages are acknowledged before the sync. With `always`, messages are acknowledged after the sync. A cluster always syncs first.',
+      doc: 'With a duration, the store is synced to disk at this interval, and messages are acknowledged before the sync. With `always`, messages are acknowledged after the sync. In a cluster, `durability` decides instead.',
       byDefault: 'always',
     }),
     read: readSync,

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { SimStream } from '../../src/platform/sim/sim-stream.ts';
 import { tieredConfig } from '../conformance/jetstream/random/tiers.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -272,4 +273,29 @@ test('a create is answered when all servers know its subjects, or one has hung f
   assert.ok(Math.max(...(await Promise.all(['S', 'T', 'U'].map(tookMs)))) < 100);
   cluster.others(leader)[0]!.pause();
   assert.equal(Math.floor((await tookMs('V')) / 100), 1);
+});
+
+test('after a failover, an info names the new leader only when it can be reached', async () => {
+  const cluster = await SimJsCluster.start({ servers: 4 });
+  await addStream(cluster.client(), 'S');
+  const leader = await cluster.leaderOf('S');
+  const { replicas } = (await cluster.client().api('STREAM.INFO.S')).cluster;
+  const members = replicas.map(({ name }: { name: string }) => cluster.node(name));
+  const [outsider] = cluster.others(leader, ...members);
+  const client = await cluster.connect(outsider);
+  // Subscriptions of the account now take longer than responses, which use the route of the system account.
+  for (const member of members) {
+    for (const { stream } of clusterOf(member.jetstream)!.host.routesOf('A')) {
+      assert.ok(stream instanceof SimStream);
+      stream.link = { ...stream.link, latencyMs: 50 };
+    }
+  }
+  await leader.kill();
+  const infos = client.collect('info');
+  const ask = () => {
+    client.publish('$JS.API.STREAM.INFO.S', '', {}, 'info');
+    return infos.length > 0;
+  };
+  await cluster.until('an info', ask, 10_000, 1);
+  assert.equal(await client.store('S', 'after'), 1);
 });

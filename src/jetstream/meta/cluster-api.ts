@@ -27,7 +27,16 @@ import { accountOf } from './group/assignment.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'host' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes' | 'isStopped'
+  | 'js'
+  | 'host'
+  | 'self'
+  | 'meta'
+  | 'assets'
+  | 'peers'
+  | 'infos'
+  | 'changes'
+  | 'responses'
+  | 'isStopped'
 >;
 
 interface AddressedRequest {
@@ -42,7 +51,8 @@ const directCreate: ApiHandler = {
   ...consumerCreate,
   handle: (call) => consumerCreate.handle(call, localCatalog),
 };
-const repeatable: readonly ApiHandler[] = [streamInfoApi, consumerInfoApi, msgGet, directCreate];
+const infos: readonly ApiHandler[] = [streamInfoApi, consumerInfoApi];
+const repeatable: readonly ApiHandler[] = [...infos, msgGet, directCreate];
 const electionMs = 2000;
 /** Of requests that wait for a leader, an account, or the time to refuse them. More get no answer from here. */
 const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
@@ -89,8 +99,21 @@ export class ClusterApi {
       return;
     const isSure =
       disposition === 'handle' || (typeof disposition === 'object' && !disposition.isSuspected);
-    if (isSure && js.account(asked.to.account) !== undefined) this.carryOut(asked, disposition);
+    if (isSure && js.account(asked.to.account) !== undefined && !this.namesNewLeader(asked))
+      this.carryOut(asked, disposition);
     else void this.processLater(asked, isSure);
+  }
+
+  /** Such an info must not overtake the leader's subscriptions, because clients take it as the end of a failover. */
+  private namesNewLeader({ handler, to }: AddressedRequest): boolean {
+    if (!infos.includes(handler)) return false;
+    const { meta, assets } = this.cluster;
+    const { account, stream = '', consumer } = to;
+    const assignment =
+      consumer === undefined
+        ? meta.applied.stream(account, stream)
+        : meta.applied.consumer(account, stream, consumer);
+    return assignment !== undefined && assets.of(assignment)?.hasJustTakenOver === true;
   }
 
   /** What the system account asks for itself is refused by the server that its client is connected to. */
@@ -129,7 +152,7 @@ export class ClusterApi {
 
   private async processLater(asked: AddressedRequest, isSure: boolean): Promise<void> {
     const { cluster, waiting } = this;
-    const { payload, header } = asked.request;
+    const { payload, header, client } = asked.request;
     const bytes = payload.length + (header?.length ?? 0);
     if (waiting.count >= waitingMax.count || waiting.bytes >= waitingMax.bytes) return;
     waiting.count++;
@@ -142,6 +165,7 @@ export class ClusterApi {
         isRepeatable && (disposition() === 'handle' || disposition() === 'none');
       await cluster.changes.until(isOver, first === 'unsettled' ? electionMs : suspicionMs);
     }
+    if (client && this.namesNewLeader(asked)) await cluster.responses.whenAnnounced({ client });
     await cluster.host.lookUpAccount(asked.to.account);
     waiting.count--;
     waiting.bytes -= bytes;

@@ -14,6 +14,8 @@ export interface LocalAsset {
   readonly replica: Replica | undefined;
   /** It serves clients: alone, or as the leader of its group. */
   readonly leads: boolean;
+  /** It replaced another leader a moment ago, so other servers may not know its subscriptions yet. */
+  readonly hasJustTakenOver: boolean;
 }
 
 /** All optional. */

@@ -25,6 +25,8 @@ import { isOnlyHolder, sourceOf } from '../place/peer-sets.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
+const takeoverMs = 1000;
+
 export class RunningAsset implements LocalAsset {
   assignment: Assignment;
   readonly stream: Stream;
@@ -36,6 +38,7 @@ export class RunningAsset implements LocalAsset {
   private readonly record: AssetRecord;
   /** It existed before, and was not created empty for this assignment. */
   private readonly wasThere: boolean;
+  private tookOverMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     record: AssetRecord,
@@ -59,6 +62,10 @@ export class RunningAsset implements LocalAsset {
 
   get leads(): boolean {
     return (this.consumer ?? this.stream).leads;
+  }
+
+  get hasJustTakenOver(): boolean {
+    return this.leads && this.stream.host.clock.monotonicMs() - this.tookOverMs < takeoverMs;
   }
 
   /**
@@ -236,6 +243,8 @@ export class RunningAsset implements LocalAsset {
 
   private onLeader(leads: boolean): void {
     if (this.record.running !== this) return;
+    if (leads && (this.replica?.group.core.term ?? 0) > 1)
+      this.tookOverMs = this.stream.host.clock.monotonicMs();
     this.record.cluster.notify((part) => part.onAssetLeader?.(this, leads));
     this.record.responses.settle(this);
   }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Cleanup } from '../conformance/spawned-server.ts';
 import { freePort } from '../free-port.ts';
 import { lastingDevice } from '../mqtt-device.ts';
@@ -48,10 +49,11 @@ export class OlderStore {
 
   /**
    * Only the older nats-server runs here. On a busy machine it confirms a stream before its meta leader knows it, and loses
-   * responses. So this repeats its requests as a program would, and all of them are idempotent.
+   * responses. So this repeats its requests as a program would. That may queue an MQTT job twice, as QoS 1 allows.
    */
   private async fill(): Promise<void> {
     const { cluster } = this;
+    await cluster.routed();
     const client = cluster.client();
     const create = (subject: string, body: object) =>
       cluster.until(
@@ -77,7 +79,7 @@ export class OlderStore {
     }
     // MQTT.js waits for ever if the server closes the connection instead of responding.
     await cluster.until('an MQTT session', () =>
-      Promise.race([this.fillSession().catch(() => false), cluster.sleep(15_000)]),
+      Promise.race([this.fillSession().catch(() => false), delay(15_000, false, { ref: false })]),
     );
     // It writes consumers a little later.
     await this.cluster.sleep(1000);

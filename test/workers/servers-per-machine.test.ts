@@ -11,6 +11,7 @@ test('with unique_tag, every stream survives the loss of a machine with two serv
     own: (index) => `server_tags: ["machine:${index % 3}"]`,
   });
   await cluster.startAll();
+  await cluster.routed();
   await cluster.metaLeader();
   const client = cluster.client(cluster.node('n2'));
   const briefly = { timeoutMs: 2000 };

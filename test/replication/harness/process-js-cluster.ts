@@ -127,6 +127,28 @@ export const realTime: ClusterTime = {
 export class ProcessJsCluster extends JsCluster<ProcessJsNode> {
   readonly time = realTime;
 
+  override async ready(account = 'A'): Promise<void> {
+    await this.routed(account);
+    await super.ready(account);
+  }
+
+  /**
+   * Waits until messages of the account pass between all running servers. The meta group needs only the route of the
+   * system account, and the others can come a second later. When the first of them comes, nats-server also forgets what it
+   * knew about that peer, and refuses to place streams there until the peer reports again.
+   */
+  async routed(account = 'A'): Promise<void> {
+    const clients = this.running.map((node) => this.client(node, account));
+    const inboxes = clients.map((client) => client.collect('ROUTED'));
+    await this.until('all routes', () => {
+      for (const [index, client] of clients.entries()) client.publish('ROUTED', `${index}`);
+      return inboxes.every(
+        (inbox) => new Set(inbox.map(({ payload }) => `${payload}`)).size === clients.length,
+      );
+    });
+    for (const client of clients) client.close();
+  }
+
   /** Nothing is started. Servers and stores end with the test. */
   static async prepare(
     t: Cleanup,

@@ -183,6 +183,17 @@ test('a reload switches the option server by server', async () => {
   assert.deepEqual(await world.lost(), []);
 });
 
+test('the log warns if the option contradicts sync_interval', async () => {
+  const warns = async (jetstream: string): Promise<boolean> => {
+    const node = new SimJsCluster({ jetstream }).node('n1');
+    await node.start();
+    return node.log.some((line) => line.includes('overrides "sync_interval: always"'));
+  };
+  assert.equal(await warns('durability: replicated, sync_interval: always'), true);
+  assert.equal(await warns('durability: replicated'), false);
+  assert.equal(await warns('sync_interval: always'), false);
+});
+
 test('without one member the group is as fast as by default, and it falls back only once', async () => {
   const world = await World.start();
   const [away] = world.followers as [SimJsNode];

@@ -228,7 +228,9 @@ const truth = /^(true|false|yes|no|on|off)$/i;
 export function quotesAdvice(shape: ValueShape, node: ConfNode): string {
   const { value, variable } = node;
   const scalar = typeof value !== 'object';
-  if (scalar && typeof value !== 'string' && fitsShape(shape, 'text') && !hasForm(shape)) {
+  const isChoice = typeof shape === 'object' && 'values' in shape;
+  const takesAnyText = fitsShape(shape, 'text') && !hasForm(shape) && !isChoice;
+  if (scalar && typeof value !== 'string' && takesAnyText) {
     if (variable === undefined) return 'write it in quotes';
     return `the value of ${variable} needs quotes of its own, such as '"123"'`;
   }

@@ -177,10 +177,15 @@ export function logReplicatedDurability(
     );
   else if (!isClustered) logger.warn(`${ignored}, because this server is in no JetStream cluster`);
   else if (!hasBootId) logger.warn(`${ignored}, because only Linux tells a reboot from a restart`);
-  else
+  else {
     logger.notice(
       'JetStream durability is "replicated": data with three or more replicas is also acknowledged before a sync, when all replicas have written it',
     );
+    if (jetstream.syncAlways)
+      logger.warn(
+        'Option "durability: replicated" overrides "sync_interval: always". Remove "durability" if every acknowledgement must wait for a sync',
+      );
+  }
 }
 
 const banner = [
@@ -207,6 +212,6 @@ export function checkClustering(options: Options, logger: Logger): void {
   }
   if (jetstream.syncSet && !jetstream.syncAlways)
     logger.warn(
-      'Option "sync_interval" has no effect in a cluster: everything is synced before it is acknowledged',
+      'Option "sync_interval" has no effect in a cluster: "durability" decides whether acknowledgements wait for a sync',
     );
 }

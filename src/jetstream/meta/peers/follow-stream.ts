@@ -39,13 +39,20 @@ export function followStream(planner: Planner, stream: StreamAssignment): Follow
   return { ops, isDone };
 }
 
+/** Where the stream is going. If all those servers were removed from the cluster, it is where the stream still runs. */
+function hostsOf({ members }: Planner, { group }: StreamAssignment): Peers {
+  const targets = targetPeers(group);
+  const remaining = among(group.peers, members);
+  return among(targets, members).length > 0 || remaining.length === 0 ? targets : remaining;
+}
+
 /** As many of its own as possible. One that scales down keeps all until its leader has chosen. */
 function peersFor(
   planner: Planner,
   stream: StreamAssignment,
   { config, group }: ConsumerAssignment,
 ): Peers {
-  const hosts = targetPeers(stream.group);
+  const hosts = hostsOf(planner, stream);
   const kept = among(targetPeers(group), hosts);
   const count = Math.max(
     consumerReplicas(config, stream.config),

@@ -93,6 +93,7 @@ export function nextStep(now: Standing): Step {
   if (!now.canChangeMembers) return wait('membership', 'for membership change to commit');
   return (
     removeEvicted(now) ??
+    awaitReplacement(now, desired) ??
     addLearner(now, desired) ??
     notifyMetaLeader(now, desired) ??
     shrink(now, desired) ??
@@ -118,6 +119,12 @@ function removeEvicted(now: Standing): Step | undefined {
   return successor === undefined
     ? undefined
     : change(now, 'handOver', successor, 'stepping down to');
+}
+
+/** The meta leader keeps removed servers as desired peers if it finds no others. */
+function awaitReplacement({ servers }: Standing, desired: DesiredGroup): Step | undefined {
+  if (among(desired.peers, servers).length > 0) return undefined;
+  return wait('blocked', 'for a server to replace the removed peers');
 }
 
 function addLearner(now: Standing, desired: DesiredGroup): Step | undefined {

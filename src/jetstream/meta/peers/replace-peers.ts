@@ -134,7 +134,10 @@ export function isStranded(topology: Topology, { group }: StreamAssignment): boo
 /** Drops peers that were removed from the cluster, and finds those that the stream lacks. */
 export function healStream(planner: Planner, stream: StreamAssignment): MetaOp[] {
   const removed = without(involvedPeers(stream.group), planner.members);
-  const group = replaced(planner, stream, filledUp(planner, stream, removed), removed);
+  const found = filledUp(planner, stream, removed);
+  // A move without a target stays pending. The removed peers are dropped all the same, because the others need a quorum.
+  const isPending = found.length === 0 && without(holdersOf(stream.group), removed).length > 0;
+  const group = replaced(planner, stream, isPending ? targetPeers(stream.group) : found, removed);
   const excluded = among(stream.group.excluded ?? [], planner.members);
   if (group !== undefined) return withConsumers(planner, withGroup(stream, { ...group, excluded }));
   // A server that was removed may come again, as a new one.

@@ -64,7 +64,7 @@ for (const [one, other] of mixtures) {
     await ask(a, updateOf(early), await accountJwt(early, trust.signing));
     const b = await start(other, 'full');
     await joined(a, 2);
-    const answers = await ask(a, updateOf(late), await accountJwt(late, trust.signing), true);
+    const answers = await ask(a, updateOf(late), await accountJwt(late, trust.signing), true, 2);
     assert.equal(answers.filter((answer) => answer.includes('"code":200')).length, 2);
     assert.deepEqual([a.has(late), b.has(late)], [true, true]);
     await until(

@@ -64,17 +64,20 @@ export async function startResolver(
 }
 
 const patienceMs = 400;
+/** A server responds to a change when it has synced it, which takes longer on a busy disk. */
+const storedMs = 5000;
 
-/** The answer; with `many` all of them, up to the empty one at the end. */
+/** The answer; with `many` all of them, up to the empty one at the end. `storing` servers write to their disks first. */
 export async function ask(
   { system }: Running,
   subject: string,
   payload: string | Uint8Array = '',
   many = false,
+  storing = /\.(UPDATE|DELETE)$/.test(subject) ? 1 : 0,
 ): Promise<string[]> {
   const reply = `answers.${Math.random().toString(36).slice(2)}`;
   const sub = system.subscribe(reply);
-  const timer = setTimeout(() => sub.unsubscribe(), patienceMs);
+  let timer = setTimeout(() => sub.unsubscribe(), storing > 0 ? storedMs : patienceMs);
   system.publish(subject, payload, { reply });
   const answers: string[] = [];
   for await (const message of sub) {
@@ -82,6 +85,9 @@ export async function ask(
     const nobody = message.headers?.code === 503;
     answers.push(nobody ? 'no responders' : text.decode(message.data));
     if (nobody || !many || message.data.length === 0) sub.unsubscribe();
+    if (answers.length !== storing) continue;
+    clearTimeout(timer);
+    timer = setTimeout(() => sub.unsubscribe(), patienceMs);
   }
   clearTimeout(timer);
   return answers;

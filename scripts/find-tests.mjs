@@ -1,5 +1,5 @@
 // The test files of the project, the suite of each, and which of them are random.
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
 import { root } from './setup.mjs';
 import { slowTests } from './slow-tests.mjs';
@@ -23,17 +23,34 @@ const endsWith = (name, end) => `/${name}`.endsWith(`/${end}`);
 const isTestCode = (name) => /^test\/|\.test\.ts$|\/test-support\//.test(name);
 const textOf = (name) => readFileSync(join(root, name), 'utf8');
 
-/** The file, the test code that it imports directly or indirectly, and the files of the product that these import. */
-function importsOf(name, found = new Set()) {
-  if (found.has(name)) return found;
-  found.add(name);
-  if (!isTestCode(name)) return found;
-  const imports =
-    /^(?:import|export) (?!type )[^;]*?'(\.[^']*\.ts)';|\bimport\('(\.[^']*\.ts)'\)/gm;
-  for (const [, path, late] of textOf(name).matchAll(imports))
-    importsOf(posix.join(posix.dirname(name), path ?? late), found);
+const importLine =
+  /^(?:import|export) (?!type )[^;]*?'(\.[^']*\.ts)';|\bimport\('(\.[^']*\.ts)'\)/gm;
+const knownImports = new Map();
+
+function directImportsOf(name) {
+  if (!knownImports.has(name)) {
+    const resolve = ([, path, late]) => posix.join(posix.dirname(name), path ?? late);
+    const paths = [...textOf(name).matchAll(importLine)].map(resolve);
+    // Some tests have the text of an import in a string.
+    knownImports.set(
+      name,
+      paths.filter((path) => existsSync(join(root, path))),
+    );
+  }
+  return knownImports.get(name);
+}
+
+/** The file and what it imports, directly or through the files that `isFollowed` accepts. */
+function importsOf(name, isFollowed = isTestCode) {
+  const found = new Set([name]);
+  for (const one of found) {
+    if (isFollowed(one)) for (const path of directImportsOf(one)) found.add(path);
+  }
   return found;
 }
+
+/** Whether a test imports a whole server. */
+export const loadsServer = (name) => importsOf(name, () => true).has('src/server/server.ts');
 
 /** Signs that a test depends on the machine's time: sockets, processes, threads, the official clients, clocks and timers. */
 const realTime =

@@ -6,6 +6,7 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { sideBySide } from './side-by-side.mjs';
+import { withSourcePositions } from './source-positions.mjs';
 
 const fileMsMax = 600_000;
 /** With more the fault is no chance. */
@@ -32,7 +33,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 /** Resolves with what the file printed, its counters, and whether all was well. */
 function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.env }, faster = []) {
   const began = performance.now();
-  const args = ['--enable-source-maps', '--expose-gc', '--test-reporter=tap', ...faster, ...flags];
+  const args = ['--expose-gc', '--test-reporter=tap', ...faster, ...flags];
   const child = spawn(process.execPath, [...args, path], {
     cwd,
     // An exception must fail the test, where it would otherwise only close a connection.
@@ -93,7 +94,10 @@ function tell(name, { ok, output, counts, seconds, cpuSeconds }) {
   const outcome = `${counts.pass} of ${counts.tests}, ${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} s of processor time`;
   console.log(`${ok ? 'passed' : 'FAILED'} ${name} (${outcome})`);
   for (const [, text] of output.matchAll(/^ *# once: (.*)/gm)) console.log(`REPEATED ${text}`);
-  if (!ok) console.log(output.replace(passed, '').replace(/^ *(#|1\.\.|TAP) .*\n/gm, ''));
+  if (!ok)
+    console.log(
+      withSourcePositions(output.replace(passed, '').replace(/^ *(#|1\.\.|TAP) .*\n/gm, '')),
+    );
 }
 
 /**

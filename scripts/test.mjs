@@ -4,7 +4,7 @@
 // --sample=3 runs about one in three of the chosen files, and at least one of each directory; all of them with WHOLE=1.
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
-import { findTests, limitsOf, suiteOf, suites } from './find-tests.mjs';
+import { findTests, limitsOf, loadsServer, suiteOf, suites } from './find-tests.mjs';
 import { runTests } from './run-tests.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
@@ -17,6 +17,21 @@ async function sampleOfFiles(names, oneIn) {
   const { loadSource } = await import('./load-source.mjs');
   const { sample } = await loadSource('src/base/test-support/sample.ts');
   return sample(names, { oneIn, nameOf: (name) => name, areasOf: (name) => [dirname(name)] });
+}
+
+/**
+ * Tests of a whole server are bundled apart from the others. Together, the server would be cut into a chunk for each part that has
+ * a test of its own, and loading these 500 chunks would take each test twice as long.
+ */
+async function bundled(names) {
+  const { bundleTests } = await import('./bundle.mjs');
+  const large = new Set(names.filter(loadsServer));
+  const [withServer, others] = await Promise.all([
+    bundleTests([...large]),
+    bundleTests(names.filter((name) => !large.has(name))),
+  ]);
+  const pathOf = (name) => (large.has(name) ? withServer : others).pathOf(name);
+  return names.map((name) => ({ name, path: pathOf(name), ...limitsOf(name) }));
 }
 
 const args = process.argv.slice(2);
@@ -37,9 +52,7 @@ if (vain !== undefined) refuse(`no test file matches ${vain}`);
 ensureInstalled();
 await ensureBuilt();
 const names = oneIn === 1 ? chosen : await sampleOfFiles(chosen, oneIn);
-const { bundleTests } = await import('./bundle.mjs');
-const { pathOf } = await bundleTests(names);
-const files = names.map((name) => ({ name, path: pathOf(name), ...limitsOf(name) }));
+const files = await bundled(names);
 // Simulations never wait, so more of them than processors only cost memory.
 const atOnce = wanted.join() === 'simulated' ? availableParallelism() : undefined;
 const { failed } = await runTests(files, { cwd: root, flags, atOnce });

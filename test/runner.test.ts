@@ -67,3 +67,11 @@ test('what a test that passes had to play again is told', () => {
   assert.match(output, /^REPEATED a timer$/m);
   assert.match(output, /^# fail 0$/m);
 });
+
+test('the stack of a failure names the source instead of the bundle', () => {
+  const map = JSON.stringify({ version: 3, sources: ['one.ts'], names: [], mappings: ';;AASA' });
+  const output = outputFor(
+    `fs.writeFileSync('one.mjs.map', '${map}'); test('wrong', () => assert.equal(1, 2));`,
+  );
+  assert.match(output, /one\.ts:10:1/);
+});

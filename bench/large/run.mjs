@@ -9,7 +9,7 @@ import { jobs } from './rows/jobs.mjs';
 import { leaf } from './rows/leaf.mjs';
 import { gateway, route } from './rows/links.mjs';
 import { reload } from './rows/reload.mjs';
-import { deletes, interest, rollups, trim } from './rows/removals.mjs';
+import { deletes, front, interest, rollups, trim } from './rows/removals.mjs';
 import { ids, object } from './rows/restarts.mjs';
 import { sources } from './rows/sources.mjs';
 import { devices, files, orders } from './rows/subjects.mjs';
@@ -24,6 +24,7 @@ const rows = [
   compressed,
   bucket,
   trim,
+  front,
   sources,
   interest,
   leaf,

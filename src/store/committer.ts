@@ -116,6 +116,8 @@ export interface Committer {
   settled(): Promise<void>;
   /** Only on a committer that lets participants apply early. Resolves when all that they have applied is durable. */
   whenDurable?(): Promise<void>;
+  /** It lets them apply early now, because their changes are in a Raft log. */
+  readonly isDeferring?: boolean;
   /** Bytes collected or waiting: for back-pressure. */
   readonly pendingBytes: number;
   /** If set, changes that need space should not be staged, because their batch would fail. Small changes that free space may be. */

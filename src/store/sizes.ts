@@ -10,6 +10,16 @@ export const storeSizes = {
 
   /** A long change, such as a purge or a lowered limit, removes this many messages before it lets others run. */
   removalsPerPiece: 2048,
+  /** Acknowledgements wait this long for a purge or a new configuration. Then they overtake it. */
+  holdMs: 250,
+  /** They wait again when the messages that have overtaken it have this many subjects, which take about 300 MB. */
+  subjectsAhead: 2 ** 22,
+  /** This many messages or more are removed from the front by blocks. Fewer are removed one by one. */
+  cutMsgsMin: 1024,
+  /** If such a removal leaves no more messages than this, it counts their subjects instead of the removed ones. */
+  recountedMsgs: 100_000,
+  /** A lowered limit searches for the messages of this many subjects. For more, it goes through the stream once. */
+  searchedAboveLimit: 8,
   /** One call of `expire` removes this many messages. */
   expiriesPerCall: 1000,
   /** A commit batch takes about this many changes of a stream. Applying and acknowledging them takes 20 ms. */

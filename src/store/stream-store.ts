@@ -117,6 +117,8 @@ export interface StoreListener {
    * for each, which has to read them all.
    */
   onPurged?(through: number, msgs: number, bytes: number): void;
+  /** The same for many messages at the front of the stream, while later ones stay. */
+  onCut?(through: number, reason: RemovalReason): void;
   /**
    * True: a series of `onStored` and `onRemoved` follows, and no other code runs until the call with false. So the listener may
    * collect them until then.
@@ -174,6 +176,10 @@ export interface PurgeRequest {
   readonly below: number;
   /** Keeps this many of the newest messages that match the filter. */
   readonly keep: number;
+  /** It is part of a message, whose acknowledgement waits for it however long it takes. */
+  readonly isRollup?: boolean;
+  /** Called if the store begins to lag (`isLagging`) before the purge has ended. */
+  readonly onLagging?: () => void;
 }
 
 export interface MatchCount {
@@ -247,6 +253,13 @@ export interface StreamStore {
   stageRollup?(subject: string): Promise<unknown>;
   /** Removals wait for the disk or for their turn. `settled` waits for them. */
   readonly isEnforcing: boolean;
+  /**
+   * A purge or a new configuration has taken too long for publishers to wait. Their messages are confirmed before the ones that they
+   * push out are removed. The final result is the same, also after a crash.
+   */
+  readonly isLagging: boolean;
+  /** Ask after `settled`: why the content of a message that was erased is still in a file. The store keeps trying. */
+  erasureError?(sequence: number): Error | undefined;
   /** Messages from this sequence on must not be acknowledged yet, because the messages they push out are still there. Usually Infinity. */
   readonly unconfirmedFrom: number;
   /** Resolves once everything staged so far is durable and applied; rejects when it failed. */
@@ -308,7 +321,7 @@ export interface StreamStore {
 
   /**
    * Follows a changed configuration, in its place among the mutations. Resolves once that is durable, and limits that shrank are
-   * enforced. When it rejects nothing has changed, and `change.apply` was not called.
+   * enforced or the store lags. When it rejects nothing has changed, and `change.apply` was not called.
    */
   updateConfig(config: StoreConfig, change?: ConfigChange): Promise<void>;
   /** Bytes on disk or in memory, for the account's accounting. */

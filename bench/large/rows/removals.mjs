@@ -61,6 +61,54 @@ export const trim = {
   },
 };
 
+/** A step during which a publisher sends one message after the other. It prints the longest wait for an acknowledgement. */
+async function besidePublisher(trial, name, work) {
+  let isDone = false;
+  let longestMs = 0;
+  const publish = async () => {
+    while (!isDone) {
+      const beganMs = performance.now();
+      check(
+        'the error of a publisher',
+        (await trial.client.request('s.new', body)).error,
+        undefined,
+      );
+      longestMs = Math.max(longestMs, performance.now() - beganMs);
+    }
+  };
+  await trial.step(name, () => Promise.all([publish(), work().finally(() => (isDone = true))]));
+  console.error(`${name}: the publisher waited for at most ${Math.ceil(longestMs)} ms`);
+}
+
+export const front = {
+  name: 'front',
+  async run(trial) {
+    const devices = trial.scaled(20_000, 10);
+    const total = 25 * devices;
+    const reading = 'v'.repeat(1024);
+    await trial.start();
+    const { client } = trial;
+    const config = { name: 'S', subjects: ['s.>'] };
+    await client.addStream(config);
+    const fill = () => client.fill(total, (n) => [`s.${n % devices}`, reading]);
+    await fill();
+    const keep = Math.min(1000, devices);
+    await trial.step(`purge all but ${keep} of ${total} messages`, async () => {
+      await client.api('STREAM.PURGE.S', { keep });
+      await client.checkHolds('S', keep);
+    });
+    await fill();
+    await besidePublisher(trial, 'purge the first fifth', async () => {
+      const { purged } = await client.api('STREAM.PURGE.S', { seq: total + 5 * devices + 1 });
+      check('purged messages', purged, keep + 5 * devices);
+    });
+    await besidePublisher(trial, 'lower max_msgs_per_subject to 5', async () => {
+      await client.updateStream({ ...config, max_msgs_per_subject: 5 });
+      await client.untilHolds('S', 5 * devices + 5);
+    });
+  },
+};
+
 export const interest = {
   name: 'interest',
   async run(trial) {

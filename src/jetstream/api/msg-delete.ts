@@ -3,9 +3,11 @@
  * the message are overwritten.
  */
 
+import { errorText } from '../../base/error-text.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
+import { afterLongChanges } from '../stream/settled-soon.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { type MsgDeleteBody, shapes } from './request-shapes.ts';
 
@@ -17,7 +19,9 @@ export const msgDelete: ApiHandler = {
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
     const { seq = 0n, no_erase = false } = call.decode(shapes.msgDelete) as MsgDeleteBody;
-    const { config, store } = call.stream(call.token(3));
+    const stream = call.stream(call.token(3));
+    if (stream.store.isLagging) await afterLongChanges(stream);
+    const { config, store } = stream;
     if (config.sealed) throw apiError('JSStreamSealed');
     if (config.deny_delete) {
       throw apiError('JSStreamMsgDeleteFailed', 'message delete not permitted');
@@ -26,7 +30,11 @@ export const msgDelete: ApiHandler = {
       return { error: notThere(store, seq).body() };
     }
     await store.settled();
-    return { success: true };
+    const error = store.erasureError?.(Number(seq));
+    if (error === undefined) return { success: true };
+    const text =
+      'the message is deleted, but its content is still on disk, and will be erased when that is possible';
+    throw apiError('JSStreamMsgDeleteFailed', `${text}: ${errorText(error)}`);
   },
 };
 

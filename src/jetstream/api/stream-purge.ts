@@ -5,6 +5,7 @@
 
 import { wireSubject } from '../../subject/tokens.ts';
 import { apiError } from '../errors/error-table.ts';
+import { afterLongChanges } from '../stream/settled-soon.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { type PurgeBody, shapes } from './request-shapes.ts';
 
@@ -27,6 +28,7 @@ export const streamPurge: ApiHandler = {
     if (filter === '' && below > Number.MAX_SAFE_INTEGER) {
       throw apiError('JSStreamPurgeFailed', 'sequence is too large');
     }
+    if (stream.store.isLagging) await afterLongChanges(stream);
     const purged = await stream.purge({ filter, below, keep });
     const whole = (filter === '' || filter === '>') && below === 0 && keep === 0;
     if (whole) stream.onEmptied();

@@ -47,14 +47,14 @@ export class PendingCount {
     if (this.through < last) this.through = last;
   }
 
-  /** Counts from the store. Nothing is delivered meanwhile. */
-  async recount(): Promise<void> {
+  /** Counts from the store. Nothing is delivered meanwhile. `onFewer` gets the difference if the count falls. */
+  async recount(onFewer?: (count: number) => void): Promise<void> {
     const { consumer, stream } = this;
     const release = consumer.hold();
     try {
       for (let tries = 0; tries < triesMax; tries++) {
         const before = stream.removals;
-        const isExact = await this.countOnce();
+        const isExact = await this.countOnce(onFewer);
         if (isExact || stream.removals === before) return;
       }
     } finally {
@@ -63,11 +63,12 @@ export class PendingCount {
   }
 
   /** False: what went meanwhile may be counted or not. */
-  private async countOnce(): Promise<boolean> {
+  private async countOnce(onFewer?: (count: number) => void): Promise<boolean> {
     const { config, settings, state, stream } = this.consumer;
     const last = config.deliver_policy === 'last_per_subject';
     let isExact = true;
     await stream.store.numPending(state.nextSequence, settings.filters, last, (counted) => {
+      if (counted.total < this.value) onFewer?.(this.value - counted.total);
       this.value = counted.total;
       this.through = counted.through;
       // A replica of a stream may still get messages that were delivered from another one.

@@ -25,6 +25,7 @@ import { Audiences } from './audiences.ts';
 import { Consumer } from './consumer.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
+import { FrontCuts } from './front-cuts.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
 import { PurgeNotices } from './purge-notices.ts';
 import { Retention } from './retention.ts';
@@ -61,6 +62,7 @@ export class StreamConsumers implements StreamPart {
   /** Those whose files are being removed. */
   private readonly ending = new Map<string, Promise<void>>();
   readonly retention: Retention;
+  private readonly cuts = new FrontCuts();
   private readonly purgeNotices: PurgeNotices;
   /** Why consumers that are on disk do nothing, by name; see recover-consumers.ts. */
   readonly offline = new Map<string, string>();
@@ -350,10 +352,21 @@ export class StreamConsumers implements StreamPart {
     this.removals++;
     if (this.all.size === 0) return;
     const quietly = reason === 'purge' || reason === 'rollup' || reason === 'ack';
-    // Where a subject keeps only its last messages, the next one takes the place of what is removed.
-    const byLimits =
-      reason === 'age' || (reason === 'limit' && this.stream.config.max_msgs_per_subject <= 0n);
-    this.audiences.onRemoved(sequence, subject, quietly, byLimits);
+    this.audiences.onRemoved(sequence, subject, quietly, this.isByLimits(reason));
+  }
+
+  /** Where a subject keeps only its last messages, the next one takes the place of what is removed. */
+  private isByLimits(reason: RemovalReason): boolean {
+    return (
+      reason === 'age' || (reason === 'limit' && this.stream.config.max_msgs_per_subject <= 0n)
+    );
+  }
+
+  /** As in StoreListener. */
+  onCut(through: number, reason: RemovalReason): void {
+    this.removals++;
+    for (const consumer of this.all)
+      this.cuts.follow(consumer, through, reason === 'purge', this.isByLimits(reason));
   }
 
   onApplying(isApplying: boolean): void {
@@ -384,6 +397,7 @@ export class StreamConsumers implements StreamPart {
 
   /** Moves the consumers past the messages that this purge has removed, as nats-server does. */
   async afterPurge(request: PurgeRequest): Promise<void> {
+    if (this.cuts.isCounting) await this.cuts.counted();
     const { store } = this.stream;
     const filter = request.filter === '>' ? '' : request.filter;
     const first = store.state().firstSequence;

@@ -180,6 +180,10 @@ export class Stream implements StreamContext, StoreListener {
     this.consumers.onAllPurged(through);
   }
 
+  onCut(through: number, reason: RemovalReason): void {
+    this.consumers.onCut(through, reason);
+  }
+
   onMarkerDue(subject: string, reason: 'MaxAge'): void {
     for (const part of this.parts) part.onMarkerDue?.(subject, reason);
   }

@@ -121,7 +121,7 @@ export class PublishResponses {
     this.askFlush();
   }
 
-  /** Holds back all responses from this sequence on until the promise is settled. */
+  /** Holds back all responses from this sequence on until the promise is settled, or the store lags. */
   holdFor(sequence: number, rollup: Promise<unknown>): void {
     this.gates.push(sequence);
     const open = (): void => {
@@ -148,7 +148,8 @@ export class PublishResponses {
     const { store } = this.stream;
     // Do not wait for sequences that failed or have no message.
     if (store.stagedCount === 0) this.applied = store.stagedLastSequence;
-    const gate = Math.min(this.gates[0] ?? Number.POSITIVE_INFINITY, store.unconfirmedFrom);
+    const rollup = this.gates.length === 0 || store.isLagging ? undefined : this.gates[0];
+    const gate = Math.min(rollup ?? Number.POSITIVE_INFINITY, store.unconfirmedFrom);
     this.queue.flush(gate > this.applied ? this.applied : gate - 1, this.writer);
   }
 

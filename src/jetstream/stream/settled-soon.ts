@@ -23,3 +23,11 @@ export function settledSoon({
   store.settled().then(done, done);
   return wait.result;
 }
+
+/** The log of a replicated stream waits at a change that comes behind a long one. So such a change is proposed after it. */
+export async function afterLongChanges({
+  store,
+  replica,
+}: Pick<StreamContext, 'store' | 'replica'>): Promise<void> {
+  if (replica !== undefined) while (store.isLagging) await store.settled();
+}

@@ -192,12 +192,12 @@ export class Stager {
 
   /** Before the message is staged: a store that is to be empty need not look at its messages. */
   private purgeAll(): Promise<number> {
-    return this.ingest.stream.purge({ filter: '', below: 0, keep: 0 });
+    return this.ingest.stream.purge({ filter: '', below: 0, keep: 0, isRollup: true });
   }
 
   private purge(filter: string, sequence: number, keep: number): void {
     const { stream, responses } = this.ingest;
-    responses.holdFor(sequence, stream.purge({ filter, below: 0, keep }));
+    responses.holdFor(sequence, stream.purge({ filter, below: 0, keep, isRollup: true }));
   }
 
   // ---- republish ----

@@ -68,7 +68,7 @@ export interface StreamMembership extends GroupMembership {
   /** See `StrongReads.pass`. */
   passBarrier(read: (isCurrent: boolean) => void): void;
   /** As a snapshot has it. Undefined: not now. */
-  encodeState(): Promise<Buffer | undefined>;
+  encodeSettledState(): Promise<Buffer | undefined>;
   /** Repeats work that the disk has refused until it succeeds, because the other members make the change too. */
   insistOn<T>(work: () => Promise<T>): Promise<T>;
   /** Limits or the disk have refused a message. */

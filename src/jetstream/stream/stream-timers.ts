@@ -176,7 +176,9 @@ export class StreamTimers implements StreamPart {
     const { store, closed, replica, leads, account } = this.stream;
     if (closed) return;
     // In a cluster a stream that has not joined its group yet may have an old configuration.
-    if (!(replica?.config.expiresByClock ?? (leads || !account.js.isClustered))) {
+    const isCurrent = replica?.config.expiresByClock ?? (leads || !account.js.isClustered);
+    // Behind a long change, expired messages would only pile up and hold up publishers.
+    if (!isCurrent || store.isLagging) {
       this.expiring = false;
       this.expiry.set(certainMs(account.host.clock) + expiryRetryMs);
       return;

@@ -3,12 +3,15 @@
  *
  * A change usually ends at once, inside the call that adds it. If it needs the disk, or has removed a piece's worth of
  * messages, it waits, and the changes behind it wait too. So at most one of them is ever half done.
+ *
+ * The line is _overdue_ while it has had long changes for more than `holdMs`. Publishers do not wait for it then.
  */
+import type { Clock } from '../../platform/clock.ts';
 import type { Turns } from '../../platform/work-turns.ts';
 import { storeSizes } from '../sizes.ts';
 
 /** Work that yields whatever it has to wait for. */
-export type Steps = Generator<Promise<unknown>, void, void>;
+export type Steps<Result = void> = Generator<Promise<unknown>, Result, void>;
 
 /** Calls `work` again after each wait that it returns, until it returns none. */
 export function* untilDone(work: () => Promise<unknown> | undefined): Steps {
@@ -19,20 +22,28 @@ export interface Change {
   readonly steps: Steps;
   /** The sequence of the message for which it enforces the limits, if it does. */
   readonly message?: number;
+  /** Only a _long_ change has this: one whose work may grow with the stream. It is called if the line is overdue before its end. */
+  readonly onOverdue?: (() => void) | undefined;
   /** The change does not go on, because what it waited for has failed, or because the whole line was dropped. */
   onFailed(error: Error): void;
 }
 
 export interface LineHost {
   readonly turns: Turns;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Resolves when everything that is staged has been applied. */
   committed(): Promise<void>;
-  /** A change that had to wait has ended. */
+  /** A change that had to wait has ended, or the line has become overdue. */
   onProgress(): void;
+  /** The last long change of an overdue line has ended. */
+  onOverdueEnded(): void;
 }
 
 export class ChangeLine {
+  isOverdue = false;
   private readonly host: LineHost;
+  private readonly long = new Set<Change>();
+  private longSinceMs = 0;
   /** The changes from index `head` on have not ended. */
   private changes: Change[] = [];
   private head = 0;
@@ -53,6 +64,10 @@ export class ChangeLine {
     return this.changes.length === this.head;
   }
 
+  get last(): Change | undefined {
+    return this.changes.at(-1);
+  }
+
   /** The first of the changes that have not ended which passes a test. */
   find(test: (change: Change) => boolean): Change | undefined {
     for (let i = this.head; i < this.changes.length; i++) {
@@ -63,9 +78,22 @@ export class ChangeLine {
 
   add(change: Change): void {
     this.changes.push(change);
+    if (change.onOverdue !== undefined) {
+      if (this.long.size === 0) this.longSinceMs = this.host.clock.monotonicMs();
+      this.long.add(change);
+      if (this.isOverdue) change.onOverdue();
+    }
     if (this.isRunning || this.awaited !== undefined) return;
     this.beginPiece();
     this.run();
+  }
+
+  /** None of the changes that `addAll` adds begins before all are in the line. */
+  addTogether(addAll: () => void): void {
+    const wasRunning = this.isRunning;
+    this.isRunning = true;
+    addAll();
+    if (!wasRunning) this.run();
   }
 
   /** For work that begins outside the line while it is idle. */
@@ -108,6 +136,14 @@ export class ChangeLine {
     if (error !== undefined) this.shift().onFailed(error);
     this.run();
     if (this.length !== length) this.host.onProgress();
+    if (this.long.size > 0 && !this.isOverdue) this.checkTime();
+  }
+
+  private checkTime(): void {
+    if (this.host.clock.monotonicMs() - this.longSinceMs < storeSizes.holdMs) return;
+    this.isOverdue = true;
+    for (const change of this.long) change.onOverdue?.();
+    this.host.onProgress();
   }
 
   private shift(): Change {
@@ -115,6 +151,10 @@ export class ChangeLine {
     if (this.head * 2 >= this.changes.length) {
       this.changes = this.changes.slice(this.head);
       this.head = 0;
+    }
+    if (this.long.delete(change) && this.long.size === 0 && this.isOverdue) {
+      this.isOverdue = false;
+      this.host.onOverdueEnded();
     }
     return change;
   }
@@ -125,6 +165,8 @@ export class ChangeLine {
     this.changes = [];
     this.head = 0;
     this.awaited = undefined;
+    this.long.clear();
+    this.isOverdue = false;
     for (const change of dropped) change.onFailed(error);
   }
 }

@@ -7,13 +7,19 @@
  */
 import type { Turns } from '../../platform/work-turns.ts';
 import type { FilterSet } from '../filter-set.ts';
+import { storeSizes } from '../sizes.ts';
 import type { StoreConfig, StoreRefusal } from '../stream-store.ts';
 import { type Steps, untilDone } from './change-line.ts';
+import type { Scan } from './scan.ts';
 import type { StagedStream } from './staged-stream.ts';
+import type { FrontGoal } from './store-backend.ts';
 
 export interface LimitsHost {
   readonly all: FilterSet;
   readonly turns: Turns;
+  readonly scan: Scan;
+  /** As `Removals.cutFront`. */
+  cutFront(goal: FrontGoal): Steps<number>;
   /** Stages the removal of the message that was found. Returns what to wait for before the next one, if anything. */
   removeFound(): Promise<unknown> | undefined;
 }
@@ -26,11 +32,9 @@ export class Limits {
   config: StoreConfig;
   private readonly stream: StagedStream;
   private readonly host: LimitsHost;
-  private aheadMsgs = 0;
+  aheadMsgs = 0;
   private aheadBytes = 0;
   private readonly aheadBySubject = new Map<string, number>();
-  /** Messages through this sequence were purged, and are not counted as ahead any more. */
-  private purgedThrough = 0;
   /** Where the search for the oldest message of a subject continues after a load. */
   private search: { readonly subject: string; readonly from: number } | undefined = undefined;
 
@@ -43,8 +47,7 @@ export class Limits {
   // ---- messages that are ahead ----
 
   /** A message gets ahead (`count` is 1), or its turn has come (-1). */
-  countAhead(sequence: number, subject: string, size: number, count: 1 | -1): void {
-    if (sequence <= this.purgedThrough) return;
+  countAhead(subject: string, size: number, count: 1 | -1): void {
     this.aheadMsgs += count;
     this.aheadBytes += count * size;
     const ofSubject = (this.aheadBySubject.get(subject) ?? 0) + count;
@@ -52,13 +55,20 @@ export class Limits {
     else this.aheadBySubject.set(subject, ofSubject);
   }
 
-  /** No message is ahead any more. Those through `purgedThrough` may still get their turn. */
-  clearAhead(purgedThrough: number): void {
+  get aheadSubjects(): number {
+    return this.aheadBySubject.size;
+  }
+
+  /** No message is ahead any more. */
+  clearAhead(): void {
     this.aheadMsgs = 0;
     this.aheadBytes = 0;
     this.aheadBySubject.clear();
-    this.purgedThrough = purgedThrough;
     this.search = undefined;
+  }
+
+  private aheadOf(subject: string): number {
+    return this.aheadMsgs === 0 ? 0 : (this.aheadBySubject.get(subject) ?? 0);
   }
 
   // ---- enforcing ----
@@ -70,11 +80,11 @@ export class Limits {
 
   /** Removes messages below `end`. */
   private limitSubject(subject: string, end: number): Promise<unknown> | undefined {
-    const { stream, aheadBySubject } = this;
+    const { stream } = this;
     const max = this.config.maxMsgsPerSubject;
     if (max <= 0) return undefined;
     const entry = stream.entryOf(subject);
-    const ahead = this.aheadMsgs === 0 ? 0 : (aheadBySubject.get(subject) ?? 0);
+    const ahead = this.aheadOf(subject);
     let from = this.search?.subject === subject ? this.search.from : 0;
     this.search = undefined;
     while (stream.countOf(subject, entry) - ahead > max) {
@@ -108,27 +118,64 @@ export class Limits {
     return maxBytes > 0 && this.stream.bytes - this.aheadBytes > maxBytes;
   }
 
+  /** Whether max_msgs or max_bytes of `config` may remove a message that has at most so many newer ones. */
+  mayPushOut({ maxMsgs, maxBytes, discard }: StoreConfig, newer: number): boolean {
+    const { msgs, bytes } = this.stream;
+    if (discard !== 'old') return false;
+    return (
+      (maxMsgs > 0 && msgs > maxMsgs && newer >= maxMsgs) || (maxBytes > 0 && bytes > maxBytes)
+    );
+  }
+
   /** Enforces max_msgs and max_bytes among the messages below `end`. */
-  enforceStream(end: number): Steps {
-    return untilDone(() => this.limitStream(end));
+  *enforceStream(end: number): Steps {
+    if (!this.isAbove) return;
+    const { stream } = this;
+    const { maxMsgs, maxBytes } = this.config;
+    const msgs = maxMsgs > 0 ? stream.msgs - this.aheadMsgs - maxMsgs : 0;
+    const bytes = maxBytes > 0 ? stream.bytes - this.aheadBytes - maxBytes : 0;
+    yield* this.host.cutFront({ end, msgs, bytes });
+    yield* untilDone(() => this.limitStream(end));
   }
 
   /** Enforces max_msgs_per_subject for every subject, among the messages below `end`. */
   *enforceSubjects(end: number): Steps {
     const { stream, host } = this;
-    const { index } = stream.applied;
+    const { applied } = stream;
+    const { index } = applied;
     const max = this.config.maxMsgsPerSubject;
     if (max <= 0) return;
     // The index has only the subjects of applied messages.
     if (stream.queue.length > 0) yield stream.act();
+    const unlisted: string[] = [];
     for (let row = 0; row < index.rows; ) {
       if (row > 0) yield host.turns.next();
-      const above: string[] = [];
+      const listed: string[] = [];
       row = index.visitAll(row, host.turns.share, (entry) => {
-        if (index.total(entry) > max) above.push(index.subject(entry));
+        if (index.total(entry) <= max) return;
+        (applied.isListed(entry) ? listed : unlisted).push(index.subject(entry));
       });
-      for (const subject of above) yield* untilDone(() => this.limitSubject(subject, end));
+      if (unlisted.length > storeSizes.searchedAboveLimit) return yield* this.limitInOnePass(end);
+      yield* this.limitEach(listed, end);
     }
+    yield* this.limitEach(unlisted, end);
+  }
+
+  private *limitEach(subjects: readonly string[], end: number): Steps {
+    for (const subject of subjects) yield* untilDone(() => this.limitSubject(subject, end));
+  }
+
+  /** A search for each subject would cost the number of subjects times the number of messages. */
+  private *limitInOnePass(end: number): Steps {
+    const { stream, host } = this;
+    const max = this.config.maxMsgsPerSubject;
+    yield* host.scan(0, { end }, ({ subject }) => {
+      const isAbove = stream.countOf(subject) - this.aheadOf(subject) > max;
+      const waiting = isAbove ? host.removeFound() : undefined;
+      return waiting && [waiting];
+    });
+    yield stream.act();
+    yield* stream.applied.listSubjects?.(host.scan) ?? [];
   }
 
   // ---- refusing ----

@@ -1,5 +1,6 @@
 /**
- * A purge that removes message after message: by filter, by sequence, or all but the newest so many.
+ * A purge by filter, by sequence, or of all but the newest so many. If it matches all messages, the store removes most of them by
+ * blocks. The others are removed one by one.
  *
  * It covers the messages that the stream had when it was asked for, and no later ones. No other removal runs until it has
  * ended (change-line.ts), so what it counts stays true. Each subject loses its oldest message first, so that a reader never
@@ -7,8 +8,10 @@
  */
 import type { Turns } from '../../platform/work-turns.ts';
 import type { FilterSet } from '../filter-set.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Steps } from './change-line.ts';
 import type { StagedStream } from './staged-stream.ts';
+import type { FrontGoal } from './store-backend.ts';
 
 /** Which messages a purge covers. */
 export interface PurgeScope {
@@ -25,6 +28,8 @@ export interface PurgeHost {
   readonly turns: Turns;
   /** The last sequence that is applied or staged. */
   tailSequence(): number;
+  /** As `Removals.cutFront`. */
+  cutFront(goal: FrontGoal): Steps<number>;
   /** Stages the removal of the message that was found. Returns what to wait for before the next one, if anything. */
   removeFound(): Promise<unknown> | undefined;
 }
@@ -45,10 +50,29 @@ export class Purge {
   *run(): Steps {
     const { set, host } = this;
     if (this.scope.keep > 0) yield* this.count();
+    if (host.stream.msgs >= storeSizes.cutMsgsMin && this.matchesAll) yield* this.cutFront();
     const { lastSequence } = host.stream.applied;
     const isBySubject = this.scope.keep === 0 && set.wild && !set.all;
     const isAppliedDone = isBySubject && (yield* this.bySubject());
     yield* this.inOrder(isAppliedDone ? lastSequence + 1 : 0, set.literal);
+  }
+
+  /** Whether it is easy to see that all applied messages match. */
+  private get matchesAll(): boolean {
+    const { all, literal, filters } = this.set;
+    const { index } = this.host.stream.applied;
+    if (all) return true;
+    if (literal !== undefined) return index.size === 1 && index.findText(literal) >= 0;
+    return (
+      index.allMatch(filters) || index.few(filters, storeSizes.fewSubjects)?.length === index.size
+    );
+  }
+
+  private *cutFront(): Steps {
+    const { set, scope, host } = this;
+    const end = set.all ? scope.end : Math.min(scope.end, host.stream.applied.lastSequence + 1);
+    this.purged = yield* host.cutFront({ end, msgs: this.left, bytes: 0 });
+    this.left -= this.purged;
   }
 
   private *count(): Steps {
@@ -68,7 +92,7 @@ export class Purge {
    * Goes through the subjects instead of the stream, which costs as much as it removes. Returns false at a subject whose
    * messages have to be searched for.
    */
-  private *bySubject(): Generator<Promise<unknown>, boolean, void> {
+  private *bySubject(): Steps<boolean> {
     const { stream, turns } = this.host;
     const { applied } = stream;
     const cursor = applied.index.cursor(this.set.filters[0]!);

@@ -42,11 +42,6 @@ export class StagedStream<Place = unknown> {
     return this.applied.bytes + this.addedBytes;
   }
 
-  /** A purge of everything is staged. */
-  get isPurging(): boolean {
-    return this.wholePurges > 0;
-  }
-
   // ---- staging ----
 
   /** Returns the slot, in which the store notes the rest. `isApart` as in NewMsg. */
@@ -124,6 +119,21 @@ export class StagedStream<Place = unknown> {
       run();
     });
     return purged;
+  }
+
+  /**
+   * The messages through a sequence go, all of which are applied and none of which is going. `run` removes them. Until then
+   * `countOf` includes them, so the caller must hold up the line.
+   */
+  cutFront(through: number, msgs: number, bytes: number, run: () => void): Promise<void> {
+    this.goneThrough = through;
+    this.addedMsgs -= msgs;
+    this.addedBytes -= bytes;
+    return this.act(() => {
+      this.addedMsgs += msgs;
+      this.addedBytes += bytes;
+      run();
+    });
   }
 
   // ---- the end of staging ----
@@ -251,7 +261,7 @@ export class StagedStream<Place = unknown> {
     if (entry < 0 || this.countOf(subject, entry) === 0) return 0;
     let last = applied.lastOfSubject(applied.lastSequence, subject, entry);
     while (last !== undefined && last > 0 && this.isGoing(last)) {
-      last = applied.lastOfSubject(last - 1, subject, entry);
+      last = last <= this.goneThrough ? 0 : applied.lastOfSubject(last - 1, subject, entry);
     }
     return last;
   }

@@ -4,6 +4,8 @@
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
 import type { RemovalReason } from '../stream-store.ts';
+import type { Steps } from './change-line.ts';
+import type { Scan } from './scan.ts';
 
 /** The result of the last search. After `cold`, only `sequence` is set, and says where the search continues. */
 export class FoundMsg {
@@ -41,6 +43,8 @@ export interface AppliedMessages {
   nextOfSubject(from: number, subject: string, entry: number): SearchResult;
   /** Whether `nextOfSubject` finds the messages of this subject without a search through the stream. */
   isListed(entry: number): boolean;
+  /** Lists the subjects again that have few messages by now. Nothing is removed meanwhile. */
+  listSubjects?(scan: Scan): Steps;
   /** The sequence of the subject's last message up to a bound; 0 if there is none; undefined if that needs the disk. */
   lastOfSubject(upTo: number, subject: string, entry: number): number | undefined;
   /** The same for the last message that matches. */
@@ -51,6 +55,13 @@ export interface AppliedMessages {
   load(): Promise<void>;
 }
 
+/** The oldest messages below `end` have to go, until at least so many messages and so many bytes are removed. */
+export interface FrontGoal {
+  readonly end: number;
+  readonly msgs: number;
+  readonly bytes: number;
+}
+
 /** How a store stages removals. The messages may be applied or staged, and their removal is not staged yet. */
 export interface Removals {
   /** Removes a message that a search has found. This never needs the disk. */
@@ -58,6 +69,13 @@ export interface Removals {
   remove(sequence: number, reason: RemovalReason, erase: boolean): SearchResult;
   /** Stages the removal of all messages as one change, and resolves with their number. Undefined: it takes a search. */
   removeAll(): Promise<number> | undefined;
+  /**
+   * Removes as much of the goal as it can without looking at each message, and returns the number. `firstKept` gives a sequence
+   * that must stay after all, with the later ones.
+   */
+  cutFront?(goal: FrontGoal, reason: RemovalReason, firstKept: () => number): Steps<number>;
+  /** Called after each message that a purge removes by itself. Returns what to wait for if the disk is full. */
+  afterPurged?(): Promise<void> | undefined;
   /** Raises the last sequence. */
   skip(through: number): void;
   /** A removal that was asked for will not happen, because a commit or a read has failed. */

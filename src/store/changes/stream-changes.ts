@@ -6,27 +6,31 @@
  * - The result is the one of doing each change completely, in the order in which they were asked for. They wait for each
  *   other in one line (change-line.ts), and each covers only the messages that were staged before it.
  * - New messages do not wait in the line, only what limits remove because of them.
- * - A change is confirmed when all of it is committed. For a message, `unconfirmedFrom` says so.
+ * - A change is confirmed when all of it is committed. For a message, `unconfirmedFrom` says so. The exception is
+ *   a store that lags behind a long change: it confirms messages and configurations whose removals are only in `unfinished`.
  * - `unfinished` has all that a start needs to complete the changes that a crash has interrupted.
  */
 
+import type { Clock } from '../../platform/clock.ts';
 import type { Turns } from '../../platform/work-turns.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import type { FilterSets } from '../filter-set.ts';
 import type { PurgeRequest, RemovalReason, StoreConfig, StoreRefusal } from '../stream-store.ts';
 import { ChangeLine, type Steps } from './change-line.ts';
-import { Enforcement, type StoredSize } from './enforcement.ts';
-import { Limits } from './limits.ts';
+import { Enforcement } from './enforcement.ts';
+import { hasLimits, Limits } from './limits.ts';
 import { Purge, type PurgeHost, type PurgeScope } from './purge.ts';
+import { scanOf } from './scan.ts';
 import { reasonOf, stagedKinds } from './staged-queue.ts';
 import type { StagedStream } from './staged-stream.ts';
-import type { Removals } from './store-backend.ts';
+import type { FrontGoal, Removals } from './store-backend.ts';
 
 export interface ChangesParts {
   readonly stream: StagedStream;
   readonly removals: Removals;
   readonly filterSets: FilterSets;
   readonly turns: Turns;
+  readonly clock: Clock;
   /** The last sequence that is applied or staged. */
   readonly tailSequence: () => number;
 }
@@ -68,6 +72,9 @@ export class StreamChanges {
   private collectedAdded: Purge[] = [];
   /** Callers that wait for the line. They are notified if a delete fails. */
   private readonly waiters = new Set<(error: Error) => void>();
+  /** Rollups that wait in the line, and those that a failed commit has dropped although their messages are stored. */
+  private readonly rollups = new Set<PurgeScope>();
+  private droppedRollups: PurgeScope[] = [];
   /** `unconfirmedFrom` after the batch that is under way. */
   private collectedHeldFrom = never;
   /** A change that had to wait has ended since the last batch was collected, and in the batch under way. */
@@ -83,26 +90,62 @@ export class StreamChanges {
     this.stream = stream;
     this.line = new ChangeLine({
       turns,
+      clock: parts.clock,
       committed: () => stream.act(),
+      onOverdueEnded: () => this.enforcement.onOverdueEnded(),
       onProgress: () => {
         this.hasWaited = true;
         this.committed().catch(ignore);
       },
     });
     const all = filterSets.ofOne('>');
-    this.limits = new Limits(config, stream, { all, turns, removeFound: () => this.take('limit') });
+    const scan = scanOf(stream, all, turns);
+    this.limits = new Limits(config, stream, {
+      all,
+      turns,
+      scan,
+      removeFound: () => this.take('limit'),
+      cutFront: (goal) => this.cutFront(goal, 'limit'),
+    });
     this.enforcement = new Enforcement(this.limits, this.line, {
+      scan,
       tailSequence: parts.tailSequence,
       committed: () => this.committed(),
       onStalled: (error) => parts.removals.onLimitsStalled(error),
     });
     const { tailSequence } = parts;
-    this.purgeHost = { stream, turns, tailSequence, removeFound: () => this.take('purge') };
+    this.purgeHost = {
+      stream,
+      turns,
+      tailSequence,
+      removeFound: () => this.take('purge') ?? parts.removals.afterPurged?.(),
+      cutFront: (goal) => this.cutFront(goal, 'purge'),
+    };
   }
 
-  /** The number of changes that wait in the line. */
+  /** The number of changes that wait in the line, and of the messages that wait for them. */
   get length(): number {
-    return this.line.length;
+    const { length } = this.line;
+    return length === 0
+      ? 0
+      : length + Math.max(0, this.limits.aheadMsgs - this.enforcement.excused);
+  }
+
+  /** As in StreamStore. */
+  get isLagging(): boolean {
+    return this.enforcement.isLagging;
+  }
+
+  private *cutFront(goal: FrontGoal, reason: RemovalReason): Steps<number> {
+    const steps = this.parts.removals.cutFront?.(goal, reason, () => this.firstErased);
+    return steps === undefined ? 0 : yield* steps;
+  }
+
+  /** The lowest sequence that a delete in the line wants to erase. It must not be removed in bulk. */
+  private get firstErased(): number {
+    let first = never;
+    for (const [sequence, erases] of this.deletes) if (erases) first = Math.min(first, sequence);
+    return first;
   }
 
   private take(reason: RemovalReason): Promise<unknown> | undefined {
@@ -192,47 +235,52 @@ export class StreamChanges {
   // ---- purges ----
 
   /** As `StreamStore.purge`. */
-  purge({ filter, below, keep }: PurgeRequest): Promise<number> {
+  purge({ filter, below, keep, isRollup, onLagging = ignore }: PurgeRequest): Promise<number> {
     const { removals, filterSets, tailSequence } = this.parts;
     const through = tailSequence();
     const end = below > 0 && keep === 0 ? Math.min(below, through + 1) : through + 1;
     const isWhole = filterSets.ofOne(filter).all && keep === 0 && end > through;
     const purged =
-      (isWhole ? this.purgeAll(through) : undefined) ??
-      this.purgeSome({ filter, through, end, keep });
+      (isWhole ? this.purgeAll() : undefined) ??
+      this.purgeSome({ filter, through, end, keep }, isRollup === true ? undefined : onLagging);
     if (!isWhole || below <= through + 1) return purged;
     removals.skip(below - 1);
     return Promise.all([purged, this.committed()]).then(([count]) => count);
   }
 
   /** This need not wait in the line, because it leaves nothing that the changes there could remove or count. Only an erasure must come first. */
-  private purgeAll(through: number): Promise<number> | undefined {
-    for (const erases of this.deletes.values()) if (erases) return undefined;
+  private purgeAll(): Promise<number> | undefined {
+    if (this.firstErased < never) return undefined;
     const purged = this.parts.removals.removeAll();
-    if (purged !== undefined) this.limits.clearAhead(through);
+    if (purged !== undefined) this.enforcement.forgetBacklog();
     return purged;
   }
 
-  private purgeSome(scope: PurgeScope): Promise<number> {
+  private purgeSome(scope: PurgeScope, onOverdue?: () => void): Promise<number> {
     return new Promise((resolve, reject) => {
       const onEnd = (purged: number): void =>
         void this.committed().then(() => resolve(purged), reject);
-      this.addPurge(scope, onEnd, reject);
+      this.addPurge(scope, onEnd, reject, onOverdue);
     });
   }
 
+  /** Without `onOverdue` it is a rollup. */
   private addPurge(
     scope: PurgeScope,
     onEnd: (purged: number) => void,
     onFailed: (error: Error) => void,
+    onOverdue?: () => void,
   ): void {
     const purge = new Purge(scope, this.parts.filterSets.ofOne(scope.filter), this.purgeHost);
     this.purges.add(purge);
     this.added.push(purge);
+    if (onOverdue === undefined && !this.line.isIdle) this.rollups.add(scope);
     this.line.add({
+      onOverdue,
       steps: this.runPurge(purge, onEnd),
       onFailed: (error) => {
         this.purges.delete(purge);
+        this.rollups.delete(scope);
         onFailed(error);
       },
     });
@@ -241,6 +289,8 @@ export class StreamChanges {
   private *runPurge(purge: Purge, onEnd: (purged: number) => void): Steps {
     yield* purge.run();
     this.purges.delete(purge);
+    if (this.rollups.has(purge.scope))
+      this.committed().then(() => this.rollups.delete(purge.scope), ignore);
     onEnd(purge.purged);
   }
 
@@ -265,10 +315,11 @@ export class StreamChanges {
       ? stream.lastOfSubject(filter)
       : stream.lastMatch(parts.filterSets.ofOne(filter));
     if (last === undefined || last === 0 || this.line.isIdle) return last;
-    if (this.enforcement.waiting > 0 || this.deletes.has(last)) return undefined;
+    if (this.enforcement.mayRemove(last) || this.deletes.has(last)) return undefined;
     for (const purge of this.purges) {
       const mayMatch = !isSubject || purge.set.matchesText(filter);
-      if (mayMatch && last < purge.scope.end) return undefined;
+      if (!mayMatch || last >= purge.scope.end) continue;
+      return isSubject && purge.scope.keep === 0 && this.isLagging ? 0 : undefined;
     }
     return last;
   }
@@ -305,8 +356,9 @@ export class StreamChanges {
   /** A batch is about to take what is staged. */
   onCollect(): void {
     const { line, stream } = this;
+    if (this.droppedRollups.length > 0) this.repeatRollups();
     this.nextBatch = undefined;
-    this.collectedHeldFrom = this.enforcement.firstWaiting;
+    this.collectedHeldFrom = this.enforcement.firstWaiting + this.enforcement.excused;
     // `unfinished` describes the end of the queue, so the batch has to take all of it.
     if (this.hasWaited || !line.isIdle) stream.queue.together = stream.queue.tail;
     if (this.added.length + this.collectedAdded.length > 0) {
@@ -317,11 +369,19 @@ export class StreamChanges {
     this.hasWaited = false;
   }
 
+  /** Their messages may have been confirmed while the store lagged. */
+  private repeatRollups(): void {
+    for (const scope of this.droppedRollups.splice(0)) {
+      this.rollups.add(scope);
+      this.addPurge(scope, ignore, ignore);
+    }
+  }
+
   /** Call it after `onCollect`. Undefined: there is nothing that a start would have to complete. */
   unfinished(): UnfinishedNow | undefined {
     if (this.enforcement.waiting === 0 && this.purges.size === 0) return undefined;
     return {
-      limitedThrough: Math.min(this.collectedHeldFrom - 1, this.parts.tailSequence()),
+      limitedThrough: Math.min(this.enforcement.firstWaiting - 1, this.parts.tailSequence()),
       purges: this.purges,
       added: this.collectedAdded,
     };
@@ -341,6 +401,10 @@ export class StreamChanges {
       const reason = reasonOf(queue.reasons[at]!);
       parts.removals.onNotRemoved(queue.sequences[at]!, reason);
     }
+    for (const scope of this.rollups) {
+      if (scope.through <= stream.applied.lastSequence) this.droppedRollups.push(scope);
+    }
+    this.rollups.clear();
     stream.drop(error);
     this.enforcement.drop(error, config, this.hasWaited || this.collectedHasWaited);
     this.config = config;
@@ -348,20 +412,31 @@ export class StreamChanges {
     this.nextBatch = undefined;
   }
 
+  /** The store is removed. */
+  abandon(config: StoreConfig): void {
+    this.drop(new Error('the store was removed'), config);
+    this.droppedRollups = [];
+  }
+
   // ---- after a start ----
 
-  /** Completes what a crash has interrupted. `ahead` has the messages after `limitedThrough`, in order. */
-  resume(unfinished: Unfinished | undefined, ahead: readonly StoredSize[]): void {
-    this.enforcement.resume(unfinished?.limitedThrough, ahead);
-    const purges = unfinished?.purges.toReversed() ?? [];
-    const addPurgesBelow = (sequence: number): void => {
-      while ((purges.at(-1)?.through ?? never) < sequence)
-        this.addPurge(purges.pop()!, ignore, ignore);
+  /** Completes what a crash has interrupted. Each purge gets its old place among the messages whose limits were waiting. */
+  resume(unfinished: Unfinished | undefined): void {
+    const { enforcement } = this;
+    const isLimited = hasLimits(this.config);
+    let next = (unfinished?.limitedThrough ?? never) + 1;
+    const limitThrough = (last: number): void => {
+      if (!isLimited || last < next) return;
+      enforcement.addBacklog(next, last + 1);
+      next = last + 1;
     };
-    for (const msg of ahead) {
-      addPurgesBelow(msg.sequence);
-      this.enforcement.addMessage(msg);
-    }
-    addPurgesBelow(never);
+    this.line.addTogether(() => {
+      if (isLimited) enforcement.resume(unfinished?.limitedThrough);
+      for (const scope of unfinished?.purges ?? []) {
+        limitThrough(scope.through);
+        this.addPurge(scope, ignore, ignore, ignore);
+      }
+      limitThrough(this.parts.tailSequence());
+    });
   }
 }

@@ -1,8 +1,10 @@
 /** Hot: the applied messages of a file store, as limits and purges search them (store/changes/store-backend.ts). */
-import type { StoredSize } from '../changes/enforcement.ts';
+import type { Steps } from '../changes/change-line.ts';
+import type { Scan } from '../changes/scan.ts';
 import { type AppliedMessages, FoundMsg, type SearchResult } from '../changes/store-backend.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
+import { storeSizes } from '../sizes.ts';
 import type { ReadResult } from '../stream-store.ts';
 import type { Block } from './block.ts';
 import type { Queries } from './queries.ts';
@@ -104,17 +106,27 @@ export class AppliedBlocks implements AppliedMessages {
     return 'cold';
   }
 
-  /** All messages after a sequence, which may have to be loaded. */
-  async after(last: number): Promise<StoredSize[]> {
-    const msgs: StoredSize[] = [];
-    for (let at = last + 1; ; ) {
-      const result = this.next(at, this.reader.all);
-      if (result === 'none') return msgs;
-      const { sequence, subject, size } = this.found;
-      at = result === 'ok' ? sequence + 1 : sequence;
-      if (result === 'ok') msgs.push({ sequence, subject, size });
-      else await this.load();
-    }
+  /** Otherwise each new message of such a subject would have to search for the one that it pushes out. */
+  *listSubjects(scan: Scan): Steps {
+    const { subjects } = this.core;
+    if (!subjects.isHistory) return;
+    const begun = new Map<number, number[]>();
+    let held = 0;
+    yield* scan(0, { end: Number.POSITIVE_INFINITY }, ({ sequence, subject, size }) => {
+      const entry = subjects.find(subject);
+      if (entry < 0 || subjects.isKnown(entry) || held >= storeSizes.listedPerStream) return;
+      const total = this.index.total(entry);
+      if (subjects.isTooMuch(total)) return;
+      const messages = begun.get(entry) ?? [];
+      begun.set(entry, messages);
+      held++;
+      if (messages.push(sequence, size) !== 2 * total) return;
+      begun.delete(entry);
+      held -= total;
+      // Damage, or a purge of everything, may have taken some of them meanwhile.
+      if (messages.every((one, i) => i % 2 === 1 || this.has(one)))
+        subjects.relist(entry, messages);
+    });
   }
 
   isListed(entry: number): boolean {

@@ -175,25 +175,30 @@ export class Block {
     this.deleted.addRange(first, last);
   }
 
-  /** Removes a live message. If it was the first, the time of the new first message is 0 until it is read. */
+  /** Removes a live message. */
   removeMessage(sequence: number, size: number): void {
-    this.msgs--;
-    this.bytes -= size;
-    if (this.msgs === 0) {
-      this.firstSequence = this.lastSequence + 1;
-      this.firstHi = 0;
-      this.firstLo = 0;
-      this.deleted = undefined;
+    if (sequence === this.firstSequence || this.msgs === 1) {
+      this.removeThrough(sequence, 1, size);
       return;
     }
-    if (sequence !== this.firstSequence) {
-      this.addMissing(sequence, sequence);
+    this.msgs--;
+    this.bytes -= size;
+    this.addMissing(sequence, sequence);
+  }
+
+  /** Removes the first `msgs` messages, which end at `sequence`. The time of the new first message is 0 until it is read. */
+  removeThrough(sequence: number, msgs: number, bytes: number): void {
+    this.msgs -= msgs;
+    this.bytes -= bytes;
+    this.firstHi = 0;
+    this.firstLo = 0;
+    if (this.msgs === 0) {
+      this.firstSequence = this.lastSequence + 1;
+      this.deleted = undefined;
       return;
     }
     const { deleted } = this;
     this.firstSequence = deleted === undefined ? sequence + 1 : deleted.nextMissing(sequence + 1);
-    this.firstHi = 0;
-    this.firstLo = 0;
     deleted?.deleteBelow(this.firstSequence);
     if (deleted?.size === 0) this.deleted = undefined;
   }

@@ -47,15 +47,15 @@ interface Rewritten {
   readonly dead: Set<number>;
 }
 
-/** Some of its tombstones are needed only for files that are about to be deleted. */
+/** The results of earlier attempts to compact a block. */
 interface Attempts {
   /** How many messages it had when it was rewritten. Another rewrite gains nothing while that number stays the same. */
   compactWith?: number;
-  /** The results of earlier attempts to compact a block. */
+  /** The older blocks that its tombstones are for. */
   buries?: readonly Block[];
   isCompressionTried?: boolean;
-  /** Its file cannot be read, or the disk is full. It is not tried again before the next start. */
-  hasFailed?: boolean;
+  /** Its file cannot be read, or the disk is full. It is not tried again before `demand` or the next start. */
+  error?: Error | undefined;
 }
 
 const noAttempts: Readonly<Attempts> = {};
@@ -91,11 +91,21 @@ export class Compaction {
     return blocks.find((block) => block.mustCompact && isWanted(block)) ?? blocks.find(isWanted);
   }
 
+  /** Makes the block a candidate, also if an earlier attempt has failed. */
+  demand(block: Block): void {
+    block.mustCompact = true;
+    this.note(block, { error: undefined });
+  }
+
+  errorOf(block: Block): Error | undefined {
+    return this.attemptsOf(block).error;
+  }
+
   private wants(block: Block): boolean {
     if (!block.closed || block.removed) return false;
     if (block.pendingOverwrites > 0) return false;
-    const { hasFailed, isCompressionTried, buries = [] } = this.attemptsOf(block);
-    if (block.appliedSize !== block.size || hasFailed === true) return false;
+    const { error, isCompressionTried, buries = [] } = this.attemptsOf(block);
+    if (block.appliedSize !== block.size || error !== undefined) return false;
     if (block.mustCompact) return true;
     if (block.readers > 0) return false;
     if (block.msgs === 0) {
@@ -127,8 +137,8 @@ export class Compaction {
 
   /** False: the block changed meanwhile, and is still a candidate. It never rejects. */
   run(block: Block): Promise<boolean> {
-    return this.attempt(block).catch(() => {
-      this.note(block, { hasFailed: true });
+    return this.attempt(block).catch((error: Error) => {
+      this.note(block, { error });
       return true;
     });
   }
@@ -144,9 +154,17 @@ export class Compaction {
     const must = block.mustCompact;
     // Bytes that are erased from now on wait for the next round.
     block.mustCompact = false;
-    const done = await this.rewrite(block);
-    if (!done && must) block.mustCompact = true;
-    return done;
+    let isDone = false;
+    try {
+      isDone = await this.rewrite(block);
+      return isDone;
+    } finally {
+      if (!isDone) {
+        block.mustCompact ||= must;
+        // A half-written copy would keep a disk full.
+        await this.core.parts.disk.unlink(this.core.blockPath(block, '.new')).catch(() => {});
+      }
+    }
   }
 
   /** The record of the stream's last sequence is about to be dropped, and may have no tombstone. */
@@ -327,10 +345,7 @@ export class Compaction {
       await handle.close();
     }
     await committer.retire(block.file.path);
-    if (!same()) {
-      await disk.unlink(fresh).catch(() => {});
-      return false;
-    }
+    if (!same()) return false;
     invariant(block.pendingOverwrites === 0, 'no erasure is on its way to a file that is replaced');
     // Reads during the swap match neither the old table nor the new one, so they wait for the new table.
     const swap = this.swap(block, fresh, install);

@@ -12,7 +12,6 @@
 
 import { runAll } from '../../base/run-all.ts';
 import { removeTree } from '../../platform/files/read-if-there.ts';
-import { hasLimits } from '../changes/limits.ts';
 import { stagedKinds } from '../changes/staged-queue.ts';
 import { StagedStream } from '../changes/staged-stream.ts';
 import { StreamChanges } from '../changes/stream-changes.ts';
@@ -48,6 +47,7 @@ import { blockBytesFor } from './block-size.ts';
 import { Compaction } from './compaction.ts';
 import { Damage } from './damage.ts';
 import { Expiry } from './expiry.ts';
+import { FrontCut } from './front-cut.ts';
 import type { GoneMessages } from './gone-file.ts';
 import { GoneKeeper } from './gone-keeper.ts';
 import { HeadReader } from './head-reader.ts';
@@ -59,6 +59,7 @@ import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
 import { recordBytesMax, recordSize } from './record.ts';
 import { readAllTtls } from './recovery.ts';
+import { Remains } from './remains.ts';
 import { leaveDirectory } from './removal.ts';
 import { Remover } from './remover.ts';
 import type { BlockEnd } from './restore-messages.ts';
@@ -82,7 +83,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly loader: Loader;
   private readonly indexer: Indexer;
   private readonly searches: Searches;
-  private readonly applied: AppliedBlocks;
   private readonly stream: StagedStream<Segment>;
   private readonly changes: StreamChanges;
   private readonly applier: Applier;
@@ -90,6 +90,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly pages: SubjectPages;
   private readonly damage: Damage;
   private readonly remover: Remover;
+  private readonly remains: Remains;
   private readonly tail: Tail;
   /** The key files of new blocks. They are written before their blocks. */
   private keyFiles: { readonly path: string; readonly bytes: Buffer }[] = [];
@@ -141,8 +142,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       dropIndex: (block) => this.indexer.retire(block),
       beforeGap: () => this.gone.beforeGap(),
       onDrained: () => {
-        // The note of a purge of everything is needed until the files are gone.
-        if (!this.stream.isPurging) core.parts.committer.dropNotes(core.noteKey);
+        void this.remains.dropNotes();
         this.maintenance.wake();
       },
     });
@@ -160,7 +160,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       dropLost: (block, sequence) => this.dropLost(block, sequence),
     });
     const stream = new StagedStream<Segment>(applied, () => this.enlist());
-    this.applied = applied;
     this.stream = stream;
     this.staging = new Staging({
       core,
@@ -168,27 +167,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       applied,
       stream,
       tail: this.tail,
-      rewrite: (block) => this.later(() => this.maintenance.rewrite(block)),
-      onErasing: (block) => {
-        const erased = this.indexer.onErasing(block);
-        if (erased !== undefined) this.later(() => erased);
-      },
-    });
-    this.changes = new StreamChanges(core.config, {
-      stream,
-      removals: new BlockRemovals({
-        core,
-        staging: this.staging,
-        applied,
-        onPurged: (block) => {
-          if (!core.snapshots.isEmpty) this.kept.keepAll(block);
-          this.remover.add(block);
-        },
-        onNotAged: () => this.expiry.reset(),
-      }),
-      filterSets: reader.filterSets,
-      turns: core.turns,
-      tailSequence: () => this.staging.lastRecord,
+      onErasing: (...erasure) => this.remains.onErasing(...erasure),
     });
     this.gone = new GoneKeeper(core, stream);
     this.unfinished = new UnfinishedNote(core.parts, keys);
@@ -226,6 +205,29 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
         this.maintenance.wake();
       },
     });
+    const { staging, indexer, remover, maintenance, kept, life, lostSubjects } = this;
+    const later = (work: () => Promise<void>): void => this.later(work);
+    const remains = new Remains({ core, staging, indexer, remover, maintenance, later });
+    this.remains = remains;
+    this.changes = new StreamChanges(core.config, {
+      stream,
+      removals: new BlockRemovals({
+        core,
+        staging,
+        applied,
+        remains,
+        front: new FrontCut({ core, reader, staging, remains, kept, life, lostSubjects }),
+        onPurged: (block) => {
+          kept.keepAll(block);
+          remover.add(block);
+        },
+        onNotAged: () => this.expiry.reset(),
+      }),
+      filterSets: reader.filterSets,
+      turns: core.turns,
+      clock,
+      tailSequence: () => staging.lastRecord,
+    });
   }
 
   get listener(): StoreListener {
@@ -259,16 +261,14 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.settleHead();
     await this.settled();
     await this.remover.idle();
-    if (this.remover.pendingThrough === 0) core.parts.committer.dropNotes(core.noteKey);
+    await this.remains.begin();
     this.maintenance.wake();
   }
 
   /** Completes the purges and limits that a crash has interrupted. */
   private async finishChanges(): Promise<void> {
-    const { core, applied, changes } = this;
-    const unfinished = this.unfinished.read();
-    const last = hasLimits(core.config) ? unfinished?.limitedThrough : undefined;
-    changes.resume(unfinished, await applied.after(last ?? core.lastSequence));
+    const { changes } = this;
+    changes.resume(this.unfinished.read());
     this.unfinished.onResumed();
     await changes.settled();
     if (this.unfinished.isThere) await this.stream.act();
@@ -374,6 +374,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.changes.onCollect();
     queue.collected = queue.cut(storeSizes.changesPerBatch);
     for (const { path, bytes } of this.keyFiles.splice(0)) batch.replace(path, bytes);
+    // A stream that has only ever had one block has no index.
+    if (this.core.highestBlock > 1) this.core.openNote.collect(batch);
     this.gone.collect(batch);
     this.unfinished.collect(batch, this.changes.unfinished());
     staging.collectOthers(batch);
@@ -460,15 +462,12 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     this.expiry.reset();
     core.timed.schedules.release();
     this.life.dropStaged();
+    core.openNote.onFailed();
     this.gone.onFailed();
     this.unfinished.onFailed();
-    this.dropStaged(error);
-    core.listener.onFailed(error);
-  }
-
-  private dropStaged(error: Error): void {
     this.staging.onDropped();
-    this.changes.drop(error, this.core.config);
+    this.changes.drop(error, core.config);
+    core.listener.onFailed(error);
   }
 
   // ---- in the background ----
@@ -498,6 +497,14 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
 
   get isEnforcing(): boolean {
     return this.changes.length > 0;
+  }
+
+  erasureError(sequence: number): Error | undefined {
+    return this.remains.erasureError(sequence);
+  }
+
+  get isLagging(): boolean {
+    return this.changes.isLagging;
   }
 
   get unconfirmedFrom(): number {
@@ -658,10 +665,12 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
         while (!this.isSettled);
         complete = true;
       },
+      () => this.remains.stop(),
       () => this.maintenance.stop(),
       () => this.settled().catch(() => {}),
       () => (complete ? this.gone.catchUp() : undefined),
       () => this.remover.idle(),
+      () => this.remains.dropNotes(),
       () => this.indexer.stop(),
       () =>
         complete && (core.changes > 0 || core.rebuilt) ? this.maintenance.saveState() : undefined,
@@ -690,8 +699,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     core.closed = true;
     core.snapshots.close();
     await this.maintenance.stop();
-    this.dropStaged(new Error('the store was removed'));
+    this.staging.onDropped();
+    this.changes.abandon(core.config);
     this.keyFiles = [];
+    await this.remains.stop();
     await this.remover.idle();
     await this.indexer.stop();
     const left = await leaveDirectory(core.parts);

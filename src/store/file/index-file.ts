@@ -28,6 +28,7 @@ import {
   openCompanion,
 } from './index-companion.ts';
 import type { Loader } from './loader.ts';
+import { kindAt, recordKinds, sequenceAt } from './record.ts';
 import { gainsFromSavedState, SavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
 import { readIfThere, type StoreKeys } from './store-keys.ts';
@@ -89,10 +90,11 @@ class IndexReader {
     const fits = (await this.takeBlocks(db)) && (await this.lastFits(db));
     if (!fits || gone.outdates(db.lastSequence, db.messages))
       return this.giveUp(db, false, await this.savedState(db));
-    if (this.missing.length > 0) return this.giveUp(db, this.keepsLimits(db));
     this.takeState(db);
     this.takeCompanion(await this.readCompanion(db));
-    return (await this.hasShortBlock()) ? this.giveUp(db, this.keepsLimits(db)) : true;
+    const isIncomplete = this.missing.length > 0 || (await this.hasShortBlock());
+    if (await this.hasLaterRecords(db)) return this.giveUp(db, false);
+    return isIncomplete ? this.giveUp(db, this.keepsLimits(db)) : true;
   }
 
   /** The state has to be rebuilt, and is compared with the index then. */
@@ -123,8 +125,7 @@ class IndexReader {
   /** Undefined: a start cannot go on from this index, or would gain nothing. */
   private async savedState(db: IndexDb): Promise<SavedState | undefined> {
     const { core } = this;
-    if (!core.parts.committer.afterCrash || !gainsFromSavedState(db.messages, core))
-      return undefined;
+    if (!core.openNote.wasLeft || !gainsFromSavedState(db.messages, core)) return undefined;
     const companion = await this.readCompanion(db);
     if (companion?.isSynced !== true) return undefined;
     const blocks = db.blocks.map((known, i) =>
@@ -215,6 +216,24 @@ class IndexReader {
     if (last.size < checksumBytes) return db.lastChecksum.equals(noChecksum);
     const bytes = await this.loader.read(last, last.size - checksumBytes, checksumBytes);
     return bytes.equals(db.lastChecksum);
+  }
+
+  /**
+   * The last bytes do not prove that nothing was appended, because the tombstone that keeps the last sequence can be written
+   * twice. So the last block must have no record that contradicts the index.
+   */
+  private async hasLaterRecords({ lastSequence }: IndexDb): Promise<boolean> {
+    const { core } = this;
+    let isFound = false;
+    await this.loader.eachSegment(core.blocks.at(-1)!, (segment) => {
+      segment.eachRecord((at) => {
+        const sequence = sequenceAt(segment.view, at);
+        const isTombstone = kindAt(segment.view, at) === recordKinds.tombstone;
+        isFound ||=
+          sequence > lastSequence || (isTombstone && core.blockOf(sequence) !== undefined);
+      });
+    });
+    return isFound;
   }
 
   private takeState(db: IndexDb): void {

@@ -29,11 +29,12 @@ export class KeptBlocks {
     this.parts.snapshots.onRemoved(first, last, place);
   }
 
-  /** The block is about to leave the stream with all its messages. */
-  keepAll(block: Block): void {
-    for (let first = block.nextLive(1); first > 0; ) {
+  /** All messages of the block, or those through a sequence, are about to be removed. */
+  keepAll(block: Block, through = block.lastSequence): void {
+    if (this.parts.snapshots.isEmpty) return;
+    for (let first = block.nextLive(1); first > 0 && first <= through; ) {
       const gap = block.deleted?.next(first) ?? -1;
-      const last = gap < 0 ? block.lastSequence : gap - 1;
+      const last = Math.min(through, gap < 0 ? block.lastSequence : gap - 1);
       this.keep(block, first, last);
       first = block.nextLive(last + 1);
     }

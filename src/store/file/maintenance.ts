@@ -117,21 +117,21 @@ export class Maintenance {
     for (const resolve of this.onProgress.splice(0)) resolve();
   }
 
-  /**
-   * Rewrites a block that has bytes which must be removed. Resolves when they are removed, or the attempt has
-   * failed.
-   */
+  /** Rewrites a block without its dead records, unless it leaves the stream first. Rejects if the records are still there. */
   async rewrite(block: Block): Promise<void> {
-    block.mustCompact = true;
+    const isDue = (): boolean => block.mustCompact && this.core.blocks.includes(block);
+    this.compaction.demand(block);
     // The first round may have been about to end.
-    for (let rounds = 0; rounds < 2 && block.mustCompact; rounds++) {
+    for (let rounds = 0; rounds < 2 && isDue(); rounds++) {
       this.start();
       const round = this.running;
-      while (round !== undefined && this.running === round) {
+      while (round !== undefined && this.running === round && isDue()) {
         await new Promise<void>((resolve) => this.onProgress.push(resolve));
-        if (!block.mustCompact || block.removed) return;
+        const error = this.compaction.errorOf(block);
+        if (error !== undefined && isDue()) throw error;
       }
     }
+    if (isDue()) throw new Error(`${block.file.path} is being changed`);
   }
 
   private async run(): Promise<void> {

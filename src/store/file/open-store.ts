@@ -51,6 +51,7 @@ export class QuietListener implements StoreListener {
 
   onStored(): void {}
   onRemoved(): void {}
+  onCut(): void {}
   onMarkerDue(): void {}
   onCommitted(): void {}
   onFailed(): void {}

@@ -143,6 +143,7 @@ export class Queries {
 
   /** All matches through a sequence. */
   async countThrough(set: FilterSet, through: number): Promise<number> {
+    if (set.all) return this.core.msgs - this.countAll(through + 1);
     let count = 0;
     let last = 0;
     await this.countMatches(0, set, (counted) => {

@@ -45,8 +45,8 @@ import {
   timeLoAt,
 } from './record.ts';
 import { Recount } from './recount.ts';
+import { purgedThrough } from './remains-notes.ts';
 import type { Segment } from './segment.ts';
-import { purgedThrough } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { expiryOf } from './timed-messages.ts';
@@ -115,7 +115,7 @@ export class Rebuild {
     this.core = core;
     this.keys = keys;
     this.files = new IndexFiles(core.parts, keys);
-    this.purged = purgedThrough(core.parts.committer.takeNotes(core.noteKey));
+    this.purged = purgedThrough(core.parts);
     const { allowMsgTtl: ttls, allowMsgSchedules: schedules } = core.config;
     this.wanted = { ttls, schedules };
     const { maxMsgs, maxBytes, maxMsgsPerSubject, maxAgeNs } = core.config;
@@ -200,8 +200,8 @@ export class Rebuild {
   }
 
   private mayBeSkipped({ number }: Block): boolean {
-    const { highestBlock, parts } = this.core;
-    return number !== highestBlock && parts.committer.afterCrash && this.floors.size === 0;
+    const { highestBlock, openNote } = this.core;
+    return number !== highestBlock && openNote.wasLeft && this.floors.size === 0;
   }
 
   /** False: nothing of it can be used. */

@@ -24,9 +24,8 @@ export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<Go
   await finishPurge(core.parts.disk, core.parts.directory);
   const gone = await GoneMessages.read(core.parts);
   await findState(core, keys, gone);
-  if (core.rebuilt && !core.parts.committer.afterCrash) await forgetSavedState(core);
-  // Only tnatsd leaves a journal.
-  core.keptIndexes = core.parts.committer.afterCrash || (core.hasMarkedIndex && !core.rebuilt);
+  if (core.rebuilt && !core.openNote.wasLeft) await forgetSavedState(core);
+  core.keptIndexes = core.openNote.wasLeft || (core.hasMarkedIndex && !core.rebuilt);
   core.highestAtStart = core.highestBlock;
   for (const block of core.blocks.slice(0, -1)) block.close();
   return gone;

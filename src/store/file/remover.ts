@@ -35,6 +35,7 @@ export class Remover {
   private held: Block[] = [];
   /** These have left the stream, and will be added. */
   private readonly announced: Block[] = [];
+  private readonly adding = new WeakMap<Block, Promise<void>>();
   private readonly host: RemoverHost;
 
   constructor(core: StoreCore, host: RemoverHost) {
@@ -53,6 +54,7 @@ export class Remover {
   /** Adds the block when `ready` has resolved. */
   async addAfter(block: Block, ready: Promise<void>): Promise<void> {
     this.announced.push(block);
+    this.adding.set(block, ready);
     await ready;
     this.announced.splice(this.announced.indexOf(block), 1);
     this.held.push(block);
@@ -71,6 +73,10 @@ export class Remover {
     this.core.cache.dropSegments(block);
     block.segments.length = 0;
     this.queue.push(block);
+    this.start();
+  }
+
+  private start(): void {
     this.running ??= this.run()
       .catch(() => {})
       .finally(() => {
@@ -131,6 +137,22 @@ export class Remover {
   private async removeKey(block: Block): Promise<void> {
     if (block.cipher === undefined || this.left.includes(block)) return;
     await this.core.parts.disk.unlink(this.core.blockPath(block, '.key')).catch(() => {});
+  }
+
+  /** No file of a block that has left the stream can come back. */
+  get isDrained(): boolean {
+    return this.pendingThrough === 0 && this.announced.length === 0;
+  }
+
+  /** Resolves when the file of a block that has left the stream is gone. Otherwise it rejects with the reason. */
+  async finish(block: Block): Promise<void> {
+    await this.adding.get(block);
+    await this.idle();
+    this.queue.push(...this.left.splice(0));
+    this.start();
+    await this.idle();
+    if (this.held.includes(block)) throw new Error(`a backup is still reading ${block.file.path}`);
+    if (this.left.includes(block)) throw new Error(`${block.file.path} cannot be deleted`);
   }
 
   /** Resolves when nothing is left to remove. */

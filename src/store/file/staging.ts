@@ -38,10 +38,8 @@ export interface StagingParts {
   readonly applied: AppliedBlocks;
   readonly stream: StagedStream<Segment>;
   readonly tail: Tail;
-  /** Rewrites the block without its dead records. Callers of `settled` wait for that. */
-  rewrite(block: Block): void;
-  /** A record of the block is being overwritten. */
-  onErasing(block: Block): void;
+  /** As `Remains.onErasing`. */
+  onErasing(block: Block, sequence: number, isOverwritten: boolean): void;
 }
 
 export class Staging {
@@ -195,11 +193,24 @@ export class Staging {
       return 'ok';
     }
     const marker = this.wantsMarker(reason, segment, at) ? removalFlags.leavesMarker : 0;
-    const mustRewrite = erase && !this.eraseInPlace(segment, at, stream.found);
+    const isOverwritten = erase && this.eraseInPlace(segment, at, stream.found);
+    if (erase && !isOverwritten) this.close(segment.block);
     this.removeFound(stream.found, reason, marker | (erase ? removalFlags.erases : 0));
-    if (erase) this.parts.onErasing(segment.block);
-    if (mustRewrite) stream.act(() => this.parts.rewrite(segment.block)).catch(() => {});
+    if (erase) this.parts.onErasing(segment.block, sequence, isOverwritten);
     return 'ok';
+  }
+
+  /** The block that is being written to can be neither rewritten nor deleted. */
+  private close(block: Block | undefined): void {
+    if (block === this.tail.block) this.tail.roll(this.lastRecord);
+  }
+
+  /** Writes the tombstone of the last message of a cut. By it, a start sees that an earlier index.db is out of date. */
+  markCut(through: number): void {
+    const { core } = this;
+    this.close(core.blocks[core.blockFrom(through)]);
+    const isLast = through === this.lastRecord;
+    this.position(through, isLast ? this.lastHi : 0, isLast ? this.lastLo : 0);
   }
 
   /** Finds a message that is stored, or staged only. */
@@ -258,17 +269,15 @@ export class Staging {
   }
 
   /**
-   * Purges everything through the last record at once, by beginning a new block that records the last sequence. A note in
-   * the same batch completes the purge after a crash. `run` gets the number of the first block that stays.
+   * Purges everything through the last record at once, by beginning a new block that records the last sequence.
+   * `run` gets the number of the first block that stays.
    */
   purgeAll(run: (firstBlock: number, through: number) => void): Promise<number> {
     const through = this.lastRecord;
     this.tail.roll(through);
     this.position(through, this.lastHi, this.lastLo);
     const { number } = this.tail.block;
-    const purged = this.stream.purgeAll(through, () => run(number, through));
-    this.collectWith((batch) => batch.note(this.core.noteKey, encodePurgeNote(through)));
-    return purged;
+    return this.stream.purgeAll(through, () => run(number, through));
   }
 
   // ---- the end of staging ----
@@ -290,15 +299,4 @@ export class Staging {
     this.lastHi = core.lastHi;
     this.lastLo = core.lastLo;
   }
-}
-
-function encodePurgeNote(through: number): Buffer {
-  const note = Buffer.alloc(8);
-  note.writeDoubleLE(through);
-  return note;
-}
-
-/** The highest sequence that the notes say was purged with everything below; 0: none. */
-export function purgedThrough(notes: readonly Buffer[]): number {
-  return notes.reduce((highest, note) => Math.max(highest, note.readDoubleLE(0)), 0);
 }

@@ -11,6 +11,7 @@ import { Snapshots } from '../snapshot.ts';
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
 import { Block } from './block.ts';
 import { BlockCache } from './block-cache.ts';
+import { OpenNote } from './open-note.ts';
 import type { SavedState } from './saved-state.ts';
 import type { Segment } from './segment.ts';
 import type { FileStoreParts } from './store-parts.ts';
@@ -37,6 +38,7 @@ export class StoreCore {
   readonly timed = new TimedMessages();
   readonly blocks: Block[] = [];
   readonly snapshots = new Snapshots();
+  readonly openNote: OpenNote;
   config: StoreConfig;
   listener: StoreListener;
   msgs = 0;
@@ -81,6 +83,7 @@ export class StoreCore {
     this.turns = workTurns(parts.scheduler).of(parts.owner ?? '');
     this.subjects = new SubjectTable(parts.random.below(2 ** 32), this);
     this.cache = parts.cache ?? new BlockCache();
+    this.openNote = new OpenNote(parts);
     this.config = config;
     this.listener = listener;
   }
@@ -130,11 +133,6 @@ export class StoreCore {
   reportStall(block: Block | undefined, error: Error): void {
     if (this.closed || block?.removed === true) return;
     this.listener.onLimitsStalled?.(block?.file.path ?? this.parts.path, error);
-  }
-
-  /** Names this stream's notes in the journal. */
-  get noteKey(): string {
-    return `purge:${this.parts.path}`;
   }
 
   /** 0 for a stream that never had a message. */

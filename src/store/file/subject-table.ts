@@ -21,7 +21,7 @@ const own = { firstSize: 0, lastSize: 1, between: 2 } as const;
 /** A value of `between`. A list is stored as its number plus 1. */
 const notKnown = 0;
 
-/** Stands for the sequence of a lost message between the first and the last one. */
+/** Stands for the sequence of a message that is not known to be the first or the last one. */
 const unnamed = -1;
 
 /** The largest history of a key-value bucket. */
@@ -56,8 +56,9 @@ export class SubjectTable {
     return this.index.findText(subject);
   }
 
-  clear(): void {
-    this.index.clear();
+  /** The caller must add a message to each subject in `kept`. */
+  clear(kept?: readonly string[]): void {
+    this.index.clear(kept);
     this.lists.clear();
     this.withoutLast.clear();
     this.tally?.onCleared();
@@ -219,7 +220,7 @@ export class SubjectTable {
     else this.setList(entry, this.lists.append(this.list(entry), last, this.lastSize(entry)));
   }
 
-  private isTooMuch(total: number): boolean {
+  isTooMuch(total: number): boolean {
     return (
       total > (this.isHistory ? storeSizes.listedPerKey : storeSizes.listedPerSubject) ||
       this.lists.count >= storeSizes.listedPerStream
@@ -262,6 +263,15 @@ export class SubjectTable {
     } else if (listed) this.insert(entry, sequence, size);
   }
 
+  /** Makes a subject known again. `messages` has the sequence and then the size of each of its messages. */
+  relist(entry: number, messages: readonly number[]): void {
+    const { index } = this;
+    if (index.isWatched) index.changing(entry);
+    this.setLast(entry, 0, 0);
+    for (let i = 0; i < messages.length; i += 2) this.found(entry, messages[i]!, messages[i + 1]!);
+    if (index.isWatched) index.changed(entry);
+  }
+
   private insert(entry: number, sequence: number, size: number): void {
     const { lists } = this;
     const list = this.list(entry);
@@ -279,6 +289,20 @@ export class SubjectTable {
   remove(entry: number, sequence: number): number {
     this.tally?.onRemoved(entry, sequence);
     return this.removeLost(entry, sequence);
+  }
+
+  /** Removes the oldest messages of a subject. */
+  removeOldest(entry: number, count: number): void {
+    const { index } = this;
+    const atOnce = this.isKnown(entry) ? 0 : count - 1;
+    if (atOnce > 0) {
+      if (index.isWatched) index.changing(entry);
+      index.setTotal(entry, index.total(entry) - atOnce);
+      if (index.isWatched) index.changed(entry);
+    }
+    for (let left = count - atOnce; left > 0; left--) {
+      if (this.removeLost(entry, index.firstSequence(entry) || unnamed) === 0) return;
+    }
   }
 
   /** Removes lost messages until `total` are left. */

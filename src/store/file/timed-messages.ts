@@ -40,6 +40,18 @@ export class TimedMessages {
     if (this.scheduling) this.schedules.remove(sequence);
   }
 
+  /** All messages from `first` to `last` are removed, and there are no earlier ones. */
+  removedFront(first: number, last: number): void {
+    if (last - first < this.wheel.size) {
+      for (let sequence = first; sequence <= last; sequence++) this.removed(sequence);
+      return;
+    }
+    const timed = this.schedules.entries().map(({ sequence }) => sequence);
+    this.wheel.forEach((sequence) => void timed.push(sequence));
+    for (const sequence of timed) if (sequence <= last) this.removed(sequence);
+    this.immortals.deleteBelow(last + 1);
+  }
+
   clear(): void {
     this.wheel.clear();
     this.immortals.clear();

@@ -58,6 +58,22 @@ export class PagedWords {
     this.freeHead = row;
   }
 
+  /** Frees all rows but these, which keep their numbers and become zeros. */
+  keepOnly(rows: readonly number[]): void {
+    const end = rows.reduce((highest, row) => Math.max(highest, row + 1), 0);
+    const isKept = new Uint8Array(end);
+    for (const row of rows) isKept[row] = 1;
+    this.used = end;
+    this.pages.length = Math.ceil(end / pageRows);
+    for (const page of this.pages) page.fill(0);
+    this.freeHead = none;
+    for (let row = end - 1; row >= 0; row--) {
+      if (isKept[row] === 1) continue;
+      this.set(row, 0, this.freeHead);
+      this.freeHead = row;
+    }
+  }
+
   clear(): void {
     this.pages.length = 0;
     this.freeHead = none;

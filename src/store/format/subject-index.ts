@@ -99,7 +99,7 @@ export class SubjectIndex implements KeySource {
   ensure(buffer: Buffer, start: number, end: number): number {
     const hash = this.hash(buffer, start, end);
     const found = this.findHashed(buffer, start, end, hash);
-    return found >= 0 ? found : this.add(buffer, start, end, hash);
+    return found >= 0 ? found : this.add(this.entries.allocate(), buffer, start, end, hash);
   }
 
   /** Announces how many subjects are about to be added to an empty index. */
@@ -120,8 +120,7 @@ export class SubjectIndex implements KeySource {
     return scratch;
   }
 
-  private add(buffer: Buffer, start: number, end: number, hash: number): number {
-    const entry = this.entries.allocate();
+  private add(entry: number, buffer: Buffer, start: number, end: number, hash: number): number {
     this.entries.set(entry, words.position, this.bytes.store(buffer, start, end) + 1);
     this.entries.set(entry, words.hash, hash);
     this.count++;
@@ -140,13 +139,22 @@ export class SubjectIndex implements KeySource {
     if (this.count === 0) this.clear();
   }
 
-  clear(): void {
+  /**
+   * Forgets all subjects but those in `kept`, whose fields become 0. They keep their entries, so a walk that is under way still
+   * sees each of them once.
+   */
+  clear(kept: readonly string[] = []): void {
+    const entries = kept.map((subject) => this.ensureText(subject));
     this.tree.clear();
-    this.entries.clear();
+    this.entries.keepOnly(entries);
     this.bytes.clear();
     this.table.clear();
     this.count = 0;
     for (const watcher of this.watchers) watcher.onCleared();
+    for (const [i, subject] of kept.entries()) {
+      const bytes = this.toScratch(subject);
+      this.add(entries[i]!, bytes, 0, subject.length, this.hash(bytes, 0, subject.length));
+    }
   }
 
   // ---- fields ----

@@ -106,6 +106,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
       removals: this.removals(),
       filterSets: this.reads.sets,
       turns: this.reads.questions.turns,
+      clock: parts.clock,
       tailSequence: () => this.tailSequence,
     });
     this.expiry = new MemoryExpiry(this.stored, this);
@@ -155,6 +156,10 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   get isEnforcing(): boolean {
     return this.changes.length > 0;
+  }
+
+  get isLagging(): boolean {
+    return this.changes.isLagging;
   }
 
   get unconfirmedFrom(): number {
@@ -515,7 +520,7 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
 
   async destroy(): Promise<void> {
     this.snapshots.close();
-    this.changes.drop(new Error('the store was removed'), this.config);
+    this.changes.abandon(this.config);
     this.stagedBytes = 0;
     this.expiry.clear();
     this.schedules.clear();

@@ -72,6 +72,10 @@ export class DeferredCommitter implements Committer, CommitBatch {
     this.release(Number.POSITIVE_INFINITY);
   }
 
+  get isDeferring(): boolean {
+    return this.state !== 'passing';
+  }
+
   get hasBackPressure(): boolean {
     return this.handedBytes > backPressureBytes;
   }

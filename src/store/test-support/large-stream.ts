@@ -32,7 +32,7 @@ export class World {
   store!: FileStreamStore;
   /** The bytes that were read from blocks. */
   bytesRead = 0;
-  private committer!: Committer;
+  committer!: Committer;
   private process = diskOfProcess(this.platform.disk);
   private readonly kind: Kind;
 
@@ -96,10 +96,10 @@ export class World {
     };
   }
 
-  async restart(how: 'stop' | 'kill', meanwhile = (): void => {}): Promise<void> {
+  async restart(how: 'stop' | 'kill', meanwhile: () => unknown = () => {}): Promise<void> {
     if (how === 'stop') await this.store.close().then(() => this.committer.close());
     this.process.kill();
-    meanwhile();
+    await meanwhile();
     this.coolDown();
     await this.open();
   }

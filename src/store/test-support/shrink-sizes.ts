@@ -7,7 +7,7 @@ type Sizes = typeof storeSizes;
 const usual: Sizes = { ...storeSizes };
 
 /** A new size does not compile until it has small values here. */
-const small: Record<keyof Sizes, readonly number[]> = {
+const small: Record<Exclude<keyof Sizes, keyof typeof smallForLongChanges>, readonly number[]> = {
   removalsPerPiece: [1, 2, 7],
   expiriesPerCall: [1, 3, 20],
   changesPerBatch: [1, 5, 30],
@@ -48,6 +48,15 @@ const small: Record<keyof Sizes, readonly number[]> = {
   deferredBytes: [1, 3000],
 };
 
+/** These are chosen by a generator of their own, so that the seeds which tests have pinned keep their other sizes and their steps. */
+const smallForLongChanges = {
+  holdMs: [0, 3, 20],
+  subjectsAhead: [2, 100],
+  cutMsgsMin: [1, 4, 20],
+  recountedMsgs: [0, 10, 50],
+  searchedAboveLimit: [0, 1],
+};
+
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */
 const usualOneIn = 6;
 
@@ -64,10 +73,14 @@ export async function withSizes<T>(sizes: Partial<Sizes>, play: () => Promise<T>
 /** The same with small sizes that the seed chooses. */
 export function withSmallSizes<T>(random: SimRandom, play: () => Promise<T>): Promise<T> {
   const sizes = { ...usual };
-  for (const name of Object.keys(small) as (keyof Sizes)[]) {
-    const value = random.pick(small[name]);
-    if (random.below(usualOneIn) !== 0) sizes[name] = value;
-  }
+  const choose = (from: SimRandom, table: Record<string, readonly number[]>): void => {
+    for (const [name, values] of Object.entries(table)) {
+      const value = from.pick(values);
+      if (from.below(usualOneIn) !== 0) sizes[name as keyof Sizes] = value;
+    }
+  };
+  choose(random, small);
+  choose(new SimRandom(random.seed).fork('long changes'), smallForLongChanges);
   return withSizes(sizes, play);
 }
 

@@ -38,6 +38,8 @@ export class StreamChecks extends GroupChecks {
 
   async digest({ first, last }: Check): Promise<string | undefined> {
     const { stream } = this;
+    // Waiting for a long change would hold up the log.
+    if (stream.store().isLagging) return undefined;
     await stream.store().settled();
     const made = stream.isComparable()
       ? await digestMessages(stream.store(), first, last)

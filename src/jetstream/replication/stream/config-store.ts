@@ -38,7 +38,7 @@ export class ConfigStore {
     return configText(this.stream.config) === configText(config);
   }
 
-  /** Resolves when the store follows it, and its limits are enforced. */
+  /** Resolves when the store follows it, and its limits are enforced or it lags. */
   async change(config: StreamConfig, index: number): Promise<void> {
     const { stream, group } = this;
     const { path } = stream.account.storeParts(stream.name);

@@ -73,11 +73,16 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
 
   /** The assignment may have changed. On a leader it resolves when the stream follows it, or the term is over. */
   async follow(): Promise<void> {
-    const { group } = this.parts;
+    const { group, store } = this.parts;
     if (this.assigned === undefined) this.followLater();
     while (group.leads) {
       const { assigned } = this;
       const isDue = this.differs(assigned) || (this.isPositionDue && assigned !== undefined);
+      if (this.change === undefined && store.isLagging && this.differs(assigned)) {
+        // Publishers wait from the proposal until it is applied, which would be after the long change.
+        await store.local.settled().catch(() => {});
+        continue;
+      }
       if (this.change === undefined && isDue) {
         this.finishExpiry();
         this.propose();

@@ -43,7 +43,9 @@ interface Proposal {
   readonly bytes: number;
   /** The sequence that it removes, or 0. */
   readonly removes: number;
-  waiters: { resolve(purged: number): void; reject(error: Error): void }[] | undefined;
+  waiters:
+    | { resolve(purged: number | Promise<number>): void; reject(error: Error): void }[]
+    | undefined;
   next: Proposal | undefined;
 }
 
@@ -171,7 +173,7 @@ export class Proposals {
   }
 
   /** The oldest op is in the store. */
-  onApplied(purged = 0): void {
+  onApplied(purged: number | Promise<number> = 0): void {
     invariant(this.oldest !== undefined, 'a leader applies only what it has proposed');
     const { of, bytes, removes, waiters, next } = this.oldest;
     // One that has grown old in the heap would keep all its successors from the young collector.

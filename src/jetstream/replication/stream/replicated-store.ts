@@ -195,6 +195,14 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     return this.local.isEnforcing;
   }
 
+  get isLagging(): boolean {
+    return this.local.isLagging;
+  }
+
+  erasureError(sequence: number): Error | undefined {
+    return this.local.erasureError?.(sequence);
+  }
+
   get unconfirmedFrom(): number {
     return this.local.unconfirmedFrom;
   }

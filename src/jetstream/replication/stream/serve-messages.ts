@@ -50,7 +50,7 @@ export class MessageServer {
     if (request === undefined) return;
     const { last_seq: last, min_applied, min_term } = request;
     group.act((core) => core.learnCommit(min_applied, min_term ?? 0));
-    if (stream.replica?.lag !== 0) return;
+    if (stream.replica?.lag !== 0 || stream.store.isLagging) return;
     if (group.applied < min_applied || stream.store.state().lastSequence < last) return;
     if (!(await this.sendAll(request, to))) return;
     if (min_term !== undefined) await this.sendCorrection(to);
@@ -77,7 +77,7 @@ export class MessageServer {
 
   private sendCorrection(to: string): Promise<void> {
     return this.group.queue.pause(async () => {
-      const state = await this.stream.replica?.encodeState();
+      const state = await this.stream.replica?.encodeSettledState();
       if (state !== undefined) this.system.publish(to, encodeCorrection(this.group.applied, state));
     });
   }

@@ -4,7 +4,8 @@
  *
  * What must stay true:
  * - The store applies limits and removals in the order of the log, also when that needs the disk. An entry counts as
- *   applied when that is finished. No op follows a delete that waits, because a crash would forget the delete's place.
+ *   applied when that is finished, or when the store lags behind a long change. The store then has a note from which a start
+ *   completes it. With limits, no op follows a delete that waits, because a crash would forget the delete's place.
  * - After a start the store may be anywhere between the snapshot and the end of the log. Ops that it has seen change
  *   nothing.
  */
@@ -14,6 +15,7 @@ import { millisOf } from '../../../base/nanos.ts';
 import { replication, workTurns } from '../../../platform/work-turns.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Entry, EntryList, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
+import { hasLimits } from '../../../store/changes/limits.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
@@ -73,6 +75,8 @@ export class StreamApplier {
   /** Messages of an atomic batch whose end has not come yet. */
   private batch: { readonly id: string; readonly ops: Entry[] } | undefined;
   private rules!: IngestRules;
+  /** Why a purge has failed that the log did not wait for. */
+  private lateError: Error | undefined;
 
   constructor(host: ApplierHost) {
     this.host = host;
@@ -97,6 +101,7 @@ export class StreamApplier {
   }
 
   apply({ entries, term, previousIndex }: AppendEntry): Waiting {
+    if (this.lateError !== undefined) throw this.lateError;
     this.index = previousIndex + 1;
     const hasOps = entries.length > 0 && entries.typeAt(entries.start) === entryTypes.normal;
     const configured = hasOps ? this.host.config.beforeEntry(term, this.index) : undefined;
@@ -121,7 +126,7 @@ export class StreamApplier {
     }
     // Answers may wait for ops that changed nothing.
     if (!committer.commitNow()) stream.ingest.onCommitted();
-    return this.finishRemovals();
+    return this.local.isLagging ? undefined : this.finishRemovals();
   }
 
   private applyAfter(waiting: Promise<void>, entries: EntryList, from: number): Promise<void> {
@@ -212,16 +217,26 @@ export class StreamApplier {
     const rollup = rollsUp ? scan.text(headers.rollup).toLowerCase() : '';
     const ended = rollsUp ? endedSchedule(scan) : '';
     // Before the message is staged: a store that is to be empty need not look at its messages.
-    const purges = rollup === 'all' ? [this.purge({ filter: '', below: sequence, keep: 0 })] : [];
+    const purges = rollup === 'all' ? [this.rollUp('', sequence)] : [];
     if (isNew) this.stage(op, subject, sequence);
     this.remember(op, sequence);
     host.store.proposals?.onApplied();
-    if (rollup === 'sub') purges.push(this.purge({ filter: subject, below: sequence, keep: 0 }));
-    if (ended !== '') purges.push(this.purge({ filter: ended, below: sequence, keep: 0 }));
+    if (rollup === 'sub') purges.push(this.rollUp(subject, sequence));
+    if (ended !== '') purges.push(this.rollUp(ended, sequence));
     if (purges.length === 0) return undefined;
     const done = Promise.all(purges).then(() => {});
     host.stream.ingest.responses.holdFor(sequence, done);
-    return done;
+    return local.isLagging ? this.leaveRunning(done) : done;
+  }
+
+  private rollUp(filter: string, below: number): Promise<number> {
+    return this.purge({ filter, below, keep: 0, isRollup: true });
+  }
+
+  private leaveRunning(purge: Promise<unknown>): undefined {
+    purge.catch((error: Error) => {
+      this.lateError ??= error;
+    });
   }
 
   private warm(sequence: number): Promise<void> {
@@ -306,12 +321,13 @@ export class StreamApplier {
   // ---- removals ----
 
   private applyRemove(data: Buffer): Waiting {
-    const removing = this.finishRemovals();
+    const mayPass = this.local.isLagging && !hasLimits(this.host.store.config);
+    const removing = mayPass ? undefined : this.finishRemovals();
     if (removing !== undefined) return removing.then(() => this.applyRemove(data));
     const { sequence, erase, isAsked } = decodeRemove(data);
     this.local.stageRemove(sequence, isAsked ? 'delete' : 'ack', erase);
     this.host.store.proposals?.onApplied();
-    return this.finishRemovals();
+    return mayPass ? undefined : this.finishRemovals();
   }
 
   private async applyPurge(data: Buffer): Promise<void> {
@@ -321,7 +337,11 @@ export class StreamApplier {
     await local.settled();
     const isOpen = below === 0 && keep === 0;
     const bound = isOpen && last < local.tailSequence ? last + 1 : below;
-    const purged = await this.purge({ filter, below: bound, keep });
+    let onLagging = (): void => {};
+    const lags = new Promise<void>((resolve) => (onLagging = resolve));
+    const purged = this.purge({ filter, below: bound, keep, onLagging });
+    this.leaveRunning(purged);
+    await Promise.race([purged, lags]);
     if (isOpen && (filter === '' || filter === '>')) host.stream.onEmptied();
     this.position = local.tailSequence;
     host.store.proposals?.onApplied(purged);
@@ -337,6 +357,7 @@ export class StreamApplier {
     // Such a store would show later ops.
     if (this.batch !== undefined || this.isStoreAhead) return undefined;
     await this.local.settled();
+    if (this.lateError !== undefined) return undefined;
     const { stream } = this.host;
     // nats-server before 2.15 refuses a snapshot that has them.
     const { js_snapshot_sources: hasSources = !this.host.isMixed() } =

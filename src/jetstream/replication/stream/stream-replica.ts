@@ -258,7 +258,12 @@ export class StreamReplica implements Replica, StateMachine {
     }
   }
 
+  /** A snapshot is put off during a long change, because the log would wait for it. */
   async encodeState(): Promise<Buffer | undefined> {
+    return this.store.isLagging ? undefined : this.encodeSettledState();
+  }
+
+  async encodeSettledState(): Promise<Buffer | undefined> {
     const state = await this.applier.encodeState();
     return this.repair.isDamaged ? undefined : state;
   }
@@ -314,8 +319,11 @@ export class StreamReplica implements Replica, StateMachine {
     const { term } = group.core;
     applier.position = store.local.tailSequence;
     const configured = this.config.lead();
-    if (configured === undefined) this.lead();
-    else void configured.then(() => group.leads && group.core.term === term && this.lead());
+    // The last leader may have confirmed the long change that is still under way here.
+    const caughtUp = store.isLagging ? store.local.settled().catch(() => {}) : undefined;
+    const ready = caughtUp?.then(() => configured) ?? configured;
+    if (ready === undefined) this.lead();
+    else void ready.then(() => group.leads && group.core.term === term && this.lead());
   }
 
   isMixed(): boolean {
@@ -469,7 +477,9 @@ export class StreamReplica implements Replica, StateMachine {
 
   passBarrier(read: (isCurrent: boolean) => void): void {
     const { stream, group } = this;
-    if (group.leads) (this.barrier ??= new ReadBarrier(stream.host, group)).pass(read);
+    const isCatchingUp = !stream.leads && this.store.isLagging;
+    if (group.leads && !isCatchingUp)
+      (this.barrier ??= new ReadBarrier(stream.host, group)).pass(read);
     else read(false);
   }
 

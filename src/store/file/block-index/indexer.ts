@@ -51,7 +51,7 @@ export class Indexer {
     this.nextNumber = core.blocks.at(-1)?.number ?? 0;
     const intact = core.blocks.filter((block) => block.closed && !block.mustCompact);
     // The next crash may come before the next index.db.
-    const wantsFormers = core.parts.committer.afterCrash && gainsFromSavedState(core.msgs, core);
+    const wantsFormers = core.openNote.wasLeft && gainsFromSavedState(core.msgs, core);
     const found = await this.files.keepOnly(core.keptIndexes ? intact : [], wantsFormers);
     for (const block of found.indexed) block.index = new BlockIndex('found');
     this.formers.adopt(found.formers);
@@ -82,14 +82,23 @@ export class Indexer {
     this.rest(block, this.resting.has(block) ? storeSizes.indexDelayMs : soonMs);
   }
 
-  /** A message is erased, and its subject must not stay in the index. More erasures often follow, so a new index waits. */
-  onErasing(block: Block): Promise<void> | undefined {
+  /**
+   * A message is erased, and its subject must not stay in the index. More erasures often follow, so a new index waits.
+   * Returns whether there are files for `erase`.
+   */
+  onErasing(block: Block): boolean {
+    const hasFiles = block.index !== undefined || this.formers.has(block);
     this.erased.add(block);
     this.rest(block, storeSizes.indexDelayMs);
-    if (block.index === undefined && !this.formers.has(block)) return undefined;
     this.core.cache.dropIndex(block);
-    const erased = this.line.then(() => this.core.insistOn(() => this.files.erase(block)));
-    this.line = erased.catch(() => {});
+    return hasFiles;
+  }
+
+  /** Removes the index files of a block for good. Rejects with the error of the disk. */
+  erase(block: Block): Promise<void> {
+    this.onErasing(block);
+    const erased = this.line.then(() => this.files.erase(block));
+    this.line = erased.catch(ignore);
     return erased;
   }
 

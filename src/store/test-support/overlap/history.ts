@@ -15,6 +15,8 @@ export interface Change {
   readonly mayBeOvertaken: boolean;
   /** The tick at which the store has confirmed it. */
   confirmedAt: number;
+  /** It is a message or a configuration that the store was allowed to confirm before its removals, because it lagged. */
+  mayLag?: () => boolean;
   /** Compares what the store has said with the state before the change. */
   check?: (before: StreamStoreModel) => void;
 }
@@ -45,6 +47,7 @@ export class History {
       change.check?.(model);
       const before = model.msgs.map(({ sequence }) => sequence);
       apply(model, change, change.expiry?.through);
+      if (change.mayLag?.() === true) continue;
       const left = new Set(model.msgs.map(({ sequence }) => sequence));
       for (const sequence of before.filter((one) => !left.has(one))) {
         const what = `${change.text} was confirmed before it had removed ${sequence}`;

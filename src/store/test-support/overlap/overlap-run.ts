@@ -115,16 +115,21 @@ class OverlapRun {
       for (let n = random.pick([0, 0, 0, 1, 3, 12]); n > 0 && rig.isRunning(store); n--)
         await this.turn(2);
     }
-    while (this.running > 0 && rig.isRunning(store)) await this.turn();
+    while (this.isBusy && rig.isRunning(store)) await this.turn();
     this.killAfter = { turns: never, confirmations: never };
     if (end === 'step' || end === 'confirmation') return this.crash();
     await this.compare();
     if (end === 'restart') await this.restart();
   }
 
+  /** A store that lags confirms changes before it has completed them. */
+  private get isBusy(): boolean {
+    return this.running > 0 || this.store.stagedCount > 0;
+  }
+
   private async fill(): Promise<void> {
     for (let n = 0; n < 4; n++) this.begin('burst');
-    while (this.running > 0) await this.turn();
+    while (this.isBusy) await this.turn();
     this.finishHistory();
   }
 
@@ -201,6 +206,7 @@ class OverlapRun {
     const { time } = rig.platform;
     // Operations that hang use up their turns too.
     await time.step(time.monotonicMs() + withinMs);
+    this.writes.onTurn();
     if (this.error !== undefined) throw this.error;
     assert.ok(rig.reads <= allowed.reads, 'the operations read more than their work explains');
     assert.ok(

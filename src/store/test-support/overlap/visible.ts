@@ -69,6 +69,10 @@ export class Visible implements StoreListener {
     }
   }
 
+  onCut(through: number): void {
+    this.onPurged(through);
+  }
+
   onMarkerDue(): void {}
 
   onFailed(error: Error): void {

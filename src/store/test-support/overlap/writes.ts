@@ -40,6 +40,7 @@ export class Writes {
   /** Messages that wait for their acknowledgement, in order. */
   private readonly published: { sequence: number; confirm(): void }[] = [];
   private config: StoreConfig;
+  private laggingTurns = 0;
   private isExpiring = false;
   /** A purge of everything overtakes the others, and counts what they have left. */
   private wholePurges = 0;
@@ -48,6 +49,17 @@ export class Writes {
     this.parts = parts;
     this.config = parts.history.model.config;
     parts.visible.onCommitted = () => this.acknowledge();
+  }
+
+  /** Returns a function that says whether the store has lagged since this call. */
+  private lagsFromNow(): () => boolean {
+    const { laggingTurns } = this;
+    this.onTurn();
+    return () => this.laggingTurns > laggingTurns;
+  }
+
+  onTurn(): void {
+    if (this.parts.store.isLagging) this.laggingTurns++;
   }
 
   /** As a stream does it. */
@@ -114,6 +126,7 @@ export class Writes {
       `publish ${sequence} on ${subject}${rollup ? `, rollup ${rollup}` : ''}`,
       ops,
       Promise.all(waits),
+      { mayLag: this.lagsFromNow() },
     );
   }
 
@@ -254,6 +267,9 @@ export class Writes {
     const { maxMsgs, maxBytes, maxMsgsPerSubject, discard } = config;
     const text = `limits of ${maxMsgs} messages, ${maxBytes} bytes, ${maxMsgsPerSubject} per subject, discard ${discard}`;
     const done = store.updateConfig(config, rig.changeTo(config));
-    this.add(text, [{ kind: 'config', config }], done, { mayBeOvertaken: true });
+    this.add(text, [{ kind: 'config', config }], done, {
+      mayBeOvertaken: true,
+      mayLag: this.lagsFromNow(),
+    });
   }
 }

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
 import { root } from './setup.mjs';
+import { shortTier } from './short-tier.mjs';
 import { slowTests } from './slow-tests.mjs';
 
 export const suites = ['quick', 'slow', 'simulated', 'cluster', 'interop'];
@@ -79,6 +80,10 @@ export function suiteOf(name) {
   return isSimulated(name) ? 'simulated' : 'slow';
 }
 
+/** Whether .ci/run plays a file. The others are left to .ci/full. */
+export const isInShortTier = (name) =>
+  suiteOf(name) === 'quick' || shortTier.some((end) => endsWith(name, end));
+
 /** How the runner treats a file; see `runTests`. */
 export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
   const suite = suiteOf(name);
@@ -100,11 +105,14 @@ export function findTests() {
   const names = [...walk(join(root, 'test')), ...walk(join(root, 'src'))].map((path) =>
     relative(root, path).replaceAll('\\', '/'),
   );
-  for (const end of slowTests) {
-    const { length } = names.filter((name) => endsWith(name, end));
-    if (length !== 1) throw new Error(`scripts/slow-tests.mjs: ${length} files end with ${end}`);
+  for (const [file, list] of Object.entries({ 'slow-tests': slowTests, 'short-tier': shortTier })) {
+    for (const end of list) {
+      const { length } = names.filter((name) => endsWith(name, end));
+      if (length !== 1) throw new Error(`scripts/${file}.mjs: ${length} files end with ${end}`);
+    }
   }
-  return names.sort((a, b) => placeOf(a) - placeOf(b));
+  const places = new Map(names.map((name) => [name, placeOf(name)]));
+  return names.sort((a, b) => places.get(a) - places.get(b));
 }
 
 /** Whether a test takes its seed from src/base/test-support/seeds.ts, by itself or by what it imports. */

@@ -36,7 +36,9 @@ async function playTests(seed) {
 async function playTables() {
   const hasReference = existsSync(join(root, '.cache/go-bin/nats-server'));
   if (!hasReference)
-    console.log('hunt: SKIPPED the tables of the interop suite: run .ci/install first');
+    console.log(
+      'hunt: SKIPPED the tables of the interop suite: run .ci/full first, which installs what they need',
+    );
   const names = findTests().filter(
     (name) => isSampled(name) && (hasReference || suiteOf(name) !== 'interop'),
   );

@@ -1,10 +1,11 @@
 // npm test [-- paths or substrings…]: bundles the tests and runs them on node:test.
 // Without arguments: the quick suite. With texts: every file whose path contains one, of whatever suite.
 // --suite=slow,cluster chooses suites; scripts/find-tests.mjs says which file is in which.
+// --short leaves out the files that only the full run of CI plays (scripts/short-tier.mjs).
 // --sample=3 runs about one in three of the chosen files, and at least one of each directory; all of them with WHOLE=1.
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
-import { findTests, limitsOf, loadsServer, suiteOf, suites } from './find-tests.mjs';
+import { findTests, isInShortTier, limitsOf, loadsServer, suiteOf, suites } from './find-tests.mjs';
 import { runTests } from './run-tests.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
@@ -36,7 +37,7 @@ async function bundled(names) {
 
 const args = process.argv.slice(2);
 const texts = args.filter((arg) => !arg.startsWith('--'));
-const flags = args.filter((arg) => arg.startsWith('--') && !/^--(suite|sample)=/.test(arg));
+const flags = args.filter((arg) => arg.startsWith('--') && !/^--(suite=|sample=|short$)/.test(arg));
 const named = args.flatMap((arg) => /^--suite=(.*)/.exec(arg)?.[1].split(',') ?? []);
 const oneIn = Number(args.find((arg) => arg.startsWith('--sample='))?.split('=')[1] ?? 1);
 if (!(oneIn >= 1)) refuse('--sample needs a number of at least 1, as in --sample=3');
@@ -44,8 +45,9 @@ const unknown = named.find((suite) => !suites.includes(suite));
 if (unknown !== undefined) refuse(`no suite "${unknown}"; there are: ${suites.join(' ')}`);
 const wanted = named.length > 0 ? named : texts.length > 0 ? suites : ['quick'];
 const chosen = findTests()
+  .filter((name) => texts.length === 0 || texts.some((text) => name.includes(text)))
   .filter((name) => wanted.includes(suiteOf(name)))
-  .filter((name) => texts.length === 0 || texts.some((text) => name.includes(text)));
+  .filter((name) => !args.includes('--short') || isInShortTier(name));
 const vain = texts.find((text) => !chosen.some((name) => name.includes(text)));
 if (vain !== undefined) refuse(`no test file matches ${vain}`);
 

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 
 const inProject = (path: string): string => join(__PROJECT_ROOT__, path);
 const script = (name: string) => import(pathToFileURL(inProject(`scripts/${name}.mjs`)).href);
-const { findTests, suiteOf, suites } = await script('find-tests');
+const { findTests, isInShortTier, suiteOf, suites } = await script('find-tests');
 const { slowTests } = await script('slow-tests');
 
 test('a new file is quick, and no suite is empty', () => {
@@ -23,11 +23,21 @@ test('a slow file is simulated only if nothing in it or its harness uses the tim
   assert.equal(suiteOf('test/jetstream/held-limit.test.ts'), 'slow');
 });
 
-test('continuous integration runs each suite once', () => {
-  const text = readFileSync(inProject('.ci/run'), 'utf8');
-  const calls = text.matchAll(/^step .* npm test --silent(?: -- --suite=([\w,]+))?(?: &)?$/gm);
-  const called = [...calls].flatMap(([, named = 'quick']) => named.split(','));
-  assert.deepEqual(called.sort(), [...suites].sort());
+for (const [file, flag] of Object.entries({ '.ci/run': ' --short', '.ci/full': '' })) {
+  test(`${file} runs each suite once`, () => {
+    const call = new RegExp(
+      `^ *step .* npm test --silent(?: -- --suite=([\\w,]+)${flag})?(?: &)?$`,
+      'gm',
+    );
+    const calls = readFileSync(inProject(file), 'utf8').matchAll(call);
+    const called = [...calls].flatMap(([, named = 'quick']) => named.split(','));
+    assert.deepEqual(called.sort(), [...suites].sort());
+  });
+}
+
+test('the short tier has files of every suite, and no browser', () => {
+  assert.deepEqual(new Set(findTests().filter(isInShortTier).map(suiteOf)), new Set(suites));
+  assert.equal(isInShortTier('test/http/browser.interop.test.ts'), false);
 });
 
 test('an entry among the slow tests must name exactly one file', () => {

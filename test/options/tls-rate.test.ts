@@ -6,13 +6,14 @@ import { createServer } from '../../src/index.ts';
 
 const certificates = `${__PROJECT_ROOT__}/test/fixtures/tls`;
 
-/** Everything a client that stays silent is sent until it is closed or `ms` are over. */
+/** Everything a client that stays silent is sent until it is closed, or for `ms` after the INFO. */
 async function silentClient(port: number, ms: number): Promise<string> {
   const socket = net.connect(port, '127.0.0.1');
   let received = '';
   socket.on('data', (chunk: Buffer) => {
     received += chunk.toString('latin1');
   });
+  await once(socket, 'data');
   await Promise.race([once(socket, 'close'), new Promise((resolve) => setTimeout(resolve, ms))]);
   socket.destroy();
   return received;

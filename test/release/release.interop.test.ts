@@ -1,4 +1,4 @@
-/** Builds what `npm run release` builds for Linux, and uses it. .ci/run then plays conformance tests on the executable. */
+/** Builds what `npm run release` builds for Linux, and uses it. .ci/full then plays conformance tests on the executable. */
 import assert from 'node:assert/strict';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -27,6 +27,7 @@ import { workTurns } from '../../platform/work-turns.ts';
 import { isOperatorMode } from '../logins/operator-mode.ts';
 import type { Server } from '../server.ts';
 import { hasJetStream } from './jetstream-domains.ts';
+import { describeMisplacedAccounts } from './misplaced-accounts.ts';
 import { findUnserved } from './unserved-streams.ts';
 
 export class JetStreamAccounts {
@@ -59,10 +60,15 @@ export class JetStreamAccounts {
     // Each listens when its turn has come. This is for those that are gone.
     const isAnyGone = this.followed.some((account) => !known.has(account));
     if (isAnyGone) jetstream.listenInAccounts(accounts);
+    const isFirst = this.followed.length === 0;
     this.followed = accounts;
     const error = await using;
     await Promise.all(left);
     await this.findUnserved();
+    if (isFirst) {
+      const misplaced = await describeMisplacedAccounts(this.disk, jetstream.storeDir);
+      if (misplaced !== undefined) server.logger.warn(`JetStream store: ${misplaced}`);
+    }
     return error;
   }
 

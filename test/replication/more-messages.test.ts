@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CheckExchange } from '../../src/jetstream/replication/check/check-exchange.ts';
 import { CheckPace } from '../../src/jetstream/replication/check/check-pace.ts';
+import { StoreRepair } from '../../src/jetstream/replication/stream/store-repair.ts';
 import { StreamApplier } from '../../src/jetstream/replication/stream/stream-applier.ts';
 import { copyStore } from '../sim/replication/damage.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
@@ -180,4 +181,27 @@ test('beside a version that reports no sources, all replicas follow its rule tha
   await fill(client);
   await purgeExceptOn(t, client, n3);
   await assertAllHave(cluster, 20);
+});
+
+test('a replica that only has fewer messages is not called damaged, also after a restart', async (t) => {
+  const { cluster, client, n3 } = await withStream();
+  const patches = patchesOf(t);
+  patches.around(StoreRepair, 'repair' as 'open', async () => {});
+  await fill(client);
+  await cluster.sleep(1000);
+  streamReplicaOf(streamOn(n3)).store.local.stageRemove(4, 'delete');
+  await client.store('S.x');
+  await cluster.sleep(60_000);
+  for (const starts of [1, 2]) {
+    const { differs, isDamaged } = streamReplicaOf(streamOn(n3));
+    assert.deepEqual({ differs, isDamaged }, { differs: true, isDamaged: false });
+    assert.equal(logged(n3, /has fewer messages on this server/).length, starts);
+    await n3.stop();
+    if (starts === 2) patches.undo();
+    await n3.start();
+    await cluster.sleep(5000);
+  }
+  await assertAllHave(cluster, 21);
+  assert.deepEqual(logged(n3, /damaged|remove/), []);
+  assert.equal(logged(n3, /repaired from its peers: 1 messages were fetched/).length, 1);
 });

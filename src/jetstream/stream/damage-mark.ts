@@ -8,6 +8,8 @@ import { storeNames } from '../../store/format/meta-files.ts';
 import type { StreamContext } from './stream-context.ts';
 
 export const damageMarkName = 'damaged.tnatsd';
+/** The text of that file if no damage was found, and the replica only has fewer messages than another. */
+export const lackingMarkText = 'to fetch messages that another replica has\n';
 /** The same of a replica that can be read, and has other messages than its peers. */
 export const outvotedMarkName = 'outvoted.tnatsd';
 /** Of a stream with one replica. `damageMarkName` would keep it from leading once it gets empty peers. */
@@ -25,8 +27,12 @@ export function isOfMessages({ file }: { readonly file: string }): boolean {
 }
 
 /** Resolves when the mark is durable, or the disk has refused it. */
-export async function markDamaged(stream: MarkedStream, name = damageMarkName): Promise<void> {
-  if (!isAlone(stream)) await writeMark(stream, name, 'to be repaired\n');
+export async function markDamaged(
+  stream: MarkedStream,
+  name = damageMarkName,
+  text = 'to be repaired\n',
+): Promise<void> {
+  if (!isAlone(stream)) await writeMark(stream, name, text);
 }
 
 /** Resolves as `markDamaged` does. */

@@ -19,6 +19,7 @@ import { openStore } from '../../local/stream-life.ts';
 import {
   damageMarkName,
   isOfMessages,
+  lackingMarkText,
   lostMarkName,
   markDamaged,
   outvotedMarkName,
@@ -42,7 +43,8 @@ const patchesMax = 3;
 const againAfterMs = { first: 60_000, most: 3_600_000 } as const;
 
 export class StoreRepair {
-  isOutvoted = false;
+  /** Why it is being repaired. With `lack` and `difference` its files can be read. */
+  private cause: 'damage' | 'lack' | 'difference' | undefined;
   private readonly host: RepairHost;
   private readonly wakeup: Waits;
   private readonly rounds: SyncRounds;
@@ -55,6 +57,11 @@ export class StoreRepair {
     this.host = host;
     this.wakeup = new Waits(host.stream.host.timers);
     this.rounds = new SyncRounds(host);
+  }
+
+  /** It is repaired because of what other replicas have, and not because of damaged files. */
+  get isOutvoted(): boolean {
+    return this.cause === 'lack' || this.cause === 'difference';
   }
 
   /** Also true while it is outvoted. */
@@ -72,10 +79,11 @@ export class StoreRepair {
     const { stream, store } = this.host;
     const { account, name } = stream;
     if (store.storage !== 'file') return;
-    const isMarked = async (mark: string): Promise<boolean> =>
-      (await account.readSideFile(name, mark)) !== undefined;
-    if (await isMarked(outvotedMarkName)) this.onOutvoted();
-    if ((await isMarked(damageMarkName)) || stream.damage.some(isOfMessages)) this.onDamage();
+    if ((await account.readSideFile(name, outvotedMarkName)) !== undefined) this.onOutvoted();
+    const mark = (await account.readSideFile(name, damageMarkName))?.toString();
+    if (stream.damage.some(isOfMessages)) this.onDamage();
+    else if (mark === lackingMarkText) this.onLacking();
+    else if (mark !== undefined) this.onDamage();
     if (store.state().msgs === 0) return;
     searchDamage(account.js, store.local, this.wakeup, () => !this.isClosed && !this.isDamaged);
   }
@@ -87,24 +95,31 @@ export class StoreRepair {
 
   onDamage(): void {
     const { account, label } = this.host.stream;
-    if (!this.mayBegin) return;
+    if (!this.mayBegin && this.cause !== 'lack') return;
+    this.cause = 'damage';
     account.host.logger.error(
       `JetStream stream ${label} is damaged on this server, and will be repaired as soon as another replica is the leader. ` +
         `If all replicas are damaged, stop one server, remove ${this.files.directory}/${damageMarkName} and start that server again. It then becomes the leader with the remaining messages`,
     );
-    this.begin();
+    if (this.mayBegin) this.begin();
   }
 
   /** A snapshot or another replica has messages that no entry of the log has removed from this one. */
   onLacking(): void {
     if (!this.mayBegin) return;
-    void markDamaged(this.host.stream);
-    this.onDamage();
+    const { stream } = this.host;
+    this.cause = 'lack';
+    void markDamaged(stream, damageMarkName, lackingMarkText);
+    stream.host.logger.warn(
+      `JetStream stream ${stream.label} has fewer messages on this server than on another replica. ` +
+        'It fetches them by itself as soon as another replica is the leader, so keep the other servers running',
+    );
+    this.begin();
   }
 
   onOutvoted(): void {
     if (!this.mayBegin) return;
-    this.isOutvoted = true;
+    this.cause = 'difference';
     void markDamaged(this.host.stream, outvotedMarkName);
     this.begin();
   }
@@ -123,7 +138,7 @@ export class StoreRepair {
   private async repair(): Promise<void> {
     const { group, stream } = this.host;
     const { clock } = stream.host;
-    const dueMs = this.isOutvoted ? this.refilled.atMs + this.refilled.restMs : 0;
+    const dueMs = this.cause === 'difference' ? this.refilled.atMs + this.refilled.restMs : 0;
     const isDue = (): boolean =>
       group.core.role === 'follower' && group.isCurrent && clock.monotonicMs() >= dueMs;
     const isOver = (): boolean => this.isClosed || group.isClosed || group.error !== undefined;
@@ -138,14 +153,14 @@ export class StoreRepair {
     const { host } = this;
     const { stream, store } = host;
     const through = store.local.tailSequence;
-    const patched = this.isOutvoted ? undefined : await this.patch(through);
+    const patched = this.cause === 'difference' ? undefined : await this.patch(through);
     if (this.isClosed) throw new Error('the stream was closed');
     const how =
       patched === undefined ? await this.refill(through) : `${patched} messages were fetched`;
     store.local.listener = stream;
     stream.damage.splice(0, Infinity, ...stream.damage.filter((one) => !isOfMessages(one)));
     stream.hasLostMessages = false;
-    this.isOutvoted = false;
+    this.cause = undefined;
     this.release();
     host.onRepair();
     stream.onCommitted();
@@ -189,7 +204,7 @@ export class StoreRepair {
     let kept: string | undefined;
     await this.exchange(async () => {
       if (store.storage !== 'file') await store.local.destroy();
-      else if (this.isOutvoted) kept = await keepOutvoted(quarantine, files);
+      else if (this.cause === 'difference') kept = await keepOutvoted(quarantine, files);
       else await this.quarantine(quarantined);
       if (store.storage === 'file') await this.removeMarks();
     });
@@ -198,7 +213,7 @@ export class StoreRepair {
     await host.committer.whenDurable();
     if (store.storage === 'file' && (await files.disk.stat(quarantined)) !== undefined)
       await removeTree(files.disk, quarantined);
-    if (this.isOutvoted) this.noteRefilled(server.clock.monotonicMs());
+    if (this.cause === 'difference') this.noteRefilled(server.clock.monotonicMs());
     return `all its messages were fetched${kept === undefined ? '' : `; the previous files are kept in ${kept}`}`;
   }
 

@@ -59,7 +59,7 @@ export function settingsOf(config: ConsumerConfig): ConsumerSettings {
     flowControl: config.flow_control === true,
     heartbeatMs: millis(config.idle_heartbeat),
     sampling: Number.parseInt(config.sample_freq ?? '0', 10) || 0,
-    bytesPerSecond: Number((config.rate_limit_bps ?? 0n) / 8n),
+    bytesPerSecond: Number(config.rate_limit_bps ?? 0n) / 8,
     pauseUntilMs: Number(parseRfc3339(config.pause_until ?? '') ?? 0n) / 1e6,
     priority: config.priority_policy ?? 'none',
     pinnedMs: millis(config.priority_timeout),

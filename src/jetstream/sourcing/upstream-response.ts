@@ -6,7 +6,11 @@ export interface UpstreamResponse {
   readonly error?: object;
   /** The rest is of a consumer. */
   readonly name?: string;
-  readonly config?: { readonly deliver_subject?: string; readonly ack_policy?: string };
+  readonly config?: {
+    readonly deliver_subject?: string;
+    readonly ack_policy?: string;
+    readonly idle_heartbeat?: bigint;
+  };
   readonly delivered?: { readonly stream_seq?: bigint };
 }
 
@@ -29,6 +33,7 @@ const shape: GoShape = {
         'ConsumerConfig',
         field('deliver_subject', 'string'),
         field('ack_policy', 'string'),
+        field('idle_heartbeat', 'int64'),
       ),
     ),
     field('delivered', pointerTo('SequenceInfo', field('stream_seq', 'uint64'))),

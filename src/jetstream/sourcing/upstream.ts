@@ -39,7 +39,8 @@ type StreamView = Pick<
   'account' | 'host' | 'name' | 'config' | 'store' | 'publishInternal'
 >;
 
-const stalledMs = 10_000;
+/** A link has stalled after three missed heartbeats, but within these bounds. */
+const stalledMs = { least: 10_000, most: 180_000 } as const;
 const healthEveryMs = 1000;
 /** A consumer that may be gone counts as gone if no heartbeat arrives for this long. */
 const suspectMs = 2000;
@@ -85,6 +86,7 @@ interface OpenedConsumer {
   readonly name: string;
   readonly ackPolicy: string | undefined;
   readonly deliverSubject: string;
+  readonly heartbeatMs: number;
   readonly delivered: number;
   readonly identity: string;
 }
@@ -124,6 +126,7 @@ export class Upstream {
   private timer: Timer | undefined;
   private health: Timer | undefined;
   private hurried = false;
+  private silenceMsMax: number = stalledMs.least;
   /** When something was last heard; undefined: never. */
   private lastContactMs: number | undefined;
   /** When there was reason to believe that the consumer is gone. */
@@ -244,7 +247,7 @@ export class Upstream {
     if (state !== 'open' || lastContactMs === undefined) return;
     const nowMs = this.host.clock.monotonicMs();
     const isGone = lastContactMs < suspectedMs && nowMs - suspectedMs > suspectMs;
-    if (isGone || nowMs - lastContactMs > stalledMs) this.again();
+    if (isGone || nowMs - lastContactMs > this.silenceMsMax) this.again();
   }
 
   // ---- the request ----
@@ -305,6 +308,7 @@ export class Upstream {
       name: response.name ?? '',
       ackPolicy: config?.ack_policy,
       deliverSubject: wireSubject(subject),
+      heartbeatMs: Number(config?.idle_heartbeat ?? 0n) / 1e6,
       delivered: Number(delivered?.stream_seq ?? 0n),
       identity,
     };
@@ -338,7 +342,8 @@ export class Upstream {
     return apiError(id, text).body();
   }
 
-  private open({ name, ackPolicy, deliverSubject, delivered, identity }: OpenedConsumer): void {
+  private open(opened: OpenedConsumer): void {
+    const { name, ackPolicy, deliverSubject, heartbeatMs, delivered, identity } = opened;
     const { kind, source } = this.rules;
     if (source.consumer !== undefined && ackPolicy !== 'flow_control') {
       const id =
@@ -349,6 +354,7 @@ export class Upstream {
     this.cancel();
     this.state = 'open';
     this.pace.fails = 0;
+    this.silenceMsMax = Math.min(stalledMs.most, Math.max(stalledMs.least, 3 * heartbeatMs));
     this.consumer = name;
     this.consumerSequence = 0;
     this.deliveredSequence = 0;

@@ -31,6 +31,7 @@ import type { Found } from './message-finder.ts';
 import { MessageFinder } from './message-finder.ts';
 import { PullTarget } from './pull-target.ts';
 import { PushTarget } from './push-target.ts';
+import { ReplayPace } from './replay-pace.ts';
 import { ResetRequests } from './reset-requests.ts';
 
 const noPayload = Buffer.alloc(0);
@@ -52,6 +53,9 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   private readonly resets: ResetRequests;
   private readonly turns: DeliveryTurns;
   private waitTimer: Timer | null = null;
+  private waitUntilMs = 0;
+  private replay: ReplayPace | null = null;
+  isPacing = false;
 
   constructor(consumer: ConsumerContext, log: CommitLog) {
     this.consumer = consumer;
@@ -77,6 +81,8 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   serve(): void {
     if (this.phase !== 'ready') return;
     this.phase = 'serving';
+    const { settings, stream } = this.consumer;
+    if (settings.replayOriginal) this.replay = new ReplayPace(stream.store.state().lastSequence);
     this.features.applySettings();
     this.inbox.open();
     this.push?.open();
@@ -180,7 +186,10 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   }
 
   signalAfter(ms: number): void {
-    if (this.waitTimer !== null || !this.isServing) return;
+    const untilMs = this.consumer.steadyMs + ms;
+    if (!this.isServing || (this.waitTimer !== null && this.waitUntilMs <= untilMs + 1)) return;
+    this.waitTimer?.clear();
+    this.waitUntilMs = untilMs;
     this.waitTimer = this.consumer.host.timers.after(ms, () => {
       this.waitTimer = null;
       this.signal();
@@ -197,20 +206,37 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
   private deliverSome(messages: number): boolean {
     const { consumer } = this;
     let found: Found = 'ok';
+    this.isPacing = false;
     if (!consumer.isPaused) {
       const { nowMs, steadyMs } = consumer;
       let left = messages;
       while (left > 0 && this.somebodyWaits()) {
         if (this.log.isFull) return false;
         found = this.finder.next();
+        if (this.replay !== null && found === 'ok' && this.awaitsPace(this.replay, steadyMs))
+          return false;
         if (found === 'ok' ? !this.deliveries.next(nowMs, steadyMs) : found !== 'held') break;
         left--;
       }
       if (left === 0) return true;
     }
-    if (found !== 'cold')
-      this.pull?.onIdle(found !== 'full', consumer.isPaused || found === 'full');
+    if (found === 'cold') return false;
+    if (this.replay !== null && this.hasCaughtUp(this.replay)) this.replay = null;
+    this.pull?.onIdle(found !== 'full', consumer.isPaused || found === 'full');
     return false;
+  }
+
+  /** A redelivery has its own time, and does not move that of the next new message. */
+  private awaitsPace(replay: ReplayPace, steadyMs: number): boolean {
+    const waitMs = this.finder.again ? 0 : replay.waitMs(this.finder.msg, steadyMs);
+    this.isPacing = waitMs > 0;
+    if (this.isPacing) this.signalAfter(waitMs);
+    return this.isPacing;
+  }
+
+  private hasCaughtUp({ through }: ReplayPace): boolean {
+    const { state, count } = this.consumer;
+    return state.nextSequence > through || count.reported === 0;
   }
 
   private somebodyWaits(): boolean {

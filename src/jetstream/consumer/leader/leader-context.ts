@@ -27,6 +27,8 @@ export interface LeaderContext {
   readonly log: CommitLog;
   /** It listens and delivers. */
   readonly isServing: boolean;
+  /** The next message is there, and waits for its time in a replay. */
+  readonly isPacing: boolean;
   readonly features: {
     readonly order: OrderGate | undefined;
     readonly deadLetters: DeadLetterGate | undefined;

@@ -51,7 +51,7 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'isServing' | 'features' | 'signal' | 'signalAfter' | 'sendStatus'
+  'log' | 'isServing' | 'isPacing' | 'features' | 'signal' | 'signalAfter' | 'sendStatus'
 >;
 
 const defaultMaxWaiting = 512;
@@ -312,7 +312,8 @@ export class PullTarget {
     let before: WaitingRequest | null = null;
     for (let request = waiting.head; request !== null; ) {
       const { next } = request;
-      if (this.ends(request, atEnd, nowMs)) waiting.remove(before, request);
+      if (this.ends(request, atEnd && !this.leader.isPacing, nowMs))
+        waiting.remove(before, request);
       else {
         wanted += request.left;
         if (request.nextHeartbeatMs > 0 && nowMs > request.nextHeartbeatMs)

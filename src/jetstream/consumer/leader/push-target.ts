@@ -1,7 +1,7 @@
 /**
  * Hot: where a push consumer delivers to. Delivers while somebody listens on the deliver subject; keeps
- * the receiver from being flooded (flow control, rate limit, a receiver with much unsent), keeps the
- * original pace when asked (replay), and tells that it lives when it is idle (heartbeats). Behaviour of
+ * the receiver from being flooded (flow control, rate limit, a receiver with much unsent), and
+ * tells that it lives when it is idle (heartbeats). Behaviour of
  * nats-server's loopAndGatherMsgs, sendFlowControl, processFlowControl.
  *
  * Flow control: above half of the window a request with a reply subject of its own goes out behind the
@@ -11,7 +11,6 @@
 
 import { base62Digits } from '../../../base/base62.ts';
 import { countOf } from '../../../base/foreign-json.ts';
-import { millisOf } from '../../../base/nanos.ts';
 import { headerValue } from '../../../deliver/message-header.ts';
 import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
@@ -55,6 +54,10 @@ const windowMax = 32 * 1024 * 1024;
 const windowStart = windowMax / 16;
 /** How often it asks whether somebody listens behind a gateway, as in nats-server. */
 const pollBeyondMs = 1000;
+/** With acknowledgement by flow control, the receiver is asked this long after the last delivery, whatever the heartbeat is. */
+const askAfterMs = 1000;
+/** The burst of a rate limit where nothing limits the size of a message. */
+const defaultBurst = 1024 * 1024;
 
 export class PushTarget {
   private readonly consumer: ConsumerView;
@@ -69,19 +72,17 @@ export class PushTarget {
   private subject: string;
   private readonly group: string;
   private subs: Subscription[] = [];
-  private readonly rate: RateLimit;
+  private rate: RateLimit;
   // Flow control.
   private window = 0;
   private unanswered = 0;
   private asked = '';
   private askedBytes = 0;
-  // Replay at the original pace.
-  private replayThrough = 0;
-  private lastTimeMs = 0;
-  /** The message whose pace was waited for, and until when. */
+  /** The message that waits for the rate limit, and until when. */
   private pacedSequence = 0;
   private pacedUntilMs = 0;
   private beatTimer: Timer | null = null;
+  private askTimer: Timer | null = null;
   private lastSentMs = 0;
 
   constructor(consumer: ConsumerView, leader: LeaderView) {
@@ -94,10 +95,8 @@ export class PushTarget {
 
   open(): void {
     const { consumer } = this;
-    const { account, settings, stream } = consumer;
+    const { account, settings } = consumer;
     this.subject = settings.deliverSubject;
-    this.setRate(settings);
-    if (settings.replayOriginal) this.replayThrough = stream.store.state().lastSequence;
     if (settings.flowControl) {
       this.window = windowStart;
       this.listen(`$JS.FC.${oldNames(consumer)}.*`);
@@ -123,10 +122,10 @@ export class PushTarget {
     this.subs = [];
     this.active = false;
     this.beatTimer?.clear();
+    this.askTimer?.clear();
     this.beyondTimer?.clear();
     this.unanswered = 0;
     this.asked = '';
-    this.lastTimeMs = 0;
   }
 
   private listen(subject: string): void {
@@ -166,7 +165,7 @@ export class PushTarget {
   /** After a change of configuration; `old` is what was before. */
   applySettings(old: ConsumerSettings): void {
     const { settings, account } = this.consumer;
-    if (old.bytesPerSecond !== settings.bytesPerSecond) this.setRate(settings);
+    if (old.bytesPerSecond !== settings.bytesPerSecond) this.onRateChanged(old.bytesPerSecond);
     if (old.deliverSubject === settings.deliverSubject) return;
     this.leader.ackWait.redeliverAll();
     account.interest.unwatch(this.subject, this.onInterest, this.group);
@@ -174,11 +173,27 @@ export class PushTarget {
     this.onInterest(account.interest.watch(this.subject, this.onInterest, this.group));
   }
 
-  private setRate({ bytesPerSecond }: ConsumerSettings): void {
-    const { stream, account } = this.consumer;
-    const most = stream.config.max_msg_size ?? -1;
-    const burst = most > 0 ? most : account.host.options.maxPayload;
-    this.rate.use(bytesPerSecond, burst);
+  /** A message that is waiting spends the rest of its wait at the new rate. */
+  private onRateChanged(oldBytesPerSecond: number): void {
+    const { settings, steadyMs } = this.consumer;
+    if (settings.bytesPerSecond === 0) {
+      this.rate = new RateLimit();
+      this.pacedSequence = 0;
+    } else if (oldBytesPerSecond > 0) {
+      // The time until now counts at the old rate.
+      const restMs = this.rate.reserve(0, steadyMs, oldBytesPerSecond, this.burst);
+      this.pacedUntilMs = steadyMs + (restMs * oldBytesPerSecond) / settings.bytesPerSecond;
+    }
+  }
+
+  /** The largest message. It is looked up each time, because the limits change without a change of the consumer. */
+  private get burst(): number {
+    const { stream, account, host } = this.consumer;
+    const ofStream = stream.config.max_msg_size ?? -1;
+    if (ofStream > 0) return ofStream;
+    const ofAccount = account.account.limits.maxPayload;
+    if (ofAccount > 0) return ofAccount;
+    return host.options.maxPayload > 0 ? host.options.maxPayload : defaultBurst;
   }
 
   // ---- delivery ----
@@ -213,23 +228,15 @@ export class PushTarget {
 
   /** Milliseconds to wait before this message goes out. */
   private pauseBefore(msg: StoredMsg, size: number, nowMs: number): number {
-    if (this.replayThrough === 0 && !this.rate.limited) return 0;
+    const { bytesPerSecond } = this.consumer.settings;
+    if (bytesPerSecond === 0) return 0;
     if (this.pacedSequence !== msg.sequence) {
       this.pacedSequence = msg.sequence;
-      this.pacedUntilMs = nowMs + this.replayPause(msg) + this.rate.reserve(size, nowMs);
+      this.pacedUntilMs = nowMs + this.rate.reserve(size, nowMs, bytesPerSecond, this.burst);
     }
     if (this.pacedUntilMs > nowMs) return this.pacedUntilMs - nowMs;
     this.pacedSequence = 0;
     return 0;
-  }
-
-  private replayPause(msg: StoredMsg): number {
-    if (this.replayThrough === 0) return 0;
-    const timeMs = millisOf(msg.timeHi, msg.timeLo);
-    const pause = this.lastTimeMs === 0 ? 0 : timeMs - this.lastTimeMs;
-    this.lastTimeMs = timeMs;
-    if (msg.sequence >= this.replayThrough) this.replayThrough = 0;
-    return pause > 1 ? pause : 0;
   }
 
   // ---- flow control ----
@@ -243,7 +250,11 @@ export class PushTarget {
 
   /** The delivery is entered into the state: ask for an answer when it is time. */
   afterDelivery(): void {
-    if (this.window === 0 || this.asked !== '') return;
+    if (this.window === 0) return;
+    const { state, settings, host } = this.consumer;
+    if (state.policy === 'flow_control' && settings.heartbeatMs > askAfterMs)
+      this.askTimer ??= host.timers.after(askAfterMs, this.askIfQuiet);
+    if (this.asked !== '') return;
     if (this.unanswered > this.window / 2 || this.isAckDue()) this.askForResponse();
   }
 
@@ -254,6 +265,16 @@ export class PushTarget {
     if (state.policy !== 'flow_control' || maxAckPending === 0) return false;
     return state.pending.count >= maxAckPending;
   }
+
+  private readonly askIfQuiet = (): void => {
+    const { host, state, steadyMs } = this.consumer;
+    const restMs = this.lastSentMs + askAfterMs - steadyMs;
+    this.askTimer = restMs > 1 ? host.timers.after(restMs, this.askIfQuiet) : null;
+    if (restMs > 1 || !this.active || state.pending.count === 0 || this.asked !== '') return;
+    this.askForResponse();
+    // The receiver has a whole interval to respond before a heartbeat calls it stalled.
+    this.lastSentMs = steadyMs;
+  };
 
   private askForResponse(): void {
     const { account } = this.consumer;

@@ -20,6 +20,11 @@ export class SkipList {
     this.sequences = null;
   }
 
+  /** The last sequence that the list stands for, or 0 without a list. */
+  get through(): number {
+    return this.sequences === null ? 0 : this.resume;
+  }
+
   /** 0: the list is done with. */
   get first(): number {
     return this.sequences === null ? 0 : this.sequences[this.at]!;

@@ -25,6 +25,7 @@ type Applied = Pick<
   | 'settings'
   | 'committed'
   | 'marks'
+  | 'skipList'
   | 'store'
   | 'retention'
   | 'stream'
@@ -159,6 +160,8 @@ export class ConsumerMachine {
   restoreSnapshot(state: ConsumerState): void {
     const { committed, store, retention } = this.consumer;
     restoreState(committed, state);
+    // The state may be from a backup, and older than this member's idea of where the consumer began.
+    if (!this.consumer.isLeader) this.consumer.skipList.clear();
     store?.markDirty();
     this.agree();
     retention.sweeps.ask('acked');

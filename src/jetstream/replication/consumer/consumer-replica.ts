@@ -37,6 +37,7 @@ import { ConsumerMachine } from './consumer-machine.ts';
 import { encodePosition } from './consumer-ops.ts';
 import { LoggedSettings } from './logged-settings.ts';
 import { RaftCommitLog } from './raft-commit-log.ts';
+import { resumeSkipList } from './resume-skip-list.ts';
 
 export interface ConsumerReplicaParts extends ReplicaParts {
   readonly checks: CheckExchange;
@@ -208,7 +209,9 @@ export class ConsumerReplica implements Replica, StateMachine {
     const { consumer, machine } = this;
     if (this.settings.isOutdated) await this.awaitSettings();
     const isFirst = !machine.isAgreed;
+    const { through } = consumer.skipList;
     const log = this.takeOver();
+    if (!isFirst && through >= log.state.nextSequence) await resumeSkipList(consumer, through);
     await consumer.count.recount();
     if (isFirst) await this.makeKnown(log);
     if (this.log !== log) return;

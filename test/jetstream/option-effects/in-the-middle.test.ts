@@ -87,8 +87,9 @@ test('a mirror does not reset a durable consumer that has a long heartbeat', asy
   assert.equal((await client.api('STREAM.INFO.M')).state.messages, 3);
 });
 
-for (const isLate of [false, true]) {
-  test(`last_per_subject goes on after a failover to a server that was ${isLate ? 'down' : 'up'} at the creation`, async () => {
+test('last_per_subject goes on after a failover', async () => {
+  // A server that was down at the creation must not skip the messages that came since.
+  for (const isLate of [false, true]) {
     const { cluster, client, n3 } = await withStream();
     for (const token of 'abbcc') await client.store(`S.${token}`);
     if (isLate) await n3.stop();
@@ -104,5 +105,5 @@ for (const isLate of [false, true]) {
     );
     await cluster.until('a new leader', async () => (await cluster.leaderOf('S', 'C')) !== old);
     assert.deepEqual(sequencesOf(await client.fetch('S', 'C', 9)), [3, 5, 6, 7]);
-  });
-}
+  }
+});

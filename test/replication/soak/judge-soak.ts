@@ -2,12 +2,18 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type Held, idOf, replacedIn } from '../../sim/replication/stream-history.ts';
-import type { Json } from '../harness/js-client.ts';
+import type { Json, Received } from '../harness/js-client.ts';
 import type { JsCluster, JsNode } from '../harness/js-cluster.ts';
+import { objectStream } from './object-load.ts';
 import type { SoakLoad } from './soak-load.ts';
 
 /** A consumer reads from the copy of the server that leads it. */
-async function readCopy(cluster: JsCluster, node: JsNode, stream: string): Promise<Held[]> {
+async function readCopy(
+  cluster: JsCluster,
+  node: JsNode,
+  stream: string,
+  batch = 10_000,
+): Promise<Received[]> {
   const client = cluster.client(node);
   const { name } = node;
   const config = { durable_name: name, ack_policy: 'none' };
@@ -20,27 +26,22 @@ async function readCopy(cluster: JsCluster, node: JsNode, stream: string): Promi
     await cluster.sleep(500);
     return false;
   });
-  const held: Held[] = [];
+  const held: Received[] = [];
   await cluster.until(`${name} delivers all of ${stream}`, async () => {
     const { num_pending } = await client.api(`CONSUMER.INFO.${stream}.${name}`);
     if (num_pending === 0) return true;
-    for (const { reply, subject, payload } of await client.fetch(
-      stream,
-      name,
-      Math.min(num_pending, 10_000),
-      20_000,
-    )) {
-      held.push({
-        sequence: Number(reply.split('.').at(-4)),
-        subject,
-        id: idOf(payload.toString()),
-      });
-    }
+    held.push(...(await client.fetch(stream, name, Math.min(num_pending, batch), 20_000)));
     return false;
   });
   client.close();
   return held;
 }
+
+const heldOf = ({ reply, subject, payload }: Received): Held => ({
+  sequence: Number(reply.split('.').at(-4)),
+  subject,
+  id: idOf(payload.toString()),
+});
 
 /** Of its own copy. */
 export async function messagesOn(
@@ -76,13 +77,16 @@ export async function judgeSoak(cluster: JsCluster, load: SoakLoad): Promise<voi
     await cluster.leaderOf(history.name);
     let first: Held[] | undefined;
     for (const node of cluster.nodes) {
-      const held = await readCopy(cluster, node, history.name);
+      const held = (await readCopy(cluster, node, history.name)).map(heldOf);
       history.check(held, history === load.keys ? replacedIn(held) : undefined);
       first ??= held;
       if (!isDeepStrictEqual(held, first))
         load.findings.add('replicas', `${history.name} differs on ${node.name}`);
     }
   }
+  await cluster.leaderOf(objectStream);
+  for (const node of cluster.nodes)
+    load.objects.checkCopy(node.name, await readCopy(cluster, node, objectStream, 100));
   for (const consumer of load.consumers) consumer.check();
   client.close();
   for (const node of cluster.nodes) {

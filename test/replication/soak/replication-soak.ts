@@ -1,5 +1,5 @@
 /**
- * Replicated JetStream on three processes. A stream, a work queue, an interest stream, a key-value bucket and consumers are
+ * Replicated JetStream on three processes. A stream, a work queue, an interest stream, a key-value bucket, objects and consumers are
  * in use, and a stream is changed, while servers are killed, paused, cut off and emptied, for moments or for minutes,
  * leaders step down, and the work queue is scaled and moved. Without nats-servers, one server also gets a damaged disk, a wrong
  * clock or a broken link while a second one is down. For a third of the time each server is held to a quarter of a
@@ -20,6 +20,7 @@ import { ProcessJsCluster } from '../harness/process-js-cluster.ts';
 import { DoubleFaults } from './double-faults.ts';
 import { judgeSoak } from './judge-soak.ts';
 import { isInOwnNamespace, namespacePartitions, runInOwnNamespace } from './namespaces.ts';
+import { objectStream } from './object-load.ts';
 import type { Partitions } from './partitions.ts';
 import { proxyPartitions } from './proxies.ts';
 import { SoakLoad, workQueue } from './soak-load.ts';
@@ -78,7 +79,9 @@ async function beAway(cluster: ProcessJsCluster): Promise<void> {
 
 /** So that each kind of server leads each kind of group. */
 async function changeLeader(cluster: ProcessJsCluster): Promise<void> {
-  const groups = ['LOG', 'WORK', 'NEWS', 'KV_KEYS'].map((name) => `STREAM.LEADER.STEPDOWN.${name}`);
+  const groups = ['LOG', 'WORK', 'NEWS', 'KV_KEYS', objectStream].map(
+    (name) => `STREAM.LEADER.STEPDOWN.${name}`,
+  );
   const consumers = ['LOG', 'WORK', 'NEWS'].map((name) => `CONSUMER.LEADER.STEPDOWN.${name}.C`);
   const subject = random.pick(['META.LEADER.STEPDOWN', ...groups, ...consumers]);
   const client = cluster.client(undefined, subject.startsWith('META') ? 'SYS' : 'A');
@@ -266,6 +269,7 @@ async function soak(t: Cleanup, references: number, jetstream: string): Promise<
     problems.push((error as Error).stack ?? String(error));
   }
   await load.close();
+  say(`${load.objects.shortReads} reads of objects ended after their first chunk`);
   say(
     problems.join('\n') ||
       `all three copies have what was promised: ${JSON.stringify(load.counts)}`,

@@ -8,6 +8,7 @@ import { ConsumerHistory } from '../../sim/replication/consumer-history.ts';
 import { Findings } from '../../sim/replication/findings.ts';
 import { idOf, StreamHistory } from '../../sim/replication/stream-history.ts';
 import type { ProcessJsCluster } from '../harness/process-js-cluster.ts';
+import { ObjectLoad } from './object-load.ts';
 import { PromiseLoad } from './promise-load.ts';
 
 const timeout = 2000;
@@ -31,6 +32,7 @@ export class SoakLoad {
   readonly consumers = [this.log, this.work, this.news].map(
     (stream) => new ConsumerHistory('C', stream, this.findings),
   );
+  readonly objects: ObjectLoad;
   /** Undefined where a server is no tnatsd. */
   promises: PromiseLoad | undefined;
   private readonly random: SimRandom;
@@ -40,6 +42,7 @@ export class SoakLoad {
 
   constructor(random: SimRandom) {
     this.random = random;
+    this.objects = new ObjectLoad(random.fork('objects'), this.findings);
   }
 
   /** By kind of work: each grows while the cluster serves. */
@@ -47,6 +50,7 @@ export class SoakLoad {
     return Object.fromEntries([
       ...[this.log, this.work, this.news, this.keys].map(({ name, known }) => [name, known.size]),
       ...this.consumers.map(({ stream, deliveries }) => [`from ${stream.name}`, deliveries]),
+      ...Object.entries(this.objects.counts),
       ...Object.entries(this.promises?.counts ?? {}),
     ]);
   }
@@ -82,6 +86,7 @@ export class SoakLoad {
     const connection = await connect({ servers, ...faithful, ignoreAuthErrorAbort: true });
     this.connections.push(connection);
     const js = jetstream(connection, { timeout });
+    const useObjects = await this.objects.workOf(jetstream(connection));
     const kv = await new Kvm(js).create(bucket, { replicas: 3, history: 3 });
     this.repeat('writing', 60, () => Promise.all([0, 1, 2].map(() => this.publish(js, this.log))));
     this.repeat('writing', 60, () => this.publish(js, this.work));
@@ -99,6 +104,7 @@ export class SoakLoad {
         this.random.chance(0.2) ? { ttl: '3s' } : {},
       ),
     );
+    this.repeat('writing', 300, useObjects);
     this.repeat('writing', 3000, () => this.change(connection));
     for (const history of this.consumers)
       this.repeat('reading', 20, () => this.consume(js, history));

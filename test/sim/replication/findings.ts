@@ -12,6 +12,7 @@ export type Checker =
   | 'order'
   | 'dead letters'
   | 'strong reads'
+  | 'objects'
   | 'declared'
   | 'heals';
 

@@ -274,6 +274,21 @@ for (const jetstream of ['', 'key: hidden']) {
   });
 }
 
+for (const jetstream of ['', 'key: hidden']) {
+  test(`containers that get a new boot id lose nothing in a crash, and are in doubt ${jetstream}`, async (t) => {
+    spoil(t, (patches) => patches.assign(earlyLimits, { bytesMin: 2000 }));
+    const world = await World.start({ jetstream });
+    const { nodes } = world.cluster;
+    for (const count of [30, 170]) {
+      await world.publish(count, 200);
+      await Promise.all(nodes.map((node) => node.kill()));
+      for (const node of nodes) node.boots++;
+      assert.deepEqual(await world.start(nodes), [true, true, true]);
+      assert.deepEqual(await world.lost(), []);
+    }
+  });
+}
+
 test('what a start has recovered survives a power failure right after it', async () => {
   const world = await World.start();
   const { nodes } = world.cluster;

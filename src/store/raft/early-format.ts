@@ -4,6 +4,13 @@
  *     frame:  u32 length of its records · records · checksum of both
  *     record: u32 era · u32 length · append entry, encrypted like the definition of its group
  *
+ * The first record of a frame has the era 0, which no member uses, and holds the place of the frame:
+ *
+ *     place:  u48 number of this frame · u48 number of the oldest frame that the journal may lack
+ *
+ * A power failure can keep later frames and lose earlier ones. The frames behind such a gap are not used, because they could put a
+ * consumer ahead of its stream. Version 0.7.0 neither writes nor reads places.
+ *
  * The key of the checksum names one run of a server. A frame overwrites the empty frame before it, so a file that does not
  * end with one was damaged, or its process was killed in the middle of a write.
  */
@@ -14,6 +21,9 @@ export const earlyFileNames = ['early.0.tnatsd', 'early.1.tnatsd'] as const;
 const lengthBytes = 4;
 const recordHeadBytes = 8;
 const checksumBytes = 8;
+const numberBytes = 6;
+const placeAt = lengthBytes + recordHeadBytes;
+const entriesAt = placeAt + 2 * numberBytes;
 /** The size of the empty frame. */
 export const endBytes = lengthBytes + checksumBytes;
 const bufferBytes = { first: 64 << 10, kept: 4 << 20 } as const;
@@ -46,7 +56,7 @@ export class FrameBuilder {
   readonly end: Buffer;
   private readonly key: HighwayKey;
   private buffer: Buffer = Buffer.alloc(0);
-  private at = lengthBytes;
+  private at = entriesAt;
 
   constructor(run: string) {
     this.key = keyOf(run);
@@ -55,7 +65,7 @@ export class FrameBuilder {
   }
 
   get isEmpty(): boolean {
-    return this.at === lengthBytes;
+    return this.at === entriesAt;
   }
 
   add(era: number, entry: Buffer): void {
@@ -73,12 +83,16 @@ export class FrameBuilder {
   }
 
   /** The frame, followed by the empty one. These bytes are valid until the next `add`. */
-  take(): Buffer {
+  take(number: number, neededFrom: number): Buffer {
     const { buffer, at } = this;
     buffer.writeUInt32LE(at - lengthBytes, 0);
+    buffer.writeUInt32LE(0, lengthBytes);
+    buffer.writeUInt32LE(2 * numberBytes, lengthBytes + 4);
+    buffer.writeUIntLE(number, placeAt, numberBytes);
+    buffer.writeUIntLE(neededFrom, placeAt + numberBytes, numberBytes);
     buffer.set(hash64(this.key, buffer.subarray(0, at)), at);
     buffer.set(this.end, at + checksumBytes);
-    this.at = lengthBytes;
+    this.at = entriesAt;
     if (buffer.length > bufferBytes.kept) this.buffer = Buffer.alloc(0);
     return buffer.subarray(0, at + checksumBytes + endBytes);
   }
@@ -97,25 +111,45 @@ export function decodeEarlyFiles(
   files: readonly (Buffer | undefined)[],
 ): EarlyEntries {
   const key = keyOf(run);
+  const frames: Buffer[] = [];
+  const areWhole = files.map((file) => file !== undefined && readFrames(key, file, frames));
+  const usable = beforeGap(frames);
   const entries = new Map<number, Buffer[]>();
-  const areWhole = files.map((file) => file !== undefined && readFrames(key, file, entries));
-  return { entries, isComplete: areWhole.every(Boolean) };
+  for (const frame of usable) readRecords(frame, entries);
+  return { entries, isComplete: areWhole.every(Boolean) && usable.length === frames.length };
+}
+
+const hasPlace = (frame: Buffer): boolean => frame.readUInt32LE(lengthBytes) === 0;
+const numberOf = (frame: Buffer): number => frame.readUIntLE(placeAt, numberBytes);
+
+function beforeGap(frames: readonly Buffer[]): readonly Buffer[] {
+  if (!frames.every(hasPlace)) return frames;
+  const numbers = new Set(frames.map(numberOf));
+  let next = 0;
+  for (const frame of frames)
+    next = Math.max(next, frame.readUIntLE(placeAt + numberBytes, numberBytes));
+  while (numbers.has(next)) next++;
+  return frames.filter((frame) => numberOf(frame) < next);
+}
+
+function readRecords(frame: Buffer, entries: Map<number, Buffer[]>): void {
+  for (let at = hasPlace(frame) ? entriesAt : lengthBytes; at < frame.length; ) {
+    const era = frame.readUInt32LE(at);
+    const from = at + recordHeadBytes;
+    at = from + frame.readUInt32LE(at + 4);
+    if (!entries.has(era)) entries.set(era, []);
+    entries.get(era)!.push(frame.subarray(from, at));
+  }
 }
 
 /** Returns whether the file ends with the empty frame. */
-function readFrames(key: HighwayKey, file: Buffer, entries: Map<number, Buffer[]>): boolean {
+function readFrames(key: HighwayKey, file: Buffer, frames: Buffer[]): boolean {
   for (let start = 0; start + endBytes <= file.length; ) {
     const end = start + file.readUInt32LE(start) + endBytes;
     const frame = end <= file.length ? hashedContent(key, file.subarray(start, end)) : undefined;
     if (frame === undefined) return false;
     if (frame.length === lengthBytes) return true;
-    for (let at = lengthBytes; at < frame.length; ) {
-      const era = frame.readUInt32LE(at);
-      const from = at + recordHeadBytes;
-      at = from + frame.readUInt32LE(at + 4);
-      if (!entries.has(era)) entries.set(era, []);
-      entries.get(era)!.push(frame.subarray(from, at));
-    }
+    frames.push(frame);
     start = end;
   }
   return false;

@@ -1,6 +1,6 @@
 /**
  * With `durability: replicated`, a member confirms an entry as soon as the operating system has it. The early log is where
- * the system has it until the journal does: two files that are never synced, and are read only after a crash of the process.
+ * the system has it until the journal does: two files that are never synced, and are read only after a crash.
  * The entries are also staged for the journal as always, but nobody waits for that, and it happens ten times a second.
  *
  * So the journal and all other files stay as they are by default, and a sync never holds up an early write. One file is
@@ -64,6 +64,10 @@ export class EarlyLog {
   /** The disk operation under way on this file. It never rejects. */
   private underWay: Promise<void> | undefined;
   private eras = 0;
+  /** The numbers of the next frame, of the first in the current file, and of the oldest that the journal may lack. */
+  private nextFrame = 0;
+  private firstFrame = 0;
+  private neededFrame = 0;
   private waiting: (() => void)[] = [];
   private isFlushAsked = false;
   private timer: Timer | undefined;
@@ -161,7 +165,7 @@ export class EarlyLog {
     this.isFlushAsked = false;
     this.waiting = [];
     if (log === undefined || this.state === 'closed') return;
-    const written = log.frames.isEmpty ? undefined : this.write(log, log.frames.take());
+    const written = log.frames.isEmpty ? undefined : this.write(log);
     const callBack = (): void => {
       for (const done of waiting) done();
     };
@@ -170,19 +174,25 @@ export class EarlyLog {
   };
 
   /** Returns undefined if the write has already ended. It never rejects. */
-  private write(log: OpenLog, bytes: Buffer): Promise<void> | undefined {
+  private write(log: OpenLog): Promise<void> | undefined {
     const { writes } = this.parts;
-    if (log.current.end >= earlyLimits.bytesMin && log.other.needs <= writes.storedCount) {
+    // An earlier frame has said that the other file is not needed, so a kill while it is written over leaves no gap.
+    if (log.current.end >= earlyLimits.bytesMin && this.neededFrame === this.firstFrame) {
       [log.current, log.other] = [log.other, log.current];
       log.current.end = 0;
+      this.firstFrame = this.nextFrame;
     }
+    if (log.other.needs <= writes.storedCount) this.neededFrame = this.firstFrame;
+    const bytes = log.frames.take(this.nextFrame, this.neededFrame);
     const file = log.current;
     const position = file.end;
     if (position >= earlyLimits.bytesBeforeSync) writes.hurry();
     const isFull = position + bytes.length > earlyLimits.bytesMax;
     const finish = (isWritten: boolean): void => {
-      if (isWritten) file.end = position + bytes.length - endBytes;
-      else this.blockedUntil = writes.addedCount;
+      if (isWritten) {
+        file.end = position + bytes.length - endBytes;
+        this.nextFrame++;
+      } else this.blockedUntil = writes.addedCount;
     };
     if (!isFull) file.needs = writes.addedCount;
     const outcome = isFull ? 'failed' : writeAtOnce(file.handle, bytes, position);

@@ -47,13 +47,14 @@ export class SimJsNode implements JsNode {
   /** Count from its next start. */
   costs: Costs = { readMs: 0, syncMs: 0, turnMs: 0 };
   isPaused = false;
+  /** Its boot id follows from this number. */
+  boots = 0;
   /** Undefined while it is down. */
   program: ProgramServer | undefined;
   private readonly world: SimServerParts;
   private readonly time: ClusterTime;
   private life: Life | undefined;
   private forks = 0;
-  private boots = 0;
 
   constructor(world: SimServerParts, time: ClusterTime, index: number, config: string) {
     this.world = world;

@@ -1,7 +1,8 @@
 /**
  * After a crash of the process, the early log (store/raft/early-log.ts) has entries that were confirmed and are not in the
- * journal. A start adds them to their logs and syncs them, before any group runs. Then their members are not in doubt any
- * more. After a reboot nothing is done here, so the members stay in doubt.
+ * journal. A start adds them to their logs and syncs them, before any group runs. In the same boot of the machine, their
+ * members are not in doubt any more. In another boot they stay in doubt, because the files may have lost their end. The entries are
+ * taken all the same: some containers get a new boot id at each start, and then the files have everything.
  */
 import { errorText } from '../../../base/error-text.ts';
 import { foldersIn, readIfThere } from '../../../platform/files/read-if-there.ts';
@@ -58,7 +59,7 @@ async function recoverGroups(
   for (const name of await foldersIn(disk, folder)) {
     const { early } = await readMarks(disk, `${folder}/${name}`);
     const era = early === undefined ? undefined : decodeEra(early);
-    if (era === undefined || era.boot !== boot) continue;
+    if (era === undefined) continue;
     const { entries, isComplete } = byRun.get(era.run) ?? decodeEarlyFiles(era.run, files);
     byRun.set(era.run, { entries, isComplete });
     const group = await openGroupFiles(store, { name, inMemory: false, writes });
@@ -70,7 +71,8 @@ async function recoverGroups(
     const plain = era.isSealed ? unsealAll(group.files, own) : own;
     if (plain === undefined) continue;
     appendMissing(group.files, group.found, plain);
-    if (isComplete) group.files.saveMarks({ isJoining: false, isInDoubt: false });
+    if (isComplete && era.boot === boot)
+      group.files.saveMarks({ isJoining: false, isInDoubt: false });
   }
 }
 

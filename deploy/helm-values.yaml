@@ -26,6 +26,9 @@ reloader:
     securityContext: *restricted
 
 podTemplate:
+  # Spreads the servers evenly over the nodes, so that one node cannot take the majority. That needs at least three nodes.
+  topologySpreadConstraints:
+    kubernetes.io/hostname: { maxSkew: 1, whenUnsatisfiable: DoNotSchedule }
   merge:
     spec:
       # The minute of the hook, and the chart's own minute for lame duck mode and the shutdown.

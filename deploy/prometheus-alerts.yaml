@@ -10,6 +10,13 @@ groups:
         annotations:
           summary: "The server {{ $labels.server_name }} is offline"
           description: Start the server, or check the network connection to it. If it is permanently lost, remove it from the cluster.
+      - alert: NatsDiskHangs
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="disk_hangs"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.server_name }} hangs"
+          description: Check the volume of that server, and keep the other servers running. A restart does not help.
       - alert: NatsNoLeader
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="no_leader"})
         for: 1m
@@ -284,8 +291,13 @@ groups:
   - name: tnatsd-scrapes
     rules:
       # A single server has nobody who could report it. The alert ends an hour after the last good scrape.
+      # A deleted pod has no `up` series, so the second part fires when the last server of a job and namespace is gone.
       - alert: NatsServerDown
-        expr: up == 0 and on (job, instance) max_over_time(tnatsd_findings{kind="server_offline"}[1h])
+        expr: >-
+          (up == 0 and on (job, instance) max_over_time(tnatsd_findings{kind="server_offline"}[1h]))
+          or on (job, instance)
+          (max by (job, namespace, instance) (max_over_time(tnatsd_findings{kind="server_offline"}[1h]))
+          unless on (job, namespace) tnatsd_findings{kind="server_offline"})
         for: 1m
         labels: { severity: critical }
         annotations:

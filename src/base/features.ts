@@ -11,7 +11,7 @@
  * 5. A response to a shared heartbeat says that the peer needs no heartbeat for each group
  *    (jetstream/replication/driver/shared-heartbeats.ts).
  * 6. The header `Tnatsd-Report` asks for the report of a survey. A server that does not know it responds with /jsz
- *    (monitor/survey/fetch-report.ts).
+ *    (monitor/survey/fetch-report.ts). On a request for /healthz it asks for a test of the disk (monitor/stop/checked-health.ts).
  */
 
 /** The cluster features that this version has beyond those of nats-server. */

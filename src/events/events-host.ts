@@ -76,8 +76,8 @@ export interface EventsHost {
   /** JetStream runs, in a cluster. */
   isReplicating?(): boolean;
   hasStreams?(account: Account): boolean;
-  /** For the dashboard of another server, in several messages. */
-  sendReport?(reply: string): void;
+  /** Responds to a request of another server that has the header `reportHeaderName`. */
+  sendReport?(reply: string, name: DocumentName): void;
   /** The server of a responder tells how long a measured service took. */
   serviceHalf?(half: ServiceHalf): void;
   /** Asked about JWTs where no operator is; whoever has operators answers by himself (claims-requests.ts). */

@@ -44,13 +44,13 @@ export class ServerRequests {
     for (const name of documentNames) {
       const build: BuildData = (options) => host.documents.build(name, options);
       const struct = requestStructs[name];
-      handlers.set(name, (request) => this.responder.answer(request, struct, build));
+      const hasReport = name === 'JSZ' || name === 'HEALTHZ';
+      handlers.set(name, (request) => {
+        if (hasReport && host.sendReport && asksForReport(request))
+          host.sendReport(request.reply, name);
+        else this.responder.answer(request, struct, build);
+      });
     }
-    const processJsz = handlers.get('JSZ')!;
-    handlers.set('JSZ', (request) => {
-      if (host.sendReport && asksForReport(request)) host.sendReport(request.reply);
-      else processJsz(request);
-    });
     handlers.set('IDZ', (request) => this.processIdz(request));
     handlers.set('STATSZ', (request) => this.processStatsz(request));
     handlers.set('PROFILEZ', (request) =>

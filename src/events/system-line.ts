@@ -6,14 +6,17 @@ import { isValidLiteralSubject } from '../subject/validate.ts';
 import type { EventPublisher } from './event-publisher.ts';
 import { inboxPrefixOf, type ServerInbox } from './server-inbox.ts';
 
-/** A JSZ request with this header asks tnatsd for its report. Who does not know it answers with /jsz. */
+/**
+ * With this header, a JSZ request asks tnatsd for its report, and a HEALTHZ request asks it to try its disk first. A server that
+ * does not know the header responds with the ordinary document.
+ */
 export const reportHeaderName = 'Tnatsd-Report';
 
 export interface Question {
   /** Wire subject. */
   readonly subject: string;
   readonly payload: string;
-  readonly header?: Buffer;
+  readonly header?: Buffer | undefined;
 }
 
 type OnRequest = (reply: string, payload: Buffer) => void;

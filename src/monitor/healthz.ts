@@ -76,6 +76,8 @@ export function buildHealthz(context: MonitorContext, options: HealthzOptions): 
   if (options.jsEnabledOnly || options.jsEnabled) return good;
   const cluster = clusterOf(js);
   const findings = cluster ? clusterFindings(cluster, options) : jetStreamFindings(js, options);
+  // The probes for liveness and readiness have returned above, because a restart does not mend a disk.
+  if (js.hangError) findings.unshift(serverFinding(js.hangError));
   if (js.declared?.hasTried === false && !options.jsMetaOnly && findings.length === 0)
     return unavailable(options, [creating]);
   return findings.length === 0 ? good : unavailable(options, findings);

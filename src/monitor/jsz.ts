@@ -23,7 +23,7 @@ import {
   jetStreamStats,
   jetStreamTotals,
 } from './jetstream-numbers.ts';
-import { BadArgumentError, type Query } from './query.ts';
+import { BadArgumentError } from './query.ts';
 import { timeText } from './time-text.ts';
 
 export interface JszOptions {
@@ -60,33 +60,6 @@ interface AccountDetail extends JetStreamStats {
   id: string;
   /** Of StreamDetail. */
   stream_detail: JsonList | undefined;
-}
-
-/** Reads the arguments in nats-server's order; throws BadArgumentError. */
-export function jszOptions(query: Query): JszOptions {
-  const accounts = query.bool('accounts');
-  const streams = query.bool('streams');
-  const consumers = query.bool('consumers');
-  const directConsumers = query.bool('direct-consumers');
-  const config = query.bool('config');
-  const offset = query.int('offset');
-  const limit = query.int('limit');
-  const leaderOnly = query.bool('leader-only');
-  const raft = query.bool('raft');
-  const streamLeaderOnly = query.bool('stream-leader-only');
-  return {
-    account: query.text('acc'),
-    accounts,
-    streams,
-    consumers,
-    directConsumers,
-    config,
-    offset: Number(offset),
-    limit: Number(limit),
-    leaderOnly,
-    raft,
-    streamLeaderOnly,
-  };
 }
 
 /** A single server leads itself, and one without JetStream nothing. */

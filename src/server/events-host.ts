@@ -118,8 +118,8 @@ export class ServerEventsHost implements EventsHost {
     return streams !== undefined && streams.size > 0;
   }
 
-  sendReport(reply: string): void {
-    sendReportLate(this.context, reply).catch((error) =>
+  sendReport(reply: string, name: DocumentName): void {
+    sendReportLate(this.context, reply, name).catch((error) =>
       this.logger.error(`The report for another server failed: ${errorText(error)}`),
     );
   }

@@ -25,7 +25,7 @@ test('each finding that metrics can have has its rule, with its severity', () =>
       .filter(([kind]) => !ofSurveysOfTheCluster.includes(kind))
       .map(([kind, { severity }]) => [kind, severity]),
   );
-  assert.match(run(['promtool', 'check', 'rules', rulesFile]), /SUCCESS: 41 rules/);
+  assert.match(run(['promtool', 'check', 'rules', rulesFile]), /SUCCESS: 42 rules/);
 });
 
 test('a finding of a server fires its alert after a minute, and ends it when it goes', async (t) => {
@@ -80,6 +80,21 @@ test('a finding of a server fires its alert after a minute, and ends it when it 
           alertname: 'NatsServerDown',
           exp_alerts,
         }),
+      ),
+    },
+    {
+      // A pod is deleted, and its successor appears ten minutes later at another address.
+      interval: '1m',
+      input_series: [
+        { series: `up{${labels}}`, values: '1 1 stale' },
+        { series: `tnatsd_findings{${labels},kind="server_offline"}`, values: '0 0 stale' },
+        {
+          series: 'tnatsd_findings{job="nats",instance="c:8222",kind="server_offline"}',
+          values: '_x12 0x5',
+        },
+      ],
+      alert_rule_test: Object.entries({ '1m': [], '10m': [down], '14m': [] }).map(
+        ([eval_time, exp_alerts]) => ({ eval_time, alertname: 'NatsServerDown', exp_alerts }),
       ),
     },
   ];

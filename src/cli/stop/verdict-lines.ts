@@ -12,7 +12,7 @@ export function verdictLines(verdict: ReportedVerdict): string[] {
     : [
         `Do not stop ${server} now. These would be left without a majority:`,
         ...listLines(at_risk.map(riskText), at_risk_count),
-        'Start the other servers, and wait until their /healthz is ok.',
+        'Start or repair the other servers, and wait until their /healthz is ok.',
       ];
   if (unavailable_count > 0) {
     lines.push(

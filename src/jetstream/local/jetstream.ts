@@ -66,6 +66,8 @@ export class JetStream implements JetStreamContext {
   maxStore: number;
   /** `maxStore` is not configured and grows by what is recovered: not known before that. */
   dynamicStore = false;
+  /** The text for /healthz while the disk hangs. */
+  hangError: string | undefined;
   /** What `maxStore` would be if the server started now; only where it follows from the room on the disk. */
   measureMaxStore: (() => number) | undefined;
   private measuredMs = Number.NEGATIVE_INFINITY;

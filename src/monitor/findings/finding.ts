@@ -5,6 +5,7 @@ export type Severity = 'critical' | 'warning';
 /** By the name that /findings and the metrics have, in the order in which they are listed: causes before their effects. */
 export const findingKinds = {
   server_offline: { severity: 'warning', title: 'server offline' },
+  disk_hangs: { severity: 'critical', title: 'disk hangs' },
   no_leader: { severity: 'critical', title: 'no leader' },
   stream_offline: { severity: 'critical', title: 'offline' },
   consumer_offline: { severity: 'critical', title: 'offline' },

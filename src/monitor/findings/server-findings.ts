@@ -1,5 +1,6 @@
 /** Findings about a server. */
 
+import { hangsAfterMs } from '../../platform/files/disk-watch.ts';
 import type { ServerFacts } from '../survey/facts.ts';
 import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
@@ -44,7 +45,7 @@ function* powerFailure(server: string, { possibleLosses, nowMs }: ServerFacts): 
   yield finding(
     'power_failure',
     { server },
-    `A power failure hit all replicas of some streams or consumers, so the changes that they acknowledged just before it may be lost. The server ${server} became the leader of ${digits(possibleLosses.groups)} of them.`,
+    `A power failure, or a crash that cannot be told from one, hit all replicas of some streams or consumers, so the changes that they acknowledged just before it may be lost. The server ${server} became the leader of ${digits(possibleLosses.groups)} of them.`,
     'Check the newest messages with their publishers. The log of that server names the Raft groups.',
   );
 }
@@ -65,6 +66,12 @@ export function* serverFindings(
     const cause = `The clock of ${server} is not trusted: ${facts.clockError.split('. ')[0]}.`;
     const remedy = 'Correct the clock that is wrong, for example with NTP; no restart is needed.';
     yield finding('clock_wrong', { server }, cause, remedy);
+  }
+  if (facts.hangError !== '') {
+    const cause = `The disk of ${server} hangs: a write or sync has not returned for more than ${spanText(hangsAfterMs)}.`;
+    const remedy =
+      'Check the volume of that server, and keep the other servers running; a restart does not help.';
+    yield finding('disk_hangs', { server }, cause, remedy);
   }
   if (facts.reloadFailedMs > 0) yield reloadFailed(server, facts.nowMs - facts.reloadFailedMs);
   yield* powerFailure(server, facts);

@@ -1,4 +1,4 @@
-/** Reads the state of each replica of another server from its detailed /healthz. nats-server sends the same document. */
+/** Reads the state of each replica of another server from its detailed /healthz. nats-server sends it without `disk_error`. */
 import { type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import type { GroupName } from './stop-verdict.ts';
 
@@ -12,6 +12,8 @@ export class PeerHealth {
   /** `healthz` is undefined if the server did not respond. */
   constructor(healthz: Json | undefined) {
     if (healthz === undefined) this.serverError = 'it is offline or does not respond';
+    else if (textOf(healthz.disk_error) !== '')
+      this.serverError = textOf(healthz.disk_error).slice(0, 200);
     else if (healthz.status !== 'ok') this.addErrors(listOf(healthz.errors).map(objectOf));
   }
 

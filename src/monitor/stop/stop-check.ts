@@ -1,27 +1,32 @@
 /**
- * /stopz: would a group lose its majority if this server stopped now? Only a leader knows how far its followers are, and it
- * learns of a lost one late. So each check asks the other servers for their own health, and uses no earlier response.
+ * /stopz: would a group lose its majority if this server stopped now? Another member counts if the leader says that it confirms
+ * entries, and its server says that it is healthy and can write. Each check asks anew, and uses no earlier response.
  */
-import { mapConcurrently } from '../../base/concurrently.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { type Assignment, accountOf } from '../../jetstream/meta/group/assignment.ts';
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
-import type { ReportedPeer } from '../../jetstream/meta/place/peer.ts';
 import { holdersOf, without } from '../../jetstream/meta/place/peer-sets.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { MonitorContext } from '../context.ts';
-import { askDocument, requestSubject } from '../survey/ask-server.ts';
 import { inTurns } from '../survey/in-turns.ts';
 import { peerName } from '../survey/roll-call.ts';
-import { PeerHealth } from './peer-health.ts';
+import { Confirmations } from './confirmations.ts';
+import { PeerInquiry } from './peer-inquiry.ts';
 import { type GroupName, type OwnGroup, type StopVerdict, stopVerdict } from './stop-verdict.ts';
 
-type Healths = ReadonlyMap<string, PeerHealth>;
+/** A group of which this server is a member. */
+interface Membership {
+  readonly name: GroupName;
+  readonly quorum: number;
+  readonly peers: readonly string[];
+  /** The peers that have the data. A server is healthy while it still waits for the data of a new replica. */
+  readonly holders: readonly string[];
+  /** Undefined if the configuration is not supported, so that the group does not run. */
+  readonly confirmations: Confirmations | undefined;
+}
 
-const askedAtOnce = 16;
 /** However many requests arrive, the other servers get this pause between two checks. */
 const restMs = 250;
-const silent = new PeerHealth(undefined);
 
 export class StopCheck {
   private readonly context: MonitorContext;
@@ -46,56 +51,74 @@ export class StopCheck {
     const cluster = clusterOf(context.jetstream?.());
     if (cluster === undefined) return stopVerdict(server, []);
     await sleep(context.timers, Math.max(0, this.dueMs - context.clock.monotonicMs()));
-    const healths = await this.askPeers(cluster);
-    const groups = metaGroup(cluster, healths);
+    const inquiry = new PeerInquiry(context, cluster);
+    const memberships = metaMembership(cluster);
     await inTurns(context.scheduler, cluster.meta.applied.all(), (assignment) => {
-      groups.push(...assetGroup(cluster, assignment, healths));
+      memberships.push(...assetMembership(cluster, assignment));
+    });
+    await inquiry.askLeaders(memberships.flatMap(({ confirmations }) => confirmations ?? []));
+    // This comes last, so that it notices a server that has begun to stop meanwhile.
+    await inquiry.askServers();
+    const groups: OwnGroup[] = [];
+    await inTurns(context.scheduler, memberships, (one) => {
+      if (!isDeleted(cluster, one.name)) groups.push(ownGroup(cluster, one, inquiry));
     });
     return stopVerdict(server, groups);
-  }
-
-  private async askPeers({ meta, peers, self }: JetStreamCluster): Promise<Healths> {
-    const healths = new Map<string, PeerHealth>();
-    const others = without(meta.group.core.members.peers, [self]);
-    await mapConcurrently(others, askedAtOnce, async (peer) => {
-      const id = (peers.table.get(peer) as ReportedPeer | undefined)?.serverId;
-      if (id === undefined) return;
-      const subject = requestSubject(id, 'HEALTHZ');
-      const healthz = await askDocument(this.context, subject, { details: true });
-      healths.set(peer, new PeerHealth(healthz));
-    });
-    return healths;
   }
 }
 
 /** Empty if this server is not a member. */
-function metaGroup(cluster: JetStreamCluster, healths: Healths): OwnGroup[] {
-  const { members, quorum } = cluster.meta.group.core;
-  if (!members.peers.includes(cluster.self)) return [];
-  const name: GroupName = { kind: 'meta' };
-  const others = without(members.peers, [cluster.self]).map((peer) => ({
-    server: serverName(cluster, peer),
-    error: (healths.get(peer) ?? silent).errorOf(name),
-  }));
-  return [{ name, quorum, others }];
+function metaMembership({ meta, self, system }: JetStreamCluster): Membership[] {
+  const { members, quorum, leader } = meta.group.core;
+  const { peers } = members;
+  if (!peers.includes(self)) return [];
+  const confirmations = new Confirmations(system.account.name, meta.group.name, peers, leader);
+  return [{ name: { kind: 'meta' }, quorum, peers, holders: peers, confirmations }];
 }
 
 /** Empty if this server is not a member. While a group is scaled or moved, its log knows the members best. */
-function assetGroup(cluster: JetStreamCluster, one: Assignment, healths: Healths): OwnGroup[] {
+function assetMembership(cluster: JetStreamCluster, one: Assignment): Membership[] {
   const holders = holdersOf(one.group);
-  const members = cluster.assets.of(one)?.replica?.group.core.members;
+  const group = cluster.assets.of(one)?.replica?.group;
+  const { members, leader = '' } = group?.core ?? {};
   const isGathered = members !== undefined && members.peers.length >= members.size;
   const peers = isGathered ? members.peers : holders;
   if (!peers.includes(cluster.self)) return [];
-  const name = groupName(one);
-  const others = without(peers, [cluster.self]).map((peer) => ({
+  const confirmations =
+    one.unsupported === undefined
+      ? new Confirmations(accountOf(one), group?.name ?? one.group.name, peers, leader)
+      : undefined;
+  const quorum = Math.floor(peers.length / 2) + 1;
+  return [{ name: groupName(one), quorum, peers, holders, confirmations }];
+}
+
+function isDeleted(
+  { meta }: JetStreamCluster,
+  { account = '', stream, consumer }: GroupName,
+): boolean {
+  if (stream === undefined) return false;
+  if (consumer === undefined) return meta.applied.stream(account, stream) === undefined;
+  return meta.applied.consumer(account, stream, consumer) === undefined;
+}
+
+function ownGroup(cluster: JetStreamCluster, one: Membership, inquiry: PeerInquiry): OwnGroup {
+  const { name, quorum, holders, confirmations } = one;
+  const errorOf = (peer: string): string | undefined =>
+    inquiry.healthOf(peer).errorOf(name) ??
+    (holders.includes(peer) ? confirmations?.errorOf(peer) : 'its replica is still being created');
+  const peers = without(one.peers, [cluster.self]);
+  const ready = peers.filter((peer) => errorOf(peer) === undefined);
+  // Members that follow this server may not reach each other. The best connected one would have to lead.
+  const gapsOf = (to: string): number =>
+    ready.filter((peer) => inquiry.lacksRoute(peer, to)).length;
+  const [hub = ''] = [...ready].sort((a, b) => gapsOf(a) - gapsOf(b));
+  const routeError = (peer: string): string | undefined =>
+    inquiry.lacksRoute(peer, hub) ? `it has no route to ${serverName(cluster, hub)}` : undefined;
+  const others = peers.map((peer) => ({
     server: serverName(cluster, peer),
-    // A server is healthy while it still waits for the data of a new replica.
-    error:
-      (healths.get(peer) ?? silent).errorOf(name) ??
-      (holders.includes(peer) ? undefined : 'its replica is still being created'),
+    error: errorOf(peer) ?? routeError(peer),
   }));
-  return [{ name, quorum: Math.floor(peers.length / 2) + 1, others }];
+  return { name, quorum, others };
 }
 
 function groupName(one: Assignment): GroupName {

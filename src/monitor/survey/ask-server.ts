@@ -1,6 +1,7 @@
 /** Requests to one other server in the system account, bounded in time. */
 import { isObject, type Json, parseObject } from '../../base/foreign-json.ts';
-import type { Question } from '../../events/system-line.ts';
+import { withHeader } from '../../deliver/message-header.ts';
+import { type Question, reportHeaderName } from '../../events/system-line.ts';
 import type { MonitorContext } from '../context.ts';
 
 export type Asker = Pick<MonitorContext, 'systemLine' | 'timers'>;
@@ -38,19 +39,27 @@ export function askServer(
   });
 }
 
-const documentBytesMax = 1 << 20;
-const documentTimeoutMs = 2000;
+export const reportHeader = withHeader(undefined, reportHeaderName, '1');
+
+interface DocumentRequest {
+  readonly timeoutMs: number;
+  readonly bytesMax: number;
+  readonly header?: Buffer | undefined;
+}
+
+const smallDocument: DocumentRequest = { timeoutMs: 2000, bytesMax: 1 << 20 };
 
 /** A monitoring document. Undefined: none came, or it is too long. */
 export async function askDocument(
   context: Asker,
   subject: string,
   options: object,
+  { timeoutMs, bytesMax, header } = smallDocument,
 ): Promise<Json | undefined> {
   let data: unknown;
-  const question = { subject, payload: JSON.stringify(options) };
-  await askServer(context, question, documentTimeoutMs, (payload) => {
-    if (payload.length <= documentBytesMax) data = parseObject(payload.toString())?.data;
+  const question = { subject, payload: JSON.stringify(options), header };
+  await askServer(context, question, timeoutMs, (payload) => {
+    if (payload.length <= bytesMax) data = parseObject(payload.toString())?.data;
     return true;
   });
   return isObject(data) ? data : undefined;

@@ -137,6 +137,7 @@ export const decodeServer = record<ServerFacts>({
   isLameDuck: flag,
   isStarting: flag,
   clockError: text,
+  hangError: text,
   confirmsEarly: flag,
   possibleLosses: optional(record({ groups: amount, atMs: amount })),
   reloadFailedMs: amount,

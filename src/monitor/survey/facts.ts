@@ -183,6 +183,8 @@ export interface ServerFacts {
   isStarting: boolean;
   /** Why its clock is not trusted, in the words of /healthz. Empty: it is. */
   clockError: string;
+  /** What /healthz says while its disk hangs. It is empty otherwise. */
+  hangError: string;
   /** It has `durability: replicated` in force. */
   confirmsEarly: boolean;
   /** The groups that it was elected to lead after all their members had lost power, and the last time that happened. */

@@ -3,11 +3,9 @@
  * parts, nats-server passes over it and sends /jsz.
  */
 import { isObject, type Json, listOf, parseObject } from '../../base/foreign-json.ts';
-import { withHeader } from '../../deliver/message-header.ts';
-import { reportHeaderName } from '../../events/system-line.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
-import { askDocument, askServer, requestSubject } from './ask-server.ts';
+import { askDocument, askServer, reportHeader, requestSubject } from './ask-server.ts';
 import { decodeConsumer, decodeServer, decodeStream } from './decode-facts.ts';
 import type { ConsumerFacts, Report, ServerFacts, StreamFacts } from './facts.ts';
 import { inTurns, itemsPerTurn } from './in-turns.ts';
@@ -22,7 +20,6 @@ export const assetsMax = 100_000;
 /** Of /connz: the slow consumers are looked for among so many. */
 const closedMax = 256;
 
-const header = withHeader(undefined, reportHeaderName, '1');
 const tooLarge = 'its report is too large';
 const unreadable = 'its report cannot be read';
 
@@ -73,7 +70,11 @@ export async function fetchReport(
 ): Promise<Report | string> {
   const assigned = clusterOf(context.jetstream?.())?.meta.applied;
   const options = { accounts: true, streams: true, consumer: true, config: !assigned, limit: 1e6 };
-  const question = { subject: requestSubject(id, 'JSZ'), payload: JSON.stringify(options), header };
+  const question = {
+    subject: requestSubject(id, 'JSZ'),
+    payload: JSON.stringify(options),
+    header: reportHeader,
+  };
   const arrival = new Arrival();
   const outcome = await askServer(context, question, reportTimeoutMs, (part) => arrival.take(part));
   if (outcome === 'unasked') return unreachableReason;

@@ -12,6 +12,7 @@ import { missingDeclared } from './own-declared.ts';
 import { endsOf } from './own-ends.ts';
 import { limitsOf } from './own-limits.ts';
 import { quarantinedStreams } from './own-quarantine.ts';
+import { unlessDiskHangs } from './unless-disk-hangs.ts';
 
 export const slowReasons: readonly string[] = [
   closeReasons.slowConsumerPendingBytes,
@@ -37,7 +38,7 @@ export function isStarting(context: MonitorContext): boolean {
 export async function serverFacts(context: MonitorContext): Promise<ServerFacts> {
   const js = context.jetstream?.();
   const clockWatch = clusterOf(js)?.clockWatch;
-  const quarantined = await quarantinedStreams(js);
+  const quarantined = (await unlessDiskHangs(context, () => quarantinedStreams(js))) ?? [];
   const { errors = [] } = buildHealthz(context, healthzOptions(new Query('details=true')));
   return {
     nowMs: context.clock.nowMs(),
@@ -47,6 +48,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     isLameDuck: context.isLameDuck?.() ?? false,
     isStarting: isStarting(context),
     clockError: clockWatch?.isChecked === true ? (clockWatch.error ?? '') : '',
+    hangError: js?.hangError ?? '',
     confirmsEarly: confirmsEarly(js),
     possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
     reloadFailedMs: context.reloadFailedMs ?? 0,

@@ -12,6 +12,7 @@ import type { AssetFacts, ConsumerFacts, Report } from './facts.ts';
 import { inTurns, itemsPerTurn } from './in-turns.ts';
 import { consumerFacts, streamFacts } from './own-assets.ts';
 import { serverFacts } from './own-server.ts';
+import { unlessDiskHangs } from './unless-disk-hangs.ts';
 
 /**
  * `findings`: only what they need. `leaders`: also since when each consumer is behind that this server leads. `all`: also the
@@ -48,7 +49,7 @@ export class Reporter {
       report.consumers.push(facts);
       if (this.mayHaveStalled(facts)) quiet.set(consumer, facts);
     });
-    await this.readOldest(quiet);
+    await unlessDiskHangs(context, () => this.readOldest(quiet));
     return report;
   }
 

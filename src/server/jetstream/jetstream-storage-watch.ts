@@ -1,11 +1,14 @@
 /**
  * Tells the system account once when the disk has no room for JetStream, under nats-server's advisory, and the log
  * when writing works again. nats-server disables JetStream then; here publishes are refused as long as it lasts.
+ * It also reports a disk that hangs, to the log and to /healthz.
  */
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { type DiskWatch, hangsAfterMs } from '../../platform/files/disk-watch.ts';
 
 const everyMs = 250;
+const hangError = `JetStream disk hangs: a write or sync has not returned for more than ${hangsAfterMs / 1000} s`;
 const subject = '$JS.EVENT.ADVISORY.SERVER.OUT_OF_STORAGE';
 const type = 'io.nats.jetstream.advisory.v1.server_out_of_space';
 
@@ -14,9 +17,20 @@ export class JetStreamStorageWatch {
   private readonly timer: Timer;
   private known: string | undefined;
 
-  constructor(js: JetStream) {
+  constructor(js: JetStream, disk: DiskWatch) {
     this.js = js;
-    this.timer = js.host.timers.every(everyMs, () => this.look());
+    this.timer = js.host.timers.every(everyMs, () => {
+      this.setHanging(disk.tick(everyMs));
+      this.look();
+    });
+  }
+
+  private setHanging(hangs: boolean): void {
+    const { js } = this;
+    if (hangs === (js.hangError !== undefined)) return;
+    js.hangError = hangs ? hangError : undefined;
+    if (hangs) js.host.logger.error(`${hangError}. Check the volume of ${js.storeDir}`);
+    else js.host.logger.notice('JetStream disk responds again');
   }
 
   private look(): void {

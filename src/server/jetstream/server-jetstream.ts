@@ -24,6 +24,7 @@ import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { formatDuration } from '../../options/duration.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { DiskWatch } from '../../platform/files/disk-watch.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -143,7 +144,8 @@ export class ServerJetStream {
     logger.debug('  Exports:');
     logger.debug('     $JS.API.>');
     const { clock, timers, scheduler, random } = platform;
-    const { disk } = lock;
+    const diskWatch = new DiskWatch(lock.disk, clock);
+    const { disk } = diskWatch;
     const isClustered = await this.isClustered(disk, storeDir);
     const committer = await openCommitter({
       disk,
@@ -178,7 +180,7 @@ export class ServerJetStream {
     });
     if (clusterClock !== undefined) await this.openCluster(jetstream, clusterClock);
     else serveAlone(jetstream);
-    this.watch = new JetStreamStorageWatch(jetstream);
+    this.watch = new JetStreamStorageWatch(jetstream, diskWatch);
     jetstream.dynamicStore = dynamicStore;
     this.jetstream = jetstream;
     this.logDurability();

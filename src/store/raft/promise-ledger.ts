@@ -112,7 +112,7 @@ export class PromiseLedger {
   }
 
   /** The content is taken when the batch is collected, so it describes what that batch and the earlier ones have. */
-  private write(): void {
+  write(): void {
     const { writes, accountName } = this.parts;
     const path = `${accountName}/${ledgerFileName}`;
     if (this.isStaged) return;

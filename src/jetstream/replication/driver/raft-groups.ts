@@ -51,6 +51,7 @@ export class RaftGroups {
   readonly stalls: StallLog;
   readonly early: EarlyDurability | undefined;
   private isLeaving = false;
+  private diskTrial: Promise<'synced' | Error> | undefined;
 
   constructor(parts: RaftGroupsParts) {
     this.parts = parts;
@@ -149,6 +150,20 @@ export class RaftGroups {
   async transferLeadership(): Promise<void> {
     this.isLeaving = true;
     await Promise.all([...this.all.values()].map((group) => group.abstain('leaving')));
+  }
+
+  /** Writes the ledger again, which takes the same way to the disk as an entry. Callers share a write that is under way. */
+  tryDisk(): Promise<'synced' | Error> {
+    const { ledger, writes } = this.host;
+    if (this.diskTrial !== undefined) return this.diskTrial;
+    if (writes.error === undefined) ledger.write();
+    return (this.diskTrial = writes
+      .settled()
+      .then(
+        () => 'synced' as const,
+        (error: Error) => error,
+      )
+      .finally(() => (this.diskTrial = undefined)));
   }
 
   /** Why nothing is stored; undefined when all is well. */

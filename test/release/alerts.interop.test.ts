@@ -25,7 +25,10 @@ test('each finding that metrics can have has its rule, with its severity', () =>
       .filter(([kind]) => !ofSurveysOfTheCluster.includes(kind))
       .map(([kind, { severity }]) => [kind, severity]),
   );
-  assert.match(run(['promtool', 'check', 'rules', rulesFile]), /SUCCESS: 42 rules/);
+  assert.match(
+    run(['promtool', 'check', 'rules', rulesFile]),
+    new RegExp(`SUCCESS: ${rules.length + 1} rules`),
+  );
 });
 
 test('a finding of a server fires its alert after a minute, and ends it when it goes', async (t) => {

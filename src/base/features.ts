@@ -28,6 +28,8 @@ const features = [
   'read_consistency',
   /** Members compare their clocks. */
   'clock_check',
+  /** The meta group records whether a restore has finished. */
+  'atomic_restore',
 ] as const;
 
 export type Feature = (typeof features)[number];

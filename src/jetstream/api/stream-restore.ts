@@ -48,8 +48,8 @@ export function beginRestore(
         );
       return StreamRestore.open(account, config, inCluster);
     },
-    onEnd() {
-      end(session.total);
+    onEnd(isComplete) {
+      end(session.total, isComplete);
       inCluster?.onEnd();
     },
   });
@@ -103,7 +103,7 @@ function adviseRestore(
   account: JsAccount,
   client: object | undefined,
   stream: string,
-): (bytes: number) => void {
+): (bytes: number, isComplete: boolean) => void {
   const { js } = account;
   const { clock, logger } = js.host;
   const advisories = new Advisories(js, account.account);
@@ -115,10 +115,10 @@ function adviseRestore(
     stream,
     client,
   }));
-  return (bytes) => {
+  return (bytes, isComplete) => {
     const endNs = clock.nowNs();
     const took = formatDuration(endNs - startNs);
-    const how = account.streams.has(stream) ? 'Completed restore' : 'Restore failed';
+    const how = isComplete ? 'Completed restore' : 'Restore failed';
     logger.notice(`${how} of ${friendlyBytes(bytes)} for stream ${label} in ${took}`);
     advisories.publish(`${subject}COMPLETE.${stream}`, advisoryTypes.restoreComplete, () => ({
       stream,

@@ -37,7 +37,7 @@ interface RestoreParts {
   /** The first chunk came. Rejects when the stream can not be made. */
   open(): Promise<RestorePlan>;
   /** It is over, however it ended. */
-  onEnd(): void;
+  onEnd(isComplete: boolean): void;
 }
 
 /** The answer to the last chunk is that of STREAM.CREATE. */
@@ -122,7 +122,7 @@ export class RestoreSession {
     const response = await plan.complete();
     this.completed = true;
     this.end();
-    this.parts.onEnd();
+    this.parts.onEnd(true);
     return response;
   }
 
@@ -149,7 +149,7 @@ export class RestoreSession {
     const refused = error instanceof ApiError ? error : apiError('JSStreamRestore', error.message);
     const response = { type: createdType, error: refused.body() };
     for (const { reply } of this.queue.splice(0)) this.account.publishJson(reply, response);
-    this.parts.onEnd();
+    this.parts.onEnd(false);
   }
 
   private end(): void {

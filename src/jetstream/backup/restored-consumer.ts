@@ -5,6 +5,7 @@ import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { consumerConfigShape } from '../config/config-shapes.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 
 const shape = {
   name: 'SnapshotConsumerState',
@@ -26,6 +27,14 @@ export function restoredConsumer(
     config: consumerConfigOf({ ...value.config, name }),
     state: consumerStateOf(value.state),
   };
+}
+
+/** A stream may be restored with another number of replicas. A consumer whose own number is not allowed then inherits it. */
+export function withFittingReplicas(config: ConsumerConfig, stream: StreamConfig): ConsumerConfig {
+  const own = config.num_replicas || stream.num_replicas;
+  const fits =
+    stream.retention === 'limits' ? own <= stream.num_replicas : own === stream.num_replicas;
+  return fits ? config : consumerConfigOf({ ...config, num_replicas: 0 });
 }
 
 /** Throws for what is no state. */

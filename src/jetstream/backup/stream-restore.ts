@@ -25,7 +25,7 @@ import type { StreamConfig } from '../config/stream-config.ts';
 import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import { noCapacityFor } from '../local/account-limits.ts';
-import { addConsumer } from '../local/add-consumer.ts';
+import { addConsumer, updateConsumer } from '../local/add-consumer.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { recoverConsumers } from '../local/recover-consumers.ts';
 import type { Stream } from '../local/stream.ts';
@@ -41,7 +41,7 @@ import {
 import { ArchiveFiles } from './archive-files.ts';
 import { createdType, type RestorePlan } from './restore-session.ts';
 import { RestoreError, RestoreTarget } from './restore-target.ts';
-import { restoredConsumer } from './restored-consumer.ts';
+import { restoredConsumer, withFittingReplicas } from './restored-consumer.ts';
 
 /** What is staged of a restore at most, before more is taken. */
 const stagedBytesMax = 8 << 20;
@@ -185,7 +185,8 @@ export class StreamRestore implements RestorePlan {
     const { stream, target } = this;
     await stream.store.settled();
     for (const [name, json] of target.consumers) {
-      const { config, state } = restoredConsumer(name, json);
+      const { config: saved, state } = restoredConsumer(name, json);
+      const config = withFittingReplicas(saved, this.config);
       await addConsumer(stream, { config, action: '', pedantic: false, restored: { name, state } });
     }
     await stream.consumers.recovered();
@@ -216,6 +217,10 @@ export class StreamRestore implements RestorePlan {
     await recoverConsumers(this.stream);
     for (const [name, reason] of this.stream.consumers.offline) {
       throw new RestoreError(`error restoring consumer ["${name}"]: ${reason}`);
+    }
+    for (const consumer of this.stream.consumers.listed()) {
+      const fitted = withFittingReplicas(consumer.config, config);
+      if (fitted !== consumer.config) await updateConsumer(this.stream, consumer, fitted);
     }
     await this.writeDefinition();
   }

@@ -55,6 +55,7 @@ export class Stream implements StreamContext, StoreListener {
   replica: StreamMembership | undefined;
   /** It takes messages here: it is alone, or leads its group. */
   leads = false;
+  private isWithheld = false;
   readonly strongReads: StrongReads = new StrongReads(this);
   /** The stream is closed or deleted. Code must check this after each await. */
   closed = false;
@@ -97,6 +98,17 @@ export class Stream implements StreamContext, StoreListener {
   setLeads(leads: boolean): void {
     if (leads === this.leads) return;
     this.leads = leads;
+    if (!this.isWithheld) this.notifyLeader(leads);
+  }
+
+  /** A withheld stream takes no messages from publishers or origins, even if it leads, because it may still be removed. */
+  setWithheld(isWithheld: boolean): void {
+    if (isWithheld === this.isWithheld) return;
+    this.isWithheld = isWithheld;
+    if (this.leads) this.notifyLeader(!isWithheld);
+  }
+
+  private notifyLeader(leads: boolean): void {
     for (const part of this.parts) part.onLeader?.(leads);
     if (leads) this.account.js.upstreams.onStream(this);
   }

@@ -5,7 +5,7 @@ import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { RaftGroup } from '../replication/driver/raft-group.ts';
 import type { ClusterContext } from './cluster-context.ts';
-import type { Assignment } from './group/assignment.ts';
+import { type Assignment, isBeingRestored } from './group/assignment.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers'>;
 
@@ -46,6 +46,8 @@ export function dispositionFor(
       isSuspected: false,
     };
   }
+  if (isBeingRestored(meta.applied.current(assignment)))
+    return meta.leads ? { error: apiError('JSStreamNotFound'), isSuspected: false } : 'unsettled';
   if (assignment.group.peers.includes(cluster.self))
     return dispositionOfMember(cluster, assignment);
   if (meta.leads && isOffline(cluster, assignment))

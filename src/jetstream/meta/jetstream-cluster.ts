@@ -22,6 +22,7 @@ import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
 import { Adoptions } from './assign/adoption.ts';
 import { MemberRequests } from './assign/member-requests.ts';
+import { UnfinishedRestores } from './assign/unfinished-restores.ts';
 import { ClockWatch } from './clock/clock-watch.ts';
 import { ClusterApi } from './cluster-api.ts';
 import type { ClusterContext } from './cluster-context.ts';
@@ -128,6 +129,7 @@ export class JetStreamCluster implements ClusterContext {
     this.clockWatch = this.add(new ClockWatch(this));
     this.extension = host.mayExtend ? this.add(new HubExtension(this)) : undefined;
     this.add(new MemberRequests(this));
+    this.add(new UnfinishedRestores(this));
     this.add(new Adoptions(this));
     this.add(new LeaderLog(this));
   }

@@ -143,26 +143,21 @@ export class AssetInfos {
     return json;
   }
 
-  /** Whether the stores of these members have the stream up to that sequence. */
-  async haveReached(
-    stream: Assignment,
-    peers: readonly string[],
-    sequence: number,
-  ): Promise<boolean> {
-    const open = new Set(peers);
+  /** The last sequence in the store of each of these members. One that does not respond is left out. */
+  async storeEnds(stream: Assignment, peers: readonly string[]): Promise<Map<string, number>> {
+    const ends = new Map<string, number>();
     await this.cluster.questions.ask(
       subjectOf(stream),
       storeEndQuestion,
       askAgainMs,
       (response) => {
         const { peer, lastSequence } = decodeStoreEnd(response);
-        if (lastSequence < sequence) return true;
-        open.delete(peer);
-        return open.size === 0;
+        if (peers.includes(peer)) ends.set(peer, lastSequence);
+        return ends.size === peers.length;
       },
       openingMs,
     );
-    return open.size === 0;
+    return ends;
   }
 
   /** Whether another server that is to hold the stream's data runs it. */

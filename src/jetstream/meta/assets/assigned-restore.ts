@@ -1,9 +1,11 @@
 /**
  * A restore in a cluster. The preferred server takes the backup as a single server would. Then the stream follows its
- * assignment, with this server as the first member, and the meta leader is asked to assign its consumers. The last
- * chunk is answered when all that is done.
+ * assignment, with this server as the first member, and the meta leader is asked to assign its consumers. When a
+ * majority has the messages and every consumer has a leader, the meta leader records that the restore has finished
+ * (assign/unfinished-restores.ts). Only then is the last chunk answered. Each step fails if it makes no progress.
  */
 
+import { objectOf, parseObject } from '../../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
 import { beginRestore } from '../../api/stream-restore.ts';
@@ -15,13 +17,16 @@ import { checkServerCapacity } from '../../local/account-limits.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
 import { reportFailure, reportRestored } from '../assign/member-requests.ts';
+import { reportEveryMs, reportRestore } from '../assign/unfinished-restores.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { createdNsOf } from '../group/asset-id.ts';
-import type { StreamAssignment } from '../group/assignment.ts';
+import { isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
+import { majorityOf } from '../place/choose-peers.ts';
 
 type ClusterView = Pick<
   ClusterContext,
   | 'js'
+  | 'self'
   | 'system'
   | 'meta'
   | 'assets'
@@ -33,8 +38,8 @@ type ClusterView = Pick<
   | 'isStopped'
 >;
 
-/** For the other members to have the messages; they go on fetching after that. */
-const copiedWithinMs = 30_000;
+/** How long a step may go without progress. */
+const stalledMs = 30_000;
 /** Only the others know how far their stores are. */
 const askPeersMs = 50;
 const askAgainMs = 2000;
@@ -69,6 +74,7 @@ export class AssignedRestore {
       this.end(error);
       return;
     }
+    if (isBeingRestored(assignment)) void this.reportWhileRunning();
     const deliver_subject = utf8FromLatin1(this.session.subject);
     void responses
       .whenAnnounced(assignment)
@@ -77,6 +83,13 @@ export class AssignedRestore {
 
   cancel(): void {
     void this.session?.cancel();
+  }
+
+  private async reportWhileRunning(): Promise<void> {
+    while (await this.cluster.delays.wait(reportEveryMs)) {
+      if (this.state === 'done' || this.state === 'failed') return;
+      reportRestore(this.cluster, this.assignment, 'running');
+    }
   }
 
   /** `error` counts if the stream has not come to be. */
@@ -93,53 +106,98 @@ export class AssignedRestore {
   }
 
   private async spread(stream: Stream): Promise<void> {
-    const { cluster, assignment, account } = this;
-    const { changes, meta } = cluster;
     const { lastSequence } = stream.store.state();
     const consumers = [...stream.consumers.listed()].map((one) => ({
       consumer: one.name,
       created: rfc3339(one.createdNs),
       ...consumerEntry(one, lastSequence),
     }));
-    const isOver = (): boolean => stream.closed || account.life.isClosed || cluster.isStopped;
-    const assignmentOf = ({ consumer }: { consumer: string }) =>
-      meta.applied.consumer(account.name, stream.name, consumer);
     this.enter('spreading');
-    await this.awaitCopies(stream, lastSequence, isOver);
-    while (!isOver() && !consumers.every(assignmentOf)) {
-      for (const one of consumers) if (!assignmentOf(one)) reportRestored(cluster, assignment, one);
-      await changes.until(() => isOver() || consumers.every(assignmentOf), askAgainMs);
+    await this.awaitCopies(stream, lastSequence);
+    await this.assignConsumers(stream, new Set(consumers));
+    if (isBeingRestored(this.assignment)) await this.finish(stream);
+    await this.cluster.responses.whenAnnounced(this.assignment);
+  }
+
+  /** Repeats a step, which resolves with how much is left to do. Resolves with false if that stops shrinking. */
+  private async repeat(stream: Stream, step: () => Promise<number>): Promise<boolean> {
+    const { cluster, account } = this;
+    const { clock } = cluster.js.host;
+    let best = { left: Number.POSITIVE_INFINITY, atMs: clock.monotonicMs() };
+    while (clock.monotonicMs() - best.atMs < stalledMs) {
+      const left = await step();
+      if (left > 0) await cluster.delays.wait(askPeersMs);
+      if (stream.closed || account.life.isClosed || cluster.isStopped)
+        throw new Error('the stream was stopped');
+      if (left === 0) return true;
+      if (left < best.left) best = { left, atMs: clock.monotonicMs() };
     }
-    if (isOver()) throw new Error('the stream was stopped');
-    const assigned = consumers.flatMap((one) => assignmentOf(one) ?? []);
-    await Promise.all(assigned.map((one) => cluster.infos.ask(one, askAgainMs, true)));
-    await cluster.responses.whenAnnounced(assignment);
+    return false;
   }
 
-  private async awaitCopies(
-    stream: Stream,
-    lastSequence: number,
-    isOver: () => boolean,
-  ): Promise<void> {
-    const { js, changes, delays, infos } = this.cluster;
-    const endMs = js.host.clock.monotonicMs() + copiedWithinMs;
-    while (!isOver() && js.host.clock.monotonicMs() < endMs) {
-      await changes.until(() => isOver() || this.hasMembers(stream), askAgainMs);
-      if (isOver() || !this.hasMembers(stream)) continue;
-      if (stream.replica === undefined) return;
-      if (await infos.haveReached(this.assignment, this.onlinePeers, lastSequence)) return;
-      await delays.wait(askPeersMs);
-    }
+  /** Waits for all replicas that are online. If one of them makes no progress, a majority is enough. */
+  private async awaitCopies(stream: Stream, lastSequence: number): Promise<void> {
+    const { changes, infos, peers } = this.cluster;
+    const assigned = this.assignment.group.peers;
+    let copies: readonly string[] = [];
+    await this.repeat(stream, async () => {
+      const online = assigned.filter((peer) => !peers.isOffline(peer));
+      const isMember = (peer: string): boolean => this.membersOf(stream).includes(peer);
+      await changes.until(() => stream.closed || online.every(isMember), askAgainMs);
+      const ends = await infos.storeEnds(this.assignment, online);
+      const lagOf = (peer: string): number => Math.max(0, lastSequence - (ends.get(peer) ?? -1));
+      // A nats-server before 2.15 does not say where its store ends.
+      const cannotSay = (peer: string): boolean => peers.table.isForeign(peer) && !ends.has(peer);
+      copies = online.filter((peer) => isMember(peer) && (lagOf(peer) === 0 || cannotSay(peer)));
+      return online.reduce((sum, peer) => sum + lagOf(peer), online.length - copies.length);
+    });
+    if (copies.length >= majorityOf(assigned.length)) return;
+    throw new Error(
+      'the messages did not reach a majority of the replicas: check the other servers, and restore again',
+    );
   }
 
-  private get onlinePeers(): string[] {
-    return this.assignment.group.peers.filter((peer) => !this.cluster.peers.isOffline(peer));
-  }
-
-  /** It has a leader, and all that can be members are. */
-  private hasMembers({ leads, replica }: Stream): boolean {
-    if (replica === undefined) return leads;
+  /** Empty while the stream has no leader. */
+  private membersOf({ leads, replica }: Stream): readonly string[] {
+    if (replica === undefined) return leads ? [this.cluster.self] : [];
     const { members, leader } = replica.group.core;
-    return leader !== '' && this.onlinePeers.every((peer) => members.peers.includes(peer));
+    return leader === '' ? [] : members.peers;
+  }
+
+  private async assignConsumers(stream: Stream, left: Set<{ consumer: string }>): Promise<void> {
+    const { cluster, assignment, account } = this;
+    const assignmentOf = ({ consumer }: { consumer: string }) =>
+      cluster.meta.applied.consumer(account.name, stream.name, consumer);
+    const confirm = async (one: { consumer: string }): Promise<void> => {
+      const assigned = assignmentOf(one);
+      const info = assigned && parseObject(await cluster.infos.ask(assigned, askAgainMs, true));
+      if (objectOf(info?.cluster).leader && !info?.offline_reason) left.delete(one);
+    };
+    await this.repeat(stream, async () => {
+      const all = [...left];
+      for (const one of all) if (!assignmentOf(one)) reportRestored(cluster, assignment, one);
+      await cluster.changes.until(() => stream.closed || all.every(assignmentOf), askAgainMs);
+      await Promise.all(all.map(confirm));
+      return left.size;
+    });
+    const [failed] = left;
+    if (failed === undefined) return;
+    throw new Error(
+      `consumer "${failed.consumer}" did not start: read the log of the meta leader, and restore again`,
+    );
+  }
+
+  private async finish(stream: Stream): Promise<void> {
+    const { cluster, assignment } = this;
+    const isOver = (): boolean =>
+      stream.closed || !isBeingRestored(cluster.assets.of(assignment)?.assignment ?? assignment);
+    const isRecorded = await this.repeat(stream, async () => {
+      reportRestore(cluster, assignment, 'finished');
+      return (await cluster.changes.until(isOver, askAgainMs)) ? 0 : 1;
+    });
+    if (isRecorded) return;
+    throw new Error(
+      'the meta leader did not confirm the restore: when the cluster has a leader, restore again unless the stream exists',
+    );
   }
 }

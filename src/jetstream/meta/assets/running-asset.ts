@@ -18,6 +18,7 @@ import type { LocalAsset } from '../cluster-part.ts';
 import {
   type Assignment,
   accountOf,
+  isBeingRestored,
   logNameOf,
   type StreamAssignment,
 } from '../group/assignment.ts';
@@ -102,6 +103,7 @@ export class RunningAsset implements LocalAsset {
     const { group } = assignment;
     const name = logNameOf(group);
     this.assignment = assignment;
+    if (assignment.kind === 'stream') this.stream.setWithheld(isBeingRestored(assignment));
     const isAlone = this.replica === undefined && (name === undefined || this.leads);
     if (isAlone && assignment.kind === 'stream') await this.configureAlone(assignment);
     if (name === undefined) this.beginAlone();

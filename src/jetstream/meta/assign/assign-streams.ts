@@ -14,7 +14,7 @@ import { checkNewStreamLimits, noCapacityFor } from '../../local/account-limits.
 import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/stream-changes.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline, offlineError } from '../disposition.ts';
-import type { StreamAssignment } from '../group/assignment.ts';
+import { isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
 import { checkAddedFeatures } from '../place/needed-features.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
@@ -27,7 +27,7 @@ export function assignedStream(
   name: string,
 ): StreamAssignment {
   const assignment = meta.proposed.stream(call.account.name, name);
-  if (assignment === undefined) throw apiError('JSStreamNotFound');
+  if (assignment === undefined || isBeingRestored(assignment)) throw apiError('JSStreamNotFound');
   return assignment;
 }
 
@@ -41,7 +41,8 @@ export function proposeStream(
   const config = checkStreamConfig(request.config, account.checkContext(), request.pedantic);
   const known = cluster.meta.proposed.stream(account.name, config.name);
   if (known !== undefined) {
-    if (!isSameConfig(config, known.config)) throw apiError('JSStreamNameExist');
+    if (isBeingRestored(known) || !isSameConfig(config, known.config))
+      throw apiError('JSStreamNameExist');
     checkChangeable(cluster, known);
     if (maySkip && isSettled(cluster, known)) {
       return unchangedResponse(cluster, known).then(
@@ -108,7 +109,10 @@ function checkCapacityToGrow(
 }
 
 export function proposeStreamRemoval(cluster: ClusterView, call: ApiCall, name: string): undefined {
-  const assignment = { ...assignedStream(cluster, call, name), ...call.requester, sync: '' };
+  // A stream that is being restored can be deleted too, which cancels the restore.
+  const known = cluster.meta.proposed.stream(call.account.name, name);
+  if (known === undefined) throw apiError('JSStreamNotFound');
+  const assignment = { ...known, ...call.requester, sync: '' };
   cluster.meta.propose({ op: 'remove', assignment });
 }
 
@@ -128,5 +132,11 @@ export function proposeRestore(
   const placed = newAssignment(cluster, call, config);
   const group = { ...placed.group, scale_up: true };
   const restore_state = new JsonText(goJson(state));
-  cluster.meta.propose({ op: 'assign', assignment: { ...placed, group, restore_state } });
+  // Any server may become the meta leader, and one that does not know the mark would never clear it.
+  const isAtomic = cluster.meta.group.core.members.peers.every((peer) =>
+    cluster.peers.table.hasFeature(peer, 'atomic_restore'),
+  );
+  const tnatsd_restoring = isAtomic ? (group.preferred ?? group.peers[0]) : undefined;
+  const assignment = { ...placed, group, restore_state, tnatsd_restoring };
+  cluster.meta.propose({ op: 'assign', assignment });
 }

@@ -6,7 +6,7 @@ import type { Catalog, Description, Listed } from '../../api/catalog.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline } from '../disposition.ts';
 import type { Assignment } from '../group/assignment.ts';
-import { accountOf } from '../group/assignment.ts';
+import { accountOf, isBeingRestored } from '../group/assignment.ts';
 import {
   assignedConsumer,
   proposeConsumer,
@@ -44,10 +44,12 @@ export function metaCatalog(cluster: ClusterView): Catalog {
     changeConsumer: (call, stream, name, change) =>
       proposeConsumerChange(cluster, assignedConsumer(cluster, call, stream, name), change),
     streams: ({ account }) =>
-      [...cluster.meta.applied.streams(account.name)].map((one) => ({
-        ...listed(one, one.stream),
-        config: one.config,
-      })),
+      [...cluster.meta.applied.streams(account.name)]
+        .filter((one) => !isBeingRestored(one))
+        .map((one) => ({
+          ...listed(one, one.stream),
+          config: one.config,
+        })),
     consumers(call, stream, forInfos) {
       // As in nats-server, the infos of a stream that is not there are an empty list.
       if (!forInfos) assignedStream(cluster, call, stream);

@@ -99,6 +99,7 @@ export const streamAssignmentShape: GoShape = {
     field('stream', rawJson),
     field('sync', 'string'),
     field('restore_state', rawJson),
+    field('tnatsd_restoring', peerIdType),
     field('Consumers', { list: { struct: consumerAssignmentShape } }),
   ],
 };
@@ -122,6 +123,7 @@ export interface StreamJson extends SharedJson {
   readonly stream?: JsonText;
   readonly sync?: string;
   readonly restore_state?: JsonText;
+  readonly tnatsd_restoring?: string;
   /** In snapshots. */
   readonly Consumers?: readonly ConsumerJson[];
 }
@@ -130,7 +132,7 @@ export interface StreamJson extends SharedJson {
 const originals = new WeakMap<object, JsonText>();
 
 export function streamAssignmentOf(json: StreamJson): StreamAssignment {
-  const { sync = '', restore_state } = json;
+  const { sync = '', restore_state, tnatsd_restoring } = json;
   const decoded = decodeConfig(json.stream, streamConfigShape, streamConfigOf);
   return {
     kind: 'stream',
@@ -139,6 +141,7 @@ export function streamAssignmentOf(json: StreamJson): StreamAssignment {
     stream: decoded.config.name,
     sync,
     restore_state,
+    tnatsd_restoring,
   };
 }
 
@@ -213,7 +216,7 @@ export function assignmentJson(assignment: Assignment): object {
   const group = orderedGroup(assignment.group);
   const original = originals.get(assignment.config);
   if (assignment.kind === 'stream') {
-    const { config, sync, restore_state } = assignment;
+    const { config, sync, restore_state, tnatsd_restoring } = assignment;
     return {
       ...head,
       stream: original ?? streamConfigOf(config),
@@ -221,6 +224,7 @@ export function assignmentJson(assignment: Assignment): object {
       sync,
       ...asked,
       restore_state,
+      tnatsd_restoring,
     };
   }
   const { name, stream, config, state } = assignment;

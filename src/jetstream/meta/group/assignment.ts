@@ -70,6 +70,8 @@ export interface StreamAssignment extends Assigned {
   readonly sync: string;
   /** It is made from a backup. */
   readonly restore_state?: JsonText | undefined;
+  /** The server that receives its backup, until the restore has finished (assign/unfinished-restores.ts). */
+  readonly tnatsd_restoring?: string | undefined;
 }
 
 export interface ConsumerAssignment extends Assigned {
@@ -85,6 +87,11 @@ export type Assignment = StreamAssignment | ConsumerAssignment;
 /** The account that is meant: the one from which the client's own imports the API, if it does. */
 export function accountOf({ client }: Pick<Requester, 'client'>): string {
   return client.svc || client.acc || '';
+}
+
+/** For clients, such a stream does not exist yet. */
+export function isBeingRestored(assignment: Assignment | undefined): boolean {
+  return assignment?.kind === 'stream' && assignment.tnatsd_restoring !== undefined;
 }
 
 /** One server that stays where it is needs no Raft group. */

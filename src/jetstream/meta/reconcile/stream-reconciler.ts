@@ -15,6 +15,7 @@ import type { StreamContext } from '../../stream/stream-context.ts';
 import { AssetRecord } from '../assets/asset-record.ts';
 import { AssignedRestore } from '../assets/assigned-restore.ts';
 import { offerStream } from '../assign/adoption.ts';
+import { reportRestore } from '../assign/unfinished-restores.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { idOf, isSameId } from '../group/asset-id.ts';
 import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
@@ -159,6 +160,7 @@ export class StreamReconciler {
       const work = async (): Promise<boolean> =>
         this.waitsForRestore() || this.carryOut(this.streamSteps(account));
       if (!(await streamRecord.attempt(work))) this.markStream();
+      this.reportLostRestore();
       const local = streamRecord.running?.stream.consumers.listed() ?? [];
       for (const one of [...this.assignedConsumers(), ...local]) this.markConsumer(one.name);
       for (const consumer of this.consumers.keys()) this.marked.add(consumer);
@@ -264,6 +266,14 @@ export class StreamReconciler {
     if (restore.state === 'taking' || (restore.state === 'failed' && isWanted)) return true;
     if (restore.state === 'done' || !isWanted) this.restore = undefined;
     return false;
+  }
+
+  /** The receiver has restarted. This frees the name sooner than its silence would. */
+  private reportLostRestore(): void {
+    const { cluster } = this.parts;
+    const assignment = this.streamRecord.running?.assignment;
+    if (this.restore !== undefined || assignment?.kind !== 'stream') return;
+    if (assignment.tnatsd_restoring === cluster.self) reportRestore(cluster, assignment, 'failed');
   }
 
   private beginsRestore(account: JsAccount, wanted: StreamAssignment): boolean {

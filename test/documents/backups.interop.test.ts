@@ -33,6 +33,7 @@ async function fill(site: Site): Promise<void> {
   await site.type('nats consumer add ORDERS worker --pull --defaults');
   await site.type('nats consumer next ORDERS worker', 'order 1');
   await site.type('nats stream add ARCHIVE --mirror ORDERS --defaults');
+  await site.type('nats consumer add ARCHIVE audit --pull --replicas 1 --defaults');
   await site.type('nats --context billing kv add RATES');
   await site.type('nats --context billing kv add CACHE --storage memory');
   await site.type('nats --context billing kv put RATES vat 19');
@@ -95,6 +96,9 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
   await site.type('nats stream info ORDERS --json', '"num_replicas": 3');
   await site.type('nats stream info ARCHIVE --json', '"messages": 3');
 
+  await site.type("nats pub --jetstream orders.new 'order 4' -H Nats-Msg-Id:4", 'Stored');
+  await site.type('nats stream info ARCHIVE --json', '"messages": 4');
+
   await t.test('streams that exist are kept', async () => {
     await site.type('nats stream rm ARCHIVE --force');
     const restore = 'tnatsd backup restore --partial backups app';
@@ -104,6 +108,7 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
       /Skipped SHOP > ORDERS.*\nRestored SHOP > ARCHIVE\n.*\nexit 0/,
     );
     await site.type('nats stream info ARCHIVE --json', '"num_replicas": 3');
+    await site.type('nats consumer info ARCHIVE audit --json', '"num_replicas": 3');
   });
 
   await t.test('a stream with sources is restored with a warning', async () => {

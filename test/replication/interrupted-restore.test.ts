@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { isBeingRestored } from '../../src/jetstream/meta/group/assignment.ts';
 import type { JsClient, Json } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -46,6 +47,10 @@ async function assertWhole(cluster: SimJsCluster, when = ''): Promise<void> {
 
 const metaOf = (node: SimJsNode) => clusterOf(node.jetstream)!.meta;
 const accountOn = (node: SimJsNode) => node.jetstream!.account('A')!;
+const isSettled = (node: SimJsNode): boolean =>
+  metaOf(node).state === 'current' &&
+  accountOn(node).restores.size === 0 &&
+  !isBeingRestored(metaOf(node).applied.stream('A', 'S'));
 const receiverIn = (cluster: SimJsCluster): Promise<SimJsNode> =>
   cluster.until(
     'a receiver',
@@ -92,7 +97,7 @@ for (const [victim, fault, config] of [
       await cluster.until(step, () => isReached(receiver), 5000, 0.25);
       await Promise.all(victims[victim]!(cluster, receiver).map(async (node) => node[fault]()));
       await cluster.startAll();
-      await cluster.sleep(25_000);
+      await cluster.until('the end of the restore', () => cluster.nodes.every(isSettled));
       if (!(await exists(cluster))) {
         assert.ok(response?.state === undefined && step !== 'finished', step);
         await restore(cluster, cluster.client(), backup);
@@ -156,13 +161,15 @@ test('a stream that cannot be copied serves nobody, and its restore fails', asyn
 
 test('a replica that missed the restore gets the positions of the consumers', async () => {
   for (const seed of [1, 2]) {
-    const cluster = await SimJsCluster.start({ seed, jetstream: 'meta_compact: 1' });
+    const cluster = await SimJsCluster.start({ seed });
     const backup = await backupIn(cluster);
     const leader = await cluster.metaLeader();
     const sent = send(cluster.client(leader), backup);
     const [absent] = cluster.others(leader, await receiverIn(cluster));
     await absent!.kill();
     assert.equal((await sent).error, undefined);
+    for (const node of cluster.running)
+      await cluster.time.drive(metaOf(node).group.snapshots.take());
     await cluster.startAll();
     await cluster.sleep(10_000);
     for (const name of ['C', 'D']) {

@@ -17,7 +17,9 @@ const usageOf = (
        ${program} backup verify [options] <dir>
        ${program} backup restore [options] <dir> <context>...
 
-Each <context> is a context of the nats CLI, which must be installed. Name one for each account.
+Each <context> is a context of the nats CLI, which must be installed. Name one for each account,
+and for each JetStream domain in which the account has streams.
+    --timeout <time>     How long to wait for each response of a server (default: 30s)
 
 create saves all streams of these accounts in a new folder of <dir>, and validates them.
     --system <context>   Fail if an account with streams has no context; needs the system account
@@ -25,9 +27,9 @@ create saves all streams of these accounts in a new folder of <dir>, and validat
 
 verify and restore take one backup, or the newest complete backup in <dir>.
     --max-age <time>     verify: fail if the backup is older than this, such as 26h
-    --skip-existing      restore: leave the streams that exist as they are
+    --skip-existing      restore: leave the streams that exist as they are, and only compare them
     --partial            restore: leave out the accounts that have no context
-    --replicas <count>   restore: give every stream this many replicas
+    --replicas <count>   restore: give every stream and durable consumer this many replicas
 
 Exit code: 0 success, 1 failure, 2 the command is wrong.
 `;
@@ -59,10 +61,11 @@ function jobOf([verb, ...args]: readonly string[]): Job {
 }
 
 function createJob(args: readonly string[]): Job {
-  const line = parseCommandLine(args, { switches: [], valued: ['system', 'keep'] });
+  const line = parseCommandLine(args, { switches: [], valued: ['system', 'keep', 'timeout'] });
   const [directory, contexts] = pathAndContexts(line);
   const [system, keep] = [line.flags.get('system'), countFlag(line, 'keep')];
-  return () => createBackup({ directory, contexts, system, keep }, say);
+  const timeoutMs = timeoutFlag(line);
+  return () => createBackup({ directory, contexts, system, keep, timeoutMs }, say);
 }
 
 function verifyJob(args: readonly string[]): Job {
@@ -75,17 +78,25 @@ function verifyJob(args: readonly string[]): Job {
 
 function restoreJob(args: readonly string[]): Job {
   const switches = ['skip-existing', 'partial'];
-  const line = parseCommandLine(args, { switches, valued: ['replicas'] });
+  const line = parseCommandLine(args, { switches, valued: ['replicas', 'timeout'] });
   const [path, contexts] = pathAndContexts(line);
   const [skipsExisting, isPartial] = [line.flags.has('skip-existing'), line.flags.has('partial')];
   const replicas = countFlag(line, 'replicas');
-  return () => restoreBackup({ path, contexts, skipsExisting, isPartial, replicas }, say);
+  const timeoutMs = timeoutFlag(line);
+  return () =>
+    restoreBackup({ path, contexts, skipsExisting, isPartial, replicas, timeoutMs }, say);
 }
 
 function pathAndContexts({ words: [path, ...contexts] }: CommandLine): [string, string[]] {
   if (!path || contexts.length === 0 || contexts.includes(''))
     throw new Error('name a directory, and a context of the nats CLI for each account');
   return [resolve(path), contexts];
+}
+
+function timeoutFlag(line: CommandLine): number {
+  const ms = durationFlag(line, 'timeout') ?? 30_000;
+  if (ms < 1000 || ms > 3_600_000) throw new Error('--timeout takes a time from 1s to 1h');
+  return ms;
 }
 
 function countFlag({ flags }: CommandLine, name: string): number | undefined {

@@ -51,7 +51,12 @@ export async function deleteOldBackups(latest: string, keep: number): Promise<st
   const surplus = (paths: string[]): string[] =>
     paths.slice(0, Math.max(0, paths.length - (keep - 1)));
   const doomed = latest.endsWith(incomplete) ? surplus(failed) : [...failed, ...surplus(complete)];
-  for (const path of doomed) await rm(path, { recursive: true, force: true });
+  for (const path of doomed) {
+    // A backup that is half deleted must not look complete.
+    const renamed = path.endsWith(incomplete) ? path : path + incomplete;
+    await rename(path, renamed);
+    await rm(renamed, { recursive: true, force: true });
+  }
   return doomed;
 }
 

@@ -1,12 +1,16 @@
 /** Saves and validates every stream of the accounts. One that fails does not keep the others from being saved. */
 import { rm } from 'node:fs/promises';
 import { errorText } from '../../base/error-text.ts';
-import { listOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { beginBackup, completeBackup, deleteOldBackups } from './backup-folders.ts';
+import { Login, placeText } from './login.ts';
 import { checksums, type SavedStream, streamFolder, writeManifest } from './manifest.ts';
-import { Login, runNats } from './nats-cli.ts';
+import { runNats } from './nats-cli.ts';
 import { openLogins } from './open-logins.ts';
+import { memoryAdvice, memoryRefusal } from './restore-stream.ts';
+import { readContents } from './saved-contents.ts';
 import { type Configured, originsFirst } from './stream-order.ts';
+import { withProgress } from './with-progress.ts';
 
 export interface CreateOptions {
   readonly directory: string;
@@ -15,34 +19,44 @@ export interface CreateOptions {
   readonly system: string | undefined;
   /** Undefined: nothing is deleted. */
   readonly keep: number | undefined;
+  readonly timeoutMs: number;
 }
 
 interface Found extends Configured {
   readonly login: Login;
 }
 
+/** How long all servers have to list their accounts. */
+const surveyMs = 5000;
+
 /** Resolves with the errors; without any, the backup is complete. */
 export async function createBackup(
-  { directory, contexts, system, keep }: CreateOptions,
+  { directory, contexts, system, keep, timeoutMs }: CreateOptions,
   say: (line: string) => void,
 ): Promise<string[]> {
-  const { logins, errors } = await openLogins(contexts);
+  const { logins, errors } = await openLogins(contexts, timeoutMs);
   if (logins.length === 0) return errors;
   const { folder, time } = await beginBackup(directory);
   if (system !== undefined) errors.push(...(await leftOutAccounts(system, logins)));
   const found: Found[] = [];
   for (const login of logins) found.push(...(await findStreams(login, errors)));
   const streams: SavedStream[] = [];
+  const silent = new Set<Login>();
   for (const { login, stream, config } of originsFirst(found).reverse()) {
-    if (config.storage === 'memory') {
-      say(`Warning: ${login.account} > ${stream} is left out: the CLI saves no streams in memory`);
-      continue;
-    }
-    await forStream(login, stream, errors, async () => {
-      const hasSources = listOf(config.sources).length > 0;
-      streams.unshift({ ...(await saveStream(login, stream, folder)), hasSources });
-      say(`Saved and validated ${login.account} > ${stream}`);
+    if (silent.has(login)) continue;
+    const { account, domain } = login;
+    const hasDomainFolder =
+      domain !== '' && logins.some((other) => other !== login && other.account === account);
+    const place = { account, domain, hasDomainFolder, stream };
+    const name = `${placeText(login)} > ${stream}`;
+    const responds = await forStream(login, stream, errors, async () => {
+      const saving = saveStream(login, stream, streamFolder(folder, place));
+      const files = await withProgress(`saving ${name}`, say, saving);
+      if (files === undefined) return say(`Warning: ${name} is left out: ${memoryAdvice}`);
+      streams.unshift({ ...place, files, hasSources: listOf(config.sources).length > 0 });
+      say(`Saved and validated ${name}`);
     });
+    if (!responds) silent.add(login);
   }
   // An empty cluster must not displace the backups from which it is about to be restored.
   if (streams.length + errors.length === 0) errors.push('these accounts have no streams to save');
@@ -58,55 +72,82 @@ export async function createBackup(
 async function findStreams(login: Login, errors: string[]): Promise<Found[]> {
   const found: Found[] = [];
   const names = await login.streamNames().catch((error: unknown) => {
-    errors.push(`the streams of ${login.account} cannot be listed: ${errorText(error)}`);
+    errors.push(`the streams of ${placeText(login)} cannot be listed: ${errorText(error)}`);
     return [];
   });
   for (const stream of names) {
-    await forStream(login, stream, errors, async () => {
-      const info = parseObject(await login.run(['stream', 'info', '--json', '--', stream]));
-      found.push({ login, stream, config: objectOf(info?.config) });
+    const responds = await forStream(login, stream, errors, async () => {
+      const info = await login.api(`STREAM.INFO.${stream}`);
+      found.push({ login, stream, config: objectOf(info.config) });
     });
+    if (!responds) return [];
   }
   return found;
 }
 
-/** Notes a failure of `work`, unless the stream was deleted meanwhile. */
+/** Notes a failure of `work`, unless the stream was deleted meanwhile. Resolves with whether the servers still respond. */
 async function forStream(
   login: Login,
   stream: string,
   errors: string[],
   work: () => Promise<void>,
-): Promise<void> {
+): Promise<boolean> {
   try {
     await work();
+    return true;
   } catch (error) {
-    const names = await login.streamNames().catch(() => [stream]);
-    if (names.includes(stream))
-      errors.push(`stream ${login.account} > ${stream} was not saved: ${errorText(error)}`);
+    const place = placeText(login);
+    const names = await login.streamNames().catch(() => undefined);
+    if (names?.includes(stream) !== false)
+      errors.push(`stream ${place} > ${stream} was not saved: ${errorText(error)}`);
+    if (names === undefined)
+      errors.push(
+        `the servers of ${place} do not respond, so its remaining streams were not saved`,
+      );
+    return names !== undefined;
   }
 }
 
+/** Resolves with the checksums, or with undefined if the CLI cannot save this kind of stream. */
 async function saveStream(
   login: Login,
   stream: string,
-  backup: string,
-): Promise<Omit<SavedStream, 'hasSources'>> {
-  const folder = streamFolder(backup, login.account, stream);
+  folder: string,
+): Promise<SavedStream['files'] | undefined> {
   try {
-    await login.run(['backup', 'stream', '--no-progress', '--consumers', '--', stream, folder]);
-    await runNats(['--no-context', 'backup', 'validate', '--no-progress', folder]);
-    return { account: login.account, stream, files: await checksums(folder) };
+    await login.transfer([
+      'backup',
+      'stream',
+      '--no-progress',
+      '--consumers',
+      '--',
+      stream,
+      folder,
+    ]);
+    await validate(folder);
+    return await checksums(folder);
   } catch (error) {
     await rm(folder, { recursive: true, force: true });
+    if (memoryRefusal.test(errorText(error))) return undefined;
     throw error;
   }
 }
 
-/** An error for each account that has streams on some server, and no login. */
+/** The CLI cannot validate the format of a nats-server before 2.15. */
+async function validate(folder: string): Promise<void> {
+  try {
+    await runNats(['--no-context', 'backup', 'validate', '--no-progress', folder]);
+  } catch (error) {
+    if (!errorText(error).includes('not a NATS Server 2.15')) throw error;
+    await readContents(folder);
+  }
+}
+
+/** An error for each account that has streams in some domain, and no login there. */
 async function leftOutAccounts(system: string, logins: readonly Login[]): Promise<string[]> {
   try {
-    const accounts = await accountsWithStreams(await Login.open(system));
-    for (const { account } of logins) accounts.delete(account);
+    const accounts = await accountsWithStreams(new Login(system, surveyMs));
+    for (const login of logins) accounts.delete(placeText(login));
     return [...accounts].map(
       (account) => `the account ${account} has streams that were not saved: add a context for it`,
     );
@@ -123,11 +164,13 @@ async function accountsWithStreams(system: Login): Promise<Set<string>> {
   });
   if (!responses.some(({ data }) => data !== undefined))
     throw new Error('no server listed its accounts: --system needs a user of the system account');
-  const details = responses.flatMap(({ data }) => listOf(objectOf(data).account_details));
   return new Set(
-    details
-      .map(objectOf)
-      .filter(({ stream_detail }) => listOf(stream_detail).length > 0)
-      .map(({ id, name }) => textOf(id) || textOf(name)),
+    responses.flatMap(({ server, data }) => {
+      const domain = textOf(objectOf(server).domain);
+      return listOf(objectOf(data).account_details)
+        .map(objectOf)
+        .filter(({ stream_detail }) => listOf(stream_detail).length > 0)
+        .map(({ id, name }) => placeText({ account: textOf(id) || textOf(name), domain }));
+    }),
   );
 }

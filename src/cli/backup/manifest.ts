@@ -6,9 +6,16 @@ import { dirname, join } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
 import { isTexts, listOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 
-export interface SavedStream {
+export interface StreamPlace {
   readonly account: string;
+  /** Empty if the servers had none, or if the backup does not say. */
+  readonly domain: string;
+  /** The account was saved in several domains, so each has a folder of its own. */
+  readonly hasDomainFolder: boolean;
   readonly stream: string;
+}
+
+export interface SavedStream extends StreamPlace {
   readonly hasSources: boolean;
   /** The SHA-256 of each file, by its name. */
   readonly files: Readonly<Record<string, string>>;
@@ -35,8 +42,10 @@ function folderName(name: string): string {
   );
 }
 
-export function streamFolder(backup: string, account: string, stream: string): string {
-  return join(backup, folderName(account), folderName(stream));
+export function streamFolder(backup: string, place: StreamPlace): string {
+  // The name of a stream has no dot, so this is never the folder of a stream.
+  const domain = place.hasDomainFolder ? folderName(`domain.${place.domain}`) : '';
+  return join(backup, folderName(place.account), domain, folderName(place.stream));
 }
 
 export async function checksums(folder: string): Promise<Record<string, string>> {
@@ -64,9 +73,10 @@ export async function syncPath(path: string): Promise<void> {
 export async function writeManifest(backup: string, manifest: Manifest): Promise<void> {
   const file = join(backup, manifestName);
   await writeFile(file, `${JSON.stringify({ format, ...manifest }, null, 2)}\n`);
-  const paths = manifest.streams.flatMap(({ account, stream, files }) => {
-    const folder = streamFolder(backup, account, stream);
-    return [...Object.keys(files).map((name) => join(folder, name)), folder, dirname(folder)];
+  const paths = manifest.streams.flatMap((saved) => {
+    const folder = streamFolder(backup, saved);
+    const files = Object.keys(saved.files).map((name) => join(folder, name));
+    return [...files, folder, dirname(folder), dirname(dirname(folder))];
   });
   for (const path of new Set([...paths, file, backup])) await syncPath(path);
 }
@@ -82,10 +92,12 @@ export async function readManifest(backup: string): Promise<Manifest> {
 }
 
 function decodeStream(value: unknown): SavedStream {
-  const { account, stream, hasSources, files } = objectOf(value);
+  const { account, domain, hasDomainFolder, stream, hasSources, files } = objectOf(value);
   const sums = Object.entries(objectOf(files)).map(([name, sum]) => [name, textOf(sum)] as const);
   return {
     account: textOf(account),
+    domain: textOf(domain),
+    hasDomainFolder: hasDomainFolder === true,
     stream: textOf(stream),
     hasSources: hasSources === true,
     files: Object.fromEntries(sums),
@@ -95,8 +107,9 @@ function decodeStream(value: unknown): SavedStream {
 /** One line for each stream whose files are not those that were written. */
 export async function damageOf(backup: string, streams: readonly SavedStream[]): Promise<string[]> {
   const errors: string[] = [];
-  for (const { account, stream, files } of streams) {
-    const folder = streamFolder(backup, account, stream);
+  for (const saved of streams) {
+    const { files } = saved;
+    const folder = streamFolder(backup, saved);
     try {
       const found = await checksums(folder);
       const changed = Object.keys(files).find((name) => found[name] !== files[name]);

@@ -1,66 +1,80 @@
 /** Runs the `nats` CLI, which holds the logins as contexts and defines the format of a backup. */
 import { execFile } from 'node:child_process';
-import { type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { spanText } from '../../monitor/findings/wording.ts';
+import type { Timer } from '../../platform/clock.ts';
+import { nodeTimers } from '../../platform/node/node-timers.ts';
 
 const outputBytesMax = 256 << 20;
 /** These would replace the address or the login of every context. */
 const overriding = /^NATS_(URL|USER|PASSWORD|TOKEN|CREDS|NKEY|JWT|SEED|CONTEXT)$/;
-const requestTimeout = '30s';
+const signals = ['SIGINT', 'SIGTERM'] as const;
+
+export interface TimeLimit {
+  readonly ms: number;
+  /** The time counts from when the CLI logs this, instead of from its start. */
+  readonly from?: RegExp;
+}
 
 /** Resolves with the standard output. Rejects with the CLI's own error. */
-export function runNats(args: readonly string[]): Promise<string> {
+export function runNats(args: readonly string[], limit?: TimeLimit): Promise<string> {
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !overriding.test(name)),
   );
   return new Promise((resolve, reject) => {
-    execFile('nats', args, { env, maxBuffer: outputBytesMax }, (error, stdout, stderr) => {
+    let timer: Timer | undefined;
+    let reason: string | undefined;
+    const options = { env, maxBuffer: outputBytesMax };
+    const child = execFile('nats', args, options, (error, stdout, stderr) => {
+      timer?.clear();
+      for (const signal of signals) process.off(signal, passOn);
       if (error === null) resolve(stdout);
+      else if (reason !== undefined) reject(new Error(reason));
       else if (error.code === 'ENOENT')
-        reject(new Error('the nats CLI is not in the PATH: install version 0.5.0 or later'));
+        reject(new Error('the nats CLI is not in the PATH: install version 0.5.1 or later'));
       else reject(new Error(lastLine(stderr) || lastLine(stdout) || error.message));
-    }).stdin?.end();
+    });
+    const end = (why: string): void => {
+      reason ??= why;
+      child.kill('SIGKILL');
+    };
+    const passOn = (signal: NodeJS.Signals): void => {
+      end('the command was interrupted');
+      process.kill(process.pid, signal);
+    };
+    let log = '';
+    const onLog = (text: string): void => {
+      log = log.slice(-1000) + text;
+      const failure = failureIn(log);
+      // A small backup succeeds without acknowledgements, and the server ends a large one.
+      if (failure?.includes('$JS.SNAPSHOT.ACK')) reason ??= failure;
+      else if (failure !== undefined) end(failure);
+      if (limit === undefined || limit.from?.test(log) === false) return;
+      timer ??= nodeTimers.after(limit.ms, () =>
+        end(`there was no response within ${spanText(limit.ms)}`),
+      );
+    };
+    for (const signal of signals) process.once(signal, passOn);
+    child.stdout?.on('data', onLog);
+    child.stderr?.on('data', onLog);
+    child.stdin?.end();
+    onLog('');
   });
+}
+
+/** The CLI only logs these failures, and keeps waiting for a response that cannot come. */
+function failureIn(log: string): string | undefined {
+  const [, verb, subject] = /Permissions Violation for (\w+) to "([^"]+)"/.exec(log) ?? [];
+  if (subject !== undefined) {
+    const needed = subject.replace(/^(\$JS\.SNAPSHOT\.\w+|_INBOX)\..*/, '$1.>');
+    return `a permission is missing: allow the user to ${verb === 'Publish' ? 'publish' : 'subscribe'} to ${needed}`;
+  }
+  return /^[\d:/ ]*>>> Disconnected/m.test(log)
+    ? 'the connection to the server was lost'
+    : undefined;
 }
 
 function lastLine(output: string): string {
   const lines = output.trim().split('\n');
   const line = lines.find((one) => one.includes('error: ')) ?? lines.at(-1) ?? '';
   return line.replace(/^(nats: )?error: /, '');
-}
-
-/** A context of the CLI, and the account that it logs in to. */
-export class Login {
-  readonly context: string;
-  readonly account: string;
-
-  private constructor(context: string, account: string) {
-    this.context = context;
-    this.account = account;
-  }
-
-  static async open(context: string): Promise<Login> {
-    const args = ['request', '--raw', '$SYS.REQ.USER.INFO', '{}'];
-    const info = parseObject(await new Login(context, '').run(args));
-    const account = textOf(objectOf(info?.data).account);
-    if (account !== '') return new Login(context, account);
-    throw new Error(
-      'the server did not name the account: the user must be allowed to publish to $SYS.REQ.USER.INFO',
-    );
-  }
-
-  run(args: readonly string[], timeout = requestTimeout): Promise<string> {
-    return runNats([`--context=${this.context}`, `--timeout=${timeout}`, ...args]);
-  }
-
-  /** The responses of all servers that arrive within five seconds. The CLI always waits that long. Other lines become empty objects. */
-  async requestAll(subject: string, body: Json): Promise<Json[]> {
-    const args = ['request', '--raw', '--replies=0', subject, JSON.stringify(body)];
-    return (await this.run(args, '5s')).split('\n').map((line) => parseObject(line) ?? {});
-  }
-
-  /** With buckets, object stores, and streams that are offline. */
-  async streamNames(): Promise<string[]> {
-    const output = await this.run(['stream', 'ls', '--names']);
-    return output.split('\n').filter((line) => line !== '');
-  }
 }

@@ -1,9 +1,14 @@
-/** Restores the accounts of a backup. Logins, checksums and names are checked before the first stream is created. */
+/**
+ * Restores the accounts of a backup. Logins, checksums and names are checked before the first stream is created. At the
+ * end, every stream is compared with the backup, including those that were skipped.
+ */
 import { errorText } from '../../base/error-text.ts';
 import { findBackup } from './backup-folders.ts';
+import { type Login, placeText } from './login.ts';
 import { damageOf, readManifest, type SavedStream, streamFolder } from './manifest.ts';
-import type { Login } from './nats-cli.ts';
 import { openLogins } from './open-logins.ts';
+import { differencesOf, restoreStream, type Target } from './restore-stream.ts';
+import { withProgress } from './with-progress.ts';
 
 export interface RestoreOptions {
   readonly path: string;
@@ -14,10 +19,11 @@ export interface RestoreOptions {
   readonly isPartial: boolean;
   /** Undefined: as in the backup. */
   readonly replicas: number | undefined;
+  readonly timeoutMs: number;
 }
 
-interface Step extends SavedStream {
-  readonly login: Login;
+interface Step extends SavedStream, Target {
+  readonly label: string;
   readonly exists: boolean;
 }
 
@@ -32,35 +38,102 @@ export async function restoreBackup(
 ): Promise<string[]> {
   const backup = await findBackup(options.path);
   const manifest = await readManifest(backup);
-  const { logins, errors } = await openLogins(options.contexts);
-  const steps = await planSteps(manifest.streams, logins);
+  const { logins, errors } = await openLogins(options.contexts, options.timeoutMs);
+  const steps = await planSteps(backup, manifest.streams, logins);
   if (errors.length === 0) errors.push(...obstacles(manifest.streams, steps, options));
   errors.push(...(await damageOf(backup, steps)));
   if (errors.length > 0) return [...errors, 'nothing was restored'];
   for (const error of manifest.errors) say(`Warning: this backup is incomplete: ${error}`);
-  for (const step of steps) {
-    const name = `${step.account} > ${step.stream}`;
-    try {
-      if (!step.exists) await restoreStream(backup, step, options.replicas);
-      say(step.exists ? `Skipped ${name}, which exists` : `Restored ${name}`);
-      if (step.hasSources && !step.exists) say(`Warning: ${name} ${copiesAgain}`);
-    } catch (error) {
-      errors.push(`stream ${name} was not restored: ${errorText(error)}`);
-    }
-  }
+  const present = await forEach(steps, 'was not restored', errors, (step) =>
+    withProgress(`restoring ${step.label}`, say, restore(step, options.replicas, say)),
+  );
+  await forEach(present, 'could not be compared with the backup', errors, async (step) => {
+    errors.push(...(await withProgress(`comparing ${step.label}`, say, compare(step, say))));
+  });
   if (errors.length > 0) return [...errors, 'fix the cause, and repeat with --skip-existing'];
   say(`The restore of ${backup} is finished.`);
   return [];
 }
 
-async function planSteps(saved: readonly SavedStream[], logins: readonly Login[]): Promise<Step[]> {
-  const targets = new Map<string, { login: Login; names: Set<string> }>();
-  for (const login of logins)
-    targets.set(login.account, { login, names: new Set(await login.streamNames()) });
+/** Resolves with the steps that can go on. It gives up on servers that do not respond, instead of waiting for each stream. */
+async function forEach(
+  steps: readonly Step[],
+  failure: string,
+  errors: string[],
+  work: (step: Step) => Promise<void>,
+): Promise<Step[]> {
+  const done: Step[] = [];
+  const silent = new Set<Login>();
+  for (const step of steps) {
+    if (silent.has(step.login)) continue;
+    try {
+      await work(step);
+      done.push(step);
+    } catch (error) {
+      errors.push(`stream ${step.label} ${failure}: ${errorText(error)}`);
+      if (step === steps.at(-1)) break;
+      await step.login.streamNames().catch(() => {
+        silent.add(step.login);
+        errors.push(
+          `the servers of ${placeText(step)} do not respond, so its remaining streams were left out`,
+        );
+      });
+    }
+  }
+  return done.filter(({ login }) => !silent.has(login));
+}
+
+async function restore(
+  step: Step,
+  replicas: number | undefined,
+  say: (line: string) => void,
+): Promise<void> {
+  const isRestored = !step.exists && (await restoreStream(step, replicas));
+  say(isRestored ? `Restored ${step.label}` : `Skipped ${step.label}, which exists`);
+  if (step.hasSources && isRestored) say(`Warning: ${step.label} ${copiesAgain}`);
+}
+
+/** Resolves with the errors. */
+async function compare(step: Step, say: (line: string) => void): Promise<string[]> {
+  const head = `stream ${step.label} differs from the backup`;
+  const errors: string[] = [];
+  for (const { isError, text } of await differencesOf(step)) {
+    if (isError) errors.push(`${head}: ${text}`);
+    else say(`Warning: ${head}: ${text}`);
+  }
+  if (errors.length === 0) return [];
+  return [
+    ...errors,
+    `to replace ${step.label} with its backup, delete it, which loses what it holds now`,
+  ];
+}
+
+async function planSteps(
+  backup: string,
+  saved: readonly SavedStream[],
+  logins: readonly Login[],
+): Promise<Step[]> {
+  const names = new Map<Login, Set<string>>();
+  for (const login of logins) names.set(login, new Set(await login.streamNames()));
   return saved.flatMap((one) => {
-    const target = targets.get(one.account);
-    return target ? { ...one, login: target.login, exists: target.names.has(one.stream) } : [];
+    const login = loginFor(one, saved, logins);
+    if (login === undefined) return [];
+    const label = `${placeText(login)} > ${one.stream}`;
+    const exists = names.get(login)?.has(one.stream) === true;
+    return { ...one, login, label, exists, folder: streamFolder(backup, one) };
   });
+}
+
+/** An account that was saved in one domain, and has one context, may be restored into a domain of another name. */
+function loginFor(
+  { account, domain }: SavedStream,
+  saved: readonly SavedStream[],
+  logins: readonly Login[],
+): Login | undefined {
+  const own = logins.filter((login) => login.account === account);
+  const exact = own.find((login) => login.domain === domain);
+  if (exact !== undefined || own.length !== 1) return exact;
+  return saved.some((one) => one.account === account && one.hasDomainFolder) ? undefined : own[0];
 }
 
 function* obstacles(
@@ -68,22 +141,12 @@ function* obstacles(
   steps: readonly Step[],
   { isPartial, skipsExisting }: RestoreOptions,
 ): Generator<string> {
-  const leftOut = new Set(saved.map(({ account }) => account));
-  for (const { account } of steps) leftOut.delete(account);
+  const leftOut = new Set(saved.map(placeText));
+  for (const step of steps) leftOut.delete(placeText(step));
   if (isPartial && steps.length === 0) yield 'the backup has no streams of these accounts';
   for (const account of isPartial ? [] : leftOut)
     yield `no context is in the account ${account}: add one, or leave the account out with --partial`;
-  for (const { account, stream, exists } of skipsExisting ? [] : steps) {
-    if (exists)
-      yield `stream ${account} > ${stream} exists: delete it, or keep it with --skip-existing`;
+  for (const { label, exists } of skipsExisting ? [] : steps) {
+    if (exists) yield `stream ${label} exists: delete it, or keep it with --skip-existing`;
   }
-}
-
-async function restoreStream(
-  backup: string,
-  { login, account, stream }: Step,
-  replicas: number | undefined,
-): Promise<void> {
-  const flags = ['--no-progress', ...(replicas === undefined ? [] : [`--replicas=${replicas}`])];
-  await login.run(['backup', 'restore', 'stream', ...flags, streamFolder(backup, account, stream)]);
 }

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { compareStream } from './compare-stream.ts';
+
+const at = (sequence: number) => ({ consumer_seq: sequence, stream_seq: sequence });
+const position = { delivered: at(3), ack_floor: at(2) };
+const epoch = '1970-01-01T00:00:00Z';
+const purged = { messages: 0, first_seq: 6 };
+
+interface Change {
+  /** These two apply to the backup as well. */
+  readonly config?: object;
+  readonly consumerConfig?: object;
+  readonly liveConfig?: object;
+  readonly state?: object;
+  readonly consumer?: object | null;
+}
+
+// biome-ignore format: a table
+const cases: [string, Change, string][] = [
+  ['is equal', {}, ''],
+  ['has moved on', { state: { messages: 7, last_seq: 8, deleted: [7] }, consumer: { delivered: at(8) } }, ''],
+  ['is empty', { state: { messages: 0, last_seq: 0 }, config: { retention: 'interest' } }, 'error'],
+  ['was filled anew', { state: { first_ts: '1970-01-01T00:00:01Z' } }, 'error'],
+  ['was purged', { state: purged }, 'error'],
+  ['lacks a saved message', { state: { messages: 7, last_seq: 8, deleted: [2] } }, 'error'],
+  ['has expired', { state: purged, config: { max_age: 1e9 } }, 'warning'],
+  ['cannot have expired', { state: purged, config: { max_age: 3600e9 } }, 'error'],
+  ['was worked off', { state: purged, config: { retention: 'workqueue' } }, 'warning'],
+  ['has reached its limit', { state: { last_seq: 8 }, config: { max_msgs: 5 } }, 'warning'],
+  ['has other subjects', { liveConfig: { subjects: ['b'] } }, 'error'],
+  ['has more subjects', { liveConfig: { subjects: ['a', 'b'] } }, 'warning'],
+  ['lacks a consumer', { consumer: null }, 'error'],
+  ['lacks a consumer that can have expired', { consumer: null, consumerConfig: { inactive_threshold: 5e9 } }, 'warning'],
+  ['lacks one that cannot', { consumer: null, consumerConfig: { inactive_threshold: 3600e9 } }, 'error'],
+  ['has a consumer that is behind', { consumer: { ack_floor: at(0) } }, 'error'],
+  ['has a consumer with another filter', { consumer: { config: { filter_subject: 'b' } } }, 'error'],
+];
+
+for (const [name, change, expected] of cases) {
+  test(`a stream that ${name}: ${expected || 'no difference'}`, () => {
+    const config = { subjects: ['a'], ...change.config };
+    const consumers = new Map([['C', { config: { ...change.consumerConfig }, state: position }]]);
+    const saved = {
+      config,
+      messages: 5,
+      lastSequence: 5,
+      firstTimeMs: 0,
+      sampleTimeNs: 0n,
+      consumers,
+    };
+    const state = { messages: 5, first_seq: 1, first_ts: epoch, last_seq: 5, ...change.state };
+    const found = compareStream(saved, {
+      info: { config: { ...config, ...change.liveConfig }, state, created: epoch },
+      consumers: change.consumer === null ? [] : [{ name: 'C', ...position, ...change.consumer }],
+      nowMs: 60_000,
+    });
+    assert.equal([...found].map(({ isError }) => (isError ? 'error' : 'warning')).join(), expected);
+  });
+}

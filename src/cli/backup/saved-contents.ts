@@ -1,0 +1,118 @@
+/** Reads what the backup of one stream contains, in the format of nats-server 2.15 or in the older one. */
+import { Buffer } from 'node:buffer';
+import { createReadStream } from 'node:fs';
+import { readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { countOf, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { nanosToBigInt } from '../../base/nanos.ts';
+import { parseRfc3339 } from '../../base/rfc3339.ts';
+import { decodeConsumerState } from '../../store/format/consumer-state.ts';
+import {
+  type ArchiveEntry,
+  type ArchiveTarget,
+  archiveNames,
+  SnapshotReader,
+} from '../../store/format/snapshot-archive.ts';
+
+export interface SavedConsumer {
+  readonly config: Json;
+  /** Has `delivered` and `ack_floor`, like the info of a consumer. */
+  readonly state: Json;
+}
+
+export interface SavedContents {
+  readonly config: Json;
+  readonly messages: number;
+  readonly lastSequence: number;
+  readonly firstTimeMs: number;
+  /** The time of the message that was asked for. Undefined if the backup does not say. */
+  readonly sampleTimeNs: bigint | undefined;
+  readonly consumers: ReadonlyMap<string, SavedConsumer>;
+}
+
+async function archiveIn(folder: string): Promise<string> {
+  const name = (await readdir(folder)).find((one) => one.endsWith('.s2'));
+  if (name === undefined) throw new Error(`${folder} has no archive`);
+  return join(folder, name);
+}
+
+/** The `config` and `state` that the CLI has saved beside the archive. */
+export async function readDescription(folder: string): Promise<{ config: Json; state: Json }> {
+  const json = parseObject(await readFile(join(folder, 'backup.json'), 'utf8'));
+  return { config: objectOf(json?.config), state: objectOf(json?.state) };
+}
+
+/** Reads the whole archive, and rejects if it is damaged or cut off. */
+export async function readContents(folder: string, sampleSequence = 0): Promise<SavedContents> {
+  const { config, state } = await readDescription(folder);
+  const contents = new Contents(config, state, sampleSequence);
+  const reader = new SnapshotReader(contents);
+  for await (const chunk of createReadStream(await archiveIn(folder))) reader.push(chunk as Buffer);
+  reader.finish();
+  contents.addConsumersOfFiles();
+  return contents;
+}
+
+class Contents implements SavedContents, ArchiveTarget {
+  readonly config: Json;
+  messages: number;
+  readonly lastSequence: number;
+  readonly firstTimeMs: number;
+  sampleTimeNs: bigint | undefined;
+  readonly consumers = new Map<string, SavedConsumer>();
+  private readonly sampleSequence: number;
+  /** The files of consumers in the older format, by path. */
+  private readonly files = new Map<string, Buffer[]>();
+  private file: Buffer[] | undefined;
+
+  /** The older format has blocks instead of messages, so its numbers come from `state`. */
+  constructor(config: Json, state: Json, sampleSequence: number) {
+    this.config = config;
+    this.messages = countOf(state.messages);
+    this.lastSequence = countOf(state.last_seq);
+    this.firstTimeMs = Date.parse(textOf(state.first_ts));
+    this.sampleSequence = sampleSequence;
+    if (this.messages > 0 && state.first_seq === sampleSequence)
+      this.sampleTimeNs = parseRfc3339(textOf(state.first_ts));
+  }
+
+  onEntry({ name, sequence, timeHi, timeLo, payload }: ArchiveEntry): void {
+    if (sequence > 0) {
+      this.messages++;
+      if (sequence === this.sampleSequence) this.sampleTimeNs = nanosToBigInt(timeHi, timeLo);
+    } else if (name === archiveNames.state) this.messages = 0;
+    else if (name.startsWith(archiveNames.consumers)) {
+      const { config, state } = parseObject(payload.toString()) ?? {};
+      const consumer = Buffer.from(name.slice(archiveNames.consumers.length), 'latin1').toString();
+      this.consumers.set(consumer, { config: objectOf(config), state: objectOf(state) });
+    }
+  }
+
+  onFile(path: string): void {
+    if (path === 'errors.txt') throw new Error('the server could not read all files of the stream');
+    this.file = path.startsWith('obs/') ? [] : undefined;
+    if (this.file !== undefined) this.files.set(path, this.file);
+  }
+
+  onFileBytes(bytes: Buffer): void {
+    this.file?.push(Buffer.from(bytes));
+  }
+
+  addConsumersOfFiles(): void {
+    for (const [path, parts] of this.files) {
+      const [, name = '', file] = path.split('/');
+      if (file !== 'meta.inf') continue;
+      const stored = decodeConsumerState(Buffer.concat(this.files.get(`obs/${name}/o.dat`) ?? []));
+      const {
+        Created: _,
+        Name: __,
+        ...config
+      } = parseObject(Buffer.concat(parts).toString()) ?? {};
+      const state = {
+        delivered: { consumer_seq: stored.deliveredConsumer, stream_seq: stored.deliveredStream },
+        ack_floor: { consumer_seq: stored.ackFloorConsumer, stream_seq: stored.ackFloorStream },
+      };
+      this.consumers.set(name, { config, state });
+    }
+  }
+}

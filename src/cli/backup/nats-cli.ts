@@ -76,5 +76,7 @@ function failureIn(log: string): string | undefined {
 function lastLine(output: string): string {
   const lines = output.trim().split('\n');
   const line = lines.find((one) => one.includes('error: ')) ?? lines.at(-1) ?? '';
-  return line.replace(/^(nats: )?error: /, '');
+  return line
+    .replace(/^(nats: )?error: /, '')
+    .replace(/context (canceled|deadline exceeded)/, 'the server did not respond in time');
 }

@@ -46,7 +46,7 @@ for (const [name, change, expected] of cases) {
       messages: 5,
       lastSequence: 5,
       firstTimeMs: 0,
-      sampleTimeNs: 0n,
+      sampleTimeMs: 0,
       consumers,
     };
     const state = { messages: 5, first_seq: 1, first_ts: epoch, last_seq: 5, ...change.state };

@@ -5,7 +5,6 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
-import { parseRfc3339 } from '../../base/rfc3339.ts';
 import type { SavedConsumer, SavedContents } from './saved-contents.ts';
 
 export interface LiveStream {
@@ -58,11 +57,10 @@ export function* compareStream(saved: SavedContents, live: LiveStream): Generato
 function* compareMessages(saved: SavedContents, live: LiveStream): Generator<Difference> {
   const state = objectOf(live.info.state);
   const [messages, last] = [countOf(state.messages), countOf(state.last_seq)];
-  const { lastSequence, sampleTimeNs } = saved;
+  const { lastSequence, sampleTimeMs } = saved;
   const newerGaps = listOf(state.deleted).filter((one) => countOf(one) > lastSequence).length;
   const kept = Math.max(0, messages - (last - lastSequence - newerGaps));
-  const isOther =
-    sampleTimeNs !== undefined && sampleTimeNs !== parseRfc3339(textOf(state.first_ts));
+  const isOther = sampleTimeMs !== undefined && sampleTimeMs !== Date.parse(textOf(state.first_ts));
   if (last < lastSequence)
     yield error(`it ends at sequence ${last}, and the backup at ${lastSequence}`);
   else if (messages > 0 && isOther)

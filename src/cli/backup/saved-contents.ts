@@ -5,7 +5,6 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { countOf, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { nanosToBigInt } from '../../base/nanos.ts';
-import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { decodeConsumerState } from '../../store/format/consumer-state.ts';
 import {
   type ArchiveEntry,
@@ -26,7 +25,7 @@ export interface SavedContents {
   readonly lastSequence: number;
   readonly firstTimeMs: number;
   /** The time of the message that was asked for. Undefined if the backup does not say. */
-  readonly sampleTimeNs: bigint | undefined;
+  readonly sampleTimeMs: number | undefined;
   readonly consumers: ReadonlyMap<string, SavedConsumer>;
 }
 
@@ -58,7 +57,7 @@ class Contents implements SavedContents, ArchiveTarget {
   messages: number;
   readonly lastSequence: number;
   readonly firstTimeMs: number;
-  sampleTimeNs: bigint | undefined;
+  sampleTimeMs: number | undefined;
   readonly consumers = new Map<string, SavedConsumer>();
   private readonly sampleSequence: number;
   /** The files of consumers in the older format, by path. */
@@ -73,13 +72,14 @@ class Contents implements SavedContents, ArchiveTarget {
     this.firstTimeMs = Date.parse(textOf(state.first_ts));
     this.sampleSequence = sampleSequence;
     if (this.messages > 0 && state.first_seq === sampleSequence)
-      this.sampleTimeNs = parseRfc3339(textOf(state.first_ts));
+      this.sampleTimeMs = this.firstTimeMs;
   }
 
   onEntry({ name, sequence, timeHi, timeLo, payload }: ArchiveEntry): void {
     if (sequence > 0) {
       this.messages++;
-      if (sequence === this.sampleSequence) this.sampleTimeNs = nanosToBigInt(timeHi, timeLo);
+      if (sequence === this.sampleSequence)
+        this.sampleTimeMs = Number(nanosToBigInt(timeHi, timeLo) / 1_000_000n);
     } else if (name === archiveNames.state) this.messages = 0;
     else if (name.startsWith(archiveNames.consumers)) {
       const { config, state } = parseObject(payload.toString()) ?? {};

@@ -265,6 +265,7 @@ async function markUnfinished(account: JsAccount, stream: string): Promise<void>
 
 async function markFinished(account: JsAccount, stream: string): Promise<void> {
   const { disk, directory } = account.storeParts(stream);
+  await account.js.committer.syncAll?.();
   await disk.unlink(unfinishedFile(account, stream));
   await disk.syncDirectory(directory);
 }

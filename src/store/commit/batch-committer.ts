@@ -187,6 +187,16 @@ export class BatchCommitter implements Committer, CheckpointHost {
     });
   }
 
+  async syncAll(): Promise<void> {
+    await this.settled();
+    if (this.mode === 'always') return;
+    // A checkpoint that is under way does not cover the last batches.
+    await this.checkpoints.rest();
+    await this.checkpoints.run();
+    if (this.checkpoints.error !== undefined) throw new Error(this.checkpoints.error);
+    await this.journal.sync();
+  }
+
   async retire(path: string): Promise<void> {
     const file = this.files.of(path);
     let done = false;

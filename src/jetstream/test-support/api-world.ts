@@ -11,8 +11,11 @@ import type { Logger } from '../../platform/logger.ts';
 import { silentLogger } from '../../platform/logger.ts';
 import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
+import { convertStore } from '../../store/keys/convert-store.ts';
 import { ApiDispatch } from '../api/dispatch.ts';
+import { SystemApi } from '../api/system-api.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
+import { configuredKeys } from '../local/configured-keys.ts';
 import { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { recoverAccount } from '../local/recover-account.ts';
@@ -47,6 +50,8 @@ export class ApiWorld {
   readonly platform: SimPlatform;
   readonly options: Options = defaultOptions();
   readonly warnings: string[] = [];
+  /** Small segments of the journal make each start cheaper. */
+  segmentBytes: number | undefined = undefined;
   client!: InternalClient;
   account!: JsAccount;
   js!: JetStream;
@@ -82,8 +87,18 @@ export class ApiWorld {
     const account = registry.ensure('A');
     const deliverer = new Deliverer(random, emptyCounters(), { onAutoUnsubscribe() {} });
     const parts = { clock, timers, scheduler, random, disk };
-    const always = { mode: 'always', syncIntervalMs: 0 } as const;
+    const always = { mode: 'always', syncIntervalMs: 0, segmentBytes: this.segmentBytes } as const;
     const committer = await openCommitter({ ...parts, directory: storeDirectory, ...always });
+    const keys = configuredKeys(this.options.jetstream);
+    if (keys !== undefined)
+      await convertStore({
+        disk,
+        random,
+        keys,
+        committer,
+        directory: storeDirectory,
+        logger: this.logger,
+      });
     const host = {
       ...parts,
       disk: committer.disk ?? disk,
@@ -101,7 +116,10 @@ export class ApiWorld {
     const limits = { maxMemory: 1e9, maxStore: 1e9 };
     this.js = new JetStream(host, { committer, storeDir: storeDirectory, ...limits });
     const dispatch = new ApiDispatch(this.js);
-    this.js.processRequest = (request) => dispatch.process(request);
+    const system = new SystemApi(this.js, dispatch);
+    // The one account may also ask for what is up to the system account.
+    this.js.processRequest = (request) =>
+      (request.subject.startsWith('$JS.API.ACCOUNT.PURGE.') ? system : dispatch).process(request);
     this.account = this.js.addAccount(account);
     this.client = new InternalClient(deliverer, account);
     await recoverAccount(this.account);

@@ -109,9 +109,8 @@ export async function convertKeys(
   const keys = configuredKeys(options.jetstream);
   if (keys === undefined) return;
   const { committer, disk, random, storeDir: directory } = store;
-  const isJournalResumed = committer.isResumed === true;
   try {
-    await convertStore({ disk, random, keys, directory, logger, isJournalResumed });
+    await convertStore({ disk, random, keys, directory, logger, committer });
   } catch (error) {
     await committer.close().catch(() => {});
     throw error;

@@ -17,6 +17,8 @@ import type { FileStoreParts } from './store-parts.ts';
 /** The notes are replaced when they have this much more than twice what is needed, counted in notes and purges. */
 const slack = 16;
 
+export const unfinishedKey = (streamPath: string): string => `${streamPath}/unfinished`;
+
 export class UnfinishedNote {
   private readonly parts: FileStoreParts;
   private readonly keys: StoreKeys;
@@ -32,11 +34,11 @@ export class UnfinishedNote {
   constructor(parts: FileStoreParts, keys: StoreKeys) {
     this.parts = parts;
     this.keys = keys;
-    this.key = `${parts.path}/unfinished`;
+    this.key = unfinishedKey(parts.path);
     this.isThere = parts.committer.takeNotes(this.key).length > 0;
   }
 
-  /** Undefined if there is none, or if the stream has another key by now. None of its changes was confirmed. */
+  /** Undefined if there is none, or if another program has changed the stream's key. */
   read(): Unfinished | undefined {
     try {
       const notes = this.parts.committer

@@ -246,6 +246,7 @@ test('leftovers with plain text go, whether or not there is something to convert
     [`${enc}/meta.inf.tmp`]: 'secret',
     [`${enc}/msgs/1.new`]: 'secret',
     [`${enc}/msgs/1.fss`]: 'secret',
+    [`${enc}/msgs/1.former.index.tnatsd`]: 'secret',
     [`${enc}/msgids.db`]: atOnce(encodeMsgIds(2, [{ id: 'secret', sequence: 1, timeMs: 1 }])),
     '$G/streams/.GONE/msgs/1.blk': 'secret',
     'SYS/_js_/.S-R3F-gone/msgs/1.blk': 'secret',

@@ -22,7 +22,7 @@ import { storeNames } from '../format/meta-files.ts';
 import { eachConcurrently } from './each-concurrently.ts';
 import { beginConversion, convertFolder, type FinishConversion } from './folder-conversion.ts';
 import { findKeyedFolders, type KeyedFolder, labelOf, listFolder } from './keyed-folder.ts';
-import type { ConversionParts } from './keyring.ts';
+import type { ConversionParts, NoteKeeper } from './keyring.ts';
 import { removeDeleted } from './leftovers.ts';
 import { replaceLostKey } from './lost-group-key.ts';
 import { type FolderState, needsConversion, surveyFolder } from './survey.ts';
@@ -34,8 +34,7 @@ export interface StoreConversionParts extends ConversionParts {
   /** `<store_dir>/jetstream`. */
   readonly directory: string;
   readonly logger: Logger;
-  /** See `Committer.isResumed`. */
-  readonly isJournalResumed: boolean;
+  readonly committer: NoteKeeper;
 }
 
 /**
@@ -87,8 +86,9 @@ class StoreConversion {
   }
 
   private partsFor({ kind }: KeyedFolder): ConversionParts {
-    const { disk, random, keys } = this.parts;
+    const { disk, random, keys, committer, directory } = this.parts;
     return {
+      journal: { committer, directory },
       disk,
       random,
       keys: kind === 'Raft group' ? { ...keys, cipher: raftGroupCipher } : keys,
@@ -127,8 +127,8 @@ class StoreConversion {
   }
 
   private async convert(due: readonly KeyedFolder[]): Promise<void> {
-    const { logger, isJournalResumed } = this.parts;
-    if (isJournalResumed) throw noCapacity();
+    const { logger, committer } = this.parts;
+    if (committer.isResumed) throw noCapacity();
     const streams = due.filter(({ kind }) => kind === 'stream').length;
     const counts = `streams: ${streams}, Raft groups: ${due.length - streams}`;
     logger.notice(`JetStream store: converting to the configured key and cipher (${counts})`);

@@ -31,6 +31,7 @@ import {
   resealDefinition,
   resealIndex,
   resealSchedules,
+  resealUnfinished,
 } from './sealed-files.ts';
 import { surveyFolder } from './survey.ts';
 
@@ -107,6 +108,7 @@ async function finishConversion(
     convertInside(parts, inside, target),
   );
   if (folder.kind === 'consumer') await resealConsumerState(resealing);
+  if (folder.kind === 'stream') await resealUnfinished(resealing, parts.journal);
   await resealDefinition(resealing);
   await disk.rename(`${directory}/${stagedKeyName}`, `${directory}/${storeNames.key}`);
   await disk.syncDirectory(directory);

@@ -1,6 +1,7 @@
 /** The configured keys, and the key files that they open and make. */
 import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
+import type { Committer } from '../committer.ts';
 import type { StoreEncryption } from '../file/store-parts.ts';
 import {
   createKeyFile,
@@ -17,10 +18,14 @@ export type ConfiguredKeys = Omit<StoreEncryption, 'account'>;
 /** A configured key and a cipher: what a key file is, or is to be, made with. */
 export type Sealing = Pick<StoreEncryption, 'key' | 'cipher'>;
 
+export type NoteKeeper = Pick<Committer, 'takeNotes' | 'enlist' | 'isResumed'>;
+
 export interface ConversionParts {
   readonly disk: Disk;
   readonly random: Random;
   readonly keys: ConfiguredKeys;
+  /** Has the notes that a crash has left, whose keys are paths below `directory`. */
+  readonly journal?: { readonly committer: NoteKeeper; readonly directory: string };
 }
 
 /** What a key file is bound to. */

@@ -7,7 +7,7 @@ import { atOnce } from '../../platform/work-turns.ts';
 import { encodeMsgIds, msgIdsName } from '../format/msg-ids-db.ts';
 
 /** Unfinished replacements and compactions, and plain indexes of blocks: ours, and those of nats-server before 2.10. */
-const leftoverName = /\.tmp$|^\d+\.(new|idx|fss|index\.tnatsd)$/;
+const leftoverName = /\.tmp$|^\d+\.(new|idx|fss|(former\.)?index\.tnatsd)$/;
 
 /** `names`: what the directory has. */
 export async function removeLeftovers(

@@ -7,13 +7,15 @@ import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { replaceFile } from '../../platform/files/replace-file.ts';
+import { commitAlone } from '../commit/commit-alone.ts';
 import { filePermissions } from '../file/store-parts.ts';
+import { unfinishedKey } from '../file/unfinished-note.ts';
 import type { StoreKey } from '../format/cipher.ts';
 import { closeIndexDb, openIndexDb } from '../format/index-db.ts';
 import { metaSum, stagedSuffix, storeNames } from '../format/meta-files.ts';
 import { openSchedulesDb, sealSchedulesDb } from '../format/schedules.ts';
 import type { KeyedFolder } from './keyed-folder.ts';
-import { unlessMalformed } from './keyring.ts';
+import { type ConversionParts, unlessMalformed } from './keyring.ts';
 import { isPlainConsumerState, isPlainDefinition, isPlainIndex } from './plain-files.ts';
 
 export interface ResealParts {
@@ -90,6 +92,24 @@ export async function resealSchedules(parts: ResealParts, directory: string): Pr
   const plain = openSchedulesDb(file, next) ?? openSchedulesDb(file, old);
   if (plain === undefined) await removeUseless(disk, directory, path);
   else await replaceFile(disk, path, sealSchedulesDb(plain, next, random), filePermissions);
+}
+
+/** The journal's notes of the purges and limits that a crash has interrupted are sealed like these files. */
+export async function resealUnfinished(
+  parts: ResealParts,
+  journal: ConversionParts['journal'],
+): Promise<void> {
+  if (journal === undefined) return;
+  const key = unfinishedKey(parts.folder.directory.slice(journal.directory.length + 1));
+  const notes = journal.committer.takeNotes(key).map((note) => {
+    const sealed = reseal(parts, note, () => false);
+    return typeof sealed === 'string' ? note : sealed;
+  });
+  if (notes.length === 0) return;
+  await commitAlone(journal.committer, (batch) => {
+    batch.voidNotes(key);
+    for (const note of notes) batch.note(key, note);
+  });
 }
 
 /** The store would pass it over and read the blocks, and what is left of it may be plain. */

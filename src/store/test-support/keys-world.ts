@@ -72,8 +72,8 @@ export class KeysWorld {
     });
     const note = (text: string): void => void this.log.push(text);
     const logger = { ...silentLogger, notice: note, warn: note, error: note };
-    const { isJournalResumed } = this;
-    const parts = { disk, random, keys, logger, directory: root, isJournalResumed };
+    const committer = { isResumed: this.isJournalResumed, takeNotes: () => [], enlist() {} };
+    const parts = { disk, random, keys, logger, directory: root, committer };
     await this.run(Promise.race([convertStore(parts), killed]));
     return steps;
   }

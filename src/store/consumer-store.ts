@@ -51,6 +51,11 @@ export interface ConsumerStore {
   close(): Promise<void>;
   /** Removes everything, durably. */
   destroy(): Promise<void>;
+  /**
+   * The same for a consumer that still runs. If this rejects, the store works as before. Otherwise the consumer is gone, and
+   * `destroy` says whether that is durable.
+   */
+  tryDestroy?(): Promise<void>;
 }
 
 /** At most so long after a change its effect is on disk. */

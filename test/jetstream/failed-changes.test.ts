@@ -262,10 +262,11 @@ function filterConsumer(world: ApiWorld, name: string, filter_subject: string) {
   return world.ask(`CONSUMER.CREATE.S.${name}`, { stream_name: 'S', config });
 }
 
-function failAfterOneBatch({ platform: { disk } }: ApiWorld): void {
+/** The first batch of these changes has the note that a sweep is due. */
+function failAfterBatches({ platform: { disk } }: ApiWorld, count: number): void {
   // A short write would count twice.
   disk.shortWrites = 0;
-  disk.fail('write', 'EIO', { ...journal, skip: 1 });
+  disk.fail('write', 'EIO', { ...journal, skip: count });
 }
 
 /** The disk goes on failing for a while, and then works. */
@@ -284,7 +285,7 @@ for (const [what, endInterest] of Object.entries(interestEnds)) {
   test(`${what} while the journal fails: it stays so, and what nobody needs goes later`, () =>
     new ApiWorld(7).run(async (world) => {
       await makeInterestStream(world);
-      world.platform.disk.fail('write', 'EIO', journal);
+      failAfterBatches(world, 1);
       await assertLeft(world, await endInterest(world));
       assert.equal((await world.ask('CONSUMER.INFO.S.A')).error?.err_code, 10014);
     }));
@@ -293,7 +294,7 @@ for (const [what, endInterest] of Object.entries(interestEnds)) {
 test('a consumer gets another filter and then the disk fails: it counts anew, and the rest goes later', () =>
   new ApiWorld(7).run(async (world) => {
     await makeInterestStream(world);
-    failAfterOneBatch(world);
+    failAfterBatches(world, 2);
     assert.equal((await filterConsumer(world, 'A', 's.b')).num_pending, 2);
     await assertLeft(world, 2);
   }));
@@ -303,7 +304,7 @@ test('a stream is kept by interest from now on and then the disk fails: the rest
     await makeInterestStream(world, 'limits');
     for (const name of ['A', 'B']) await world.ask(`CONSUMER.DELETE.S.${name}`);
     await world.sleep(1000);
-    failAfterOneBatch(world);
+    failAfterBatches(world, 2);
     const config = { name: 'S', subjects: ['s.*'], retention: 'interest' };
     assert.equal((await world.ask('STREAM.UPDATE.S', config)).error, undefined);
     await assertLeft(world, 0);

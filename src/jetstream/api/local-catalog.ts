@@ -5,6 +5,7 @@ import { reportedOfStream, setConsumerLevel } from '../config/asset-metadata.ts'
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import { deleteConsumer } from '../consumer/delete-consumer.ts';
 import { listedInfo, reportedInfo } from '../consumer/reported-info.ts';
 import { Advisories } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -74,7 +75,7 @@ export const localCatalog: Catalog = {
 
   async deleteConsumer(call, stream, name) {
     const consumer = requestedConsumer(call, stream, name);
-    await call.stream(stream).consumers.delete(consumer);
+    await deleteConsumer(call.stream(stream).consumers, consumer);
     return { success: true };
   },
 

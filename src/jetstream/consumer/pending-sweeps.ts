@@ -8,6 +8,8 @@
  * applied. A new leader does not know what was due before it, so for it everything is.
  *
  * A sweep first waits until the store has all that is staged or proposed. What it then cannot look at is due again.
+ *
+ * After a start, a single server finds what was acknowledged in the states of the consumers. For the rest it has sweep-note.ts.
  */
 
 import { errorText } from '../../base/error-text.ts';
@@ -18,6 +20,7 @@ import { LeadershipLost } from '../errors/leadership-lost.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import type { DeliveryState } from './state/delivery-state.ts';
+import { SweepNote } from './sweep-note.ts';
 
 /**
  * Which messages a sweep looks at. `acked`: those that a consumer has passed. `unwanted`: all, also those that are for no consumer.
@@ -84,11 +87,16 @@ export class PendingSweeps {
   /** Since the last sweep that worked. */
   private hasComplained = false;
   private readonly changes: Condition;
+  readonly note: SweepNote;
+  /** The number of changes under way that need the note, and whether one has needed it since it was last dropped. */
+  private notedChanges = 0;
+  private isNoted = false;
 
   constructor(stream: StreamContext, cluster: ConsumerCluster | undefined, sweep: Sweep) {
     this.stream = stream;
     this.cluster = cluster;
     this.sweep = sweep;
+    this.note = new SweepNote(stream);
     this.changes = new Condition(stream.host);
     if (cluster !== undefined) this.due.add('inherited', 1);
   }
@@ -151,6 +159,27 @@ export class PendingSweeps {
     });
   }
 
+  /** Runs a change with its sweep, which a start repeats if it has not ended. Rejects without the change if the disk fails. */
+  async withNote(change: () => Promise<void>): Promise<void> {
+    this.notedChanges++;
+    this.isNoted = true;
+    try {
+      await this.note.write();
+      await change();
+    } finally {
+      this.notedChanges--;
+      this.dropNoteIfSwept();
+    }
+  }
+
+  private dropNoteIfSwept(): void {
+    if (!this.isNoted || this.notedChanges > 0 || this.stream.closed) return;
+    const isDue = this.isRunning || !this.due.isEmpty;
+    if (isDue && this.stream.config.retention === 'interest') return;
+    this.isNoted = false;
+    this.note.drop();
+  }
+
   ask(kind: SweepKind, from = 1): void {
     this.due.add(kind, from);
     this.resume();
@@ -184,6 +213,7 @@ export class PendingSweeps {
     while (!due.isEmpty && this.retry === undefined && this.mayRemove)
       for (const { kind, from } of due.takeAll()) await this.runSweep(kind, from);
     this.isRunning = false;
+    this.dropNoteIfSwept();
     this.changes.notify();
   }
 

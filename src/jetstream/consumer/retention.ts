@@ -7,6 +7,7 @@
 import { setNanosFromBigInt } from '../../base/nanos.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import type { Retaining } from './pending-sweeps.ts';
@@ -23,7 +24,7 @@ const proposedPerPiece = 512;
 
 /** Those of the stream. */
 interface RetainingConsumers {
-  readonly all: ReadonlySet<Retaining>;
+  readonly all: ReadonlySet<Retaining & { readonly config: ConsumerConfig }>;
   /** Does one that gets this subject still need the message? */
   anyNeeds(msg: StoredMsg): boolean;
 }
@@ -105,7 +106,7 @@ export class Retention {
     if (read === 'cold') {
       store.warm(sequence).then(
         () => this.onAcked(sequence),
-        () => {},
+        (error: unknown) => this.sweeps.onSweepFailed('acked', sequence, error),
       );
     } else if (read === 'ok' && !this.consumers.anyNeeds(this.msg)) {
       this.remove('acked', sequence);
@@ -160,7 +161,7 @@ export class Retention {
 
   private async makeUpFor(kind: SweepKind, from: number): Promise<void> {
     const { stream } = this;
-    if (kind !== 'unwanted') await this.onRecovered(from);
+    if (kind !== 'unwanted') await this.sweepAcked(from);
     if (kind !== 'acked' && stream.config.retention === 'interest') {
       const first = kind === 'unwanted' ? from : await this.firstOfOwn();
       if (first !== undefined) await this.sweepUnwanted(first);
@@ -202,6 +203,23 @@ export class Retention {
     if (this.sweeps.unsettled.delete(consumer)) this.sweeps.resume();
   }
 
+  /**
+   * Runs a change that may leave messages without a consumer, so that they are removed even if the server crashes right after it.
+   * `retention` is that of the stream after the change. In a cluster, every new leader sweeps anyway.
+   */
+  endInterest(
+    change: () => Promise<void>,
+    retention = this.stream.config.retention,
+  ): Promise<void> {
+    const { cluster, stream, consumers } = this;
+    if (retention !== 'interest' || cluster !== undefined || stream.config.storage !== 'file')
+      return change();
+    // A start would not know these consumers, and would remove their messages too.
+    for (const { config } of consumers.all)
+      if (config.mem_storage || config.direct) return change();
+    return this.sweeps.withNote(change);
+  }
+
   /** A consumer was deleted: messages that only it needed go. */
   onDeleted(consumer: Retaining): Promise<void> {
     return this.follow('unwanted', async () => {
@@ -239,8 +257,14 @@ export class Retention {
     });
   }
 
-  /** After a restart: what was acknowledged by all, and not yet removed, goes. */
-  async onRecovered(from = 1): Promise<void> {
+  /** After a restart, this removes the messages that the last run should have removed. */
+  async onRecovered(): Promise<void> {
+    await this.sweepAcked(1);
+    if (!this.sweeps.note.isThere) return;
+    await this.sweeps.withNote(() => this.follow('unwanted', () => this.makeUpFor('unwanted', 1)));
+  }
+
+  private async sweepAcked(from: number): Promise<void> {
     if (!this.active) return;
     for (const consumer of [...this.consumers.all]) {
       const { committed, settings } = consumer;

@@ -17,6 +17,7 @@ import { checkDeadLetterTarget } from '../config/check-feature-keys.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { setConsumerDefaults } from '../config/consumer-defaults.ts';
 import type { ConsumerRules } from '../config/consumer-rules.ts';
+import { settingsOf } from '../config/consumer-settings.ts';
 import { consumerConfigOf } from '../config/decode-config.ts';
 import { deadLettersOf } from '../config/feature-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
@@ -118,7 +119,10 @@ export async function updateConsumer(
   config: ConsumerConfig,
 ): Promise<void> {
   if (consumer.closed) throw apiError('JSConsumerDoesNotExist');
-  await stream.consumers.update(consumer, consumerConfigOf(config));
+  const update = () => stream.consumers.update(consumer, consumerConfigOf(config));
+  const hasSameFilters =
+    settingsOf(config).filters.join(' ') === consumer.settings.filters.join(' ');
+  await (hasSameFilters ? update() : consumer.retention.endInterest(update));
 }
 
 async function makeConsumer(

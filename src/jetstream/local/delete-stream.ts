@@ -1,4 +1,5 @@
 /** How a stream ends for good. */
+import { dirname } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { reopenStream } from './recover-account.ts';
@@ -8,7 +9,11 @@ import type { Stream } from './stream.ts';
  * Removes the stream, its consumers and its files, durably. When the disk does not let them go the stream is there again, as after
  * a restart, and this rejects.
  */
-export async function deleteStream(stream: Stream): Promise<void> {
+export function deleteStream(stream: Stream): Promise<void> {
+  return stream.account.cleanups.withNote(stream, undefined, () => removeStream(stream));
+}
+
+async function removeStream(stream: Stream): Promise<void> {
   const { account, name } = stream;
   const { disk, directory } = account.storeParts(name);
   const cleanUp = prepareCleanup(stream);
@@ -25,4 +30,6 @@ export async function deleteStream(stream: Stream): Promise<void> {
     account.host.logger.warn(`Files of stream ${label} could not be removed: ${errorText(error)}`);
   }
   cleanUp();
+  // The removal goes on when this sync fails, but must not be confirmed without it.
+  if (stream.config.storage === 'file') await disk.syncDirectory(dirname(directory));
 }

@@ -51,7 +51,7 @@ export class JsAccount implements AccountContext {
   /** Streams that passed every check and are not there yet: their names, subjects and bytes are taken. */
   readonly making = new Map<string, StreamConfig>();
   readonly letterTargets = new Map<string, LetterTarget>();
-  readonly cleanups = new ConsumerCleanups();
+  readonly cleanups: ConsumerCleanups = new ConsumerCleanups(this);
   readonly restores = new Set<{ cancel(): Promise<void> }>();
   /** Names of streams of which something has come in a restore. */
   readonly restoring = new Set<string>();

@@ -195,8 +195,15 @@ export async function updateStream(stream: Stream, config: StreamConfig): Promis
     const { hi, lo } = certainTime(stream.host.clock);
     await expireAll(stream.store, hi, lo);
   }
-  const finish = await changeConfig(stream, config);
-  await finish();
+  const update = async (): Promise<void> => {
+    const finish = await changeConfig(stream, config);
+    await finish();
+  };
+  const { retention, size } = stream.consumers;
+  const mayEmpty = size === 0 && config.retention !== stream.config.retention;
+  await stream.account.cleanups.withNote(stream, config, () =>
+    mayEmpty ? retention.endInterest(update, config.retention) : update(),
+  );
 }
 
 /**

@@ -3,20 +3,30 @@
  * durable, and would make its stream keep every message. One that the configuration names is the user's, and stays.
  *
  * The origin may be out of reach for a while, so the request is repeated, unless the stream wants that consumer again.
+ * A single server goes on with that after a crash. A server that is stopped names the remaining consumers in its log.
  */
 
 import { parseObject } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { isOutOfSpace } from '../../store/commit/write-all.ts';
 import { isClosedSubject } from '../../subject/find-internal.ts';
 import type { Subscription } from '../../subject/subscription.ts';
+import { sourceName } from '../config/source-name.ts';
 import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
 import type { AccountContext } from '../context/account-context.ts';
 import { decodeApiError } from '../errors/api-error.ts';
 import { emptyPayload } from '../stream/candidate.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
+import {
+  countCleanups,
+  type DueCleanup,
+  dropCleanups,
+  noteCleanups,
+  readCleanups,
+} from './cleanup-notes.ts';
 import { mirrorConsumerName, type Reader, sourceConsumerName } from './consumer-names.ts';
-import { apiSubject, replyFor } from './upstream-request.ts';
+import { apiSubject, type Origin, replyFor } from './upstream-request.ts';
 
 /** After each request: about ten minutes in all. */
 const waitsMs = [2000, 2000, 4000, 8000, 15_000, 30_000, 60_000, 120_000, 180_000, 180_000];
@@ -71,21 +81,84 @@ export function prepareCleanup(stream: CleanedStream): () => void {
   };
 }
 
+/** The consumers of the mirror and the sources that `next` does not have. That of a source which stays may still hold messages for it. */
+function dueWith(stream: CleanedStream, next: StreamConfig | undefined): DueCleanup[] {
+  const wanted = consumersOf(stream, next);
+  const staying = new Set(next?.sources?.map(sourceName));
+  return [...consumersOf(stream, stream.config)]
+    .filter(
+      ([subject, source]) =>
+        !wanted.has(subject) && !isClosedSubject(subject) && !staying.has(sourceName(source)),
+    )
+    .map(([subject, { external }]) => ({
+      stream: stream.name,
+      subject,
+      isExternal: external !== undefined,
+    }));
+}
+
 export class ConsumerCleanups {
+  private readonly account: AccountContext;
   private readonly waiting = new Set<Cleanup>();
+  /** The number of changes under way whose cleanups are noted. */
+  private notedChanges = 0;
+
+  constructor(account: AccountContext) {
+    this.account = account;
+  }
+
+  /** Runs the change to the configuration `next`, or the deletion, so that a crash does not lose its cleanups. */
+  async withNote(
+    stream: CleanedStream,
+    next: StreamConfig | undefined,
+    change: () => Promise<void>,
+  ): Promise<void> {
+    const { account } = this;
+    const due = account.js.isClustered ? [] : dueWith(stream, next);
+    if (due.length === 0 || countCleanups(account) >= waitingMax) return change();
+    this.notedChanges++;
+    try {
+      await noteCleanups(account, due).catch((error: unknown) => {
+        // A full disk must not prevent a deletion.
+        if (!isOutOfSpace(error)) throw error;
+      });
+      await change();
+    } finally {
+      this.notedChanges--;
+      this.dropNotesIfDone();
+    }
+  }
+
+  /** Call this when the streams have begun. One that is offline may still want its consumers. */
+  resume({ offline }: { readonly offline: ReadonlyMap<string, string> }): void {
+    const { account } = this;
+    if (account.js.isClustered) return;
+    this.notedChanges++;
+    for (const { stream: name, subject, isExternal } of readCleanups(account))
+      if (!offline.has(name))
+        this.add({ name, account }, isExternal ? { external: {} } : {}, subject);
+    this.notedChanges--;
+    this.dropNotesIfDone();
+  }
+
+  private dropNotesIfDone(): void {
+    if (this.notedChanges + this.waiting.size === 0) dropCleanups(this.account);
+  }
 
   /** `subject`: the request that deletes the consumer. */
-  add({ name, account }: Reader, source: StreamSource, subject: string): void {
-    const cleanup = new Cleanup({ name, account }, source, subject, () =>
-      this.waiting.delete(cleanup),
-    );
+  add({ name, account }: Reader, source: Origin, subject: string): void {
+    const cleanup = new Cleanup({ name, account }, source, subject, () => {
+      this.waiting.delete(cleanup);
+      this.dropNotesIfDone();
+    });
     const waits = this.waiting.size < waitingMax ? waitsMs : [];
     this.waiting.add(cleanup);
     cleanup.ask(waits);
   }
 
   close(): void {
-    for (const cleanup of this.waiting) cleanup.end();
+    for (const cleanup of this.waiting)
+      cleanup.giveUp('JetStream was stopped before a confirmation came');
   }
 }
 
@@ -97,7 +170,7 @@ class Cleanup {
   private timer: Timer | undefined;
   private error = 'no response';
 
-  constructor(reader: Reader, source: StreamSource, subject: string, onEnd: () => void) {
+  constructor(reader: Reader, source: Origin, subject: string, onEnd: () => void) {
     const { client } = reader.account;
     this.reader = reader;
     this.subject = subject;
@@ -127,17 +200,17 @@ class Cleanup {
     else this.error = error?.description ?? 'the response cannot be read';
   }
 
-  private giveUp(): void {
+  giveUp(error = this.error): void {
     const { account, name } = this.reader;
     this.end();
     account.js.warnOfLimits(
       `JetStream could not delete a consumer that stream '${account.name} > ${name}' used to read from its origin ` +
-        `(${utf8FromLatin1(this.subject)}): ${this.error}. If the origin stream has work queue or ` +
+        `(${utf8FromLatin1(this.subject)}): ${error}. If the origin stream has work queue or ` +
         'interest retention, delete the consumer there',
     );
   }
 
-  end(): void {
+  private end(): void {
     this.timer?.clear();
     this.reader.account.client.unsubscribe(this.sub);
     this.onEnd();

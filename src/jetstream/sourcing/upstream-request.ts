@@ -72,7 +72,7 @@ export function upstreamRequest(
 }
 
 /** With `js_api_reply_v2` it says whose it is, so that a leaf node can be permitted only its own. `names`: `stream.consumer`, as on the wire. */
-export function replyFor(account: AccountContext, source: StreamSource, names: string): string {
+export function replyFor(account: AccountContext, source: Origin, names: string): string {
   const { host, js, name } = account;
   const scope = hasFeatureFlag(host.options, 'js_api_reply_v2')
     ? `${wireSubject(js.domain || '_')}.${nameHash(name)}.${names}.`
@@ -81,7 +81,7 @@ export function replyFor(account: AccountContext, source: StreamSource, names: s
 }
 
 /** An origin in this JetStream is behind no leaf node but a member, unless `default_js_domain` has taken the border away. */
-function inboxToken({ host, name }: AccountContext, { external }: StreamSource): string {
+function inboxToken({ host, name }: AccountContext, { external }: Origin): string {
   const letters = randomLetters(host.random);
   const isHere = external === undefined && !Object.hasOwn(host.options.jsAccDefaultDomain, name);
   return isHere ? marks.members + letters.slice(1) : letters;
@@ -133,3 +133,6 @@ function consumerConfig(
     ...rules.start(),
   };
 }
+
+/** Says whether a stream is in another account or domain. */
+export type Origin = { readonly external?: object | undefined };

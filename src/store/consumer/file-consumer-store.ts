@@ -114,19 +114,31 @@ class ConsumerFiles {
     this.key = await createDefinitionKey(parts, directory, this.keyContext);
   }
 
-  /** The definition goes first, for good: without it there is no consumer, whatever else a crash leaves. */
-  async destroy(): Promise<void> {
+  /**
+   * The definition goes first: without it there is no consumer, whatever else a crash leaves. `onGone` is called in that moment.
+   * Resolves when no crash can bring the consumer back.
+   */
+  async destroy(onGone?: () => void): Promise<void> {
     const { parts, directory, path } = this;
     const { disk, committer } = parts;
     let isSynced = true;
     await committer.remove([path], async () => {
-      if ((await disk.stat(directory)) === undefined) return;
-      await removeIfThere(disk, `${directory}/${storeNames.meta}`);
-      await disk.syncDirectory(directory).catch(() => (isSynced = false));
+      const isThere = (await disk.stat(directory)) !== undefined;
+      if (isThere) await removeIfThere(disk, `${directory}/${storeNames.meta}`);
+      onGone?.();
+      if (isThere) await disk.syncDirectory(directory).catch(() => (isSynced = false));
     });
-    if ((await disk.stat(directory)) !== undefined) await removeTree(disk, directory);
-    // Gone it is; that a power cut does not bring it back may take a moment longer.
-    if (!isSynced) committer.syncLater?.(dirname(path));
+    // A journal that has not recorded the removal would write the definition again, as long as its directory is there.
+    const isDurable = isSynced && committer.error === undefined;
+    if ((await disk.stat(directory)) === undefined) return;
+    try {
+      await removeTree(disk, directory);
+      if (!isDurable) await disk.syncDirectory(dirname(directory));
+    } catch (error) {
+      if (!isSynced) committer.syncLater?.(path);
+      committer.syncLater?.(dirname(path));
+      throw error;
+    }
   }
 
   /** o.dat with what the committer has not written yet; undefined: there is none. */
@@ -251,6 +263,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   private hasNotes: boolean;
   private pendingCount = 0;
   private closed = false;
+  private removal: Promise<void> | undefined;
 
   constructor(files: ConsumerFiles, recovered: ConsumerState | undefined, definition?: Buffer) {
     this.files = files;
@@ -432,7 +445,21 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     this.timer = undefined;
   }
 
-  async destroy(): Promise<void> {
+  destroy(): Promise<void> {
+    this.discard();
+    return this.removal ?? this.files.destroy();
+  }
+
+  async tryDestroy(): Promise<void> {
+    this.removal ??= this.files.destroy(() => this.discard());
+    await this.removal.catch((error: unknown) => {
+      if (this.closed) return;
+      this.removal = undefined;
+      throw error;
+    });
+  }
+
+  private discard(): void {
     this.end();
     this.encode = undefined;
     this.deltas = [];
@@ -440,6 +467,5 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     const waiting = this.waiting;
     this.waiting = [];
     for (const done of waiting) done(new Error('the consumer was removed'));
-    await this.files.destroy();
   }
 }

@@ -114,7 +114,9 @@ test('what was removed while its directory could not be synced stays away soon',
   await world.now(() => Promise.all([write(left, 'gone'), write(kept, 'one')]));
   const consumer = await world.now(() => world.consumer('KEPT', 'c'));
   world.platform.disk.fail('syncDirectory', 'EIO', { path: 'streams', times: 3 });
-  await world.now(() => Promise.all([left.destroy(), consumer.destroy()]));
+  await world.now(() =>
+    Promise.all([left.destroy(), assert.rejects(consumer.destroy(), { code: 'EIO' })]),
+  );
   await world.now(() => write(kept, 'two').catch(() => write(kept, 'two')));
   await world.now(() => world.restart('by a power cut'));
   assert.ok(!world.exists('LEFT') && !world.exists('KEPT/obs/c'));

@@ -126,6 +126,11 @@ export interface StoreListener {
   onApplying?(isApplying: boolean): void;
   /** The last message of a subject has expired by age or TTL, and the stream wants a marker for it. */
   onMarkerDue(subject: string, reason: 'MaxAge'): void;
+  /**
+   * The same before that removal is committed. A marker that is staged during this call is committed together with it, so no crash
+   * can come between the two. Otherwise `onMarkerDue` follows.
+   */
+  stageMarker?(subject: string): void;
   /** All of a commit's mutations were applied (or there were none of ours). Replies may go out now. */
   onCommitted(): void;
   /** The staged changes could not be made durable and were dropped. Every response that waited for them is an error. */

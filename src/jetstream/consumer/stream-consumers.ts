@@ -25,6 +25,7 @@ import { Audiences } from './audiences.ts';
 import { Consumer } from './consumer.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
+import { deleteUnused } from './delete-consumer.ts';
 import { FrontCuts } from './front-cuts.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
 import { PurgeNotices } from './purge-notices.ts';
@@ -215,6 +216,8 @@ export class StreamConsumers implements StreamPart {
   /** Called when a consumer was idle for its inactive threshold. */
   onUnused(consumer: Consumer): void {
     if (consumer.isAssigned) this.cluster?.onUnused(consumer);
+    else if (this.stream.config.retention === 'interest' && consumer.store !== undefined)
+      deleteUnused(this, consumer);
     else void this.delete(consumer).catch(() => {});
   }
 
@@ -260,12 +263,14 @@ export class StreamConsumers implements StreamPart {
 
   /** Adjusts a recovered state to the stream. */
   private async fit({ state, store, config }: Consumer, options: ConsumerOptions): Promise<void> {
+    const pending = state.pending.count;
     const fits = recoveredStart(state, this.stream.store, {
       restart: options.recovering === true,
-      removesAcked: this.retention.active && this.stream.account.js.committer.afterCrash,
+      removesAcked: this.stream.account.js.committer.afterCrash,
     });
     // Otherwise the next start would find the state ahead of messages that arrive now.
     if (!fits) await store?.flush().catch(() => store.markDirty());
+    else if (state.pending.count < pending) store?.markDirty();
     if (config.sourcing === true) state.start(state.floorStream + 1);
   }
 

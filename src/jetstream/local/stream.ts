@@ -184,6 +184,11 @@ export class Stream implements StreamContext, StoreListener {
     this.consumers.onCut(through, reason);
   }
 
+  /** A replica has to wait for the marker that its leader proposes. */
+  stageMarker(subject: string): void {
+    if (this.replica === undefined) this.ingest.stageMarker(subject);
+  }
+
   onMarkerDue(subject: string, reason: 'MaxAge'): void {
     for (const part of this.parts) part.onMarkerDue?.(subject, reason);
   }

@@ -68,6 +68,11 @@ export class DeferredMsgs {
     this.bytes += sizeOf(msg);
   }
 
+  /** Processes a message before those that wait. It is dropped if it would have to wait itself. */
+  tryAhead(msg: DeferredMsg): void {
+    this.attempt(msg)?.catch(() => {});
+  }
+
   /** What it has to wait for; undefined: it is done with. */
   private attempt(msg: DeferredMsg): Promise<void> | undefined {
     if (this.gate !== undefined) return this.gate;

@@ -39,6 +39,7 @@ import type { IngestContext } from './ingest-context.ts';
 import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
+import { markerOf } from './marker-msg.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { PublishResponses } from './publish-responses.ts';
@@ -478,6 +479,10 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.stager.onCommitted(this.responses.durableSequence);
     this.dedupe.expire(this.clock.nowMs, dedupeSweep);
     this.timers.onCommitted();
+  }
+
+  stageMarker(subject: string): void {
+    this.deferred.tryAhead(markerOf(subject, this.rules.markerTtlNs));
   }
 
   onMarkerDue(subject: string): void {

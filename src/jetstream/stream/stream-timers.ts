@@ -3,7 +3,6 @@
  * when something is due. Work is done in pieces: what one call leaves is done after the commit of what it staged.
  */
 
-import { formatDuration } from '../../base/duration.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
 import { afterWallTime, certainMs, type Timer } from '../../platform/clock.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
@@ -11,6 +10,7 @@ import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
 import { certainNs } from './expire-all.ts';
 import type { IngestContext } from './ingest-context.ts';
+import { markerOf } from './marker-msg.ts';
 import { produce, readSchedule } from './scheduled-msg.ts';
 import { settledSoon } from './settled-soon.ts';
 import type { StreamContext, StreamPart } from './stream-context.ts';
@@ -202,21 +202,10 @@ export class StreamTimers implements StreamPart {
 
   /** Publishes a marker for each subject whose last message has expired. */
   private publishMarkers(): void {
-    const { ingest } = this;
-    const ttl = formatDuration((ingest.rules.markerTtlNs / 1_000_000_000n) * 1_000_000_000n);
-    const lines = `Nats-Marker-Reason: MaxAge\r\nNats-TTL: ${ttl}\r\nNats-Rollup: sub\r\n\r\n`;
-    const header = Buffer.from(`NATS/1.0\r\n${lines}`, 'latin1');
-    const { markers } = this;
+    const { markers, stream, ingest } = this;
     this.markers = [];
-    for (const subject of markers) {
-      this.stream.publishInternal({
-        subject,
-        header,
-        payload: nothing,
-        isMarker: true,
-        ...anywhere,
-      });
-    }
+    for (const subject of markers)
+      stream.publishInternal(markerOf(subject, ingest.rules.markerTtlNs));
   }
 
   // ---- schedules ----
@@ -228,8 +217,9 @@ export class StreamTimers implements StreamPart {
       let hasMore = true;
       while (hasMore) hasMore = await this.runSomeSchedules();
     } catch (error) {
-      this.stream.host.logger.error(
+      this.stream.account.js.warnOfLimits(
         `JetStream schedules of stream '${this.stream.account.name} > ${this.stream.name}': ${(error as Error).message}`,
+        'error',
       );
     }
     this.producing = false;
@@ -242,7 +232,15 @@ export class StreamTimers implements StreamPart {
     this.readTime();
     const due = stream.store.dueSchedules(this.time.hi, this.time.lo, schedulesPerPiece);
     const ordered = [...due].sort((a, b) => a.sequence - b.sequence);
-    for (const schedule of ordered) await this.runSchedule(schedule);
+    let error: Error | undefined;
+    for (const schedule of ordered)
+      await this.runSchedule(schedule).catch((failed: Error) => (error = failed));
+    if (error !== undefined) {
+      // Those that could not be read are due again, but the others must have ended before that.
+      await stream.store.settled();
+      stream.store.releaseSchedules();
+      throw error;
+    }
     if (due.length < schedulesPerPiece) return false;
     await settledSoon(stream);
     await turnsOfAccount(stream.account).next();
@@ -281,7 +279,6 @@ export class StreamTimers implements StreamPart {
   }
 }
 
-const nothing = Buffer.alloc(0);
 const anywhere = { sequence: 0, timeHi: 0, timeLo: 0 };
 
 function copyOf(msg: StoredMsg): { header: Buffer | undefined; payload: Buffer } {

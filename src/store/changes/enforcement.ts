@@ -5,7 +5,7 @@
  * Messages whose limits have to wait form a _backlog_. It is only a range of sequences, whose subjects and sizes are read from the
  * stream when their turn comes. So any number of messages can arrive during a long change.
  *
- * If a commit or a read fails meanwhile, the stream stays above its limits, and the next message enforces all of them.
+ * If a commit or a read fails meanwhile, the stream stays above its limits, until `retry` or the next message enforces all of them.
  */
 import { storeSizes } from '../sizes.ts';
 import type { StoreConfig } from '../stream-store.ts';
@@ -125,6 +125,10 @@ export class Enforcement {
       const waiting = limits.enforceFor(sequence, subject);
       return waiting && this.limitAfter(waiting, sequence, subject);
     });
+  }
+
+  retry(): void {
+    if (this.isAboveLimits) this.limitAll(this.host.tailSequence() + 1);
   }
 
   private limitAllBefore(sequence: number): void {

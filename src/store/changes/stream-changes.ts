@@ -33,6 +33,8 @@ export interface ChangesParts {
   readonly clock: Clock;
   /** The last sequence that is applied or staged. */
   readonly tailSequence: () => number;
+  /** A read or a commit has failed, so the store should call `retry` after a while. */
+  readonly onInterrupted?: () => void;
 }
 
 /** The changes that have begun, or whose cause is committed, and that have not ended. */
@@ -75,6 +77,9 @@ export class StreamChanges {
   /** Rollups that wait in the line, and those that a failed commit has dropped although their messages are stored. */
   private readonly rollups = new Set<PurgeScope>();
   private droppedRollups: PurgeScope[] = [];
+  /** Rollups, and removals of acknowledged messages, for which a read has failed. They wait for `retry`. */
+  private stalledRollups: Purge[] = [];
+  private readonly stalledAcks = new Set<number>();
   /** `unconfirmedFrom` after the batch that is under way. */
   private collectedHeldFrom = never;
   /** A change that had to wait has ended since the last batch was collected, and in the batch under way. */
@@ -111,7 +116,10 @@ export class StreamChanges {
       scan,
       tailSequence: parts.tailSequence,
       committed: () => this.committed(),
-      onStalled: (error) => parts.removals.onLimitsStalled(error),
+      onStalled: (error) => {
+        parts.removals.onLimitsStalled(error);
+        parts.onInterrupted?.();
+      },
     });
     const { tailSequence } = parts;
     this.purgeHost = {
@@ -216,6 +224,8 @@ export class StreamChanges {
       onFailed: (error) => {
         this.deletes.delete(sequence);
         parts.removals.onNotRemoved(sequence, reason);
+        if (reason === 'ack') this.stalledAcks.add(sequence);
+        parts.onInterrupted?.();
         for (const reject of this.waiters) reject(error);
       },
     });
@@ -274,16 +284,17 @@ export class StreamChanges {
     const purge = new Purge(scope, this.parts.filterSets.ofOne(scope.filter), this.purgeHost);
     this.purges.add(purge);
     this.added.push(purge);
-    if (onOverdue === undefined && !this.line.isIdle) this.rollups.add(scope);
     this.line.add({
       onOverdue,
       steps: this.runPurge(purge, onEnd),
       onFailed: (error) => {
         this.purges.delete(purge);
-        this.rollups.delete(scope);
+        if (this.rollups.delete(scope)) this.stalledRollups.push(purge);
+        this.parts.onInterrupted?.();
         onFailed(error);
       },
     });
+    if (onOverdue === undefined && this.purges.has(purge)) this.rollups.add(scope);
   }
 
   private *runPurge(purge: Purge, onEnd: (purged: number) => void): Steps {
@@ -369,7 +380,20 @@ export class StreamChanges {
     this.hasWaited = false;
   }
 
-  /** Their messages may have been confirmed while the store lagged. */
+  /** Takes up the removals that the disk has interrupted after their cause was committed, and perhaps confirmed. */
+  retry(): void {
+    this.retryRollups();
+    for (const sequence of this.stalledAcks) this.remove(sequence, 'ack', false);
+    this.stalledAcks.clear();
+    this.enforcement.retry();
+  }
+
+  /** A store that closes calls this, because a start finds the other removals by itself. */
+  retryRollups(): void {
+    for (const { scope } of this.stalledRollups.splice(0)) this.droppedRollups.push(scope);
+    this.repeatRollups();
+  }
+
   private repeatRollups(): void {
     for (const scope of this.droppedRollups.splice(0)) {
       this.rollups.add(scope);
@@ -379,11 +403,14 @@ export class StreamChanges {
 
   /** Call it after `onCollect`. Undefined: there is nothing that a start would have to complete. */
   unfinished(): UnfinishedNow | undefined {
-    if (this.enforcement.waiting === 0 && this.purges.size === 0) return undefined;
+    const { stalledRollups } = this;
+    if (this.enforcement.waiting + this.purges.size + stalledRollups.length === 0) return undefined;
+    // Stalled rollups do not end in their order, so each batch names all purges while there are any.
+    const all = stalledRollups.length > 0 ? [...stalledRollups, ...this.purges] : undefined;
     return {
       limitedThrough: Math.min(this.enforcement.firstWaiting - 1, this.parts.tailSequence()),
-      purges: this.purges,
-      added: this.collectedAdded,
+      purges: all === undefined ? this.purges : new Set(all),
+      added: all ?? this.collectedAdded,
     };
   }
 
@@ -401,12 +428,16 @@ export class StreamChanges {
       const reason = reasonOf(queue.reasons[at]!);
       parts.removals.onNotRemoved(queue.sequences[at]!, reason);
     }
+    for (const { scope } of this.stalledRollups.splice(0)) this.rollups.add(scope);
     for (const scope of this.rollups) {
       if (scope.through <= stream.applied.lastSequence) this.droppedRollups.push(scope);
     }
     this.rollups.clear();
     stream.drop(error);
     this.enforcement.drop(error, config, this.hasWaited || this.collectedHasWaited);
+    // Their acknowledgements may have failed too, so the owner has to decide again.
+    this.stalledAcks.clear();
+    parts.onInterrupted?.();
     this.config = config;
     this.unconfirmedFrom = never;
     this.nextBatch = undefined;

@@ -55,12 +55,14 @@ import { KeptBlocks } from './kept-block.ts';
 import { Loader } from './loader.ts';
 import { LostSubjects } from './lost-subjects.ts';
 import { Maintenance } from './maintenance.ts';
+import { MarkerOffers } from './marker-offers.ts';
 import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
 import { recordBytesMax, recordSize } from './record.ts';
 import { readAllTtls } from './recovery.ts';
 import { Remains } from './remains.ts';
 import { leaveDirectory } from './removal.ts';
+import { RemovalRetry } from './removal-retry.ts';
 import { Remover } from './remover.ts';
 import type { BlockEnd } from './restore-messages.ts';
 import { Searches } from './searches.ts';
@@ -103,6 +105,11 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   private readonly gone: GoneKeeper;
   private readonly lostSubjects: LostSubjects;
   private readonly maintenance: Maintenance;
+  private readonly markers: MarkerOffers = new MarkerOffers(
+    this,
+    (subject) => this.stream.countOf(subject) === 0,
+  );
+  private readonly retry: RemovalRetry;
   private enlisted = false;
   /** Work that `settled` and `close` wait for. */
   private readonly works = new Set<Promise<void>>();
@@ -167,6 +174,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       applied,
       stream,
       tail: this.tail,
+      onExpiring: (subject) => void this.markers.expiring.add(subject),
       onErasing: (...erasure) => this.remains.onErasing(...erasure),
     });
     this.gone = new GoneKeeper(core, stream);
@@ -209,7 +217,9 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     const later = (work: () => Promise<void>): void => this.later(work);
     const remains = new Remains({ core, staging, indexer, remover, maintenance, later });
     this.remains = remains;
+    this.retry = new RemovalRetry(core, () => this.changes.retry());
     this.changes = new StreamChanges(core.config, {
+      onInterrupted: () => this.retry.ask(),
       stream,
       removals: new BlockRemovals({
         core,
@@ -368,9 +378,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
   }
 
   collect(batch: CommitBatch): void {
-    this.enlisted = false;
     const { staging } = this;
     const { queue } = staging;
+    if (this.markers.beforeBatch()) queue.together = queue.tail;
+    this.enlisted = false;
     this.changes.onCollect();
     queue.collected = queue.cut(storeSizes.changesPerBatch);
     for (const { path, bytes } of this.keyFiles.splice(0)) batch.replace(path, bytes);
@@ -415,7 +426,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     }
     this.core.listener.onApplying?.(false);
     if (applier.limitedBytes > 0) this.readAhead();
-    if (applier.markersDue.size > 0) this.offerMarkers();
+    if (applier.markersDue.size > 0) this.markers.afterBatch(applier.markersDue);
     this.life.sweep();
     this.settleHead();
     if (this.tail.block.file.sealed) this.tail.roll(staging.lastRecord);
@@ -446,17 +457,6 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     });
   }
 
-  /** Asks for markers of subjects that are still without a message. */
-  private offerMarkers(): void {
-    const subjects = [...this.applier.markersDue];
-    this.applier.markersDue.clear();
-    for (const subject of subjects) {
-      if (this.stream.countOf(subject) === 0) {
-        this.core.listener.onMarkerDue(subject, 'MaxAge');
-      }
-    }
-  }
-
   onFailed(error: Error): void {
     const { core } = this;
     this.expiry.reset();
@@ -465,6 +465,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     core.openNote.onFailed();
     this.gone.onFailed();
     this.unfinished.onFailed();
+    this.markers.expiring.clear();
     this.staging.onDropped();
     this.changes.drop(error, core.config);
     core.listener.onFailed(error);
@@ -658,6 +659,8 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     let complete = false;
     core.isClosing = true;
     core.snapshots.close();
+    this.retry.stop();
+    this.changes.retryRollups();
     await runAll([
       async () => {
         // Applying a batch may have staged another tombstone.
@@ -698,6 +701,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     core.isClosing = true;
     core.closed = true;
     core.snapshots.close();
+    this.retry.stop();
     await this.maintenance.stop();
     this.staging.onDropped();
     this.changes.abandon(core.config);

@@ -40,6 +40,8 @@ export interface StagingParts {
   readonly tail: Tail;
   /** As `Remains.onErasing`. */
   onErasing(block: Block, sequence: number, isOverwritten: boolean): void;
+  /** A message expires that leaves a marker if it is the last of its subject. */
+  onExpiring(subject: string): void;
 }
 
 export class Staging {
@@ -193,6 +195,7 @@ export class Staging {
       return 'ok';
     }
     const marker = this.wantsMarker(reason, segment, at) ? removalFlags.leavesMarker : 0;
+    if (marker !== 0) this.parts.onExpiring(stream.found.subject);
     const isOverwritten = erase && this.eraseInPlace(segment, at, stream.found);
     if (erase && !isOverwritten) this.close(segment.block);
     this.removeFound(stream.found, reason, marker | (erase ? removalFlags.erases : 0));

@@ -143,12 +143,10 @@ export class ConsumerLife {
     else this.end();
   }
 
-  /** In a cluster, the deletion is a request that may get lost. */
+  /** The disk may refuse the deletion, and in a cluster it is a request that may get lost. */
   private end(): void {
-    if (this.consumer.isAssigned) {
-      this.arm(this.askAgainMs);
-      this.askAgainMs = nextBackoffMs(askAgainMs, this.askAgainMs);
-    }
+    this.arm(this.askAgainMs);
+    this.askAgainMs = nextBackoffMs(askAgainMs, this.askAgainMs);
     this.consumer.onUnused();
   }
 

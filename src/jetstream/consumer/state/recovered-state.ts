@@ -62,13 +62,13 @@ export function restoreState(state: DeliveryState, found: ConsumerState): void {
 export interface RecoveredFrom {
   /** The server starts, perhaps after a crash. */
   readonly restart: boolean;
-  /** Acknowledgements remove messages, and a crash may have kept the state from knowing: one that is gone was acknowledged. */
+  /** A crash may have kept the state from knowing that messages were removed, so one that is gone counts as acknowledged. */
   readonly removesAcked: boolean;
 }
 
 /**
  * Fits what was found to the stream. What was acknowledged is no longer pending: a crash may fall between the
- * removal of a message and the state that knows of it. Messages that were deleted otherwise stay pending until they
+ * removal of a message and the state that knows of it. Without a crash, messages that are gone stay pending until they
  * are due, as in nats-server. A state beyond the end of the stream, which lost its tail, goes back to it: false then.
  */
 export function recoveredStart(

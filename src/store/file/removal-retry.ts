@@ -1,0 +1,35 @@
+/** Decides when removals are tried again that the disk has interrupted. The pauses grow as long as it keeps failing. */
+import type { Timer } from '../../platform/clock.ts';
+import type { StoreCore } from './store-core.ts';
+
+const pauseMsMin = 1000;
+const pauseMsMax = 60_000;
+
+export class RemovalRetry {
+  private readonly core: StoreCore;
+  private readonly retry: () => void;
+  private timer: Timer | undefined = undefined;
+  private pauseMs = pauseMsMin;
+  private triedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(core: StoreCore, retry: () => void) {
+    this.core = core;
+    this.retry = retry;
+  }
+
+  ask(): void {
+    if (this.timer !== undefined || this.core.isClosing) return;
+    const { clock, timers } = this.core.parts;
+    const keepsFailing = clock.monotonicMs() - this.triedMs < pauseMsMax;
+    this.pauseMs = keepsFailing ? Math.min(2 * this.pauseMs, pauseMsMax) : pauseMsMin;
+    this.timer = timers.after(this.pauseMs, () => {
+      this.timer = undefined;
+      this.triedMs = clock.monotonicMs();
+      this.retry();
+    });
+  }
+
+  stop(): void {
+    this.timer?.clear();
+  }
+}

@@ -335,3 +335,13 @@ test('a source knows where it was, also when that could not be written at its en
       [3],
     );
   }));
+
+test('a crash after a deletion keeps the messages of a consumer that was in memory', () =>
+  new ApiWorld(7).run(async (world) => {
+    await makeInterestStream(world);
+    const config = { durable_name: 'M', ack_policy: 'explicit', mem_storage: true };
+    await world.ask('CONSUMER.CREATE.S.M', { stream_name: 'S', config });
+    assert.equal((await world.ask('CONSUMER.DELETE.S.A')).success, true);
+    await world.crash();
+    assert.equal((await world.ask('STREAM.INFO.S')).state?.messages, 5);
+  }));

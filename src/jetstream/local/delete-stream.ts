@@ -31,5 +31,7 @@ async function removeStream(stream: Stream): Promise<void> {
   }
   cleanUp();
   // The removal goes on when this sync fails, but must not be confirmed without it.
-  if (stream.config.storage === 'file') await disk.syncDirectory(dirname(directory));
+  const parent = dirname(directory);
+  if (stream.config.storage === 'file' && (await disk.stat(parent)) !== undefined)
+    await disk.syncDirectory(parent);
 }

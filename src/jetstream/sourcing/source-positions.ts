@@ -68,6 +68,11 @@ export class SourcePositions implements CommitParticipant {
     return `${account.storeParts(name).path}/sources.db`;
   }
 
+  /** Only `recover` and `close` take notes out of the journal, also those of sources that were removed before a crash. */
+  get hasNotes(): boolean {
+    return this.committer.takeNotes(this.path).length > 0;
+  }
+
   /** What is durable. */
   get(source: string): Position | undefined {
     return this.durable.get(source);

@@ -164,7 +164,7 @@ export class Sources implements StreamPart {
   /** Finds out where the sources were left. What the disk does not say now it is asked again. */
   async recover(): Promise<void> {
     const { config, account, name } = this.stream;
-    if ((config.sources ?? []).length === 0) return;
+    if ((config.sources ?? []).length === 0 && !this.positions.hasNotes) return;
     try {
       this.recovered ??= this.positions.recover();
       await this.recovered;

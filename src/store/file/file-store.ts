@@ -217,7 +217,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     const later = (work: () => Promise<void>): void => this.later(work);
     const remains = new Remains({ core, staging, indexer, remover, maintenance, later });
     this.remains = remains;
-    this.retry = new RemovalRetry(core, () => this.changes.retry());
+    this.retry = new RemovalRetry(core, () => {
+      this.changes.retry();
+      this.later(() => this.followTtls());
+    });
     this.changes = new StreamChanges(core.config, {
       onInterrupted: () => this.retry.ask(),
       stream,
@@ -628,6 +631,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     await this.changes.updateConfig(config, () => {
       this.gone.beforeConfig(before, config);
       const done = this.stream.act(() => {
+        if (config.allowMsgTtl && !this.core.config.allowMsgTtl) this.core.timed.lacksTtls = true;
         this.core.config = config;
         this.expiry.reset();
         change?.apply();
@@ -635,16 +639,20 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
       if (change !== undefined) this.staging.collectWith((batch) => change.collect(batch));
       return done;
     });
-    await this.gone.afterConfig(before, config);
-    if (config.allowMsgTtl && !before.allowMsgTtl) await this.followTtls();
+    await runAll([() => this.gone.afterConfig(before, config), () => this.followTtls()]);
   }
 
-  /** Messages whose TTL cannot be read now are kept. */
+  /** Messages whose TTL cannot be read now are kept until a later try. */
   private async followTtls(): Promise<void> {
     const { core } = this;
-    await readAllTtls(core, this.loader).catch((error: unknown) =>
-      core.listener.onLimitsStalled?.(core.parts.path, error as Error),
-    );
+    if (!core.timed.lacksTtls) return;
+    try {
+      await readAllTtls(core, this.loader);
+      core.timed.lacksTtls = false;
+    } catch (error) {
+      core.listener.onLimitsStalled?.(core.parts.path, error as Error);
+      this.retry.ask();
+    }
     core.changes++;
     core.listener.onCommitted();
   }

@@ -18,6 +18,8 @@ export class TimedMessages {
   readonly schedules = new Schedules();
   /** Any schedule was seen: removals and messages must be looked at. */
   scheduling = false;
+  /** The stream has begun to allow TTLs, and those of its older messages have not all been read. */
+  lacksTtls = false;
   private readonly time = { hi: 0, lo: 0 };
 
   /** `seconds` as in NewMsg.expiresSeconds, `hi` and `lo` the message's time. */

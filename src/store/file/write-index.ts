@@ -91,7 +91,9 @@ function sideFiles(core: StoreCore, keys: StoreKeys): [string, Buffer][] {
   const { config, timed } = core;
   const stamp = core.lastSequence + 1;
   const files: [string, Buffer][] = [];
-  if (config.allowMsgTtl) files.push([storeNames.ttls, encodeHashWheel(timed.wheel, stamp)]);
+  // Without the file, a start reads the TTLs from the messages.
+  if (config.allowMsgTtl && !timed.lacksTtls)
+    files.push([storeNames.ttls, encodeHashWheel(timed.wheel, stamp)]);
   if (config.allowMsgSchedules) {
     const plain = encodeSchedulesDb({ stamp, entries: timed.schedules.entries() });
     files.push([storeNames.schedules, sealSchedulesDb(plain, keys.meta, core.parts.random)]);

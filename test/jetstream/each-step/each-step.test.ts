@@ -9,6 +9,9 @@ const rowsOf = (how: string, where: string, names: string[]) =>
 
 /** Each of these guards a mechanism of its own, so they are always played. */
 const always = [
+  ...rowsOf('the server is stopped', 'in the files', [
+    'an idle consumer of an interest stream ends',
+  ]),
   ...rowsOf('the disk fails, and then the server is stopped', 'in the files', [
     'TTLs are turned on',
   ]),
@@ -43,6 +46,7 @@ for (const { what, how, where } of [
   ...sampleCombinations(axes, 1000),
 ]) {
   const play = { change: changes[what]!, fault: faults[how]!, begin: beginnings[where]! };
-  test(`${what} with the state ${where}, and at each step ${how}`, () =>
-    eachSeed(1, (seed) => playEachStep(play, seed)));
+  test(`${what} with the state ${where}, and at each step ${how}`, async () => {
+    await eachSeed(1, (seed) => playEachStep(play, seed));
+  });
 }

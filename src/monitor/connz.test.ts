@@ -5,7 +5,8 @@ import { plainUser } from '../auth/auth-user.ts';
 import { goJson } from '../base/go-json.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import { closedConnection } from '../connection/closed-connections.ts';
-import { buildConnz, connzOptions } from './connz.ts';
+import { buildConnz } from './connz.ts';
+import { connzOptions } from './document-options.ts';
 import { BadArgumentError, Query } from './query.ts';
 import { FakeContext } from './test-support/fake-context.ts';
 

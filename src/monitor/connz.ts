@@ -15,7 +15,7 @@ import { buildConnInfo, type ConnInfo } from './conn-info.ts';
 import { type SortOption, sortEntries, sortOption } from './connz-sort.ts';
 import type { MonitorContext } from './context.ts';
 import { pageOf, pageSlice } from './page.ts';
-import { BadArgumentError, type Query, type StateChoice } from './query.ts';
+import { BadArgumentError, type StateChoice } from './query.ts';
 import { timeText } from './time-text.ts';
 
 export interface ConnzOptions {
@@ -46,23 +46,6 @@ export interface Connz {
   limit: bigint;
   /** Null: no such account. */
   connections: JsonList | null;
-}
-
-/** Throws BadArgumentError. */
-export function connzOptions(query: Query): ConnzOptions {
-  return {
-    sort: query.text('sort'),
-    auth: query.bool('auth'),
-    ...query.subs(),
-    offset: query.int('offset'),
-    limit: query.int('limit'),
-    cid: query.uint('cid'),
-    state: query.state(),
-    user: query.text('user'),
-    account: query.text('acc'),
-    mqttClient: query.text('mqtt_client'),
-    filterSubject: '',
-  };
 }
 
 /** Throws BadArgumentError for a sort or filter that does not fit. */

@@ -6,14 +6,14 @@ import { goJson } from '../base/go-json.ts';
 import { jsonPieces } from '../base/json-pieces.ts';
 import { buildAccountz } from './accountz.ts';
 import { buildAccstatz } from './accstatz.ts';
+import { jszOptions, subszOptions } from './document-options.ts';
 import { buildGatewayz } from './gatewayz.ts';
 import { buildHealthz, healthzOptions } from './healthz.ts';
 import { buildJsz } from './jsz.ts';
-import { jszOptions } from './jsz-query.ts';
 import { buildLeafz } from './leafz.ts';
 import { Query } from './query.ts';
 import { buildRoutez } from './routez.ts';
-import { buildSubsz, subszOptions } from './subsz.ts';
+import { buildSubsz } from './subsz.ts';
 import { FakeContext } from './test-support/fake-context.ts';
 
 const printed = (document: unknown, indent = 0) => [...jsonPieces(document, indent)].join('');

@@ -13,20 +13,20 @@ import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { HttpAnswer } from '../transport/http/http-listener.ts';
 import { buildAccountz } from './accountz.ts';
 import { buildAccstatz } from './accstatz.ts';
-import { buildConnz, connzOptions } from './connz.ts';
+import { buildConnz } from './connz.ts';
 import type { MonitorContext } from './context.ts';
+import { connzOptions, jszOptions, subszOptions } from './document-options.ts';
 import { buildExpvarz } from './expvarz.ts';
 import { buildGatewayz } from './gatewayz.ts';
 import { buildHealthz, type Healthz, healthzOptions } from './healthz.ts';
 import { indexPage } from './index-page.ts';
 import { buildJsz } from './jsz.ts';
-import { jszOptions } from './jsz-query.ts';
 import { buildLeafz } from './leafz.ts';
 import { buildMetrics } from './metrics.ts';
 import { BadArgumentError, type Query } from './query.ts';
 import { buildRoutez } from './routez.ts';
 import { buildStacksz } from './stacksz.ts';
-import { buildSubsz, subszOptions } from './subsz.ts';
+import { buildSubsz } from './subsz.ts';
 import { buildVarz } from './varz.ts';
 
 /** `count` adds the request to http_req_stats. */

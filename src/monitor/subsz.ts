@@ -9,7 +9,7 @@ import type { Subscription } from '../subject/subscription.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
 import type { MonitorContext } from './context.ts';
 import { pageOf, pageSlice } from './page.ts';
-import { BadArgumentError, type Query } from './query.ts';
+import { BadArgumentError } from './query.ts';
 import { buildSubDetail, type SubDetail } from './sub-detail.ts';
 import { buildSublistTotals, type SublistTotals } from './sublist-totals.ts';
 import { timeText } from './time-text.ts';
@@ -30,17 +30,6 @@ export interface Subsz extends SublistTotals {
   offset: bigint;
   limit: bigint;
   subscriptions_list: JsonList | undefined;
-}
-
-/** Throws BadArgumentError. */
-export function subszOptions(query: Query): SubszOptions {
-  return {
-    subs: query.bool('subs'),
-    offset: query.int('offset'),
-    limit: query.int('limit'),
-    test: query.latin1('test'),
-    account: query.text('acc'),
-  };
 }
 
 /** Throws BadArgumentError when `test` is no literal subject. */

@@ -102,7 +102,7 @@ export const storeFiles = {
   correction: { folder: 'stream', names: ['correction.tnatsd'], holds: 'removals that are due after a catch-up', format: 'binary', hasChecksum: true,
     effect: 'The replica may keep removed messages, and is then corrected by the other two.' },
   'repair marks': { folder: 'stream', names: ['damaged.tnatsd', 'outvoted.tnatsd'], holds: 'that the replica is to be repaired', format: 'mark', hasChecksum: false,
-    effect: 'Only its presence counts. Without it, the replica serves until a comparison finds the difference.' },
+    effect: 'Its text only decides whether the replica is reported as damaged or as different. Without it, the replica serves until a comparison finds the difference.' },
   'unreadable blocks': { folder: 'stream', names: ['unreadable.tnatsd'], holds: 'the blocks that the replica could not read', format: 'text', hasChecksum: false,
     effect: 'If such a block is removed too, the replica may serve until a comparison finds the difference.' },
   'loss mark': { folder: 'stream', names: ['lost.tnatsd'], holds: 'that a stream with one replica has lost messages', format: 'mark', hasChecksum: false,

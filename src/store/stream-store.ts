@@ -183,7 +183,7 @@ export interface PurgeRequest {
   readonly keep: number;
   /** It is part of a message, whose acknowledgement waits for it however long it takes. */
   readonly isRollup?: boolean;
-  /** Called if the store begins to lag (`isLagging`) before the purge has ended. */
+  /** Called if the store lags (`isLagging`) before the purge has ended. The store then completes it in spite of disk errors. */
   readonly onLagging?: () => void;
 }
 
@@ -269,6 +269,8 @@ export interface StreamStore {
   readonly unconfirmedFrom: number;
   /** Resolves once everything staged so far is durable and applied; rejects when it failed. */
   settled(): Promise<void>;
+  /** The same, but a store that lags does not wait for its removals. */
+  confirmed(): Promise<void>;
 
   // ---- reading, applied state ----
 

@@ -4,8 +4,9 @@ import { type TestContext, test } from 'node:test';
 import { ChangeLine } from '../../src/store/changes/change-line.ts';
 import { withSizes } from '../../src/store/test-support/shrink-sizes.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
+import { streamReplicaOf } from './harness/replica-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
-import { patchesOf } from './healing-steps.ts';
+import { patchesOf, streamOn } from './healing-steps.ts';
 
 const sizes = { removalsPerPiece: 10, blockBytes: 5000, indexedBytesMin: 1, cutMsgsMin: 20 };
 
@@ -101,3 +102,27 @@ for (const replicas of [1, 3]) {
       );
     }));
 }
+
+for (const [name, { api, body }] of Object.entries(changes)) {
+  test(`messages that expire right behind ${name} hold up no publisher`, (t) =>
+    withSizes(sizes, async () => {
+      const { cluster, client, config } = await filled({ num_replicas: 3, allow_msg_ttl: true });
+      slowDown(t, cluster);
+      for (let n = 0; n < 60; n++) {
+        if (n === 30) client.publish(`$JS.API.STREAM.${api}.S`, body(config), {}, 'unheard');
+        await client.store('S.short', 'x', { headers: { 'Nats-TTL': '1s' }, timeoutMs: 500 });
+        await cluster.sleep(50);
+      }
+      assert.ok(streamOn(await cluster.leaderOf('S')).store.isLagging);
+    }));
+}
+
+test('a purge that waits behind a long change does not report success after a failover', (t) =>
+  withSizes(sizes, async () => {
+    const { cluster, client, config } = await filled({ num_replicas: 3 });
+    const { group } = streamReplicaOf(streamOn(await cluster.leaderOf('S')));
+    slowDown(t, cluster);
+    await client.api('STREAM.UPDATE.S', { ...config, max_msgs_per_subject: 5 });
+    cluster.time.after(500, () => void group.stepDown());
+    await assert.rejects(client.api('STREAM.PURGE.S', {}, { timeoutMs: 20_000 }));
+  }));

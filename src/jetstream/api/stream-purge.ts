@@ -20,6 +20,7 @@ export const streamPurge: ApiHandler = {
     const keep = Number(asked.keep ?? 0n);
     if (below > 0 && keep > 0) throw apiError('JSBadRequest');
     const stream = call.stream(call.token(2));
+    if (stream.store.isLagging) await afterLongChanges(stream);
     const { sealed, deny_purge: denied } = stream.config;
     if (sealed) throw apiError('JSStreamSealed');
     if (denied) throw apiError('JSStreamPurgeFailed', 'stream purge not permitted');
@@ -28,7 +29,6 @@ export const streamPurge: ApiHandler = {
     if (filter === '' && below > Number.MAX_SAFE_INTEGER) {
       throw apiError('JSStreamPurgeFailed', 'sequence is too large');
     }
-    if (stream.store.isLagging) await afterLongChanges(stream);
     const purged = await stream.purge({ filter, below, keep });
     const whole = (filter === '' || filter === '>') && below === 0 && keep === 0;
     if (whole) stream.onEmptied();

@@ -64,7 +64,7 @@ export class SourceInflow implements Inflow {
   }
 
   private confirm(then: () => void): void {
-    this.stream.store.settled().then(
+    this.stream.store.confirmed().then(
       () => {
         if (this.open) then();
       },

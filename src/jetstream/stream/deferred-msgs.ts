@@ -85,7 +85,7 @@ export class DeferredMsgs {
         return undefined;
       }
       const { sequence, filter } = error;
-      if (filter !== '') return store.settled().then(() => store.warmLast(filter));
+      if (filter !== '') return findLast(store, filter);
       return sequence === 0 ? store.settled() : store.warm(sequence);
     }
     return undefined;
@@ -133,4 +133,11 @@ export class DeferredMsgs {
 
 function sizeOf({ subject, reply, header, payload }: DeferredMsg): number {
   return subject.length + reply.length + (header?.length ?? 0) + payload.length;
+}
+
+/** It waits for a long change only if that may remove the last match. */
+async function findLast(store: StreamStore, filter: string): Promise<void> {
+  await store.confirmed();
+  await store.warmLast(filter);
+  if (store.isLagging && store.stagedMatch(filter) === undefined) await store.settled();
 }

@@ -6,6 +6,7 @@
  */
 
 import { startWait } from '../../platform/waits.ts';
+import { LeadershipLost } from '../errors/leadership-lost.ts';
 import type { StreamContext } from './stream-context.ts';
 
 /** Longer than a healthy disk needs for two commit batches, and shorter than clients wait for a response. */
@@ -20,14 +21,18 @@ export function settledSoon({
   const wait = startWait<void>(account.host.timers, waitMaxMs, () => {});
   const done = (): void => wait.end();
   // Messages that the disk refused are dropped, and their publishers were told.
-  store.settled().then(done, done);
+  store.confirmed().then(done, done);
   return wait.result;
 }
 
-/** The log of a replicated stream waits at a change that comes behind a long one. So such a change is proposed after it. */
-export async function afterLongChanges({
-  store,
-  replica,
-}: Pick<StreamContext, 'store' | 'replica'>): Promise<void> {
-  if (replica !== undefined) while (store.isLagging) await store.settled();
+/**
+ * The log of a replicated stream waits at a change that comes behind a long one, so such a change is proposed after it. Rejects
+ * with LeadershipLost.
+ */
+export async function afterLongChanges(
+  stream: Pick<StreamContext, 'store' | 'replica' | 'leads'>,
+): Promise<void> {
+  if (stream.replica === undefined) return;
+  while (stream.store.isLagging) await stream.store.settled();
+  if (!stream.leads) throw new LeadershipLost();
 }

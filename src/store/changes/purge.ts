@@ -31,7 +31,7 @@ export interface PurgeHost {
   /** As `Removals.cutFront`. */
   cutFront(goal: FrontGoal): Steps<number>;
   /** Stages the removal of the message that was found. Returns what to wait for before the next one, if anything. */
-  removeFound(): Promise<unknown> | undefined;
+  removeFound(set: FilterSet): Promise<unknown> | undefined;
 }
 
 export class Purge {
@@ -121,7 +121,7 @@ export class Purge {
         this.purged++;
         this.left--;
       }
-      const waiting = result === 'ok' ? host.removeFound() : stream.applied.load();
+      const waiting = result === 'ok' ? host.removeFound(set) : stream.applied.load();
       if (waiting !== undefined) yield waiting;
     }
   }

@@ -74,7 +74,7 @@ export interface Removals {
    * that must stay after all, with the later ones.
    */
   cutFront?(goal: FrontGoal, reason: RemovalReason, firstKept: () => number): Steps<number>;
-  /** Called after each message that a purge removes by itself. Returns what to wait for if the disk is full. */
+  /** Called after each message that a purge with a filter removes. Returns what to wait for if the disk is full. */
   afterPurged?(): Promise<void> | undefined;
   /** Raises the last sequence. */
   skip(through: number): void;

@@ -19,6 +19,7 @@ import type { PurgeRequest, RemovalReason, StoreConfig, StoreRefusal } from '../
 import { ChangeLine, type Steps } from './change-line.ts';
 import { Enforcement } from './enforcement.ts';
 import { hasLimits, Limits } from './limits.ts';
+import { OwedPurges } from './owed-purges.ts';
 import { Purge, type PurgeHost, type PurgeScope } from './purge.ts';
 import { scanOf } from './scan.ts';
 import { reasonOf, stagedKinds } from './staged-queue.ts';
@@ -52,6 +53,13 @@ export interface UnfinishedNow {
   readonly added: readonly Purge[];
 }
 
+interface PurgeRules {
+  /** If it is owed (owed-purges.ts): the sequence that must be stored for that. */
+  readonly cause: number | undefined;
+  /** As in Change. */
+  readonly onOverdue?: () => void;
+}
+
 const never = Number.POSITIVE_INFINITY;
 const ignore = (): void => {};
 
@@ -74,11 +82,8 @@ export class StreamChanges {
   private collectedAdded: Purge[] = [];
   /** Callers that wait for the line. They are notified if a delete fails. */
   private readonly waiters = new Set<(error: Error) => void>();
-  /** Rollups that wait in the line, and those that a failed commit has dropped although their messages are stored. */
-  private readonly rollups = new Set<PurgeScope>();
-  private droppedRollups: PurgeScope[] = [];
-  /** Rollups, and removals of acknowledged messages, for which a read has failed. They wait for `retry`. */
-  private stalledRollups: Purge[] = [];
+  private readonly owed = new OwedPurges();
+  /** Removals of acknowledged messages for which a read has failed. They wait for `retry`. */
   private readonly stalledAcks = new Set<number>();
   /** `unconfirmedFrom` after the batch that is under way. */
   private collectedHeldFrom = never;
@@ -126,7 +131,8 @@ export class StreamChanges {
       stream,
       turns,
       tailSequence,
-      removeFound: () => this.take('purge') ?? parts.removals.afterPurged?.(),
+      removeFound: (set) =>
+        this.take('purge') ?? (set.all ? undefined : parts.removals.afterPurged?.()),
       cutFront: (goal) => this.cutFront(goal, 'purge'),
     };
   }
@@ -245,14 +251,19 @@ export class StreamChanges {
   // ---- purges ----
 
   /** As `StreamStore.purge`. */
-  purge({ filter, below, keep, isRollup, onLagging = ignore }: PurgeRequest): Promise<number> {
+  purge({ filter, below, keep, isRollup, onLagging }: PurgeRequest): Promise<number> {
     const { removals, filterSets, tailSequence } = this.parts;
     const through = tailSequence();
     const end = below > 0 && keep === 0 ? Math.min(below, through + 1) : through + 1;
     const isWhole = filterSets.ofOne(filter).all && keep === 0 && end > through;
+    // A rollup of everything is asked for before its message is staged.
+    const rules: PurgeRules =
+      isRollup === true
+        ? { cause: isWhole ? through + 1 : through }
+        : { cause: onLagging && 0, onOverdue: onLagging ?? ignore };
     const purged =
       (isWhole ? this.purgeAll() : undefined) ??
-      this.purgeSome({ filter, through, end, keep }, isRollup === true ? undefined : onLagging);
+      this.purgeSome({ filter, through, end, keep }, rules);
     if (!isWhole || below <= through + 1) return purged;
     removals.skip(below - 1);
     return Promise.all([purged, this.committed()]).then(([count]) => count);
@@ -266,42 +277,42 @@ export class StreamChanges {
     return purged;
   }
 
-  private purgeSome(scope: PurgeScope, onOverdue?: () => void): Promise<number> {
+  private purgeSome(scope: PurgeScope, rules: PurgeRules): Promise<number> {
     return new Promise((resolve, reject) => {
       const onEnd = (purged: number): void =>
         void this.committed().then(() => resolve(purged), reject);
-      this.addPurge(scope, onEnd, reject, onOverdue);
+      this.addPurge(scope, rules, onEnd, reject);
     });
   }
 
-  /** Without `onOverdue` it is a rollup. */
   private addPurge(
     scope: PurgeScope,
-    onEnd: (purged: number) => void,
-    onFailed: (error: Error) => void,
-    onOverdue?: () => void,
+    { cause, onOverdue }: PurgeRules,
+    onEnd: (purged: number) => void = ignore,
+    onFailed: (error: Error) => void = ignore,
   ): void {
     const purge = new Purge(scope, this.parts.filterSets.ofOne(scope.filter), this.purgeHost);
     this.purges.add(purge);
     this.added.push(purge);
+    // A new rollup that ends at once needs no record, because it is in the same batch as its message.
+    if (cause !== undefined && onOverdue !== undefined) this.owed.add(purge, cause);
     this.line.add({
       onOverdue,
       steps: this.runPurge(purge, onEnd),
       onFailed: (error) => {
         this.purges.delete(purge);
-        if (this.rollups.delete(scope)) this.stalledRollups.push(purge);
+        this.owed.onFailed(purge);
         this.parts.onInterrupted?.();
         onFailed(error);
       },
     });
-    if (onOverdue === undefined && this.purges.has(purge)) this.rollups.add(scope);
+    if (cause !== undefined && this.purges.has(purge)) this.owed.add(purge, cause);
   }
 
   private *runPurge(purge: Purge, onEnd: (purged: number) => void): Steps {
     yield* purge.run();
     this.purges.delete(purge);
-    if (this.rollups.has(purge.scope))
-      this.committed().then(() => this.rollups.delete(purge.scope), ignore);
+    if (this.owed.has(purge)) this.committed().then(() => this.owed.remove(purge), ignore);
     onEnd(purge.purged);
   }
 
@@ -309,8 +320,8 @@ export class StreamChanges {
   rollUp(subject: string): Promise<unknown> {
     const through = this.parts.tailSequence();
     const scope = { filter: subject, through, end: through, keep: 0 };
-    if (!this.line.isIdle) return this.purgeSome(scope);
-    this.addPurge(scope, ignore, (error) => {
+    if (!this.line.isIdle) return this.purgeSome(scope, { cause: through });
+    this.addPurge(scope, { cause: through }, ignore, (error) => {
       for (const reject of this.waiters) reject(error);
     });
     return this.line.isIdle ? this.committed() : this.settled();
@@ -358,6 +369,11 @@ export class StreamChanges {
     });
   }
 
+  /** As in StreamStore. */
+  confirmed(): Promise<void> {
+    return this.isLagging ? this.committed() : this.settled();
+  }
+
   private *whenReached(resolve: () => void, reject: (error: Error) => void): Steps {
     this.waiters.delete(reject);
     this.committed().then(resolve, reject);
@@ -367,7 +383,7 @@ export class StreamChanges {
   /** A batch is about to take what is staged. */
   onCollect(): void {
     const { line, stream } = this;
-    if (this.droppedRollups.length > 0) this.repeatRollups();
+    if (this.owed.dropped.length > 0) this.repeat(this.owed.dropped);
     this.nextBatch = undefined;
     this.collectedHeldFrom = this.enforcement.firstWaiting + this.enforcement.excused;
     // `unfinished` describes the end of the queue, so the batch has to take all of it.
@@ -382,31 +398,29 @@ export class StreamChanges {
 
   /** Takes up the removals that the disk has interrupted after their cause was committed, and perhaps confirmed. */
   retry(): void {
-    this.retryRollups();
+    this.retryPurges();
     for (const sequence of this.stalledAcks) this.remove(sequence, 'ack', false);
     this.stalledAcks.clear();
     this.enforcement.retry();
   }
 
   /** A store that closes calls this, because a start finds the other removals by itself. */
-  retryRollups(): void {
-    for (const { scope } of this.stalledRollups.splice(0)) this.droppedRollups.push(scope);
-    this.repeatRollups();
+  retryPurges(): void {
+    this.repeat(this.owed.dropped);
+    this.repeat(this.owed.stalled);
   }
 
-  private repeatRollups(): void {
-    for (const scope of this.droppedRollups.splice(0)) {
-      this.rollups.add(scope);
-      this.addPurge(scope, ignore, ignore);
-    }
+  private repeat(purges: Purge[]): void {
+    for (const purge of purges.splice(0))
+      this.addPurge(purge.scope, { cause: this.owed.remove(purge), onOverdue: ignore });
   }
 
   /** Call it after `onCollect`. Undefined: there is nothing that a start would have to complete. */
   unfinished(): UnfinishedNow | undefined {
-    const { stalledRollups } = this;
-    if (this.enforcement.waiting + this.purges.size + stalledRollups.length === 0) return undefined;
-    // Stalled rollups do not end in their order, so each batch names all purges while there are any.
-    const all = stalledRollups.length > 0 ? [...stalledRollups, ...this.purges] : undefined;
+    const { stalled } = this.owed;
+    if (this.enforcement.waiting + this.purges.size + stalled.length === 0) return undefined;
+    // Stalled purges do not end in their order, so each batch names all purges while there are any.
+    const all = stalled.length > 0 ? [...stalled, ...this.purges] : undefined;
     return {
       limitedThrough: Math.min(this.enforcement.firstWaiting - 1, this.parts.tailSequence()),
       purges: all === undefined ? this.purges : new Set(all),
@@ -428,13 +442,9 @@ export class StreamChanges {
       const reason = reasonOf(queue.reasons[at]!);
       parts.removals.onNotRemoved(queue.sequences[at]!, reason);
     }
-    for (const { scope } of this.stalledRollups.splice(0)) this.rollups.add(scope);
-    for (const scope of this.rollups) {
-      if (scope.through <= stream.applied.lastSequence) this.droppedRollups.push(scope);
-    }
-    this.rollups.clear();
     stream.drop(error);
     this.enforcement.drop(error, config, this.hasWaited || this.collectedHasWaited);
+    this.owed.onDropped(stream.applied.lastSequence);
     // Their acknowledgements may have failed too, so the owner has to decide again.
     this.stalledAcks.clear();
     parts.onInterrupted?.();
@@ -446,7 +456,7 @@ export class StreamChanges {
   /** The store is removed. */
   abandon(config: StoreConfig): void {
     this.drop(new Error('the store was removed'), config);
-    this.droppedRollups = [];
+    this.owed.dropped = [];
   }
 
   // ---- after a start ----
@@ -465,7 +475,7 @@ export class StreamChanges {
       if (isLimited) enforcement.resume(unfinished?.limitedThrough);
       for (const scope of unfinished?.purges ?? []) {
         limitThrough(scope.through);
-        this.addPurge(scope, ignore, ignore, ignore);
+        this.addPurge(scope, { cause: 0, onOverdue: ignore });
       }
       limitThrough(this.parts.tailSequence());
     });

@@ -529,6 +529,10 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     if (this.works.size > 0) await Promise.all(this.works);
   }
 
+  confirmed(): Promise<void> {
+    return this.isLagging ? this.changes.confirmed() : this.settled();
+  }
+
   // ---- reading ----
 
   state(): StoreState {
@@ -668,7 +672,7 @@ export class FileStreamStore implements StreamStore, CommitParticipant {
     core.isClosing = true;
     core.snapshots.close();
     this.retry.stop();
-    this.changes.retryRollups();
+    this.changes.retryPurges();
     await runAll([
       async () => {
         // Applying a batch may have staged another tombstone.

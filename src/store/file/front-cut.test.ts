@@ -104,3 +104,29 @@ test('a lowered limit for each subject is one pass, and later messages search fo
     store.stage(msg('d.500.state', 'new'));
     assert.equal(store.isEnforcing, false);
   }));
+
+test("a purge of a replica's log is completed after read errors, also across a clean shutdown", () =>
+  World.run({}, async (world) => {
+    const { disk } = world.platform;
+    await world.sleep(20_000);
+    disk.fail('read', 'EIO', { path: '/msgs/10.', times: 1e9 });
+    await assert.rejects(
+      world.store.purge({ filter: 'd.*.state', below: 9001, keep: 0, onLagging: () => {} }),
+    );
+    await world.restart('stop', () => disk.clearFaults());
+    await assertBeginsAt(world, 9001);
+  }));
+
+test('a rollup of everything removes nothing if its message was not stored', () =>
+  World.run({}, async (world) => {
+    const { store } = world;
+    await world.sleep(20_000);
+    world.platform.disk.costMs.read = 100;
+    store.stageRemove(5, 'delete', true);
+    const rollup = store.purge({ filter: '', below: 0, keep: 0, isRollup: true });
+    store.stage(msg('sum', 'x'));
+    world.platform.disk.fail('write', 'EIO', { path: '.journal' });
+    await assert.rejects(rollup);
+    await world.sleep(20_000);
+    assert.equal(store.state().msgs, total);
+  }));

@@ -257,6 +257,10 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     return this.changes.settled();
   }
 
+  confirmed(): Promise<void> {
+    return this.changes.confirmed();
+  }
+
   /** Used by expiry. */
   isRemoving(sequence: number): boolean {
     return this.changes.isRemoving(sequence);

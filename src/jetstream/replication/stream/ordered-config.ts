@@ -59,7 +59,9 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
    */
   get expiresByClock(): boolean {
     const { group, stream, store } = this.parts;
-    if (group.leads) return store.proposals !== undefined;
+    // An expiry behind a change that turns out to be long would hold up the log until its end.
+    if (group.leads)
+      return store.proposals !== undefined && store.purges.size === 0 && this.change === undefined;
     const currentMs = stream.host.clock.monotonicMs() - group.currentSinceMs;
     const isSettled = group.isCurrent && currentMs >= settledMs;
     return isSettled && !this.isLeaderOrdering;
@@ -75,6 +77,8 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
   async follow(): Promise<void> {
     const { group, store } = this.parts;
     if (this.assigned === undefined) this.followLater();
+    if (store.purges.size > 0 && this.differs(this.assigned))
+      await Promise.allSettled(store.purges);
     while (group.leads) {
       const { assigned } = this;
       const isDue = this.differs(assigned) || (this.isPositionDue && assigned !== undefined);

@@ -36,6 +36,7 @@ export async function replayStreamLog(
   try {
     await Promise.all([replay.config.open(), replay.applier.correction.open()]);
     await log.replay(replay, stream.host.scheduler);
+    await replay.applier.completed();
     await replay.config.files.finished;
     stream.sources.positions.writeFile();
     await committer.pass();

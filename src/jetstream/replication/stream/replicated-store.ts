@@ -41,6 +41,8 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
   readonly expiry = new LoggedExpiry();
   /** The local store is being exchanged. Never rejects. */
   exchanging: Promise<void> | undefined;
+  /** The purges that this member has proposed, and that have not ended. */
+  readonly purges = new Set<Promise<number>>();
 
   constructor(stream: Stream) {
     super(stream.store);
@@ -138,7 +140,17 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
   }
 
   purge(request: PurgeRequest): Promise<number> {
-    return this.proposals?.purge(request) ?? Promise.resolve(0);
+    if (this.proposals === undefined) return Promise.resolve(0);
+    const purged = this.proposals.purge(request);
+    const onEnd = (): void => void this.purges.delete(purged);
+    this.purges.add(purged);
+    purged.then(onEnd, onEnd);
+    return purged;
+  }
+
+  async confirmed(): Promise<void> {
+    await this.proposals?.settled();
+    await this.local.confirmed();
   }
 
   async settled(): Promise<void> {

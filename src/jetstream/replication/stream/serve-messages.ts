@@ -75,7 +75,9 @@ export class MessageServer {
     }
   }
 
-  private sendCorrection(to: string): Promise<void> {
+  private async sendCorrection(to: string): Promise<void> {
+    // The state needs a settled store, and the log must not stand still while that takes long.
+    while (this.stream.store.isLagging) await this.stream.store.settled();
     return this.group.queue.pause(async () => {
       const state = await this.stream.replica?.encodeSettledState();
       if (state !== undefined) this.system.publish(to, encodeCorrection(this.group.applied, state));

@@ -351,6 +351,12 @@ export class StreamApplier {
     return this.host.stream.purge(request, this.local);
   }
 
+  /** Resolves when the store has completed all that counts as applied. The log must be kept until then. */
+  async completed(): Promise<void> {
+    await this.local.settled();
+    if (this.lateError !== undefined) throw this.lateError;
+  }
+
   // ---- snapshots ----
 
   async encodeState(): Promise<Buffer | undefined> {

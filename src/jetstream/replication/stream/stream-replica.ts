@@ -164,6 +164,7 @@ export class StreamReplica implements Replica, StateMachine {
    */
   private async stopServingAlone(): Promise<void> {
     const { stream, store, committer } = this;
+    while (store.local.isLagging) await store.local.settled().catch(() => {});
     const wasServing = stream.leads;
     stream.setLeads(false);
     if (wasServing) await committer.settled().catch(() => {});
@@ -529,6 +530,7 @@ export class StreamReplica implements Replica, StateMachine {
   async leave(): Promise<FormerLog> {
     const { stream, store, group } = this;
     await this.end(false);
+    await this.applier.completed();
     stream.sources.positions.writeFile();
     await this.committer.pass();
     stream.remove(this.part);

@@ -128,12 +128,14 @@ test('on a full disk consumers and streams are changed, purged and removed, whic
   await full.ask('PURGED', 'x'.repeat(900_000));
   await full.sleep(1000);
   const { stored } = await full.fill('LARGE');
+  const erasure = await full.ask('$JS.API.STREAM.MSG.DELETE.LARGE', '{"seq":2}');
+  assert.match(erasure, /the message is deleted, but its content is still on disk.*ENOSPC/);
   const done = /"success":true|"did_create":false|"config":/;
   const config = JSON.stringify({ name: 'SMALL', subjects: ['SMALL'], max_msgs: 5 });
   for (const [subject, payload] of [
     ['$JS.API.STREAM.UPDATE.SMALL', config],
     ['$JS.API.CONSUMER.DELETE.SMALL.c', ''],
-    ['$JS.API.STREAM.MSG.DELETE.LARGE', '{"seq":1}'],
+    ['$JS.API.STREAM.MSG.DELETE.LARGE', '{"seq":1,"no_erase":true}'],
     ['$JS.API.STREAM.PURGE.PURGED', ''],
     ['$JS.API.STREAM.DELETE.LARGE', ''],
   ] as const) {

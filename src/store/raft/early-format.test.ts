@@ -15,7 +15,7 @@ function fileOf(neededFrom: number, ...numbers: number[]): Buffer {
 }
 
 function decoded(...files: (Buffer | undefined)[]): [string, boolean] {
-  const { entries, isComplete } = decodeEarlyFiles('run', files);
+  const { entries, isComplete } = decodeEarlyFiles('run', files, true);
   return [(entries.get(1) ?? []).join(''), isComplete];
 }
 
@@ -27,8 +27,11 @@ test('frames behind a gap are used only if the journal has what is missing', () 
   assert.deepEqual(decoded(fileOf(2, 4), fileOf(2, 2, 3)), ['423', true]);
 });
 
-test('a frame of version 0.7.0 has no place, and is used', () => {
+test('a frame of version 0.7.0 has no place, and is used only in the same boot', () => {
   const content = Buffer.from('09000000010000000100000078', 'hex');
   const frame = withHash(HighwayKey.from('tnatsd early log 1 run'), [content]);
-  assert.deepEqual(decoded(Buffer.concat([...frame, builder.end]), builder.end), ['x', true]);
+  const files = [Buffer.concat([...frame, builder.end]), builder.end];
+  assert.deepEqual(decoded(...files), ['x', true]);
+  assert.equal(decodeEarlyFiles('run', files, false).entries.size, 0);
+  assert.equal(decodeEarlyFiles('run', [fileOf(0, 0), builder.end], false).entries.size, 1);
 });

@@ -9,7 +9,7 @@
  *     place:  u48 number of this frame · u48 number of the oldest frame that the journal may lack
  *
  * A power failure can keep later frames and lose earlier ones. The frames behind such a gap are not used, because they could put a
- * consumer ahead of its stream. Version 0.7.0 neither writes nor reads places.
+ * consumer ahead of its stream. Version 0.7.0 neither writes nor reads places, so its frames are used only in the same boot.
  *
  * The key of the checksum names one run of a server. A frame overwrites the empty frame before it, so a file that does not
  * end with one was damaged, or its process was killed in the middle of a write.
@@ -109,11 +109,12 @@ export interface EarlyEntries {
 export function decodeEarlyFiles(
   run: string,
   files: readonly (Buffer | undefined)[],
+  isSameBoot: boolean,
 ): EarlyEntries {
   const key = keyOf(run);
   const frames: Buffer[] = [];
   const areWhole = files.map((file) => file !== undefined && readFrames(key, file, frames));
-  const usable = beforeGap(frames);
+  const usable = beforeGap(frames, isSameBoot);
   const entries = new Map<number, Buffer[]>();
   for (const frame of usable) readRecords(frame, entries);
   return { entries, isComplete: areWhole.every(Boolean) && usable.length === frames.length };
@@ -122,8 +123,8 @@ export function decodeEarlyFiles(
 const hasPlace = (frame: Buffer): boolean => frame.readUInt32LE(lengthBytes) === 0;
 const numberOf = (frame: Buffer): number => frame.readUIntLE(placeAt, numberBytes);
 
-function beforeGap(frames: readonly Buffer[]): readonly Buffer[] {
-  if (!frames.every(hasPlace)) return frames;
+function beforeGap(frames: readonly Buffer[], isSameBoot: boolean): readonly Buffer[] {
+  if (!frames.every(hasPlace)) return isSameBoot ? frames : [];
   const numbers = new Set(frames.map(numberOf));
   let next = 0;
   for (const frame of frames)

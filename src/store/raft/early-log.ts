@@ -64,7 +64,7 @@ export class EarlyLog {
   /** The disk operation under way on this file. It never rejects. */
   private underWay: Promise<void> | undefined;
   private eras = 0;
-  /** The numbers of the next frame, of the first in the current file, and of the oldest that the journal may lack. */
+  /** The numbers of the next frame, of the first in the current file, and of the oldest that the files say is needed. */
   private nextFrame = 0;
   private firstFrame = 0;
   private neededFrame = 0;
@@ -176,14 +176,17 @@ export class EarlyLog {
   /** Returns undefined if the write has already ended. It never rejects. */
   private write(log: OpenLog): Promise<void> | undefined {
     const { writes } = this.parts;
-    // An earlier frame has said that the other file is not needed, so a kill while it is written over leaves no gap.
-    if (log.current.end >= earlyLimits.bytesMin && this.neededFrame === this.firstFrame) {
+    // A kill while the other file is written over must leave no gap before entries that the journal lacks. So a written
+    // frame has said that it is not needed, or the journal has both files. A full file has no room for such a frame.
+    const isOtherFree =
+      this.neededFrame === this.firstFrame || log.current.needs <= writes.storedCount;
+    if (log.current.end >= earlyLimits.bytesMin && isOtherFree) {
       [log.current, log.other] = [log.other, log.current];
       log.current.end = 0;
       this.firstFrame = this.nextFrame;
     }
-    if (log.other.needs <= writes.storedCount) this.neededFrame = this.firstFrame;
-    const bytes = log.frames.take(this.nextFrame, this.neededFrame);
+    const neededFrame = log.other.needs <= writes.storedCount ? this.firstFrame : this.neededFrame;
+    const bytes = log.frames.take(this.nextFrame, neededFrame);
     const file = log.current;
     const position = file.end;
     if (position >= earlyLimits.bytesBeforeSync) writes.hurry();
@@ -192,6 +195,7 @@ export class EarlyLog {
       if (isWritten) {
         file.end = position + bytes.length - endBytes;
         this.nextFrame++;
+        this.neededFrame = neededFrame;
       } else this.blockedUntil = writes.addedCount;
     };
     if (!isFull) file.needs = writes.addedCount;

@@ -60,7 +60,9 @@ async function recoverGroups(
     const { early } = await readMarks(disk, `${folder}/${name}`);
     const era = early === undefined ? undefined : decodeEra(early);
     if (era === undefined) continue;
-    const { entries, isComplete } = byRun.get(era.run) ?? decodeEarlyFiles(era.run, files);
+    const isSameBoot = era.boot === boot;
+    const { entries, isComplete } =
+      byRun.get(era.run) ?? decodeEarlyFiles(era.run, files, isSameBoot);
     byRun.set(era.run, { entries, isComplete });
     const group = await openGroupFiles(store, { name, inMemory: false, writes });
     if (group.found.isDamaged) {
@@ -71,8 +73,7 @@ async function recoverGroups(
     const plain = era.isSealed ? unsealAll(group.files, own) : own;
     if (plain === undefined) continue;
     appendMissing(group.files, group.found, plain);
-    if (isComplete && era.boot === boot)
-      group.files.saveMarks({ isJoining: false, isInDoubt: false });
+    if (isComplete && isSameBoot) group.files.saveMarks({ isJoining: false, isInDoubt: false });
   }
 }
 

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { buildHealthz, healthzOptions } from '../../src/monitor/healthz.ts';
 import { Query } from '../../src/monitor/query.ts';
+import { Confirmations } from '../../src/monitor/stop/confirmations.ts';
+import { PeerInquiry } from '../../src/monitor/stop/peer-inquiry.ts';
 import { StopCheck } from '../../src/monitor/stop/stop-check.ts';
 import { findingsOf } from '../dashboard/sim-findings.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -129,3 +131,14 @@ for (const kind of ['alone', 'start'] as const) {
     assert.deepEqual(await hanging(), []);
   });
 }
+
+test('a check does not wait for a look that would come too late', async () => {
+  const { cluster, n1, n2 } = await start();
+  const context = n2.program!['context'];
+  const inquiry = new PeerInquiry(context, clusterOf(n2.jetstream)!);
+  const unknown = new Confirmations('A', 'unknown', [clusterOf(n1.jetstream)!.self], '');
+  await cluster.sleep(6000);
+  const beganMs = context.clock.monotonicMs();
+  await cluster.time.drive(inquiry.askLeaders([unknown]));
+  assert.ok(context.clock.monotonicMs() - beganMs < 500);
+});

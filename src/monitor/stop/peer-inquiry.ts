@@ -19,8 +19,8 @@ const askedAtOnce = 16;
 const looksMax = 3;
 /** The followers of an idle group respond only to its heartbeats. */
 const lookAgainMs = raftTimes.heartbeat + 100;
-/** After this time no leader is asked any more, so that the check ends before `can-stop` gives up. */
-const lookingMsMax = 7000;
+/** After this time no leader is asked any more, so that the check ends within 13 s even if two more requests time out. */
+const lookingMsMax = 6500;
 const limits = { timeoutMs: 3000, bytesMax: 64 << 20 } as const;
 const noHealth = new PeerHealth(undefined);
 
@@ -46,12 +46,19 @@ export class PeerInquiry {
     this.beganMs = context.clock.monotonicMs();
   }
 
+  private get elapsedMs(): number {
+    return this.context.clock.monotonicMs() - this.beganMs;
+  }
+
   /** Looks at each group until all its other members have confirmed, or the time is up. */
   async askLeaders(groups: readonly Confirmations[]): Promise<void> {
     for (let count = 0; count < looksMax; count++) {
       const looks = this.looksAt(groups);
       if (looks.length === 0) return;
-      if (count > 0) await sleep(this.context.timers, lookAgainMs);
+      if (count > 0) {
+        if (this.elapsedMs + lookAgainMs > lookingMsMax) return;
+        await sleep(this.context.timers, lookAgainMs);
+      }
       await mapConcurrently(looks, askedAtOnce, (look) => this.look(look));
     }
   }
@@ -72,7 +79,7 @@ export class PeerInquiry {
   }
 
   private async look({ peer, account, groups }: Look): Promise<void> {
-    const elapsedMs = this.context.clock.monotonicMs() - this.beganMs;
+    const { elapsedMs } = this;
     if (elapsedMs > lookingMsMax) return;
     const raftz = await (peer === this.cluster.self
       ? this.ownRaftz(account)

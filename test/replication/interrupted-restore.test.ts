@@ -1,8 +1,9 @@
 /** A restored stream exists with all its messages and consumers, or it does not exist, whichever server fails at whichever step. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { isBeingRestored } from '../../src/jetstream/meta/group/assignment.ts';
+import { StreamReplica } from '../../src/jetstream/replication/stream/stream-replica.ts';
 import type { JsClient, Json } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -199,3 +200,78 @@ for (const [retention, from, to] of [
     assert.equal((await client.api('CONSUMER.INFO.S.C')).cluster.replicas?.length ?? 0, to - 1);
   });
 }
+
+/** What the receiver learns about a follower. `lag` is what the follower is still fetching from it. */
+type Follower = (seconds: number) => { end?: number; lag?: number; isOffline?: boolean };
+
+/** Begins a restore whose receiver sees both followers as `follower` says. */
+async function restoreBeside(t: TestContext, follower: Follower, isForeign = false) {
+  const cluster = await SimJsCluster.start();
+  const sent = send(cluster.client(), await backupIn(cluster, { allow_direct: true }));
+  const receiver = await receiverIn(cluster);
+  const { infos, peers, self, js, delays } = clusterOf(receiver.jetstream)!;
+  const beganMs = js.host.clock.monotonicMs();
+  const seconds = (): number => (js.host.clock.monotonicMs() - beganMs) / 1000;
+  const viewOf = (peer: string) => (peer === self ? { end: 5 } : follower(seconds()));
+  t.mock.method(peers, 'isOffline', (peer: string) => viewOf(peer).isOffline === true);
+  t.mock.method(peers.table, 'isForeign', (peer: string) => isForeign && peer !== self);
+  t.mock.method(StreamReplica.prototype, 'lagOf', (peer: string) => viewOf(peer).lag ?? 0);
+  t.mock.method(infos, 'storeEnds', async (_: unknown, asked: readonly string[]) => {
+    await delays.wait(1000);
+    const answering = asked.filter((peer) => viewOf(peer).end !== undefined);
+    return new Map(answering.map((peer) => [peer, viewOf(peer).end!]));
+  });
+  return { cluster, sent, seconds };
+}
+
+const slowly = (seconds: number): number => Math.min(5, Math.floor(seconds / 10));
+
+// biome-ignore format: a table
+const followers: [string, Follower, isForeign: boolean, seconds: number][] = [
+  ['are offline for a moment', (s) => (s > 3 && s < 8 ? { isOffline: true } : { end: slowly(s) }), false, 50],
+  ['are nats-servers that miss questions', (s) => (s > 3 && s < 9 ? {} : { end: slowly(s) }), true, 50],
+  ['are nats-servers that miss the first question', (s) => (s < 2 ? {} : { end: slowly(s) }), true, 50],
+  ['cannot say where they are, and still fetch', (s) => ({ lag: 5 - slowly(s) }), true, 50],
+  ['cannot say where they are, and fetch nothing', () => ({}), true, 0],
+];
+
+for (const [name, follower, isForeign, expected] of followers) {
+  test(`a restore ends when it is copied to followers that ${name}`, async (t) => {
+    const { sent, seconds } = await restoreBeside(t, follower, isForeign);
+    assert.equal((await sent).error, undefined);
+    assert.ok(seconds() >= expected && seconds() < expected + 8, `${seconds()} s`);
+  });
+}
+
+test('a nats-server that falls silent before it has copied the stream is no copy', async (t) => {
+  const { sent } = await restoreBeside(t, (s) => (s < 3 ? { end: 1 } : {}), true);
+  assert.match((await sent).error?.description ?? '', /majority of the replicas/);
+});
+
+test('no replica answers direct gets while the stream is being copied', async (t) => {
+  const { cluster, sent } = await restoreBeside(t, (s) => ({ end: s < 15 ? 0 : 5 }));
+  const get = () => cluster.client().request('$JS.API.DIRECT.GET.S', '{"seq":1}');
+  await cluster.sleep(8000);
+  assert.notEqual((await get())?.payload.toString(), 'text');
+  await sent;
+  assert.equal((await get())?.payload.toString(), 'text');
+});
+
+test('a receiver whose disk hangs does not keep the name', async () => {
+  const cluster = await SimJsCluster.start();
+  const backup = await backupIn(cluster);
+  void send(cluster.client(), backup);
+  const receiver = await receiverIn(cluster);
+  await cluster.until('the first chunk', () => steps.receiving!(receiver), 5000, 0.25);
+  const { disk } = receiver;
+  const { schedule } = disk;
+  const held: (() => void)[] = [];
+  disk.schedule = (operation) => void held.push(operation);
+  await cluster.sleep(60_000);
+  for (const node of cluster.others(receiver)) assert.ok(!metaOf(node).applied.stream('A', 'S'));
+  disk.schedule = schedule;
+  for (const operation of held) schedule(operation);
+  await cluster.sleep(10_000);
+  await restore(cluster, cluster.client(), backup);
+  await assertWhole(cluster);
+});

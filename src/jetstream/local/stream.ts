@@ -55,7 +55,8 @@ export class Stream implements StreamContext, StoreListener {
   replica: StreamMembership | undefined;
   /** It takes messages here: it is alone, or leads its group. */
   leads = false;
-  private isWithheld = false;
+  /** Only `setWithheld` changes it. */
+  isWithheld = false;
   readonly strongReads: StrongReads = new StrongReads(this);
   /** The stream is closed or deleted. Code must check this after each await. */
   closed = false;

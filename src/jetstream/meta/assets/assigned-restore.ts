@@ -22,6 +22,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import { createdNsOf } from '../group/asset-id.ts';
 import { isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
 import { majorityOf } from '../place/choose-peers.ts';
+import { RestoredCopy } from './restored-copy.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -88,6 +89,8 @@ export class AssignedRestore {
   private async reportWhileRunning(): Promise<void> {
     while (await this.cluster.delays.wait(reportEveryMs)) {
       if (this.state === 'done' || this.state === 'failed') return;
+      // Nothing here can end while the disk hangs. Silence makes the meta leader free the name.
+      if (this.cluster.js.hangError !== undefined) continue;
       reportRestore(this.cluster, this.assignment, 'running');
     }
   }
@@ -139,19 +142,27 @@ export class AssignedRestore {
   private async awaitCopies(stream: Stream, lastSequence: number): Promise<void> {
     const { changes, infos, peers } = this.cluster;
     const assigned = this.assignment.group.peers;
-    let copies: readonly string[] = [];
+    const copies = new Map(assigned.map((peer) => [peer, new RestoredCopy(lastSequence)]));
+    const isWhole = (peer: string): boolean => copies.get(peer)!.isWhole;
+    const hasMajority = (): boolean =>
+      assigned.filter(isWhole).length >= majorityOf(assigned.length);
     await this.repeat(stream, async () => {
       const online = assigned.filter((peer) => !peers.isOffline(peer));
       const isMember = (peer: string): boolean => this.membersOf(stream).includes(peer);
       await changes.until(() => stream.closed || online.every(isMember), askAgainMs);
       const ends = await infos.storeEnds(this.assignment, online);
-      const lagOf = (peer: string): number => Math.max(0, lastSequence - (ends.get(peer) ?? -1));
-      // A nats-server before 2.15 does not say where its store ends.
-      const cannotSay = (peer: string): boolean => peers.table.isForeign(peer) && !ends.has(peer);
-      copies = online.filter((peer) => isMember(peer) && (lagOf(peer) === 0 || cannotSay(peer)));
-      return online.reduce((sum, peer) => sum + lagOf(peer), online.length - copies.length);
+      for (const [peer, copy] of copies) {
+        copy.note({
+          isPresent: online.includes(peer) && isMember(peer),
+          isForeign: peers.table.isForeign(peer),
+          end: ends.get(peer),
+          lag: stream.replica?.lagOf(peer) ?? 0,
+        });
+      }
+      if (hasMajority() && online.every(isWhole)) return 0;
+      return [...copies.values()].reduce((sum, { leastLag }) => sum + leastLag, 1);
     });
-    if (copies.length >= majorityOf(assigned.length)) return;
+    if (hasMajority()) return;
     throw new Error(
       'the messages did not reach a majority of the replicas: check the other servers, and restore again',
     );

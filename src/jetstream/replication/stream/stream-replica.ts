@@ -492,7 +492,7 @@ export class StreamReplica implements Replica, StateMachine {
       const isNear = group.applied >= group.core.commitIndex * 0.9;
       // Until a correction is applied, the store lacks keys that were overwritten while it was filled.
       const isWhole = this.lag === 0 && !this.applier.correction.isDue;
-      if (group.isCurrent && isNear && isWhole) stream.directGet.start();
+      if (group.isCurrent && isNear && isWhole && !stream.isWithheld) stream.directGet.start();
       else this.joinReadsSoon();
     });
   }

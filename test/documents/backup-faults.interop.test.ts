@@ -114,6 +114,19 @@ test('a restore reports success only for what it has compared', async (t) => {
   });
 });
 
+for (const program of ['', '2.10.29/nats-server']) {
+  test(`a recreated stream that has overtaken its backup is reported: ${program || 'tnatsd'}`, async (t) => {
+    const site = new BackupSite(t);
+    const { api, fill } = await clientOf(t, await site.serve({ program }));
+    await fill();
+    await api('STREAM.PURGE.S', { seq: 2 });
+    await site.backup('create b app', complete);
+    await api('STREAM.DELETE.S');
+    await fill({}, 5);
+    await site.backup('restore --skip-existing b app', /it is another stream.*exit 1/s);
+  });
+}
+
 test('a stream in memory is saved and restored', async (t) => {
   const site = new BackupSite(t);
   const { api, fill } = await clientOf(t, await site.serve());

@@ -109,6 +109,11 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
     );
     await site.type('nats stream info ARCHIVE --json', '"num_replicas": 3');
     await site.type('nats consumer info ARCHIVE audit --json', '"num_replicas": 3');
+    // An interruption before the consumers are scaled leaves this state.
+    await site.type('nats consumer edit ARCHIVE audit --replicas 1 --force');
+    await site.type('nats consumer info ARCHIVE audit --json', '"num_replicas": 1');
+    assert.match(await once(`${restore} --skip-existing --replicas 3`), /is finished/);
+    await site.type('nats consumer info ARCHIVE audit --json', '"num_replicas": 3');
   });
 
   await t.test('a stream with sources is restored with a warning', async () => {

@@ -6,11 +6,15 @@ const at = (sequence: number) => ({ consumer_seq: sequence, stream_seq: sequence
 const position = { delivered: at(3), ack_floor: at(2) };
 const epoch = '1970-01-01T00:00:00Z';
 const purged = { messages: 0, first_seq: 6 };
+const unsampled = { messages: 2, sampleTimeMs: undefined };
+const older = { ...unsampled, listsMessages: false };
+const filters = (...filter_subjects: string[]) => ({ filter_subjects });
 
 interface Change {
   /** These two apply to the backup as well. */
   readonly config?: object;
   readonly consumerConfig?: object;
+  readonly saved?: object;
   readonly liveConfig?: object;
   readonly state?: object;
   readonly consumer?: object | null;
@@ -22,6 +26,16 @@ const cases: [string, Change, string][] = [
   ['has moved on', { state: { messages: 7, last_seq: 8, deleted: [7] }, consumer: { delivered: at(8) } }, ''],
   ['is empty', { state: { messages: 0, last_seq: 0 }, config: { retention: 'interest' } }, 'error'],
   ['was filled anew', { state: { first_ts: '1970-01-01T00:00:01Z' } }, 'error'],
+  ['begins with a message that the backup lacks', { saved: unsampled }, 'error'],
+  ['begins later than a backup in the older format ends', { saved: older, state: { first_ts: '1970-01-01T00:00:01Z' } }, 'error'],
+  ['begins within a backup in the older format', { saved: older }, ''],
+  ['has only newer messages', { saved: unsampled, state: { first_seq: 6, last_seq: 10 }, config: { max_msgs: 5 } }, 'warning'],
+  ['was given a limit', { state: { messages: 2 }, liveConfig: { max_msgs: 2 } }, 'warning'],
+  ['has a lower limit', { state: { messages: 2 }, config: { max_bytes: 900 }, liveConfig: { max_bytes: 90 } }, 'warning,warning'],
+  ['was given a maximum age', { state: purged, liveConfig: { max_age: 1e9 } }, 'warning'],
+  ['was purged below the same limit', { state: purged, config: { max_msgs: 5 } }, 'error'],
+  ['has a consumer with more filters', { consumerConfig: filters('a'), consumer: { config: filters('a', 'b') } }, 'error'],
+  ['has a consumer with reordered filters', { consumerConfig: filters('b', 'a'), consumer: { config: filters('a', 'b') } }, 'warning'],
   ['was purged', { state: purged }, 'error'],
   ['lacks a saved message', { state: { messages: 7, last_seq: 8, deleted: [2] } }, 'error'],
   ['has expired', { state: purged, config: { max_age: 1e9 } }, 'warning'],
@@ -47,7 +61,10 @@ for (const [name, change, expected] of cases) {
       lastSequence: 5,
       firstTimeMs: 0,
       sampleTimeMs: 0,
+      lastTimeMs: 500,
+      listsMessages: true,
       consumers,
+      ...change.saved,
     };
     const state = { messages: 5, first_seq: 1, first_ts: epoch, last_seq: 5, ...change.state };
     const found = compareStream(saved, {

@@ -31,9 +31,12 @@ const essential = [
 ];
 /** A restore changes these. */
 const ignored = ['name', 'num_replicas', 'metadata'];
+const sizeLimits = ['max_msgs', 'max_bytes', 'max_msgs_per_subject'];
 
 const error = (text: string): Difference => ({ isError: true, text });
 const isSet = (limit: unknown): boolean => typeof limit === 'number' && limit > 0;
+const limitOf = (limit: unknown): number =>
+  isSet(limit) ? Number(limit) : Number.POSITIVE_INFINITY;
 
 /** `saved` has the time of the message with which the live stream begins. */
 export function* compareStream(saved: SavedContents, live: LiveStream): Generator<Difference> {
@@ -57,14 +60,15 @@ export function* compareStream(saved: SavedContents, live: LiveStream): Generato
 function* compareMessages(saved: SavedContents, live: LiveStream): Generator<Difference> {
   const state = objectOf(live.info.state);
   const [messages, last] = [countOf(state.messages), countOf(state.last_seq)];
-  const { lastSequence, sampleTimeMs } = saved;
+  const { lastSequence } = saved;
   const newerGaps = listOf(state.deleted).filter((one) => countOf(one) > lastSequence).length;
   const kept = Math.max(0, messages - (last - lastSequence - newerGaps));
-  const isOther = sampleTimeMs !== undefined && sampleTimeMs !== Date.parse(textOf(state.first_ts));
   if (last < lastSequence)
     yield error(`it ends at sequence ${last}, and the backup at ${lastSequence}`);
-  else if (messages > 0 && isOther)
-    yield error(`its message ${countOf(state.first_seq)} is not the one that was saved`);
+  else if (messages > 0 && beginsDifferently(saved, state))
+    yield error(
+      `it is another stream, because its message ${countOf(state.first_seq)} is not the one that was saved`,
+    );
   else if (kept < saved.messages) {
     yield removesMessages(saved, live)
       ? {
@@ -75,12 +79,26 @@ function* compareMessages(saved: SavedContents, live: LiveStream): Generator<Dif
   }
 }
 
-/** Whether the stream may have removed saved messages by itself. */
-export function removesMessages(
+/** A message that the stream still has, and that is not newer than the backup, must be in the backup. */
+function beginsDifferently(saved: SavedContents, state: Json): boolean {
+  if (countOf(state.first_seq) > saved.lastSequence) return false;
+  const timeMs = Date.parse(textOf(state.first_ts));
+  if (saved.listsMessages || saved.sampleTimeMs !== undefined) return timeMs !== saved.sampleTimeMs;
+  return saved.lastTimeMs > 0 && timeMs > saved.lastTimeMs;
+}
+
+/** Whether the stream may have removed saved messages by itself, with its saved or its present configuration. */
+export function removesMessages(saved: SavedContents, live: LiveStream): boolean {
+  const [was, is] = [saved.config, objectOf(live.info.config)];
+  const isLowered = sizeLimits.some((key) => limitOf(is[key]) < limitOf(was[key]));
+  return isLowered || removesWith(was, saved, live) || removesWith(is, saved, live);
+}
+
+function removesWith(
+  config: Json,
   saved: SavedContents,
   { info, consumers, nowMs }: LiveStream,
 ): boolean {
-  const { config } = saved;
   if (config.allow_msg_ttl || config.allow_msg_schedules || config.retention === 'interest')
     return true;
   if (isSet(config.max_age) && (nowMs - saved.firstTimeMs) * 1e6 >= Number(config.max_age))
@@ -90,7 +108,7 @@ export function removesMessages(
     consumers.some(({ delivered }) => objectOf(delivered).consumer_seq)
   )
     return true;
-  const hasLimit = [config.max_msgs, config.max_bytes, config.max_msgs_per_subject].some(isSet);
+  const hasLimit = sizeLimits.some((key) => isSet(config[key]));
   const hasGrown = countOf(objectOf(info.state).last_seq) > saved.lastSequence;
   return hasGrown && (hasLimit || config.allow_rollup_hdrs === true);
 }
@@ -123,9 +141,10 @@ function* compareConfigs(label: string, saved: Json, live: Json): Generator<Diff
   for (const key of new Set([...Object.keys(saved), ...essential])) {
     const [was, is] = [saved[key] || null, live[key] || null];
     if (ignored.includes(key) || isDeepStrictEqual(was ?? {}, is ?? {})) continue;
-    const hasOnlyMore = Array.isArray(was) && was.every((one) => listOf(is).includes(one));
+    const hasAll = Array.isArray(was) && was.every((one) => listOf(is).includes(one));
+    const isHarmless = hasAll && (key === 'subjects' || was.length === listOf(is).length);
     yield {
-      isError: essential.includes(key) && !hasOnlyMore,
+      isError: essential.includes(key) && !isHarmless,
       text: `${label} has ${key} ${JSON.stringify(is)}, and the backup has ${JSON.stringify(was)}`,
     };
   }

@@ -7,7 +7,7 @@ import { findBackup } from './backup-folders.ts';
 import { type Login, placeText } from './login.ts';
 import { damageOf, readManifest, type SavedStream, streamFolder } from './manifest.ts';
 import { openLogins } from './open-logins.ts';
-import { differencesOf, restoreStream, type Target } from './restore-stream.ts';
+import { differencesOf, restoreStream, scaleConsumers, type Target } from './restore-stream.ts';
 import { withProgress } from './with-progress.ts';
 
 export interface RestoreOptions {
@@ -89,6 +89,7 @@ async function restore(
   say: (line: string) => void,
 ): Promise<void> {
   const isRestored = !step.exists && (await restoreStream(step, replicas));
+  if (replicas !== undefined) await scaleConsumers(step, replicas);
   say(isRestored ? `Restored ${step.label}` : `Skipped ${step.label}, which exists`);
   if (step.hasSources && isRestored) say(`Warning: ${step.label} ${copiesAgain}`);
 }

@@ -4,7 +4,7 @@ import { errorText } from '../../base/error-text.ts';
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { compareStream, type Difference, removesMessages } from './compare-stream.ts';
 import type { Login } from './login.ts';
-import { readContents, readDescription } from './saved-contents.ts';
+import { readContents, readDescription, type SavedContents } from './saved-contents.ts';
 
 export interface Target {
   readonly login: Login;
@@ -36,7 +36,7 @@ export async function restoreStream(
   for (;;) {
     try {
       await login.transfer(['backup', 'restore', 'stream', ...flags, folder], limit);
-      break;
+      return true;
     } catch (error) {
       const text = errorText(error);
       if (/^Stream .* already exist/.test(text)) return false;
@@ -45,8 +45,6 @@ export async function restoreStream(
       await pause(1000);
     }
   }
-  if (replicas !== undefined) await scaleConsumers(target, replicas);
-  return true;
 }
 
 async function lastChunkMs({ login, folder }: Target): Promise<number> {
@@ -58,16 +56,29 @@ async function lastChunkMs({ login, folder }: Target): Promise<number> {
   return Math.min(lastChunkMsMax, 2 * login.timeoutMs + workMs);
 }
 
-/** The server changes only those consumers whose own number of replicas the stream does not allow. */
-async function scaleConsumers({ login, stream }: Target, replicas: number): Promise<void> {
-  for (const { name, config } of await login.consumerInfos(stream)) {
+/**
+ * The server changes only those consumers whose own number of replicas the stream does not allow. This also continues an
+ * interrupted command, so it leaves a stream with another number alone, and consumers that were added or scaled since.
+ */
+export async function scaleConsumers(
+  { login, stream, folder }: Target,
+  replicas: number,
+): Promise<void> {
+  const info = await whenAvailable(login, () => login.api(`STREAM.INFO.${stream}`));
+  if (objectOf(info.config).num_replicas !== replicas) return;
+  let saved: SavedContents | undefined;
+  for (const { name, config } of await whenAvailable(login, () => login.consumerInfos(stream))) {
     const { durable_name, num_replicas } = objectOf(config);
     if (!durable_name || !num_replicas || num_replicas === replicas) continue;
-    await login.api(`CONSUMER.CREATE.${stream}.${textOf(name)}`, {
-      stream_name: stream,
-      action: 'update',
-      config: { ...objectOf(config), num_replicas: replicas },
-    });
+    saved ??= await readContents(folder);
+    if (saved.consumers.get(textOf(name))?.config.num_replicas !== num_replicas) continue;
+    await whenAvailable(login, () =>
+      login.api(`CONSUMER.CREATE.${stream}.${textOf(name)}`, {
+        stream_name: stream,
+        action: 'update',
+        config: { ...objectOf(config), num_replicas: replicas },
+      }),
+    );
   }
 }
 

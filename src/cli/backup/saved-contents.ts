@@ -24,6 +24,9 @@ export interface SavedContents {
   readonly messages: number;
   readonly lastSequence: number;
   readonly firstTimeMs: number;
+  readonly lastTimeMs: number;
+  /** False for the older format, of which only the first and the last message are known. */
+  readonly listsMessages: boolean;
   /** The time of the message that was asked for. Undefined if the backup does not say. */
   readonly sampleTimeMs: number | undefined;
   readonly consumers: ReadonlyMap<string, SavedConsumer>;
@@ -57,6 +60,8 @@ class Contents implements SavedContents, ArchiveTarget {
   messages: number;
   readonly lastSequence: number;
   readonly firstTimeMs: number;
+  readonly lastTimeMs: number;
+  listsMessages = false;
   sampleTimeMs: number | undefined;
   readonly consumers = new Map<string, SavedConsumer>();
   private readonly sampleSequence: number;
@@ -70,6 +75,7 @@ class Contents implements SavedContents, ArchiveTarget {
     this.messages = countOf(state.messages);
     this.lastSequence = countOf(state.last_seq);
     this.firstTimeMs = Date.parse(textOf(state.first_ts));
+    this.lastTimeMs = Date.parse(textOf(state.last_ts));
     this.sampleSequence = sampleSequence;
     if (this.messages > 0 && state.first_seq === sampleSequence)
       this.sampleTimeMs = this.firstTimeMs;
@@ -80,8 +86,10 @@ class Contents implements SavedContents, ArchiveTarget {
       this.messages++;
       if (sequence === this.sampleSequence)
         this.sampleTimeMs = Number(nanosToBigInt(timeHi, timeLo) / 1_000_000n);
-    } else if (name === archiveNames.state) this.messages = 0;
-    else if (name.startsWith(archiveNames.consumers)) {
+    } else if (name === archiveNames.state) {
+      this.messages = 0;
+      this.listsMessages = true;
+    } else if (name.startsWith(archiveNames.consumers)) {
       const { config, state } = parseObject(payload.toString()) ?? {};
       const consumer = Buffer.from(name.slice(archiveNames.consumers.length), 'latin1').toString();
       this.consumers.set(consumer, { config: objectOf(config), state: objectOf(state) });

@@ -61,7 +61,8 @@ export class ProcessJsNode implements JsNode {
   /** Starts an older nats-server, which .ci/install builds. */
   async startVersion(version: string): Promise<void> {
     const path = join(__PROJECT_ROOT__, '.cache/go-bin', version, 'nats-server');
-    if (!existsSync(path)) throw new Error(`nats-server ${version} is missing: run .ci/install more_go`);
+    if (!existsSync(path))
+      throw new Error(`nats-server ${version} is missing: run .ci/install more_go`);
     this.kind = 'nats-server';
     const under = [...this.under, 'sh', '-c', 'shift; exec "$0" "$@"', path];
     this.target = await startTarget(this.kind, { text: this.text, flags: [], under });

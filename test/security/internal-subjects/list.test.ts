@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { InternalClient } from '../../../src/deliver/internal-client.ts';
 import { dashboardSubject } from '../../../src/monitor/dashboard/documents.ts';
 import { internalRowOf } from '../../../src/subject/find-internal.ts';
@@ -86,13 +87,15 @@ function filesThatSubscribe(): string[] {
 }
 
 test('every subscription of a server has a row', async (t) => {
+  const script = pathToFileURL(join(__PROJECT_ROOT__, 'scripts/source-positions.mjs'));
+  const { withSourcePositions } = await import(script.href);
   const patches = new Patches();
   t.after(() => patches.undo());
   const files = new Set<string>();
   const withoutRow = new Set<string>();
   for (const method of ['subscribe', 'subscribeSink']) {
     patches.around(InternalClient, method, ({ account }, subscribe, subject: string) => {
-      const file = /\/(src\/[\w/-]+\.ts):/.exec(new Error().stack!)![1]!;
+      const file = /\/(src\/[\w/-]+\.ts):/.exec(withSourcePositions(new Error().stack))![1]!;
       const senders = internalRowOf(subject)?.senders;
       const hasRow =
         senders !== undefined && (senders !== 'operators' || !['A', 'B'].includes(account.name));

@@ -160,6 +160,7 @@ describe('beside nats-server', { concurrency: 3 }, () => {
       await (await subscriber.subscribe('more', 1)).leave();
       await w.publish('more', 'back', 1);
       await w.broker.restart('SIGINT', one);
+      await new World(t, w.broker).holds('msgs', 1);
       await (await w.connect(kept('s'))).gets('more=back q1');
     });
 

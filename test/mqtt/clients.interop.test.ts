@@ -24,6 +24,14 @@ async function useMosquittoTools(w: World): Promise<void> {
   assert.equal(await answer, 'yes\n');
 }
 
+/** nats-server acknowledges a retained message before new subscribers can get it, so it gets those of the clients in advance. */
+async function retainInAdvance(w: World): Promise<void> {
+  const topics = ['js', 'py', 'go'].flatMap((name) => [`${name}TCP/a`, `${name}WebSocket/a`]);
+  for (const topic of topics) await w.retain(topic, 'state', 1);
+  await w.retain('state', 'on', 1);
+  await w.knowsRetained('state');
+}
+
 for (const [kind, version] of [
   ['nats-server', 4],
   ['tnatsd', 4],
@@ -32,6 +40,7 @@ for (const [kind, version] of [
 ] as const) {
   test(`clients on ${kind}, level ${version}`, { concurrency: 4 }, async (t) => {
     const broker = await Broker.start(t, kind, { websocket: 'no_tls: true' });
+    if (kind === 'nats-server') await retainInAdvance(new World(t, broker, version));
     const urls = {
       TCP: `mqtt://127.0.0.1:${broker.ports.mqtt}`,
       WebSocket: `ws://127.0.0.1:${broker.ports.websocket}/mqtt`,

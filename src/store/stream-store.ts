@@ -143,6 +143,8 @@ export interface StoreListener {
   onRecounted?(): void;
   /** Runs disk operations that limits, expiry, a delete or a purge depend on. The owner may repeat them if they fail. */
   insistOn?<T>(work: () => Promise<T>): Promise<T>;
+  /** The content of an erased message is still in this file. The store will try again. */
+  onNotErased?(file: string, error: Error): void;
   /** Limits or age have to remove messages from a file that cannot be read. They will try again. */
   onLimitsStalled?(file: string, error: Error): void;
 }

@@ -130,6 +130,7 @@ test('on a full disk consumers and streams are changed, purged and removed, whic
   const { stored } = await full.fill('LARGE');
   const erasure = await full.ask('$JS.API.STREAM.MSG.DELETE.LARGE', '{"seq":2}');
   assert.match(erasure, /the message is deleted, but its content is still on disk.*ENOSPC/);
+  assert.match(full.log.join('\n'), /could not erase a deleted message from .*1\.blk/);
   const done = /"success":true|"did_create":false|"config":/;
   const config = JSON.stringify({ name: 'SMALL', subjects: ['SMALL'], max_msgs: 5 });
   for (const [subject, payload] of [

@@ -251,6 +251,11 @@ export class Stream implements StreamContext, StoreListener {
     return this.replica?.insistOn(work) ?? work();
   }
 
+  onNotErased(file: string, error: Error): void {
+    const text = `JetStream stream ${this.label} could not erase a deleted message from ${file}, and will try again`;
+    this.account.js.warnOfLimits(`${text}: ${errorText(error)}`, 'error');
+  }
+
   onLimitsStalled(file: string, error: Error): void {
     const text = `JetStream stream ${this.label} exceeds its limits until ${file} can be read`;
     this.account.js.warnOfLimits(`${text}: ${errorText(error)}`, 'error');

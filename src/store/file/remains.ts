@@ -144,6 +144,8 @@ export class Remains {
         return undefined;
       } catch (error) {
         this.add(block, ...taken);
+        if (taken.has('erased records') || taken.has('erased subjects'))
+          this.parts.core.listener.onNotErased?.(block.file.path, error as Error);
         return error as Error;
       }
     });

@@ -97,7 +97,7 @@ export class Indexer {
   /** Removes the index files of a block for good. Rejects with the error of the disk. */
   erase(block: Block): Promise<void> {
     this.onErasing(block);
-    const erased = this.line.then(() => this.files.erase(block));
+    const erased = this.line.then(() => this.core.insistOn(() => this.files.erase(block)));
     this.line = erased.catch(ignore);
     return erased;
   }

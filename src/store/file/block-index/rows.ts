@@ -32,7 +32,7 @@ export class IndexRows {
     this.textStarts = words.subarray(4 * count);
   }
 
-  /** Throws StoreFormatError. The rows refer to `body`. The tombstones are decoded when they are asked for. */
+  /** Throws StoreFormatError. The tombstones are decoded when they are asked for. */
   static decode(body: Buffer, first: number): { rows: IndexRows; tombstones: () => number[] } {
     const from = new ByteReader(body, 'index of a block');
     const count = from.uvarint();
@@ -52,7 +52,10 @@ export class IndexRows {
       end += from.uvarint();
       textStarts[i] = end;
     }
-    this.texts = from.bytes(end);
+    // A view would keep the whole file in the cache, or the pool of 64 KiB from which Node 26 takes small buffers.
+    const texts = from.bytes(end);
+    this.texts = Buffer.allocUnsafeSlow(end);
+    texts.copy(this.texts);
   }
 
   private readRows(from: ByteReader): void {

@@ -8,7 +8,7 @@ import { afterWallTime, certainMs, type Timer } from '../../platform/clock.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { DueSchedule } from '../../store/stream-store.ts';
-import { certainNs } from './expire-all.ts';
+import { certainNs } from './expiry-time.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { markerOf } from './marker-msg.ts';
 import { produce, readSchedule } from './scheduled-msg.ts';

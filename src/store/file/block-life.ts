@@ -17,12 +17,9 @@ import type { Tail } from './tail.ts';
 
 export interface BlockLifeParts {
   readonly core: StoreCore;
-  readonly keys: StoreKeys;
   readonly tail: Tail;
   readonly staging: Staging;
   readonly remover: Remover;
-  /** Runs background work that `settled` and `close` wait for. */
-  readonly later: (work: () => Promise<void>) => void;
 }
 
 export class BlockLife {
@@ -69,13 +66,13 @@ export class BlockLife {
   }
 
   private retire(index: number): void {
-    const { core, tail, remover, later } = this.parts;
+    const { core, tail, remover } = this.parts;
     const [block] = core.blocks.splice(index, 1);
     if (block === undefined) return;
     invariant(block.msgs === 0, 'a block is retired only when it has no messages');
     invariant(block !== tail.block, 'the block that is being written to is not retired');
     if (block.lastSequence < core.lastSequence) remover.add(block);
-    else later(() => remover.addAfter(block, this.insistOnPosition()));
+    else core.track(remover.addAfter(block, this.insistOnPosition()));
   }
 
   /** The last sequence must be recorded elsewhere before the block with its record is deleted. */
@@ -129,12 +126,17 @@ export class BlockLife {
   }
 }
 
+export interface KeyFile {
+  readonly path: string;
+  readonly bytes: Buffer;
+}
+
 /** Creates the next block. Files that must reach the disk before it are added to `keyFiles`. */
 export function nextBlock(
   core: StoreCore,
   keys: StoreKeys,
   lastSequence: number,
-  keyFiles: { readonly path: string; readonly bytes: Buffer }[],
+  keyFiles: KeyFile[],
 ): Block {
   const block = core.newBlock(core.highestBlock + 1, lastSequence);
   const made = keys.newBlock(block.number);

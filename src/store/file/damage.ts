@@ -3,14 +3,20 @@
  * checked once. A copy is kept, missing messages are removed from the state, and the block is written again without
  * the unreadable parts, so that they are reported only once.
  */
+import type { Applier } from './apply.ts';
 import type { Block } from './block.ts';
+import type { Indexer } from './block-index/indexer.ts';
 import type { Loader } from './loader.ts';
+import type { LostSubjects } from './lost-subjects.ts';
 import { keepDamaged } from './quarantine.ts';
 import type { StoreCore } from './store-core.ts';
 
-export interface DamageHost {
-  /** A live message has no record. */
-  dropLost(block: Block, sequence: number): void;
+export interface DamageParts {
+  readonly core: StoreCore;
+  readonly loader: Loader;
+  readonly indexer: Pick<Indexer, 'discard'>;
+  readonly applier: Pick<Applier, 'dropLost'>;
+  readonly lostSubjects: LostSubjects;
   /** Nothing may be appended to the block. */
   seal(block: Block): void;
 }
@@ -21,25 +27,35 @@ export interface Range {
 }
 
 export class Damage {
-  private readonly core: StoreCore;
-  private readonly host: DamageHost;
+  private readonly parts: DamageParts;
   private readonly seen = new WeakSet<Block>();
 
-  constructor(core: StoreCore, host: DamageHost) {
-    this.core = core;
-    this.host = host;
+  constructor(parts: DamageParts) {
+    this.parts = parts;
   }
 
-  /** False: the block was looked at before. */
-  isNew(block: Block): boolean {
-    if (this.seen.has(block)) return false;
+  /** Some of the block's bytes are not what they should be. */
+  onSuspect(block: Block): void {
+    const { core, indexer, lostSubjects } = this.parts;
+    if (this.seen.has(block)) return;
     this.seen.add(block);
-    return true;
+    indexer.discard(block);
+    core.listener.onSuspect?.(block.file.path);
+    core.track(core.insistOn(() => this.examine(block)).then(() => lostSubjects.running));
   }
 
-  async examine(block: Block, loader: Loader): Promise<void> {
-    const { core } = this;
-    this.host.seal(block);
+  /** Removes a live message that has no record. */
+  dropLost(block: Block, sequence: number): void {
+    const { core, applier, lostSubjects } = this.parts;
+    applier.dropLost(block, sequence);
+    const isRunning = lostSubjects.running !== undefined;
+    const corrected = lostSubjects.correct();
+    if (!isRunning) core.track(corrected);
+  }
+
+  private async examine(block: Block): Promise<void> {
+    const { core, loader } = this.parts;
+    this.parts.seal(block);
     const lost = await this.lostIn(block, loader);
     if (block.removed || core.closed) return;
     const bytes = await loader.readFile(block, await block.file.size());
@@ -49,7 +65,7 @@ export class Damage {
       for (let at = first; at <= last; at++) {
         if (!block.holds(at)) continue;
         core.lostSequences.push(at);
-        this.host.dropLost(block, at);
+        this.dropLost(block, at);
       }
     }
     block.mustCompact = true;

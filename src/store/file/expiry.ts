@@ -19,7 +19,6 @@ const loadingMs = 20;
 export interface ExpiryHost {
   isRemoving(sequence: number): boolean;
   stageRemove(sequence: number, reason: RemovalReason): boolean;
-  onLoadFailed(block: Block, error: Error): void;
 }
 
 export class Expiry {
@@ -90,7 +89,7 @@ export class Expiry {
     if (this.loading !== undefined || coldBlock === undefined) return;
     this.loading = this.core
       .insistOn(() => this.loader.load(coldBlock, coldSequence))
-      .catch((error: unknown) => this.host.onLoadFailed(coldBlock, error as Error))
+      .catch((error: unknown) => this.core.reportStall(coldBlock, error as Error))
       .finally(() => {
         this.loading = undefined;
       });

@@ -21,9 +21,20 @@ export class HeadReader {
     this.loader = loader;
   }
 
+  /** The stream's state includes the time of the first message, so this reads it if it is unknown. */
+  settleFirstTime(): void {
+    const { core } = this;
+    if (core.msgs === 0 || core.settleFirstTime(core.head)) return;
+    const block = core.head;
+    // No change depends on it, and the next commit tries again.
+    const loaded = this.loader.load(block, block.firstSequence).catch(() => {});
+    core.track(loaded.then(() => void core.settleFirstTime(block)));
+  }
+
   /** A batch has removed this many bytes from the front of the stream. */
   follow(bytes: number): void {
-    if (this.isReading) return;
+    const { maxMsgs, maxBytes, discard } = this.core.config;
+    if (this.isReading || discard !== 'old' || (maxMsgs <= 0 && maxBytes <= 0)) return;
     const wanted = Math.max(bytes * batchesAhead, storeSizes.segmentBytes / 8);
     const ahead = Math.min(wanted, this.core.cache.bytesMax * cacheShareMax);
     if (this.firstCold(0, ahead) === 0) return;

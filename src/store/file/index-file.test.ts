@@ -13,7 +13,7 @@ for (const hasCompanion of [true, false]) {
       world.store.stageRemove(7, 'delete');
       await world.store.settled();
       // This is the first step of compacting the block that has the last sequence.
-      await world.store['life'].keepPosition();
+      await world.store['parts'].life.keepPosition();
       await world.restart(
         'kill',
         () => hasCompanion || world.platform.disk.unlinkSync(`${folder}/tnatsd.db`),

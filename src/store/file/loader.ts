@@ -22,14 +22,12 @@ const triesMax = 1000;
 const decodedAhead = 8;
 
 export interface LoaderHost {
-  /** Some bytes of the segment are no records. */
-  onBadSegment(block: Block, segment: Segment): void;
+  /** Some bytes of the segment are no records. Without a segment, the file ends too early or decodes only in part. */
+  onDamaged(block: Block, segment?: Segment): void;
   /** Fills the table of a block from its index, if it has a usable one. */
   loadTable?(block: Block): Promise<void>;
   /** There are no records where the index says that a segment is. */
   onWrongIndex?(block: Block): void;
-  /** The file ends before its last message, or is compressed and decodes in part only. */
-  onCutBlock(block: Block): void;
 }
 
 /** The file was replaced or removed during a read. The caller must search again. */
@@ -154,7 +152,7 @@ export class Loader {
     block.segments[index] = segment;
     this.core.cache.add(segment);
     this.core.cache.endTurnLater(this.core.parts.scheduler);
-    if (segment.bad !== undefined) this.host.onBadSegment(block, segment);
+    if (segment.bad !== undefined) this.host.onDamaged(block, segment);
   }
 
   /** Reads on from where the table ends. */
@@ -195,7 +193,7 @@ export class Loader {
     if (segment.count > 0) block.tableLast = segment.lastSequence;
     this.put(block, block.addSegment(segment.start, floor + 1, undefined), segment);
     const endsEarly = block.tableComplete && block.nextLive(block.tableLast + 1) > 0;
-    if (endsEarly) this.host.onCutBlock(block);
+    if (endsEarly) this.host.onDamaged(block);
   }
 
   /** How many bytes from `start` on are no record. */
@@ -251,7 +249,7 @@ export class Loader {
     block.appliedSize = plain.length;
     this.cutIntoSegments(block, plain);
     block.pieces = complete ? findPieces(file) : undefined;
-    if (!complete) this.host.onCutBlock(block);
+    if (!complete) this.host.onDamaged(block);
   }
 
   private cutIntoSegments(block: Block, plain: Buffer): void {
@@ -294,7 +292,7 @@ export class Loader {
     if (block.swapping !== undefined || block.generation !== generation) throw new BlockReplaced();
     if (count === length) return bytes;
     if (this.core.closed) throw cutOff(block);
-    this.host.onCutBlock(block);
+    this.host.onDamaged(block);
     return bytes.fill(0, count);
   }
 }

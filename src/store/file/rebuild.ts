@@ -121,9 +121,9 @@ export class Rebuild {
     const { maxMsgs, maxBytes, maxMsgsPerSubject, maxAgeNs } = core.config;
     this.limited = maxMsgs > 0 || maxBytes > 0 || maxMsgsPerSubject > 0 || maxAgeNs > 0n;
     this.loader = new Loader(core, {
-      onBadSegment: (_block, segment) => this.noteBad(segment),
-      onCutBlock: () => {
-        this.damage.cut = true;
+      onDamaged: (_block, segment) => {
+        if (segment === undefined) this.damage.cut = true;
+        else this.noteBad(segment);
       },
     });
   }
@@ -162,7 +162,7 @@ export class Rebuild {
     const suspect = (block: Block): void => {
       if (!block.mustCompact) core.suspects.add(block);
     };
-    const loader = new Loader(core, { onBadSegment: suspect, onCutBlock: suspect });
+    const loader = new Loader(core, { onDamaged: suspect });
     await new Recount(core, this.files, loader).run(core.saved);
     core.saved = undefined;
   }

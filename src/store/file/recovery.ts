@@ -15,6 +15,7 @@ import { finishPurge } from './interrupted-purge.ts';
 import { Loader } from './loader.ts';
 import { Rebuild } from './rebuild.ts';
 import { headerOf, sequenceAt, subjectOf, timeHiAt, timeLoAt } from './record.ts';
+import type { RemovalRetry } from './removal-retry.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
@@ -40,11 +41,10 @@ async function forgetSavedState(core: StoreCore): Promise<void> {
 }
 
 async function findState(core: StoreCore, keys: StoreKeys, gone: GoneMessages): Promise<void> {
-  const suspect = (block: Block): void => void core.suspects.add(block);
-  const loader = new Loader(core, { onBadSegment: suspect, onCutBlock: suspect });
+  const loader = new Loader(core, { onDamaged: (block) => void core.suspects.add(block) });
   if (await readIndex(core, keys, loader, gone)) {
     if (await readTail(core, loader)) {
-      await readTimed(core, keys, loader);
+      await readTimedFrom(core, loader, await readSideFiles(core, keys));
       core.hasForeignIndex = !core.lastsKnown;
       if (!core.lastsKnown) await findLasts(core, loader);
       if (core.parts.committer.afterCrash)
@@ -66,14 +66,25 @@ async function readTail(core: StoreCore, loader: Loader): Promise<boolean> {
   return last.segments.every((segment) => segment?.bad === undefined);
 }
 
-/** Called when the stream begins to allow TTLs, because the TTLs of messages copied from other streams then apply too. */
-export function readAllTtls(core: StoreCore, loader: Loader): Promise<void> {
-  return readTimedFrom(core, loader, { ttls: 1, schedules: 0 });
-}
-
-/** TTLs and schedules that came after the side files, from the headers. */
-async function readTimed(core: StoreCore, keys: StoreKeys, loader: Loader): Promise<void> {
-  await readTimedFrom(core, loader, await readSideFiles(core, keys));
+/**
+ * When the stream begins to allow TTLs, those of messages copied from other streams apply too. Messages whose TTL cannot be read now
+ * are kept until a later try.
+ */
+export async function readMissingTtls(
+  core: StoreCore,
+  loader: Loader,
+  retry: Pick<RemovalRetry, 'ask'>,
+): Promise<void> {
+  if (!core.timed.lacksTtls) return;
+  try {
+    await readTimedFrom(core, loader, { ttls: 1, schedules: 0 });
+    core.timed.lacksTtls = false;
+  } catch (error) {
+    core.listener.onLimitsStalled?.(core.parts.path, error as Error);
+    retry.ask();
+  }
+  core.changes++;
+  core.listener.onCommitted();
 }
 
 /** Sequences from which on messages are read; 0: none are. */
@@ -82,6 +93,7 @@ interface TimedFrom {
   readonly schedules: number;
 }
 
+/** Reads from the headers the TTLs and schedules that the side files do not have. */
 async function readTimedFrom(core: StoreCore, loader: Loader, from: TimedFrom): Promise<void> {
   if (from.ttls === 0 && from.schedules === 0) return;
   const start = Math.min(from.ttls || from.schedules, from.schedules || from.ttls);

@@ -7,7 +7,6 @@
  * - A purge from the front writes no tombstones. Its note says through which sequence a start must ignore the messages.
  * - An erasure may have to rewrite its block, or to remove the block's index. Its note has the number of the block.
  */
-import type { Timer } from '../../platform/clock.ts';
 import type { Block } from './block.ts';
 import type { Indexer } from './block-index/indexer.ts';
 import type { Maintenance } from './maintenance.ts';
@@ -18,6 +17,7 @@ import {
   purgedKeys,
   purgedThrough,
 } from './remains-notes.ts';
+import { RemovalRetry } from './removal-retry.ts';
 import type { Remover } from './remover.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
@@ -28,15 +28,10 @@ export interface RemainsParts {
   readonly indexer: Pick<Indexer, 'onErasing' | 'erase'>;
   readonly remover: Pick<Remover, 'isDrained' | 'finish'>;
   readonly maintenance: Pick<Maintenance, 'rewrite'>;
-  /** Runs work that `settled` and `close` wait for. */
-  readonly later: (work: () => Promise<void>) => void;
 }
 
 /** What has to leave the files of a block. */
 type Remainder = 'purged records' | 'erased records' | 'erased subjects';
-
-const firstDelayMs = 1000;
-const delayMsMax = 60_000;
 
 export class Remains {
   private readonly parts: RemainsParts;
@@ -50,11 +45,11 @@ export class Remains {
   private hasNotes = false;
   /** The notes of the last run must not be dropped before they were read. */
   private hasBegun = false;
-  private timer: Timer | undefined = undefined;
-  private delayMs = firstDelayMs;
+  private readonly retry: RemovalRetry;
 
   constructor(parts: RemainsParts) {
     this.parts = parts;
+    this.retry = new RemovalRetry(parts.core, () => void this.attemptAll());
   }
 
   /** Takes up the notes of the last run. Blocks without messages must have been handed to the remover. */
@@ -90,15 +85,16 @@ export class Remains {
 
   /** Call it right after the removal was staged. `isOverwritten`: its batch overwrites the record. */
   onErasing(block: Block, sequence: number, isOverwritten: boolean): void {
-    const { core, staging, indexer, later } = this.parts;
+    const { core, staging, indexer } = this.parts;
     if (indexer.onErasing(block)) this.add(block, 'erased subjects');
     if (isOverwritten && !this.due.has(block)) return;
     const applied = staging.stream.act(() => {
       if (!isOverwritten) this.add(block, 'erased records');
-      later(async () => {
-        const error = await this.attempt(block, true);
-        if (error !== undefined) this.failed = { sequence, error };
-      });
+      core.track(
+        this.attempt(block, true).then((error) => {
+          if (error !== undefined) this.failed = { sequence, error };
+        }),
+      );
     });
     staging.collectWith((batch) =>
       batch.note(erasedKey(core.parts), encodeNumberNote(block.number)),
@@ -113,20 +109,14 @@ export class Remains {
   }
 
   private add(block: Block, ...remainders: Remainder[]): void {
-    const { parts, isClosing } = this.parts.core;
     this.due.set(block, new Set([...(this.due.get(block) ?? []), ...remainders]));
-    if (isClosing) return;
-    this.timer ??= parts.timers.after(this.delayMs, () => {
-      this.timer = undefined;
-      this.delayMs = Math.min(2 * this.delayMs, delayMsMax);
-      void this.attemptAll();
-    });
+    this.retry.ask();
   }
 
   private async attemptAll(): Promise<void> {
     for (const block of [...this.due.keys()]) await this.attempt(block, false);
     await this.line;
-    if (this.due.size === 0) this.delayMs = firstDelayMs;
+    if (this.due.size === 0) this.retry.onSuccess();
     await this.dropNotes();
   }
 
@@ -195,7 +185,7 @@ export class Remains {
 
   /** Makes a last attempt, unless the store is removed. What fails stays in the journal. */
   stop(): Promise<void> {
-    this.timer?.clear();
+    this.retry.stop();
     return this.attemptAll();
   }
 }

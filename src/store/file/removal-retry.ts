@@ -29,6 +29,11 @@ export class RemovalRetry {
     });
   }
 
+  /** The next failure begins with a short pause again. */
+  onSuccess(): void {
+    this.triedMs = Number.NEGATIVE_INFINITY;
+  }
+
   stop(): void {
     this.timer?.clear();
   }

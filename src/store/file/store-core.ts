@@ -39,6 +39,8 @@ export class StoreCore {
   readonly blocks: Block[] = [];
   readonly snapshots = new Snapshots();
   readonly openNote: OpenNote;
+  /** The background work that `settled` and `close` wait for. */
+  readonly works = new Set<Promise<void>>();
   config: StoreConfig;
   listener: StoreListener;
   msgs = 0;
@@ -122,6 +124,14 @@ export class StoreCore {
     this.msgs = 0;
     this.bytes = 0;
     this.changes++;
+  }
+
+  /** Lets `settled` wait for this work, and reject as it does. */
+  track(work: Promise<void>): void {
+    const tracked = work.finally(() => this.works.delete(tracked));
+    // Callers that wait for the work get the error.
+    tracked.catch(() => {});
+    this.works.add(tracked);
   }
 
   /** As in StoreListener. */

@@ -8,8 +8,8 @@
 
 import { millisOf, setNanosFromBigInt } from '../../../base/nanos.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
+import { expireAll } from '../../../store/expire-all.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
-import { expireAll } from '../../stream/expire-all.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 
 const entryBytes = 8;

@@ -11,7 +11,7 @@
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
-import { certainTime, extendsMaxAge } from '../../stream/expire-all.ts';
+import { certainTime, extendsMaxAge } from '../../stream/expiry-time.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
 import type { Assigned, ReplicaParts } from '../replica.ts';

@@ -34,6 +34,7 @@ export const shortTier = [
   'src/subject/sublist.test.ts',
   'src/auth/permissions.test.ts',
   'src/store/overlap.test.ts',
+  'store/file/read-plans.test.ts',
   'jetstream/account-model.test.ts',
 
   // Simulated clusters.

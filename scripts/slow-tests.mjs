@@ -166,6 +166,7 @@ export const slowTests = [
   'test/sim/back-pressure.test.ts',
   'src/store/question-costs.test.ts',
   'src/store/file/large-reads.test.ts',
+  'src/store/file/read-plans.test.ts',
   'test/jetstream/option-effects/option-effects.test.ts',
   'test/replication/interrupted-restore.test.ts',
   'test/replication/can-stop.test.ts',

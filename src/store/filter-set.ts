@@ -7,10 +7,6 @@ import { FilterIndex } from './format/filter-index.ts';
 import { SubjectFilter, type SubjectTest } from './format/subject-filter.ts';
 import { storeSizes } from './sizes.ts';
 
-/** With this many literals or more, they are looked up instead of compared one by one. */
-const literalsCompared = 8;
-/** More filters than these are put into an index. */
-const comparedMax = 8;
 /** Readers that never ask again leave their entry in `searched`, so it is emptied at this size. */
 const searchesMax = 4096;
 
@@ -30,8 +26,6 @@ export class FilterSet {
   readonly filters: readonly SubjectFilter[];
   /** Undefined when there are more filters. */
   readonly single: SubjectFilter | undefined;
-  /** Until the tree of subjects reaches this version, too many subjects match to look up the next message of each. */
-  manyUntil = 0;
   /** No message from `emptyFrom` on and below `emptyTo` matches. */
   emptyFrom = 0;
   emptyTo = 0;
@@ -55,9 +49,10 @@ export class FilterSet {
     this.literals = new Set(filters.filter((_one, i) => compiled[i]?.isLiteral === true));
     this.literal = !this.wild && this.literals.size === 1 ? filters[0] : undefined;
     this.literalBytes = Buffer.from(this.literal ?? '', 'latin1');
-    this.lookup = this.literals.size > literalsCompared;
+    this.lookup = this.literals.size > storeSizes.comparedFilters;
     const compared = this.lookup ? compiled.filter((one) => !one.isLiteral) : compiled;
-    this.compared = compared.length > comparedMax ? [new FilterIndex(compared)] : compared;
+    this.compared =
+      compared.length > storeSizes.comparedFilters ? [new FilterIndex(compared)] : compared;
   }
 
   matches(buffer: Buffer, start: number, end: number): boolean {

@@ -49,6 +49,10 @@ export const storeSizes = {
   indexedBytesMin: 256 << 10,
   /** The first read of a block's index takes this many bytes, which is usually enough for its head. */
   indexHeadBytes: 24 << 10,
+  /** A search that has to read the head of an index reads those of this many blocks together. */
+  headsAhead: 8,
+  /** A start opens this many blocks together. */
+  openedTogether: 16,
 
   // ---- the cache ----
 
@@ -65,6 +69,16 @@ export const storeSizes = {
   singleRecords: 2048,
   /** This many reads of single messages may be under way. */
   singleReads: 64,
+  /** A larger record is not kept without its segment, which holds only a few of them. */
+  singleBytes: 16 << 10,
+  /** The single records take at most this much memory. */
+  keptSingleBytes: 4 << 20,
+  /** A second read of one of this many recently requested segments counts as reading in order, and loads the segment. */
+  recentSegments: 32,
+  /** Every nth single read of a block loads the segment, so that a reader that needs more records than are kept gets them eventually. */
+  singlesPerLoad: 64,
+  /** A sequential reader of a compressed block gets this many segments at once, because neighbours share a piece. */
+  decodedAhead: 8,
 
   // ---- subjects and searches ----
 
@@ -76,14 +90,33 @@ export const storeSizes = {
   blindReads: 2,
   /** A filter with this many matches for each segment of a block is dense there, and reads segments instead of the index. */
   densePerSegment: 4,
+  /** A block remembers this many filters as dense. */
+  denseFilters: 1024,
+  /** A segment remembers the matches of this many filters. */
+  filtersPerSegment: 8,
+  /** With more filters, a subject is looked up among them instead of compared with each. */
+  comparedFilters: 8,
   /** The position of every message is known for a subject with at most this many. */
   listedPerSubject: 16,
   /** The same in a bucket that keeps a history, which is at most 64. */
   listedPerKey: 96,
   /** The positions of this many messages of a stream are known, which takes 100 MB. */
   listedPerStream: 2 ** 23,
-  /** A search asks this many subjects for their next message, instead of reading on. */
+  /** The plan of a search looks at this many subjects. A reader that is fewer messages from the end needs no plan. */
   fewSubjects: 256,
+  /** With more subjects, a Bloom filter says yes too often to be worth reading. */
+  probedSubjects: 16,
+  /** A plan lists this many matches at once. A longer list is made in the background. */
+  listedAtOnce: 1024,
+  /** That is first tried when the reader has waited for the disk this often. */
+  loadsBeforeList: 2,
+  /** It looks at this many subjects for each of these waits, which takes as long as loading and searching a segment. */
+  listStepsPerLoad: 2048,
+  /** A list of more than this share of the subjects saves nothing. */
+  listShare: 1 / 8,
+  /** A stream keeps this many long lists. One that nobody has used for so long makes room for others. */
+  matchLists: 1024,
+  unusedListMs: 60_000,
   /** A search through cached messages lets others run when it has passed over this many. */
   passesPerPiece: 16_384,
   /** In a memory store, a search asks the subjects when it has passed over this many messages. */

@@ -5,8 +5,8 @@ import { type AppliedMessages, FoundMsg, type SearchResult } from '../changes/st
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
 import { storeSizes } from '../sizes.ts';
-import type { ReadResult } from '../stream-store.ts';
 import type { Block } from './block.ts';
+import { isMiss, type Miss, type Search } from './miss.ts';
 import type { Queries } from './queries.ts';
 import type { Reader } from './reader.ts';
 import { timeHiAt, timeLoAt } from './record.ts';
@@ -25,13 +25,13 @@ export interface AppliedBlocksParts {
 export class AppliedBlocks implements AppliedMessages {
   readonly found = new FoundMsg();
   readonly index: SubjectIndex;
+  /** What the last `cold` result needs. Undefined if that search has corrected a count, and only has to be repeated. */
+  private miss: Miss | undefined = undefined;
   /** The block that the last `load` read, for the error message. */
   loading: Block | undefined = undefined;
   private readonly core: StoreCore;
   private readonly reader: Reader;
   private readonly parts: AppliedBlocksParts;
-  /** The last search has corrected a count. Its caller has to look again, but there is nothing to load. */
-  private hasCorrected = false;
 
   constructor(parts: AppliedBlocksParts) {
     this.parts = parts;
@@ -58,7 +58,7 @@ export class AppliedBlocks implements AppliedMessages {
 
   next(from: number, set: FilterSet): SearchResult {
     const { core, reader } = this;
-    if (!set.all) return this.take(reader.next(from, set, true));
+    if (!set.all) return this.take(reader.next(from, set));
     for (let i = core.blockFrom(from); i < core.blocks.length; i++) {
       const block = core.blocks[i]!;
       const sequence = block.nextLive(from);
@@ -66,7 +66,7 @@ export class AppliedBlocks implements AppliedMessages {
       const result = reader.describe(block, sequence);
       if (result !== 'damaged') return this.take(result);
       this.parts.dropLost(block, sequence);
-      return this.corrected(sequence);
+      return this.cold(sequence);
     }
     return 'none';
   }
@@ -82,27 +82,27 @@ export class AppliedBlocks implements AppliedMessages {
     if (sequence >= from && !this.has(sequence)) {
       // The message was lost through damage, and its subject was unknown then.
       subjects.removeLost(entry, sequence);
-      return this.corrected(sequence);
+      return this.cold(sequence);
     }
     const size = sequence >= from ? subjects.sizeOf(entry, sequence) : 0;
     if (size > 0) return this.found.set(sequence, subject, size, 0, 0);
-    return this.take(reader.next(Math.max(from, sequence), reader.filterSets.ofOne(subject), true));
+    return this.take(reader.next(Math.max(from, sequence), reader.filterSets.ofOne(subject)));
   }
 
   /** Sets `found` to the reader's result. */
-  take(result: ReadResult): SearchResult {
+  take(result: Search): SearchResult {
     const { reader, found } = this;
-    if (result === 'cold') found.sequence = reader.coldSequence;
-    if (result !== 'ok') return result === 'cold' ? result : 'none';
+    if (isMiss(result)) return this.cold(result.sequence, result);
+    if (result !== 'ok') return 'none';
     const { segment, sequence, at } = reader;
     const hi = segment === undefined ? 0 : timeHiAt(segment.view, at);
     const lo = segment === undefined ? 0 : timeLoAt(segment.view, at);
     return found.set(sequence, reader.subject(), reader.size(), hi, lo);
   }
 
-  private corrected(sequence: number): 'cold' {
+  private cold(sequence: number, miss?: Miss): 'cold' {
     this.found.sequence = sequence;
-    this.hasCorrected = true;
+    this.miss = miss;
     return 'cold';
   }
 
@@ -137,12 +137,12 @@ export class AppliedBlocks implements AppliedMessages {
     const { reader } = this;
     const { subjects } = this.core;
     if (subjects.isKnown(entry)) return subjects.lastOf(entry, upTo);
-    if (this.index.lastSequence(entry) === 0 && reader.lastOf(entry, subject) === 'cold')
+    if (this.index.lastSequence(entry) === 0 && isMiss(reader.lastOf(entry, subject)))
       return undefined;
     const last = this.index.lastSequence(entry);
     if (last <= upTo) return last;
     const result = reader.lastOfUpTo(entry, subject, upTo);
-    if (result === 'cold') return undefined;
+    if (isMiss(result)) return undefined;
     return result === 'ok' ? reader.sequence : 0;
   }
 
@@ -155,9 +155,9 @@ export class AppliedBlocks implements AppliedMessages {
   }
 
   load(): Promise<void> {
-    const { hasCorrected } = this;
-    this.hasCorrected = false;
-    this.loading = this.reader.coldBlock;
-    return hasCorrected ? Promise.resolve() : this.parts.searches.loadForChange();
+    const { miss } = this;
+    if (miss === undefined) return Promise.resolve();
+    this.loading = miss.block;
+    return this.core.insistOn(() => this.parts.searches.load(miss));
   }
 }

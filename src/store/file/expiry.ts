@@ -9,6 +9,7 @@ import { StoredMsg } from '../stored-msg.ts';
 import type { ReadResult, RemovalReason } from '../stream-store.ts';
 import type { Block } from './block.ts';
 import type { Loader } from './loader.ts';
+import { isMiss, type Miss } from './miss.ts';
 import type { Reader } from './reader.ts';
 import type { StoreCore } from './store-core.ts';
 import { expiryOf } from './timed-messages.ts';
@@ -69,9 +70,9 @@ export class Expiry {
     const { core, reader, scratch } = this;
     for (;;) {
       const result = reader.next(Math.max(this.ageCursor, core.firstSequence), reader.all);
-      if (result === 'cold') this.load();
-      if (result !== 'ok') return result;
-      reader.fill(scratch);
+      if (isMiss(result)) this.load(result);
+      const read = reader.take(result, scratch);
+      if (read !== 'ok') return read;
       const { sequence } = scratch;
       if (!this.isImmortal(sequence) && !this.host.isRemoving(sequence)) return 'ok';
       this.ageCursor = sequence + 1;
@@ -84,12 +85,10 @@ export class Expiry {
     return header !== undefined && expiryOf(header, 0, 0) < 0;
   }
 
-  private load(): void {
-    const { coldBlock, coldSequence } = this.reader;
-    if (this.loading !== undefined || coldBlock === undefined) return;
-    this.loading = this.core
-      .insistOn(() => this.loader.load(coldBlock, coldSequence))
-      .catch((error: unknown) => this.core.reportStall(coldBlock, error as Error))
+  private load({ block, sequence }: Miss): void {
+    this.loading ??= this.core
+      .insistOn(() => this.loader.load(block, sequence))
+      .catch((error: unknown) => this.core.reportStall(block, error as Error))
       .finally(() => {
         this.loading = undefined;
       });

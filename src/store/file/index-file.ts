@@ -18,6 +18,7 @@ import {
 } from '../format/index-db.ts';
 import { blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
 import { decodeSchedulesDb, openSchedulesDb } from '../format/schedules.ts';
+import { storeSizes } from '../sizes.ts';
 import { Block } from './block.ts';
 import type { GoneMessages } from './gone-file.ts';
 import { checkedContent } from './hashed-file.ts';
@@ -34,7 +35,6 @@ import type { StoreCore } from './store-core.ts';
 import { readIfThere, type StoreKeys } from './store-keys.ts';
 
 export const checksumBytes = 8;
-const openedTogether = 16;
 export const noChecksum = Buffer.alloc(checksumBytes);
 
 export function pathBesideBlocks(core: StoreCore, name: string): string {
@@ -196,8 +196,8 @@ class IndexReader {
     }
     const keyed = new Set(names.filter((name) => name.endsWith('.key')));
     // Streams have hundreds of blocks, so opening them one by one takes too long.
-    for (let i = 0; i < core.blocks.length; i += openedTogether) {
-      const some = core.blocks.slice(i, i + openedTogether);
+    for (let i = 0; i < core.blocks.length; i += storeSizes.openedTogether) {
+      const some = core.blocks.slice(i, i + storeSizes.openedTogether);
       await Promise.all(some.map((block) => this.openBlock(block, keyed)));
     }
     return true;

@@ -52,9 +52,7 @@ class KeptBlock implements KeptMessages {
 
   read(sequence: number, into: StoredMsg): ReadResult {
     const { reader } = this.parts;
-    const result = reader.locateIn(this.block, sequence);
-    if (result === 'ok') reader.fill(into);
-    return result;
+    return reader.take(reader.locateIn(this.block, sequence), into);
   }
 
   warm(sequence: number): Promise<void> {

@@ -18,8 +18,6 @@ import { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 
 const triesMax = 1000;
-/** A sequential reader of a compressed block gets this many segments at once, because neighbours share a piece. */
-const decodedAhead = 8;
 
 export interface LoaderHost {
   /** Some bytes of the segment are no records. Without a segment, the file ends too early or decodes only in part. */
@@ -217,7 +215,7 @@ export class Loader {
     const { pieces, starts, floors, segments } = block;
     if (pieces === undefined) return false;
     const room = Math.max(1, Math.floor(this.core.cache.bytesMax / storeSizes.segmentBytes / 16));
-    const ahead = segments[index - 1] === undefined ? 1 : Math.min(decodedAhead, room);
+    const ahead = segments[index - 1] === undefined ? 1 : Math.min(storeSizes.decodedAhead, room);
     const last = Math.min(index + ahead, starts.length) - 1;
     const range = piecesFor(pieces, starts[index]!, block.segmentEnd(last));
     const position = pieces.positions[range.first]!;

@@ -6,20 +6,12 @@
  * are gone, so a list needs no care. One is tried for only after its reader has loaded some segments, with about the effort
  * that these took, and again after four times as many. So a single get pays nothing, and a failure wastes little.
  */
-import { firstAtLeast } from '../../base/first-at-least.ts';
+
 import type { FilterSet } from '../filter-set.ts';
 import { costInOrder } from '../format/subject-walk.ts';
+import { storeSizes } from '../sizes.ts';
 import { SequenceList } from '../sorted-sequences.ts';
 import type { StoreCore } from './store-core.ts';
-
-/** So many subjects are looked at in the time that it takes to load and search a segment. */
-const stepsPerLoad = 2048;
-const firstTryLoads = 2;
-/** A list of more than this share of the messages saves nothing. */
-const shareMax = 1 / 8;
-const listsMax = 1024;
-/** A list that nobody has used for so long makes room for others. */
-const unusedMsMax = 60_000;
 
 interface MatchList {
   readonly sequences: Float64Array;
@@ -41,8 +33,8 @@ export class MatchLists {
     this.core = core;
   }
 
-  /** No match lies between `from` and the result, which is not below it. Undefined: there is no list for that. */
-  skip(set: FilterSet, from: number): number | undefined {
+  /** The list that has the matches from a sequence on, if there is one. */
+  of(set: FilterSet, from: number): MatchList | undefined {
     const list = this.lists.get(set);
     if (list === undefined) return undefined;
     if (from > list.through) {
@@ -50,27 +42,31 @@ export class MatchLists {
       return undefined;
     }
     list.isUsed = true;
-    return list.sequences[firstAtLeast(list.sequences, from)] ?? list.through + 1;
+    return list;
   }
 
   /** A search with these filters needs the disk. Returns a promise if a list is tried for first. */
-  onCold(set: FilterSet): Promise<void> | undefined {
-    if (set.all || set.literal !== undefined || this.lists.has(set)) return undefined;
-    const effort = this.efforts.get(set) ?? { loads: 0, nextTry: firstTryLoads };
+  onMiss(set: FilterSet): Promise<void> | undefined {
+    if (this.lists.has(set)) return undefined;
+    const effort = this.efforts.get(set) ?? { loads: 0, nextTry: storeSizes.loadsBeforeList };
     this.efforts.set(set, effort);
     if (++effort.loads < effort.nextTry) return undefined;
     effort.nextTry *= 4;
-    return this.make(set, effort.loads * stepsPerLoad);
+    return this.make(set, effort.loads * storeSizes.listStepsPerLoad);
   }
 
   private async make(set: FilterSet, steps: number): Promise<void> {
     const { core } = this;
     const { index } = core.subjects;
     this.sweep();
-    if (this.lists.size >= listsMax) return;
+    if (this.lists.size >= storeSizes.matchLists) return;
     if (!set.filters.every((filter) => index.isNarrowedBy(filter))) return;
     const through = core.lastSequence;
-    const found = await this.collect(set, Math.min(steps, index.size * shareMax), through);
+    const found = await this.collect(
+      set,
+      Math.min(steps, index.size * storeSizes.listShare),
+      through,
+    );
     const sequences = await found?.sorted(core.turns);
     if (sequences === undefined || this.lists.has(set)) return;
     if (this.listed + sequences.length > index.size) return;
@@ -110,7 +106,7 @@ export class MatchLists {
 
   private sweep(): void {
     const nowMs = this.core.parts.clock.monotonicMs();
-    if (nowMs - this.sweptMs < unusedMsMax) return;
+    if (nowMs - this.sweptMs < storeSizes.unusedListMs) return;
     this.sweptMs = nowMs;
     for (const [set, list] of this.lists) {
       if (!list.isUsed) this.drop(set, list);

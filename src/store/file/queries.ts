@@ -17,6 +17,7 @@ import type { SubjectQuestions } from '../subject-questions.ts';
 import type { Block } from './block.ts';
 import type { IndexRows } from './block-index/rows.ts';
 import type { Loader } from './loader.ts';
+import { isMiss } from './miss.ts';
 import type { Reader } from './reader.ts';
 import type { Searches } from './searches.ts';
 import type { Segment } from './segment.ts';
@@ -254,10 +255,10 @@ export class Queries {
     const { turns } = this.questions;
     const last = new Map<string, number>();
     for (let at = 1, looked = 1; at <= upTo; looked++) {
-      const result = reader.next(at, set, true);
-      if (result === 'cold') {
-        at = reader.coldSequence;
-        if (at <= upTo) await this.searches.loadForRead();
+      const result = reader.next(at, set);
+      if (isMiss(result)) {
+        at = result.sequence;
+        if (at <= upTo) await this.searches.loadForRead(result);
         continue;
       }
       if (result !== 'ok' || reader.sequence > upTo) break;

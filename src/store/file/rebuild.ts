@@ -15,6 +15,7 @@ import { mapConcurrently } from '../../base/concurrently.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
+import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { BlockFacts } from './block-index/format.ts';
 import { IndexFiles } from './block-index/index-files.ts';
@@ -72,9 +73,6 @@ interface OpenedBlock {
  */
 const missingMax = 2 ** 26;
 const missingPerBlock = 2 ** 20;
-
-/** This many blocks are opened concurrently, because most of that time is spent waiting for the disk. */
-const blocksTogether = 16;
 
 const msgIdName = Buffer.from('Nats-Msg-Id');
 
@@ -134,9 +132,9 @@ export class Rebuild {
     const numbers = await this.blockNumbers();
     core.highestBlock = numbers[0] ?? 0;
     const blocks: Block[] = [];
-    for (let from = 0; from < numbers.length; from += blocksTogether) {
-      const some = numbers.slice(from, from + blocksTogether);
-      for (const opened of await mapConcurrently(some, blocksTogether, (one) =>
+    for (let from = 0; from < numbers.length; from += storeSizes.openedTogether) {
+      const some = numbers.slice(from, from + storeSizes.openedTogether);
+      for (const opened of await mapConcurrently(some, storeSizes.openedTogether, (one) =>
         this.openBlock(one),
       )) {
         if (await this.readBlock(opened)) blocks.push(opened.block);

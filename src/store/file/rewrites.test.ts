@@ -68,7 +68,7 @@ test('messages that a repair puts back count, also where the file of gone messag
   await world.put('a.#', kilobyte, 100);
   const lost = [1, 2, 20, 39, 40, 100];
   const core = Reflect.get(world.store, 'core');
-  const applier = Reflect.get(world.store, 'applier');
+  const { applier } = world.store['parts'];
   for (const sequence of lost) applier.dropLost(core.blockOf(sequence), sequence);
   const gone = encodeGone(core);
   const { blockEnds } = world.store;

@@ -11,6 +11,7 @@ import { StoreClosedError } from '../stream-store.ts';
 import type { Block } from './block.ts';
 import type { IndexRows } from './block-index/rows.ts';
 import type { Loader } from './loader.ts';
+import { isMiss, type Miss } from './miss.ts';
 import type { Reader } from './reader.ts';
 import type { RecordPlace } from './single-records.ts';
 import type { StoreCore } from './store-core.ts';
@@ -32,8 +33,6 @@ function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] 
   return places;
 }
 
-type ColdResult = Pick<Reader, 'coldBlock' | 'coldSequence' | 'coldNeed' | 'coldFilter'>;
-
 export class Searches {
   private readonly core: StoreCore;
   private readonly reader: Reader;
@@ -46,24 +45,21 @@ export class Searches {
     this.loader = loader;
   }
 
-  /** Loads what a change needs. Other searches may run before the read is repeated, so the result is copied. */
-  loadForChange(): Promise<void> {
-    const { coldBlock, coldSequence, coldNeed, coldFilter } = this.reader;
-    const cold = { coldBlock, coldSequence, coldNeed, coldFilter };
-    return this.core.insistOn(() => this.loadCold(cold));
+  /** Gets what a search has missed. */
+  load({ need, block, sequence, filter }: Miss): Promise<void> {
+    const { core, loader } = this;
+    if (core.closed) return Promise.reject(new StoreClosedError());
+    if (need === 'turn') return core.turns.next();
+    if (need === 'index') return this.reader.indexes.load(block, filter);
+    if (need === 'segment') return loader.load(block, sequence);
+    return filter.all
+      ? loader.loadSingle(block, sequence)
+      : this.loadMatch(block, sequence, filter);
   }
 
-  /** Loads the data that the reader's last `cold` result needs. */
-  loadCold(cold: ColdResult = this.reader): Promise<void> {
-    const { core, loader } = this;
-    const { indexes } = this.reader;
-    const { coldBlock, coldSequence, coldNeed, coldFilter } = cold;
-    if (core.closed) return Promise.reject(new StoreClosedError());
-    if (coldNeed === 'turn') return core.turns.next();
-    if (coldNeed === 'index') return indexes.load(coldBlock!, coldFilter);
-    if (coldNeed === 'segment') return loader.load(coldBlock!, coldSequence);
-    if (coldFilter.all) return loader.loadSingle(coldBlock!, coldSequence);
-    return this.loadMatch(coldBlock!, coldSequence, coldFilter);
+  /** The same for a read, which a store that is about to close does not wait for. */
+  loadForRead(miss: Miss): Promise<void> {
+    return this.core.isClosing ? Promise.reject(new StoreClosedError()) : this.load(miss);
   }
 
   private loadMatch(block: Block, sequence: number, set: FilterSet): Promise<void> {
@@ -91,22 +87,17 @@ export class Searches {
     await this.loader.load(block, sequence);
   }
 
-  /** The same for a read, which a store that is about to close does not wait for. */
-  loadForRead(): Promise<void> {
-    return this.core.isClosing ? Promise.reject(new StoreClosedError()) : this.loadCold();
-  }
-
   /** Afterwards `Reader.readNext` from the same sequence begins at the result. */
   async warmNext(from: number, set: FilterSet, isWanted = always): Promise<void> {
     const { reader, core } = this;
     let at = set.searchedTo(from);
     for (;;) {
       const result = reader.nextRecord(at, set);
-      if (result === 'cold') at = reader.coldSequence;
+      if (isMiss(result)) at = result.sequence;
       else at = result === 'ok' ? reader.sequence : core.lastSequence + 1;
-      if (result !== 'cold' || !isWanted()) break;
-      await ((reader.coldNeed === 'turn' ? undefined : reader.lists.onCold(set)) ??
-        this.loadForRead());
+      if (!isMiss(result) || !isWanted()) break;
+      const listing = result.need === 'turn' ? undefined : reader.indexes.plans.onMiss(set);
+      await (listing ?? this.loadForRead(result));
     }
     if (set.all || at <= from) return;
     set.noteSearched(from, at);
@@ -116,10 +107,12 @@ export class Searches {
   /** Afterwards `Reader.last` has a result. It keeps its position in the table of subjects. */
   async warmLast(filter: string, isWanted = always): Promise<void> {
     const { reader } = this;
-    while (reader.last(filter) === 'cold' && isWanted()) {
-      const set = reader.coldSet;
-      if (set === undefined) await this.loadForRead();
+    for (;;) {
+      const result = reader.last(filter);
+      if ((result !== 'unknown' && !isMiss(result)) || !isWanted()) return;
+      if (isMiss(result)) await this.loadForRead(result);
       else {
+        const set = reader.filterSets.ofOne(filter);
         await reader.lasts.search(set, (subject) => this.lastOf(subject, isWanted));
         if (this.core.isClosing) throw new StoreClosedError();
         reader.filterSets.keep(set);
@@ -134,9 +127,9 @@ export class Searches {
       const known = subjects.index.lastSequence(entry);
       if (known > 0) return known;
       const result = this.reader.lastOf(entry, subject);
-      if (result !== 'cold') return subjects.index.lastSequence(entry);
+      if (!isMiss(result)) return subjects.index.lastSequence(entry);
       if (!isWanted()) return undefined;
-      await this.loadForRead();
+      await this.loadForRead(result);
     }
     return 0;
   }
@@ -150,9 +143,9 @@ export class Searches {
     for (let at = upTo; ; ) {
       const entry = subjects.find(subject);
       const result = entry < 0 ? 'none' : reader.lastOfUpTo(entry, subject, at);
-      if (result !== 'cold') return result === 'ok' ? reader.sequence : 0;
-      at = reader.coldSequence;
-      await this.loadForRead();
+      if (!isMiss(result)) return result === 'ok' ? reader.sequence : 0;
+      at = result.sequence;
+      await this.loadForRead(result);
     }
   }
 }

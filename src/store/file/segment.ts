@@ -17,8 +17,6 @@ import type { Block } from './block.ts';
 import type { CacheEntry } from './block-cache.ts';
 import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, subjectOffset } from './record.ts';
 
-const matchListsMax = 8;
-
 /** Bytes of a segment that are no good record. */
 export interface BadRange {
   readonly start: number;
@@ -245,7 +243,7 @@ export class Segment implements CacheEntry {
     let list = lists.find((one) => one.filter === filter);
     if (list === undefined) {
       list = { filter, hits: [], seen: 0 };
-      if (lists.length === matchListsMax) lists.shift();
+      if (lists.length >= storeSizes.filtersPerSegment) lists.shift();
       lists.push(list);
     }
     for (; list.seen < this.count; list.seen++) {

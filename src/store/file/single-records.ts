@@ -15,16 +15,6 @@ import type { Block } from './block.ts';
 import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, viewOf } from './record.ts';
 import { Segment } from './segment.ts';
 
-/** With larger records, a segment holds only a few. */
-const singleBytesMax = 16 << 10;
-/** The number of recently requested segments that are remembered. */
-const recentMax = 32;
-/** Every nth read of a block loads the segment, so that a reader that needs more records than are kept gets them eventually. */
-const loadEvery = 64;
-
-/** All that are kept take at most this much memory. */
-const keptBytesMax = 4 << 20;
-
 export interface RecordPlace {
   readonly sequence: number;
   readonly position: number;
@@ -47,7 +37,8 @@ export class SingleRecords {
     const start = block.starts[index] as number;
     const length = block.segmentEnd(index) - start;
     if (block.segments[index] !== undefined || length > storeSizes.segmentBytes) return false;
-    if (this.isReadInOrder(block, index) || ++block.singleReads % loadEvery === 0) return false;
+    if (this.isReadInOrder(block, index) || ++block.singleReads % storeSizes.singlesPerLoad === 0)
+      return false;
     const buffer = this.buffers.pop()?.fill(0) ?? Buffer.allocUnsafeSlow(storeSizes.segmentBytes);
     const { generation } = block;
     this.reads++;
@@ -63,10 +54,12 @@ export class SingleRecords {
     const room = Math.min(storeSizes.singleReads - this.reads, storeSizes.singleRecords);
     const wanted = places.slice(0, Math.max(1, room >> 2));
     const [first] = wanted;
-    if (first === undefined || room <= 0 || ++block.singleReads % loadEvery === 0) return false;
-    if (first.size > singleBytesMax || !hasPlainPlace(block, first.sequence)) return false;
+    if (first === undefined || room <= 0 || ++block.singleReads % storeSizes.singlesPerLoad === 0)
+      return false;
+    if (first.size > storeSizes.singleBytes || !hasPlainPlace(block, first.sequence)) return false;
     const missing = wanted.filter(
-      ({ sequence, size }) => size <= singleBytesMax && block.singles?.has(sequence) !== true,
+      ({ sequence, size }) =>
+        size <= storeSizes.singleBytes && block.singles?.has(sequence) !== true,
     );
     await Promise.all(missing.map((place) => this.readPlace(block, place)));
     return block.singles?.has(first.sequence) === true;
@@ -86,7 +79,7 @@ export class SingleRecords {
     const { recent } = this;
     const isRecent = recent.some((one) => one.block === block && one.index === index);
     recent.push({ block, index: isRecent ? index + 1 : index });
-    if (recent.length > recentMax) recent.shift();
+    if (recent.length > storeSizes.recentSegments) recent.shift();
     return isRecent;
   }
 
@@ -95,7 +88,7 @@ export class SingleRecords {
     block.cipher?.apply(bytes, start);
     const view = viewOf(bytes);
     const at = placeOf(view, sequence);
-    if (at < 0 || sizeAt(view, at) > singleBytesMax) return false;
+    if (at < 0 || sizeAt(view, at) > storeSizes.singleBytes) return false;
     const record = Buffer.from(bytes.subarray(at, at + sizeAt(view, at)));
     if (!checkRecord(block.key, record, 0, record.length)) return false;
     const single = new Segment(block, start + at, record, 1);
@@ -110,7 +103,10 @@ export class SingleRecords {
     single.block.singles.set(single.firstSequence, single);
     this.kept.push(single);
     this.keptBytes += single.used;
-    while (this.kept.length > storeSizes.singleRecords || this.keptBytes > keptBytesMax) {
+    while (
+      this.kept.length > storeSizes.singleRecords ||
+      this.keptBytes > storeSizes.keptSingleBytes
+    ) {
       const oldest = this.kept.shift()!;
       this.keptBytes -= oldest.used;
       forget(oldest);
@@ -136,7 +132,7 @@ function forget(single: Segment): void {
 /** Whether the range of the file that has the message is known, and consists of many small records. */
 function hasPlainPlace(block: Block, sequence: number): boolean {
   if (block.removed || block.swapping !== undefined || block.fileSize >= 0) return false;
-  return block.covers(sequence) && block.bytes <= block.msgs * singleBytesMax;
+  return block.covers(sequence) && block.bytes <= block.msgs * storeSizes.singleBytes;
 }
 
 /** Where the record of a message begins, if the lengths before it are right; -1: nowhere. */

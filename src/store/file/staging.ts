@@ -13,9 +13,10 @@ import type { StagedStream } from '../changes/staged-stream.ts';
 import type { FoundMsg, SearchResult } from '../changes/store-backend.ts';
 import type { CommitBatch } from '../committer.ts';
 import { isDeleteMarker } from '../delete-marker.ts';
-import type { NewMsg, ReadResult, RemovalReason } from '../stream-store.ts';
+import type { NewMsg, RemovalReason } from '../stream-store.ts';
 import type { AppliedBlocks } from './applied-blocks.ts';
 import type { Block } from './block.ts';
+import { isMiss, type Miss, type Search } from './miss.ts';
 import type { Reader } from './reader.ts';
 import {
   emptyRecordBytes,
@@ -186,7 +187,7 @@ export class Staging {
     const needsRecord = erase || reason === 'age' || reason === 'ttl';
     const located = this.locate(sequence);
     const result = this.parts.applied.take(
-      located === 'cold' && !needsRecord ? this.askIndex(sequence) : located,
+      isMiss(located) && !needsRecord ? this.askIndex(located) : located,
     );
     if (result !== 'ok') return result;
     const { segment, at } = reader;
@@ -217,22 +218,19 @@ export class Staging {
   }
 
   /** Finds a message that is stored, or staged only. */
-  private locate(sequence: number): ReadResult {
+  private locate(sequence: number): Search {
     if (sequence <= this.core.lastSequence) return this.reader.locate(sequence);
     const at = this.queue.slotOf(sequence);
     if (at < 0) return 'none';
-    this.reader.segment = this.queue.segments[at];
-    this.reader.at = this.queue.ats[at]!;
-    this.reader.sequence = sequence;
-    return 'ok';
+    return this.reader.found(this.queue.segments[at]!, this.queue.ats[at]!, sequence);
   }
 
   /** One record of a plain block costs less to read than its index. In a compressed block it costs more. */
-  private askIndex(sequence: number): ReadResult {
+  private askIndex(miss: Miss): Search {
     const { reader } = this;
-    const block = reader.coldBlock!;
+    const { block, sequence } = miss;
     const isCheaper = block.fileSize >= 0 || reader.indexes.rowsOf(block) !== undefined;
-    return isCheaper ? reader.describe(block, sequence) : 'cold';
+    return isCheaper ? reader.describe(block, sequence) : miss;
   }
 
   /** The last message of a subject leaves a marker when it expires, unless it is a marker itself. */

@@ -7,7 +7,10 @@ type Sizes = typeof storeSizes;
 const usual: Sizes = { ...storeSizes };
 
 /** A new size does not compile until it has small values here. */
-const small: Record<Exclude<keyof Sizes, keyof typeof smallForLongChanges>, readonly number[]> = {
+const small: Record<
+  Exclude<keyof Sizes, keyof typeof smallOfSecondGenerator>,
+  readonly number[]
+> = {
   removalsPerPiece: [1, 2, 7],
   expiriesPerCall: [1, 3, 20],
   changesPerBatch: [1, 5, 30],
@@ -49,12 +52,29 @@ const small: Record<Exclude<keyof Sizes, keyof typeof smallForLongChanges>, read
 };
 
 /** These are chosen by a generator of their own, so that the seeds which tests have pinned keep their other sizes and their steps. */
-const smallForLongChanges = {
+const smallOfSecondGenerator = {
   holdMs: [0, 3, 20],
   subjectsAhead: [2, 100],
   cutMsgsMin: [1, 4, 20],
   recountedMsgs: [0, 10, 50],
   searchedAboveLimit: [0, 1],
+  headsAhead: [0, 2],
+  openedTogether: [1, 3],
+  singleBytes: [60, 200],
+  keptSingleBytes: [300, 1000],
+  recentSegments: [1, 3],
+  singlesPerLoad: [2, 5],
+  decodedAhead: [1, 3],
+  denseFilters: [1, 2],
+  filtersPerSegment: [1, 2],
+  comparedFilters: [0, 1],
+  probedSubjects: [1, 2],
+  listedAtOnce: [0, 4],
+  loadsBeforeList: [1, 1, 3],
+  listStepsPerLoad: [2, 50],
+  listShare: [0.5, 4],
+  matchLists: [1, 2],
+  unusedListMs: [1, 500],
 };
 
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */
@@ -80,7 +100,7 @@ export function withSmallSizes<T>(random: SimRandom, play: () => Promise<T>): Pr
     }
   };
   choose(random, small);
-  choose(new SimRandom(random.seed).fork('long changes'), smallForLongChanges);
+  choose(new SimRandom(random.seed).fork('long changes'), smallOfSecondGenerator);
   return withSizes(sizes, play);
 }
 

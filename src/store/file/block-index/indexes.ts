@@ -8,21 +8,17 @@ import { inTurns } from '../../../platform/work-turns.ts';
 import type { FilterSet } from '../../filter-set.ts';
 import { storeSizes } from '../../sizes.ts';
 import type { Block } from '../block.ts';
+import { ReadPlans } from '../read-plans.ts';
 import type { StoreCore } from '../store-core.ts';
 import { type BlockIndex, CachedPart } from './block-index.ts';
-import { CandidateFinder } from './candidates.ts';
 import { type IndexHead, mayHave } from './format.ts';
 import { describesFile, type IndexFiles } from './index-files.ts';
 import { type IndexRows, noRows } from './rows.ts';
 
-/** A search that has to read the head of an index reads those of this many blocks together. */
-const headsAhead = 8;
-/** A block remembers this many filters as dense. */
-const denseMax = 1024;
 const allRows = '';
 
 export class Indexes {
-  readonly candidates: CandidateFinder;
+  readonly plans: ReadPlans;
   private readonly core: StoreCore;
   private readonly files: IndexFiles;
   private readonly discard: (block: Block) => void;
@@ -31,7 +27,7 @@ export class Indexes {
     this.core = core;
     this.files = files;
     this.discard = discard;
-    this.candidates = new CandidateFinder(core);
+    this.plans = new ReadPlans(core);
   }
 
   /** All rows of the block, if they are in memory. */
@@ -44,7 +40,7 @@ export class Indexes {
     invariant(!set.all, 'an index is not asked which messages match everything');
     const known = this.use(block.index?.rows.get(set.key));
     if (known !== undefined) return known;
-    return this.candidates.excludes(set, block) || this.isRuledOut(block, set) ? noRows : undefined;
+    return this.plans.excludes(set, block) || this.isRuledOut(block, set) ? noRows : undefined;
   }
 
   /** Whether a search that needs the disk is better off with the index than with the next segment. */
@@ -55,8 +51,8 @@ export class Indexes {
   private isRuledOut(block: Block, set: FilterSet): boolean {
     const head = this.use(block.index?.head);
     if (head === undefined) return false;
-    const { subjects } = this.candidates.of(set, block);
-    return subjects?.every((subject) => !mayHave(head, subject)) ?? false;
+    const { probes } = this.plans.forBlock(set, block);
+    return probes?.every((subject) => !mayHave(head, subject)) ?? false;
   }
 
   private use<Content>(part: CachedPart<Content> | undefined): Content | undefined {
@@ -66,7 +62,7 @@ export class Indexes {
 
   /** Loads what `matches` needs, or discards the index. It never rejects. */
   async load(block: Block, set: FilterSet): Promise<void> {
-    const isProbed = !set.all && this.candidates.of(set, block).subjects !== undefined;
+    const isProbed = !set.all && this.plans.forBlock(set, block).probes !== undefined;
     if (isProbed && block.index?.head === undefined) {
       await this.loadHeadsFrom(block, set);
       if (this.isRuledOut(block, set)) return;
@@ -87,7 +83,8 @@ export class Indexes {
     if (block.index !== index || core.closed) return;
     this.keepRows(block, index, set.key, found);
     if (found.count < (storeSizes.densePerSegment * block.size) / storeSizes.segmentBytes) return;
-    if (index.dense === undefined || index.dense.size >= denseMax) index.dense = new Set();
+    if (index.dense === undefined || index.dense.size >= storeSizes.denseFilters)
+      index.dense = new Set();
     index.dense.add(set.key);
   }
 
@@ -97,8 +94,8 @@ export class Indexes {
     const next = core.blockNumbered(block.number + 1);
     const room = core.cache.bytesMax >> 20;
     const ahead = core.blocks
-      .slice(next, next + Math.min(headsAhead, room))
-      .filter((one) => !this.candidates.excludes(set, one));
+      .slice(next, next + Math.min(storeSizes.headsAhead, room))
+      .filter((one) => !this.plans.excludes(set, one));
     await Promise.all(ahead.map((one) => this.loadPart(one, 'head')));
     await this.loadPart(block, 'head');
   }

@@ -16,14 +16,6 @@ export function tokenCount(subject: string): number {
   return count;
 }
 
-/** Number of tokens of the subject in `buf[start, end)`; the empty subject has none. */
-export function tokenCountBytes(buf: Uint8Array, start: number, end: number): number {
-  if (start >= end) return 0;
-  let count = 1;
-  for (let i = start; i < end; i++) if (buf[i] === 0x2e) count++;
-  return count;
-}
-
 /** The token at `index`, counted from 1; empty when there is none. */
 export function tokenAt(subject: string, index: number): string {
   let start = 0;

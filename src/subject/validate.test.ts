@@ -55,10 +55,8 @@ test('the byte range forms agree with the string forms at any offset', () => {
         [validate.isInsertableSubject, validate.isInsertableSubjectBytes],
         [validate.isValidSubject, validate.isValidSubjectBytes],
         [validate.isValidLiteralSubject, validate.isValidLiteralSubjectBytes],
-        [validate.isValidPublishSubject, validate.isValidPublishSubjectBytes],
         [tokens.isLiteral, tokens.isLiteralBytes],
         [tokens.hasWildcard, tokens.hasWildcardBytes],
-        [tokens.tokenCount, tokens.tokenCountBytes],
       ];
       for (const [onString, onBytes] of pairs) {
         assert.equal(onBytes(buf, start, end), onString(subject), onString.name);

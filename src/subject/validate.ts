@@ -11,7 +11,7 @@
  *
  * Each exists for strings and for a byte range; the latter allocate nothing.
  */
-import { isLiteral, isLiteralBytes } from './tokens.ts';
+import { isLiteral } from './tokens.ts';
 
 const DOT = 0x2e;
 const STAR = 0x2a;
@@ -100,10 +100,6 @@ export function isValidLiteralSubjectBytes(buf: Uint8Array, start: number, end: 
 /** A valid subject without wildcards. */
 export function isValidPublishSubject(subject: string): boolean {
   return isValidSubject(subject) && isLiteral(subject);
-}
-
-export function isValidPublishSubjectBytes(buf: Uint8Array, start: number, end: number): boolean {
-  return isValidSubjectBytes(buf, start, end) && isLiteralBytes(buf, start, end);
 }
 
 /** The queue name that only the server's own responders may use. */

@@ -120,13 +120,6 @@ export class StreamConsumers implements StreamPart {
     return this.byName.size;
   }
 
-  /** Counts the consumers to which limits and work queue rules apply: all but those of mirrors and sources. */
-  get limitable(): number {
-    let count = 0;
-    for (const { config } of this.all) if (!config.direct && !config.sourcing) count++;
-    return count;
-  }
-
   /** The consumers that the API lists. */
   *listed(): IterableIterator<Consumer> {
     for (const consumer of this.byName.values()) if (!consumer.config.direct) yield consumer;

@@ -180,11 +180,6 @@ export class ParseContext {
    * An unknown key, with the nearest known one; silent when a variable refers to the entry.
    * `message` is nats-server's wording for this block.
    */
-  unknownField(node: ConfNode, key: string, known: Iterable<string>, message?: string): void {
-    if (node.usedVariable) return;
-    this.errors.push(unknownFieldError(node, key, known, message));
-  }
-
   /**
    * Runs `read` and notes what it throws. Returns its result, or undefined when it failed.
    * A caller that must know why (see `authorization`) catches itself.

@@ -114,12 +114,6 @@ export class SubjectTable {
     this.index.setOwn(entry, own.between, notKnown);
   }
 
-  /** The first message is not where it should be: it has to be looked for. */
-  loseFirst(entry: number): void {
-    this.forget(entry);
-    this.setFirst(entry, 0, 0);
-  }
-
   /** All messages of a known subject, ascending, with their sizes; both valid until the next question. */
   messages(entry: number): {
     readonly sequences: readonly number[];

@@ -210,11 +210,6 @@ export class Tail {
     block.size = end;
     block.tableEnd = end;
   }
-
-  /** Whether a record of `size` would begin a block. */
-  wouldRoll(size = emptyRecordBytes): boolean {
-    return this.block.size > 0 && this.block.size + size > this.blockBytesMax;
-  }
 }
 
 /** Whether `sequence`, with a gap before it, is too far for the block. */

@@ -103,7 +103,10 @@ test('key files and sealed files: what is sealed opens, and nothing else does', 
         assert.deepEqual(again.open(sealed), Buffer.from(plain));
         assert.equal(sealed.length, plain.length + (cipher === 'aes' ? 32 : 40));
         const parts = [plain.subarray(0, 7), plain.subarray(7)];
-        assert.deepEqual(again.open(key.sealParts(parts, random)), Buffer.from(plain));
+        assert.deepEqual(
+          again.open(Buffer.concat([...key.sealEach(parts, random)])),
+          Buffer.from(plain),
+        );
         assert.notDeepEqual(key.seal(plain, random), sealed, 'a fresh nonce');
         sealed[(flip >> 3) % sealed.length]! ^= 1 << (flip & 7);
         assert.throws(() => again.open(sealed), StoreFormatError);

@@ -49,12 +49,7 @@ export class StoreKey {
     return sealWith(this.cipher, this.seed, random.bytes(nonceBytes[this.cipher]), [plain]);
   }
 
-  /** The same for content in pieces. */
-  sealParts(plain: readonly Uint8Array[], random: Random): Buffer {
-    return Buffer.concat([...this.sealEach(plain, random)]);
-  }
-
-  /** The same again, for a large file: each piece is sealed when it is asked for. */
+  /** The same for a large file in pieces: each is sealed when it is asked for. */
   sealEach(plain: Iterable<Uint8Array>, random: Random): Iterable<Buffer> {
     return sealedParts(this.cipher, this.seed, random.bytes(nonceBytes[this.cipher]), plain);
   }

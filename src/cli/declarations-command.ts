@@ -5,6 +5,7 @@ import { NodeHttpClient } from '../transport/http/http-client.ts';
 import { declarationsText } from './declarations-text.ts';
 import { printable } from './doctor-verdict.ts';
 import { ExistingStreams } from './existing-streams.ts';
+import { monitorUrl } from './monitor-url.ts';
 import { print } from './print.ts';
 
 const limits = { timeoutMs: 60_000, bytesMax: 256 << 20 };
@@ -74,11 +75,7 @@ async function collect(
 }
 
 async function fetchJsz(client: NodeHttpClient, given: string, offset: number): Promise<Json> {
-  const text = given.includes('://') ? given : `http://${given}`;
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw new Error('specify the address of a monitoring port, such as http://127.0.0.1:8222');
-  url.pathname = url.pathname.replace(/(\/(ui|jsz))?\/*$/, '/jsz');
+  const url = monitorUrl(given, 'jsz');
   url.search = `accounts=1&streams=1&consumers=1&config=1&limit=${accountsAtOnce}&offset=${offset}`;
   const question = 'is it the monitoring port of a server?';
   const { status, statusText, body } = await client

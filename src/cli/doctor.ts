@@ -9,6 +9,7 @@ import {
   printable,
   verdictText,
 } from './doctor-verdict.ts';
+import { monitorUrl } from './monitor-url.ts';
 import { print } from './print.ts';
 
 /** As plugins of Nagios have them. */
@@ -54,21 +55,9 @@ export async function doctorCommand(args: readonly string[], program: string): P
   return exitCodes[isPartial ? 'unknown' : verdict.status];
 }
 
-/** Takes `host:port`, and the address of the dashboard too. Throws. */
-export function findingsUrl(given: string): string {
-  const text = given.includes('://') ? given : `http://${given}`;
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw new Error('specify the address of a monitoring port, such as http://127.0.0.1:8222');
-  url.pathname = url.pathname.replace(/(\/(ui|findings))?\/*$/, '/findings');
-  url.hash = '';
-  url.search = '';
-  return url.href;
-}
-
 /** Asks again while what the server suspected at first is neither a finding nor gone. */
 async function examine(client: NodeHttpClient, given: string): Promise<Checkup> {
-  const url = findingsUrl(given);
+  const url = monitorUrl(given, 'findings').href;
   const first = await fetchCheckup(client, url);
   let last = first;
   for (let i = 0; i < askAgainMax && last.suspectedSinceMs <= first.nowMs; i++) {

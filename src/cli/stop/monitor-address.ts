@@ -6,6 +6,7 @@ import { joinHostPort } from '../../options/read/go-url.ts';
 import type { TlsOptions } from '../../options/types.ts';
 import { nodeConfigFiles } from '../../platform/node/node-config-files.ts';
 import { atOnce } from '../../platform/work-turns.ts';
+import { monitorUrl } from '../monitor-url.ts';
 
 export interface MonitorAddress {
   /** A URL without a slash at its end. */
@@ -21,13 +22,7 @@ const loopbackOf = new Map([
 
 /** Takes `host:port`, and the address of the dashboard or of the probe too. Throws. */
 export function addressOfUrl(given: string): MonitorAddress {
-  const text = given.includes('://') ? given : `http://${given}`;
-  const url = URL.canParse(text) ? new URL(text) : undefined;
-  if (url === undefined || !/^https?:$/.test(url.protocol))
-    throw new Error('specify the address of a monitoring port, such as http://127.0.0.1:8222');
-  url.hash = '';
-  url.search = '';
-  return { base: url.href.replace(/(\/(ui|stopz))?\/*$/, ''), tls: undefined };
+  return { base: monitorUrl(given, 'stopz').href.slice(0, -'/stopz'.length), tls: undefined };
 }
 
 /** Throws if the file is wrong, or names no fixed port. */

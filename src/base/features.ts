@@ -12,6 +12,8 @@
  *    (jetstream/replication/driver/shared-heartbeats.ts).
  * 6. The header `Tnatsd-Report` asks for the report of a survey. A server that does not know it responds with /jsz
  *    (monitor/survey/fetch-report.ts). On a request for /healthz it asks for a test of the disk (monitor/stop/checked-health.ts).
+ * 7. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. A
+ *    member that does not know these characters responds to that subject as usual (jetstream/replication/driver/raft-transport.ts).
  */
 
 /** The cluster features that this version has beyond those of nats-server. */

@@ -66,7 +66,7 @@ export interface MonitorContext {
   accounts(): Iterable<Account>;
   account(name: string): Account | undefined;
   /** Why the server is not ready, in nats-server's words, or which I/O worker is stuck. Undefined if all is well. */
-  notReady(): string | undefined;
+  notReady(): { text: string; mayPass: boolean } | undefined;
   /** A sentence for each remote of `leafnodes` that is enabled and has no connection. */
   unconnectedRemotes?(): string[];
   isLameDuck?(): boolean;

@@ -4,9 +4,9 @@ import { type Assignment, accountOf, labelOf } from '../jetstream/meta/group/ass
 import type { JetStreamCluster } from '../jetstream/meta/jetstream-cluster.ts';
 import type { HealthzOptions } from './healthz.ts';
 import {
-  accountError,
   accountFindings,
   type Finding,
+  failure,
   missing,
   serverFinding,
   serverFindings,
@@ -17,7 +17,8 @@ export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptio
   const { metaError } = peers.status;
   if (metaError !== undefined) {
     // The first is nats-server's text, and the only one without `details`.
-    return [metaError, cluster.leaderWait?.reason ?? []].flat().map(serverFinding);
+    const first = { ...serverFinding(metaError.text), mayPass: metaError.mayPass };
+    return [first, ...[cluster.leaderWait?.reason ?? []].flat().map(serverFinding)];
   }
   if (options.jsMetaOnly) return [];
   const { account, stream, consumer } = options;
@@ -30,14 +31,8 @@ export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptio
   if (account !== '' && ofAccount.length === 0) return [missing('ACCOUNT', options)];
   if (stream !== '' && here.length === 0) return [missing('STREAM', options)];
   if (consumer !== '' && here.length === 1) return [missing('CONSUMER', options)];
-  if (account !== '' && js.host.account(account)?.expired) {
-    return [
-      {
-        code: 503,
-        error: { ...accountError(account), error: `JetStream account "${account}" is expired` },
-      },
-    ];
-  }
+  if (account !== '' && js.host.account(account)?.expired)
+    return [failure(503, 'ACCOUNT', `JetStream account "${account}" is expired`, account)];
   const unadopted = account === '' ? [cluster.assets.adoptionError ?? []].flat() : [];
   const ofServer = [clockWatch.error ?? [], unadopted].flat().map(serverFinding);
   return [...serverFindings(js), ...ofServer, ...assetFindings(cluster, here)];
@@ -68,15 +63,6 @@ function* assetFindings(
     if (problem === undefined) continue;
     const consumer = one.kind === 'consumer' ? one.name : undefined;
     const error = `JetStream ${one.kind} '${labelOf(one)}' is not current: ${problem}`;
-    yield {
-      code: 503,
-      error: {
-        type: consumer ? 'CONSUMER' : 'STREAM',
-        account,
-        stream: one.stream,
-        consumer,
-        error,
-      },
-    };
+    yield failure(503, consumer ? 'CONSUMER' : 'STREAM', error, account, one.stream, consumer);
   }
 }

@@ -10,20 +10,16 @@ export interface Finding {
   /** 404 for what is not there. */
   readonly code: number;
   readonly error: HealthzError;
+  /** A healthy server has this error for a moment too. That also holds for every error of a stream or consumer. */
+  readonly mayPass?: boolean;
 }
 
 /** What is wrong; without details the first one is enough. */
 export function jetStreamFindings(js: JetStream, options: HealthzOptions): Finding[] {
   const { account: name, stream: streamName, consumer: consumerName } = options;
   const account = js.account(name);
-  if (account?.account.expired) {
-    return [
-      {
-        code: 503,
-        error: { ...accountError(name), error: `JetStream account '${name}' is expired` },
-      },
-    ];
-  }
+  if (account?.account.expired)
+    return [failure(503, 'ACCOUNT', `JetStream account '${name}' is expired`, name)];
   const unserved = js.unserved.filter((one) => one.account === name);
   if (name !== '' && account === undefined && unserved.length === 0) {
     return [missing('ACCOUNT', options)];
@@ -53,16 +49,23 @@ export function missing(type: 'ACCOUNT' | 'STREAM' | 'CONSUMER', options: Health
     STREAM: `JetStream stream "${stream}" not found on account "${account}"`,
     CONSUMER: `JetStream consumer "${consumer}" not found for stream "${stream}" on account "${account}"`,
   }[type];
-  return {
-    code: 404,
-    error: {
-      type,
-      account,
-      stream: type === 'ACCOUNT' ? undefined : stream,
-      consumer: type === 'CONSUMER' ? consumer : undefined,
-      error,
-    },
+  const names = {
+    ACCOUNT: [account],
+    STREAM: [account, stream],
+    CONSUMER: [account, stream, consumer],
   };
+  return failure(404, type, error, ...names[type]);
+}
+
+/** `names` are those of the account, the stream and the consumer, as far as the error is about them. */
+export function failure(
+  code: number,
+  type: HealthzError['type'],
+  error: string,
+  ...names: (string | undefined)[]
+): Finding {
+  const [account, stream, consumer] = names;
+  return { code, error: { type, account, stream, consumer, error } };
 }
 
 export function* serverFindings(js: JetStream): Generator<Finding> {
@@ -70,34 +73,30 @@ export function* serverFindings(js: JetStream): Generator<Finding> {
   if (error !== undefined) yield serverFinding(`JetStream write error: ${error}`);
 }
 
-export function serverFinding(error: string): Finding {
-  const none = { account: undefined, stream: undefined, consumer: undefined };
-  return { code: 503, error: { type: 'JETSTREAM', ...none, error } };
-}
+export const serverFinding = (error: string): Finding => failure(503, 'JETSTREAM', error);
 
 /** Streams on disk that no account serves. */
 function* unservedFindings(js: JetStream, name: string, wanted: string): Generator<Finding> {
   for (const { account, stream } of js.unserved) {
     if (name !== '' && name !== account) continue;
     if (stream === undefined) {
-      const error = `JetStream account '${account}' could not be resolved`;
-      yield { code: 503, error: { ...accountError(account), error } };
+      yield failure(
+        503,
+        'ACCOUNT',
+        `JetStream account '${account}' could not be resolved`,
+        account,
+      );
     } else if (wanted === '' || wanted === stream) {
       const error = `JetStream stream '${account} > ${stream}' could not be recovered`;
-      yield { code: 503, error: { type: 'STREAM', account, stream, consumer: undefined, error } };
+      yield failure(503, 'STREAM', error, account, stream);
     }
   }
-}
-
-export function accountError(account: string): HealthzError {
-  return { type: 'ACCOUNT', account, stream: undefined, consumer: undefined, error: undefined };
 }
 
 export function* accountFindings(account: JsAccount, wanted: string): Generator<Finding> {
   const finding = (stream: string, what: string): Finding => {
     const error = `JetStream stream '${account.name} > ${stream}' ${what}`;
-    const place = { account: account.name, stream, consumer: undefined };
-    return { code: 503, error: { type: 'STREAM', ...place, error } };
+    return failure(503, 'STREAM', error, account.name, stream);
   };
   for (const name of account.offline.keys()) {
     if (wanted === '' || wanted === name) yield finding(name, 'could not be recovered');

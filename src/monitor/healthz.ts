@@ -5,8 +5,8 @@ import { operatorTimeError } from '../auth/jwt/trust.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from './context.ts';
 import { clusterFindings } from './healthz-cluster.ts';
-import { type Finding, jetStreamFindings, serverFinding } from './healthz-jetstream.ts';
-import type { Query } from './query.ts';
+import { type Finding, failure, jetStreamFindings, serverFinding } from './healthz-jetstream.ts';
+import { Query } from './query.ts';
 
 export interface HealthzOptions {
   readonly jsEnabled: boolean;
@@ -38,7 +38,7 @@ export interface Healthz {
 }
 
 /** Throws BadArgumentError. */
-export function healthzOptions(query: Query): HealthzOptions {
+export function healthzOptions(query: Pick<Query, 'bool' | 'text'>): HealthzOptions {
   return {
     jsEnabled: query.bool('js-enabled'),
     jsEnabledOnly: query.bool('js-enabled-only'),
@@ -53,34 +53,52 @@ export function healthzOptions(query: Query): HealthzOptions {
   };
 }
 
+/** The options that check everything, and list every error. */
+export const wholeHealth = healthzOptions(new Query('details=true'));
+
 /** The state of health; `status_code` is always set. */
 export function buildHealthz(context: MonitorContext, options: HealthzOptions): Healthz {
-  if (options.account === '' && options.stream !== '') {
-    const text = '"account" must not be empty when checking stream health';
-    return failure(options, 400, 'BAD_REQUEST', text);
-  }
-  if (options.stream === '' && options.consumer !== '') {
-    const text = '"stream" must not be empty when checking consumer health';
-    return failure(options, 400, 'BAD_REQUEST', text);
-  }
+  const findings = healthFindings(context, options);
+  const [first] = findings;
+  const status_code = first?.code ?? 200;
+  if (first === undefined)
+    return { status: 'ok', status_code, error: undefined, errors: undefined };
+  const isUnavailable = options.details
+    ? status_code === 503 && first.error.type === 'CONNECTION'
+    : status_code === 503 || status_code === 404;
+  return {
+    status: isUnavailable ? 'unavailable' : 'error',
+    status_code,
+    error: options.details ? undefined : first.error.error,
+    errors: options.details ? findings.map(({ error }) => error) : undefined,
+  };
+}
+
+/** The reasons for which /healthz fails. */
+export function healthFindings(context: MonitorContext, options: HealthzOptions): Finding[] {
+  if (options.account === '' && options.stream !== '')
+    return [failure(400, 'BAD_REQUEST', '"account" must not be empty when checking stream health')];
+  if (options.stream === '' && options.consumer !== '')
+    return [
+      failure(400, 'BAD_REQUEST', '"stream" must not be empty when checking consumer health'),
+    ];
   const missing = context.notReady();
-  if (missing !== undefined) return failure(options, 500, 'CONNECTION', missing);
+  if (missing !== undefined)
+    return [{ ...failure(500, 'CONNECTION', missing.text), mayPass: missing.mayPass }];
   const cutOff = options.leafRemotesConnected ? (context.unconnectedRemotes?.() ?? []) : [];
   const texts = cutOff.length === 0 && options.operatorsValid ? operatorErrors(context) : cutOff;
-  if (texts.length > 0)
-    return { ...failure(options, 503, 'CONNECTION', ...texts), status: 'unavailable' };
+  if (texts.length > 0) return texts.map((text) => failure(503, 'CONNECTION', text));
   const js = context.jetstream?.();
-  const good: Healthz = { status: 'ok', status_code: 200, error: undefined, errors: undefined };
-  if (options.jsServerOnly || !context.options.jetstream.enabled) return good;
-  if (js === undefined) return unavailable(options, [notEnabled]);
-  if (options.jsEnabledOnly || options.jsEnabled) return good;
+  if (options.jsServerOnly || !context.options.jetstream.enabled) return [];
+  if (js === undefined) return [serverFinding('JetStream not enabled (10076)')];
+  if (options.jsEnabledOnly || options.jsEnabled) return [];
   const cluster = clusterOf(js);
   const findings = cluster ? clusterFindings(cluster, options) : jetStreamFindings(js, options);
   // The probes for liveness and readiness have returned above, because a restart does not mend a disk.
   if (js.hangError) findings.unshift(serverFinding(js.hangError));
   if (js.declared?.hasTried === false && !options.jsMetaOnly && findings.length === 0)
-    return unavailable(options, [creating]);
-  return findings.length === 0 ? good : unavailable(options, findings);
+    return [serverFinding('JetStream is creating the declared streams')];
+  return findings;
 }
 
 /** None while one of them is valid. */
@@ -88,31 +106,4 @@ function operatorErrors({ options, clock }: MonitorContext): string[] {
   const operators = options.operatorJwts.map(decodeOperatorClaims).sort((a, b) => b.exp - a.exp);
   const errors = operators.flatMap((one) => operatorTimeError(one, clock.nowMs() / 1000) ?? []);
   return errors.length < operators.length ? [] : errors.slice(0, 1);
-}
-
-const notEnabled = serverFinding('JetStream not enabled (10076)');
-const creating = serverFinding('JetStream is creating the declared streams');
-
-function unavailable({ details }: HealthzOptions, findings: Finding[]): Healthz {
-  const [first] = findings;
-  const status_code = first?.code;
-  if (details) {
-    const errors = findings.map(({ error }) => error);
-    return { status: 'error', status_code, error: undefined, errors };
-  }
-  return { status: 'unavailable', status_code, error: first?.error.error, errors: undefined };
-}
-
-function failure(
-  options: HealthzOptions,
-  code: number,
-  type: HealthzError['type'],
-  ...texts: string[]
-): Healthz {
-  if (!options.details) {
-    return { status: 'error', status_code: code, error: texts[0], errors: undefined };
-  }
-  const none = { account: undefined, stream: undefined, consumer: undefined };
-  const errors = texts.map((error) => ({ type, ...none, error }));
-  return { status: 'error', status_code: code, error: undefined, errors };
 }

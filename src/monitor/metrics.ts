@@ -13,7 +13,7 @@ import { shortOrPieces } from '../base/json-pieces.ts';
 import { buildAccountStat } from '../events/account-stat.ts';
 import { addConfiguration } from './configuration-metrics.ts';
 import type { MonitorContext } from './context.ts';
-import { buildHealthz } from './healthz.ts';
+import { buildHealthz, wholeHealth } from './healthz.ts';
 import { addHttpApi } from './http-api-metrics.ts';
 import { addJetStream } from './jetstream-metrics.ts';
 import { addLinks } from './link-metrics.ts';
@@ -130,16 +130,7 @@ function addConnections(text: MetricsText, context: MonitorContext, labels: Labe
 }
 
 function addHealth(text: MetricsText, context: MonitorContext, labels: Labels): void {
-  const { status } = buildHealthz(context, {
-    jsEnabled: false,
-    jsEnabledOnly: false,
-    jsServerOnly: false,
-    jsMetaOnly: false,
-    account: '',
-    stream: '',
-    consumer: '',
-    details: false,
-  });
+  const { status } = buildHealthz(context, { ...wholeHealth, details: false });
   const good = status === 'ok';
   // The exporter's `status` is 0 when all is well.
   text.add('gnatsd_healthz_status', 'gauge', 'status', good ? 0 : 1, labels);

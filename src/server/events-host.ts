@@ -24,7 +24,7 @@ import { buildConnz } from '../monitor/connz.ts';
 import type { MonitorContext } from '../monitor/context.ts';
 import { expvarDocument } from '../monitor/expvarz.ts';
 import { buildGatewayz } from '../monitor/gatewayz.ts';
-import { buildHealthz } from '../monitor/healthz.ts';
+import { buildHealthz, healthzOptions } from '../monitor/healthz.ts';
 import { buildJetStreamStatsz } from '../monitor/jetstream-numbers.ts';
 import { buildJsz, isMetaLeader, type JszOptions, jszOfAccount } from '../monitor/jsz.ts';
 import { buildLeafz } from '../monitor/leafz.ts';
@@ -232,19 +232,7 @@ const documents: Record<DocumentName, Build> = {
     if (options.bool('leader_only') && !isMetaLeader(context.jetstream?.())) return noAnswer;
     return buildJsz(context, jszOptionsOf(options));
   },
-  HEALTHZ: (context, options) =>
-    buildHealthz(context, {
-      jsEnabled: options.bool('js-enabled'),
-      jsEnabledOnly: options.bool('js-enabled-only'),
-      jsServerOnly: options.bool('js-server-only'),
-      jsMetaOnly: options.bool('js-meta-only'),
-      leafRemotesConnected: options.bool('leaf-remotes-connected'),
-      operatorsValid: options.bool('operators-valid'),
-      account: options.text('account'),
-      stream: options.text('stream'),
-      consumer: options.text('consumer'),
-      details: options.bool('details'),
-    }),
+  HEALTHZ: (context, options) => buildHealthz(context, healthzOptions(options)),
   EXPVARZ: (context) => expvarDocument(context.process),
   IPQUEUESZ: () => ({}),
   RAFTZ: (context, options) =>

@@ -161,9 +161,11 @@ export class ServerMonitorContext implements MonitorContext {
     return this.server.links.leafNodes?.unconnectedRemotes() ?? [];
   }
 
-  notReady(): string | undefined {
-    if (this.server.ready) return this.server.network.workerError?.();
-    return 'failed to be ready for connections after 1ms: server';
+  notReady(): { text: string; mayPass: boolean } | undefined {
+    if (!this.server.ready)
+      return { text: 'failed to be ready for connections after 1ms: server', mayPass: true };
+    const text = this.server.network.workerError?.();
+    return text === undefined ? undefined : { text, mayPass: false };
   }
 
   certificateNotAfterMs(tls: TlsOptions): number | undefined {

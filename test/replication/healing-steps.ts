@@ -32,7 +32,7 @@ export const logged = ({ log }: SimJsNode, pattern: RegExp): string[] =>
 export function ailmentOf({ jetstream }: SimJsNode): string | undefined {
   const { peers, meta, self } = clusterOf(jetstream)!;
   const own = [...meta.applied.all()].filter(({ group }) => group.peers.includes(self));
-  return peers.status.metaError ?? own.map((one) => peers.status.errorOf(one)).find(Boolean);
+  return peers.status.metaError?.text ?? own.map((one) => peers.status.errorOf(one)).find(Boolean);
 }
 
 export async function untilHealthy(

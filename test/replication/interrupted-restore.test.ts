@@ -213,7 +213,7 @@ async function restoreBeside(t: TestContext, follower: Follower, isForeign = fal
   const beganMs = js.host.clock.monotonicMs();
   const seconds = (): number => (js.host.clock.monotonicMs() - beganMs) / 1000;
   const viewOf = (peer: string) => (peer === self ? { end: 5 } : follower(seconds()));
-  t.mock.method(peers, 'isOffline', (peer: string) => viewOf(peer).isOffline === true);
+  t.mock.method(peers.table, 'isOnline', (peer: string) => viewOf(peer).isOffline !== true);
   t.mock.method(peers.table, 'isForeign', (peer: string) => isForeign && peer !== self);
   t.mock.method(StreamReplica.prototype, 'lagOf', (peer: string) => viewOf(peer).lag ?? 0);
   t.mock.method(infos, 'storeEnds', async (_: unknown, asked: readonly string[]) => {

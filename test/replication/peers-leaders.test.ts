@@ -4,6 +4,7 @@ import { nameHash } from '../../src/base/name-hash.ts';
 import { firstSeed as seed } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { peersMax } from '../../src/jetstream/meta/place/peer-table.ts';
+import { serverFacts } from '../../src/monitor/survey/own-server.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { errorOf, filled, monitor, tagged } from './peers-world.ts';
 
@@ -128,6 +129,17 @@ test('health follows the meta group and each group of the server', async () => {
   await cluster.node('n2').kill();
   await cluster.sleep(25_000);
   assert.equal(await health('n1'), 'JetStream has not established contact with a meta leader');
+  const mayPass = async (): Promise<boolean[]> => {
+    const { errors } = await cluster.time.drive(
+      serverFacts(cluster.node('n1').program!['context']),
+    );
+    return errors.map((one) => one.mayPass);
+  };
+  assert.deepEqual(await mayPass(), [true]);
+  const { faults } = clusterOf(cluster.node('n1').jetstream)!.meta.group;
+  faults.error = 'an entry cannot be applied';
+  assert.deepEqual(await mayPass(), [false]);
+  faults.error = undefined;
   await cluster.startAll();
   await cluster.until('health', async () => (await health('n1')) === undefined);
 });

@@ -156,7 +156,7 @@ test('a stream that was moved away and then deleted is kept', async () => {
   await cluster.leaderOf('S');
   // The server answers for its stream before the meta leader has heard that it is back.
   const { self } = clusterOf(node.jetstream)!;
-  await cluster.until('its report', () => !clusterOf(leader.jetstream)!.peers.isOffline(self));
+  await cluster.until('its report', () => clusterOf(leader.jetstream)!.peers.table.isOnline(self));
   await client.api('STREAM.UPDATE.S', { name: 'S', ...onlyOn(leader) });
   await cluster.until('the move', () => !metaOf(leader).applied.stream('A', 'S')?.group.desired);
   await deleteEverywhere(cluster);

@@ -38,5 +38,5 @@ export function isAheadOfReplica({ replica, store }: StreamContext, sequence: nu
 
 /** A member whose replica of the stream is being filled leaves the lead to one that has the messages. */
 export function abstainWhileLacking({ replica, stream }: Member): void {
-  void replica?.group.standAside('lacks messages', (stream.replica?.lag ?? 0) > 0);
+  void replica?.group.abstain('lacksMessages', (stream.replica?.lag ?? 0) > 0);
 }

@@ -4,6 +4,7 @@ import type { Feature } from '../../base/features.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { Condition } from './condition.ts';
+import type { Reason } from './standing.ts';
 
 export interface GroupView {
   readonly name: string;
@@ -17,10 +18,8 @@ export interface GroupView {
   readonly changes: Pick<Condition, 'until'>;
   /** Hands over, to `preferred` if that is there. */
   stepDown(preferred?: PeerId): Promise<void>;
-  /** While there is any reason it neither leads nor campaigns. */
-  abstain(reason: string, holds?: boolean): Promise<void>;
-  /** The same, but it may be elected for a moment to pass its log on. */
-  standAside(reason: string, holds?: boolean): Promise<void>;
+  /** Adds or removes a reason not to lead. */
+  abstain(reason: Reason, holds?: boolean): Promise<void>;
   close(): Promise<void>;
   /** Removes its files, too. */
   destroy(): Promise<void>;

@@ -248,7 +248,7 @@ export class Stream implements StreamContext, StoreListener {
   }
 
   insistOn<T>(work: () => Promise<T>): Promise<T> {
-    return this.replica?.insistOn(work) ?? work();
+    return this.replica?.unreadable.insistOn(work) ?? work();
   }
 
   onNotErased(file: string, error: Error): void {

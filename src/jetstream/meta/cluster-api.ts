@@ -108,11 +108,7 @@ export class ClusterApi {
   private namesNewLeader({ handler, to }: AddressedRequest): boolean {
     if (!infos.includes(handler)) return false;
     const { meta, assets } = this.cluster;
-    const { account, stream = '', consumer } = to;
-    const assignment =
-      consumer === undefined
-        ? meta.applied.stream(account, stream)
-        : meta.applied.consumer(account, stream, consumer);
+    const assignment = meta.applied.find(to.account, to.stream ?? '', to.consumer);
     return assignment !== undefined && assets.of(assignment)?.hasJustTakenOver === true;
   }
 

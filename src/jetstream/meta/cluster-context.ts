@@ -6,10 +6,7 @@
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { Waits } from '../../platform/waits.ts';
 import type { PeerId } from '../../raft/words.ts';
-import type { ConsumerConfig } from '../config/consumer-config.ts';
-import type { StreamConfig } from '../config/stream-config.ts';
 import type { Condition } from '../context/condition.ts';
-import type { Requester } from '../context/requester.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { CheckExchange } from '../replication/check/check-exchange.ts';
 import type { AccountTransports } from '../replication/driver/account-transports.ts';
@@ -18,14 +15,10 @@ import type { AssetInfos } from './assets/asset-infos.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import type { ClusterResponses } from './cluster-responses.ts';
-import type {
-  AssignedGroup,
-  Assignment,
-  ConsumerAssignment,
-  StreamAssignment,
-} from './group/assignment.ts';
+import type { Assignment } from './group/assignment.ts';
 import type { MetaGroup } from './group/meta-group.ts';
 import type { PeerTable } from './place/peer-table.ts';
+import type { Planner } from './place/place-group.ts';
 import type { RememberedPeers } from './place/remembered-peers.ts';
 import type { Questions } from './questions.ts';
 import type { GroupFolders } from './reconcile/group-folders.ts';
@@ -91,19 +84,7 @@ export interface AssetDirectory {
 /** The servers of the cluster, and which of them are to run what (peers/cluster-peers.ts). */
 export interface PeerDirectory {
   readonly table: PeerTable;
-  isOffline(peer: PeerId): boolean;
+  /** Only the meta leader knows enough to plan. */
+  readonly planner: Planner;
   clusterInfo(assignment: Assignment): ClusterInfo;
-  /** This and the next three are for the meta leader, and throw ApiError. */
-  placeStream(config: StreamConfig, client: Requester['client']): AssignedGroup;
-  placeConsumer(stream: StreamAssignment, config: ConsumerConfig): AssignedGroup;
-  regroupStream(
-    old: StreamAssignment,
-    config: StreamConfig,
-    client: Requester['client'],
-  ): AssignedGroup;
-  regroupConsumer(
-    stream: StreamAssignment,
-    old: ConsumerAssignment,
-    config: ConsumerConfig,
-  ): AssignedGroup;
 }

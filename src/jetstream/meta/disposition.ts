@@ -35,14 +35,13 @@ export function dispositionFor(
 ): Disposition {
   const { meta } = cluster;
   if (stream === undefined) return meta.leads ? 'handle' : withoutMetaLeader(cluster);
-  const ofStream = meta.proposed.stream(account, stream);
-  const assignment =
-    consumer === undefined ? ofStream : meta.proposed.consumer(account, stream, consumer);
+  const assignment = meta.proposed.find(account, stream, consumer);
   // What is only proposed is unknown to its members: none of them would answer.
   if (assignment === undefined || meta.applied.current(assignment) === undefined) {
     if (!meta.leads) return withoutMetaLeader(cluster);
+    const hasStream = meta.proposed.stream(account, stream) !== undefined;
     return {
-      error: apiError(ofStream && consumer ? 'JSConsumerNotFound' : 'JSStreamNotFound'),
+      error: apiError(hasStream && consumer ? 'JSConsumerNotFound' : 'JSStreamNotFound'),
       isSuspected: false,
     };
   }
@@ -55,8 +54,9 @@ export function dispositionFor(
   return withoutMetaLeader(cluster);
 }
 
-function withoutMetaLeader({ meta }: ClusterView): Disposition {
-  return meta.isLeaderless ? { error: apiError('JSClusterNotAvail'), isSuspected: true } : 'none';
+function withoutMetaLeader(cluster: ClusterView): Disposition {
+  if (!isLeaderless(cluster, cluster.meta.group)) return 'none';
+  return { error: apiError('JSClusterNotAvail'), isSuspected: true };
 }
 
 function dispositionOfMember(cluster: ClusterView, assignment: Assignment): Disposition {
@@ -75,6 +75,7 @@ function dispositionOfMember(cluster: ClusterView, assignment: Assignment): Disp
   return { error: apiError(name, reason), isSuspected: true };
 }
 
+/** No leader is known, though there was time to hear of one. */
 function isLeaderless({ js, meta }: ClusterView, group: RaftGroup): boolean {
   const sinceMs = group.hadLeader ? meta.group.openedMs : group.openedMs;
   return group.core.leader === '' && js.host.clock.monotonicMs() - sinceMs > raftTimes.lostQuorum;
@@ -82,7 +83,7 @@ function isLeaderless({ js, meta }: ClusterView, group: RaftGroup): boolean {
 
 /** None of its servers is there. */
 export function isOffline({ peers }: ClusterView, { group }: Assignment): boolean {
-  return group.peers.every((peer) => peers.isOffline(peer));
+  return group.peers.every((peer) => !peers.table.isOnline(peer));
 }
 
 export function offlineError({ kind }: Assignment): ApiError {

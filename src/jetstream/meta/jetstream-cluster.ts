@@ -252,7 +252,7 @@ function hooksOf(cluster: JetStreamCluster): ClusterHooks {
     completeInfo: (stream, info) => infos.complete(stream, info),
     alternates({ account, name }, client) {
       const assignment = meta.applied.stream(account.name, name);
-      return assignment && peers.alternates(assignment, client);
+      return assignment && peers.infos.alternates(assignment, client);
     },
     consumersOf: (stream) => infos.consumersOf(stream),
     onAccountChange: (name) => usage.follow(name),

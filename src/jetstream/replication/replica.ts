@@ -4,6 +4,7 @@ import type { Feature } from '../../base/features.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { GroupMembership } from '../context/membership.ts';
+import type { CheckExchange } from './check/check-exchange.ts';
 import type { FormerLog } from './driver/former-log.ts';
 import type { RaftGroupRules } from './driver/group-rules.ts';
 import type { RaftGroup } from './driver/raft-group.ts';
@@ -30,6 +31,7 @@ export const isBefore = (one: MetaPosition, other: MetaPosition): boolean =>
 export interface ReplicaParts {
   readonly groups: RaftGroups;
   readonly rules: RaftGroupRules;
+  readonly checks: CheckExchange;
   /** In the system account. */
   readonly system: InternalClient;
   /** Whether that server is known to be a tnatsd that can do this. */

@@ -24,8 +24,6 @@ export class Candidate {
   ttl = 0;
   /** The message is a schedule. */
   isSchedule = false;
-  /** The schedule on this subject ends with this message. */
-  purgeScheduler = '';
   /** The increment of a counter; undefined: none. */
   increment: bigint | undefined;
   /** The value of the counter after this message. */
@@ -52,7 +50,6 @@ export class Candidate {
     this.rollup = '';
     this.ttl = 0;
     this.isSchedule = false;
-    this.purgeScheduler = '';
     this.increment = undefined;
     this.counter = undefined;
     this.duplicateOf = 0;

@@ -70,7 +70,7 @@ export interface StreamMembership extends GroupMembership {
   /** As a snapshot has it. Undefined: not now. */
   encodeSettledState(): Promise<Buffer | undefined>;
   /** Repeats work that the disk has refused until it succeeds, because the other members make the change too. */
-  insistOn<T>(work: () => Promise<T>): Promise<T>;
+  readonly unreadable: { insistOn<T>(work: () => Promise<T>): Promise<T> };
   /** Limits or the disk have refused a message. */
   onRefused(error: ApiError): void;
 }

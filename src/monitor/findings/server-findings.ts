@@ -93,15 +93,10 @@ export function* serverFindings(
   }
 }
 
-/** What /healthz says for a moment during an election of a meta leader, and while the ports open or close. */
-const passingError =
-  /^JetStream (has not established contact with a|is not current with the) meta leader|^failed to be ready for connections/;
-
 /** A healthy server also fails /healthz for a moment: while it starts or stops, during an election, and while a new stream has no leader. */
 function* unhealthy(server: string, facts: ServerFacts, lasting: Lasting): Generator<Finding> {
-  const [first] = facts.errors.filter(({ text, isOfAsset }) => {
+  const [first] = facts.errors.filter(({ text, mayPass }) => {
     if (text === facts.clockError) return false;
-    const mayPass = isOfAsset || passingError.test(text);
     return !mayPass || lasting.hasSettled(`health ${server} ${text}`);
   });
   if (first === undefined) return;

@@ -96,9 +96,7 @@ function isDeleted(
   { meta }: JetStreamCluster,
   { account = '', stream, consumer }: GroupName,
 ): boolean {
-  if (stream === undefined) return false;
-  if (consumer === undefined) return meta.applied.stream(account, stream) === undefined;
-  return meta.applied.consumer(account, stream, consumer) === undefined;
+  return stream !== undefined && meta.applied.find(account, stream, consumer) === undefined;
 }
 
 function ownGroup(cluster: JetStreamCluster, one: Membership, inquiry: PeerInquiry): OwnGroup {

@@ -129,6 +129,17 @@ export const decodeConsumer = record<ConsumerFacts>({
   deadLetters: optional(record({ waiting: amount, sequence: amount, error: text })),
 });
 
+/** nats-server and older versions send only the text. They say this during an election, and while their ports open or close. */
+const passingText =
+  /^JetStream (has not established contact with a|is not current with the) meta leader|^failed to be ready for connections/;
+
+function healthError(value: unknown): ServerFacts['errors'][number] {
+  const sent = objectOf(value);
+  const error = { text: text(sent.text), isOfAsset: flag(sent.isOfAsset) };
+  const mayPass = sent.mayPass ?? (error.isOfAsset || passingText.test(error.text));
+  return { ...error, mayPass: flag(mayPass) };
+}
+
 export const decodeServer = record<ServerFacts>({
   nowMs: amount,
   startMs: amount,
@@ -143,7 +154,7 @@ export const decodeServer = record<ServerFacts>({
   reloadFailedMs: amount,
   missingDeclared: list(record({ account: text, stream: text, consumer: text, error: text })),
   quarantined: list(record({ account: text, stream: text })),
-  errors: list(record({ text, isOfAsset: flag })),
+  errors: list(healthError),
   errorCount: amount,
   lostGateways: list(text),
   uncheckedServers: list(text),

@@ -193,8 +193,11 @@ export interface ServerFacts {
   reloadFailedMs: number;
   missingDeclared: MissingDeclared[];
   quarantined: { account: string; stream: string }[];
-  /** The first reasons for which /healthz fails. `isOfAsset` marks those about a stream or consumer. */
-  errors: { text: string; isOfAsset: boolean }[];
+  /**
+   * The first reasons for which /healthz fails. `mayPass` marks those that a healthy server has for a moment too. Older servers
+   * read only `isOfAsset`, which marks those about a stream or consumer.
+   */
+  errors: { text: string; isOfAsset: boolean; mayPass: boolean }[];
   errorCount: number;
   /** Known clusters without a connection. */
   lostGateways: string[];

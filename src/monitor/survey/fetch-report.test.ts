@@ -102,6 +102,35 @@ test('so do those of /jsz and /varz', async () => {
   );
 });
 
+test('a health error says whether it may pass, and its text decides only if the server does not say', async () => {
+  const noLeader = 'JetStream has not established contact with a meta leader';
+  // biome-ignore format: a table
+  const cases: [sent: { text: string; isOfAsset?: boolean; mayPass?: boolean }, mayPass: boolean][] = [
+    [{ text: 'in other words', mayPass: true }, true],
+    [{ text: noLeader, mayPass: false }, false],
+    [{ text: `${noLeader}; this server may be missing data` }, true],
+    [{ text: 'JetStream is not current with the meta leader' }, true],
+    [{ text: 'failed to be ready for connections after 1ms: server' }, true],
+    [{ text: "JetStream stream 'A > S' is not current", isOfAsset: true }, true],
+    [{ text: 'JetStream is still recovering meta layer' }, false],
+  ];
+  const mayPassOf = async (part: object): Promise<boolean[]> => {
+    const report = await reportOf([part]);
+    assert.ok(typeof report !== 'string');
+    return report.server.errors.map(({ mayPass }) => mayPass);
+  };
+  assert.deepEqual(
+    await mayPassOf({ part: 0, facts: { errors: cases.map(([sent]) => sent) } }),
+    cases.map(([, mayPass]) => mayPass),
+  );
+  const errors = [
+    { type: 'JETSTREAM', error: noLeader },
+    { type: 'CONSUMER', error: 'anything' },
+    { type: 'JETSTREAM', error: 'JetStream not enabled (10076)' },
+  ];
+  assert.deepEqual(await mayPassOf({ data: { errors } }), [true, true, false]);
+});
+
 test('servers beyond those that are asked are shown as missing', async () => {
   const routes = Array.from({ length: askedServersMax + 1 }, (_, i) => ({
     connection: { link: { remoteName: `n${100 + i}`, remoteId: `N${i}` }, inMsgs: 0 },

@@ -7,11 +7,7 @@ export function missingDeclared(js: JetStream | undefined): MissingDeclared[] {
   const meta = clusterOf(js)?.meta;
   if (js?.declared?.hasTried !== true || meta?.hasCaughtUp === false) return [];
   const exists = (account: string, stream: string, consumer?: string): boolean => {
-    if (meta !== undefined) {
-      return consumer === undefined
-        ? meta.applied.stream(account, stream) !== undefined
-        : meta.applied.consumer(account, stream, consumer) !== undefined;
-    }
+    if (meta !== undefined) return meta.applied.find(account, stream, consumer) !== undefined;
     const found = js.account(account)?.streams.get(stream);
     return (consumer === undefined ? found : found?.consumers.get(consumer)) !== undefined;
   };

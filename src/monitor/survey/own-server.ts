@@ -4,9 +4,8 @@ import { globalAccountName } from '../../account/account.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
-import { buildHealthz, healthzOptions } from '../healthz.ts';
+import { healthFindings, wholeHealth } from '../healthz.ts';
 import { confirmsEarly } from '../jetstream-numbers.ts';
-import { Query } from '../query.ts';
 import { listedMax, type ServerFacts, type SlowClient } from './facts.ts';
 import { missingDeclared } from './own-declared.ts';
 import { endsOf } from './own-ends.ts';
@@ -39,7 +38,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
   const js = context.jetstream?.();
   const clockWatch = clusterOf(js)?.clockWatch;
   const quarantined = (await unlessDiskHangs(context, () => quarantinedStreams(js))) ?? [];
-  const { errors = [] } = buildHealthz(context, healthzOptions(new Query('details=true')));
+  const errors = healthFindings(context, wholeHealth);
   return {
     nowMs: context.clock.nowMs(),
     startMs: context.startMs,
@@ -54,9 +53,11 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     reloadFailedMs: context.reloadFailedMs ?? 0,
     missingDeclared: missingDeclared(js),
     quarantined,
-    errors: errors
-      .slice(0, listedMax)
-      .map(({ error, type }) => ({ text: error ?? type, isOfAsset: isOfAsset(type) })),
+    errors: errors.slice(0, listedMax).map(({ error: { error, type }, mayPass = false }) => ({
+      text: error ?? type,
+      isOfAsset: isOfAsset(type),
+      mayPass: mayPass || isOfAsset(type),
+    })),
     errorCount: errors.length,
     lostGateways: lostGatewaysOf(context),
     uncheckedServers: (context.uncheckedServers?.() ?? []).slice(0, listedMax),

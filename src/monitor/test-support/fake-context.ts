@@ -172,8 +172,8 @@ export class FakeContext implements MonitorContext {
     return this.accountList.find((account) => account.name === name);
   }
 
-  notReady(): string | undefined {
-    return this.missing;
+  notReady(): ReturnType<MonitorContext['notReady']> {
+    return this.missing === undefined ? undefined : { text: this.missing, mayPass: true };
   }
 
   certificateNotAfterMs(): number | undefined {

@@ -37,7 +37,7 @@ export class ServerDeclarations {
     }
     void assets.keepTrying(async () => {
       // Nothing would be waited for any more.
-      if (group.isClosed || group.error !== undefined) assets.close();
+      if (group.isClosed || group.faults.error !== undefined) assets.close();
       return group.changes.until(() => group.isCurrent, leaderWaitMs);
     });
     return undefined;

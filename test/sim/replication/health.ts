@@ -71,11 +71,11 @@ export function lagOf(cluster: SimJsCluster, { name, jetstream }: SimJsNode): st
   const problems = assignmentsOf(membersOf(cluster))
     .filter(({ group }) => group.peers.includes(clusterOf(jetstream)!.self))
     .flatMap((one) => (status.errorOf(one) ? [`${labelOf(one)}: ${status.errorOf(one)}`] : []));
-  const problem = leaderlessOf(cluster) ?? status.metaError ?? problems[0];
+  const problem = leaderlessOf(cluster) ?? status.metaError?.text ?? problems[0];
   return problem && `${name} has not caught up: ${problem}`;
 }
 
-function describeGroup({ name, core, applied, error = '', queue }: RaftGroup): string {
+function describeGroup({ name, core, applied, faults: { error = '' }, queue }: RaftGroup): string {
   const marks = (['isInDoubt', 'isJoining', 'isObserver', 'isCatchingUp'] as const).filter(
     (mark) => core[mark],
   );

@@ -2,11 +2,12 @@
  * Raft's promises in whole servers, checked after every step of every group: one leader per term, who has all that was
  * committed; the same entry at the same index; no vote or confirmation before what it stands for is durable.
  */
+import { EffectWriter } from '../../../src/jetstream/replication/driver/effect-writer.ts';
+import { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import {
-  RaftGroup,
   type RaftGroupHost,
-} from '../../../src/jetstream/replication/driver/raft-group.ts';
-import { RaftGroups } from '../../../src/jetstream/replication/driver/raft-groups.ts';
+  RaftGroups,
+} from '../../../src/jetstream/replication/driver/raft-groups.ts';
 import {
   earlyRequestIn,
   type GroupLink,
@@ -63,8 +64,9 @@ export class RaftWatch {
       this.onStep(group);
       carryOut();
     });
-    patches.around(RaftGroup, 'write', (group, write, isConfirmedEarly: boolean) => {
+    patches.around(EffectWriter, 'write', (writer, write, isConfirmedEarly: boolean) => {
       if (!write()) return false;
+      const group: RaftGroup = Reflect.get(writer, 'member');
       if (isConfirmedEarly) this.earlyWrites++;
       const staged = { count: hostOf(group).writes.addedCount, durable: durableOf(group) };
       this.unsynced.set(group, [...this.takeSynced(group), staged]);

@@ -6,6 +6,7 @@ import { sample } from '../../../src/base/test-support/sample.ts';
 import { MetaGroup } from '../../../src/jetstream/meta/group/meta-group.ts';
 import { ConsumerMachine } from '../../../src/jetstream/replication/consumer/consumer-machine.ts';
 import { consumerOps } from '../../../src/jetstream/replication/consumer/consumer-ops.ts';
+import { EffectWriter } from '../../../src/jetstream/replication/driver/effect-writer.ts';
 import { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { OrderedConfig } from '../../../src/jetstream/replication/stream/ordered-config.ts';
 import { ReplicatedStore } from '../../../src/jetstream/replication/stream/replicated-store.ts';
@@ -97,9 +98,10 @@ export const sabotages: readonly Sabotage[] = [
     checker: 'synced',
     when: 'votes and confirmations leave at once',
     spoil: (patches) =>
-      patches.around(RaftGroup, 'whenStored', (group, whenStored, outgoing) => {
+      patches.around(EffectWriter, 'whenStored', (writer, whenStored, outgoing) => {
+        const group = writer['member'];
         if (group.core.role !== 'follower') return whenStored();
-        for (const one of outgoing) group['send'](one);
+        for (const one of outgoing) group.send(one);
       }),
     play: script({}, (trial) => trial.work(1)),
   },

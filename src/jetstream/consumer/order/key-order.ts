@@ -16,7 +16,6 @@ import { DueHeap } from '../../../store/memory/due-heap.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { matchesSubject } from '../../../subject/match.ts';
 import type { KeySource } from '../../config/feature-keys.ts';
-import { ackPendingLimit } from '../../context/account-tiers.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext, OrderGate } from '../leader/leader-context.ts';
 import { unsentStampMs } from '../state/pending-ring.ts';
@@ -24,7 +23,7 @@ import { FinishedMessages } from './finished-messages.ts';
 import { KeyLines, type LineLength } from './key-lines.ts';
 import { hashKey, keyOf } from './message-key.ts';
 import { type PendingReader, readAgainMs, readPending } from './read-pending.ts';
-import { StallWarning } from './stall-warning.ts';
+import { heldMax, StallWarning } from './stall-warning.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
@@ -176,19 +175,10 @@ export class KeyOrder implements OrderGate, PendingReader {
     return 'held';
   }
 
-  /**
-   * The operator's `max_ack_pending` is what bounds the state of a consumer, so it bounds what is held too. It is looked up
-   * each time: a reload, a new JWT or an update of the stream may change it, and none of them changes the consumer.
-   */
-  private get heldMax(): number {
-    const { stream, config, settings } = this.consumer;
-    return Math.min(settings.order?.lookAhead ?? 0, ackPendingLimit(stream, config));
-  }
-
   /** A server without the feature takes a held message for one that was sent: with one delivery it would never send it. */
   private get mayHold(): boolean {
     const { state, settings, replica } = this.consumer;
-    if (state.pending.unsent >= this.heldMax) return false;
+    if (state.pending.unsent >= heldMax(this.consumer)) return false;
     return replica?.hasMemberWithout('order', settings.maxDeliver === 1) !== true;
   }
 

@@ -14,6 +14,14 @@ type ConsumerView = Pick<
 const firstAfterMs = 1000;
 const againAfterMs = 60_000;
 
+/**
+ * The operator's `max_ack_pending` is what bounds the state of a consumer, so it bounds what is held too. It is looked up
+ * each time: a reload, a new JWT or an update of the stream may change it, and none of them changes the consumer.
+ */
+export function heldMax({ stream, config, settings }: ConsumerView): number {
+  return Math.min(settings.order?.lookAhead ?? 0, ackPendingLimit(stream, config));
+}
+
 export class StallWarning {
   private readonly consumer: ConsumerView;
   private readonly blocking: () => LineLength | undefined;
@@ -34,13 +42,13 @@ export class StallWarning {
   }
 
   private readonly warn = (): void => {
-    const { host, label, state, stream, config, settings } = this.consumer;
+    const { host, label, state, stream, config } = this.consumer;
     const line = this.blocking();
     this.timer = line && host.timers.after(againAfterMs, this.warn);
     if (line === undefined) return;
     const limit = ackPendingLimit(stream, config);
     // Below both limits, it is a member of the group that keeps messages from being held.
-    if (state.pending.unsent < Math.min(limit, settings.order?.lookAhead ?? 0)) {
+    if (state.pending.unsent < heldMax(this.consumer)) {
       host.logger.warn(
         `JetStream consumer ${label} has stopped reading until sequence ${line.first} is acknowledged or terminated. It cannot hold ` +
           `messages back, because a server of its group is not known to support ${featurePrefix}order. Start or upgrade that ` +

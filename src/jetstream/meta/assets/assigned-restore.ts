@@ -147,7 +147,7 @@ export class AssignedRestore {
     const hasMajority = (): boolean =>
       assigned.filter(isWhole).length >= majorityOf(assigned.length);
     await this.repeat(stream, async () => {
-      const online = assigned.filter((peer) => !peers.isOffline(peer));
+      const online = assigned.filter((peer) => peers.table.isOnline(peer));
       const isMember = (peer: string): boolean => this.membersOf(stream).includes(peer);
       await changes.until(() => stream.closed || online.every(isMember), askAgainMs);
       const ends = await infos.storeEnds(this.assignment, online);

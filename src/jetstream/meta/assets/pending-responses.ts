@@ -59,9 +59,9 @@ export class PendingResponses {
     const leader = asset?.replica?.group.core.leader ?? '';
     if (op === 'remove') {
       this.waiting = this.waiting.filter((one) => one.op === 'remove');
-      if (leader !== '' && leader !== self && !peers.isOffline(leader)) return;
+      if (leader !== '' && leader !== self && peers.table.isOnline(leader)) return;
     } else if (!isAsked(assignment, before)) return;
-    const first = assignment.group.peers.find((peer) => !peers.isOffline(peer));
+    const first = assignment.group.peers.find((peer) => peers.table.isOnline(peer));
     const advises = asset !== undefined && (leader === self || first === self);
     if (this.waiting.length >= pendingMax) this.waiting.shift();
     this.waiting.push({

@@ -135,6 +135,7 @@ export class RunningAsset implements LocalAsset {
       groups,
       system,
       rules,
+      checks,
       hasFeature: (peer, feature) => peers.table.hasFeature(peer, feature),
       isKnown: (peer) => peers.table.nameOf(peer) !== '',
       isMixed: () => this.assignment.group.peers.some((peer) => peers.table.isForeign(peer)),
@@ -151,7 +152,6 @@ export class RunningAsset implements LocalAsset {
       const whenWithdrawn = () => responses.whenWithdrawn(stream.account.name);
       await StreamReplica.open(stream, {
         ...parts,
-        checks,
         syncSubject: assignment.sync,
         source,
         whenWithdrawn,
@@ -162,7 +162,7 @@ export class RunningAsset implements LocalAsset {
       });
     } else if (consumer !== undefined) {
       const assigned = () => assignedConsumerConfig(meta, this.assignment);
-      await ConsumerReplica.open(consumer, { ...parts, checks, assigned, assignments: changes });
+      await ConsumerReplica.open(consumer, { ...parts, assigned, assignments: changes });
     }
     // A campaign before the first entry deposes nobody.
     this.replica?.group.act((core, nowMs) => {

@@ -32,7 +32,7 @@ import {
   streamAssignmentShape,
 } from '../group/assignment-json.ts';
 import type { Assignments } from '../group/assignments.ts';
-import { newGroupName } from '../place/place-group.ts';
+import { newGroupName, placeConsumer } from '../place/place-group.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -190,7 +190,7 @@ export class Adoptions implements ClusterPart {
       ...offered,
       client,
       stream,
-      group: peers.placeConsumer(ofStream, offered.config),
+      group: placeConsumer(peers.planner, ofStream, offered.config),
       state: undefined,
     });
   }

@@ -15,7 +15,9 @@ import type { JsAccount } from '../../local/js-account.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline, offlineError } from '../disposition.ts';
 import type { ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
+import { regroupConsumer } from '../peers/regroup.ts';
 import { checkAddedFeatures } from '../place/needed-features.ts';
+import { placeConsumer } from '../place/place-group.ts';
 import { assignedStream } from './assign-streams.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
@@ -62,8 +64,8 @@ export function proposeConsumer(
     );
   }
   const group = known
-    ? peers.regroupConsumer(stream, known, config)
-    : peers.placeConsumer(stream, config);
+    ? regroupConsumer(peers.planner, stream, known, config)
+    : placeConsumer(peers.planner, stream, config);
   const created = known?.created ?? rfc3339(js.host.clock.nowNs());
   meta.propose({
     op: 'assign',

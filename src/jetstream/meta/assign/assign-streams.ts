@@ -15,7 +15,9 @@ import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline, offlineError } from '../disposition.ts';
 import { isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
+import { regroupStream } from '../peers/regroup.ts';
 import { checkAddedFeatures } from '../place/needed-features.ts';
+import { placeStream } from '../place/place-group.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;
@@ -70,7 +72,7 @@ function newAssignment(
     stream: config.name,
     created: rfc3339(js.host.clock.nowNs()),
     config,
-    group: peers.placeStream(config, requester.client),
+    group: placeStream(peers.planner, config, requester.client),
     sync: `$JSC.SYNC.${nameHash(account.ids.next())}`,
   };
 }
@@ -94,7 +96,7 @@ export function proposeStreamUpdate(
   else limitsFor(account, config.num_replicas);
   checkCapacityToGrow(cluster, known, config);
   checkAddedFeatures(cluster.peers.table, known.group, known.config, config);
-  const group = cluster.peers.regroupStream(known, config, requester.client);
+  const group = regroupStream(cluster.peers.planner, known, config, requester.client);
   cluster.meta.propose({ op: 'update', assignment: { ...known, ...requester, config, group } });
 }
 

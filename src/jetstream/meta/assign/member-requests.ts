@@ -16,6 +16,7 @@ import type { ClusterPart } from '../cluster-part.ts';
 import { type AssignedGroup, type Assignment, accountOf, labelOf } from '../group/assignment.ts';
 import { decodeConsumerConfig, rawJson } from '../group/assignment-json.ts';
 import { metaJsonBytesMax } from '../group/meta-codec.ts';
+import { placeConsumer } from '../place/place-group.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta' | 'peers' | 'responses'>;
 
@@ -190,7 +191,7 @@ export class MemberRequests implements ClusterPart {
     if (!isAssetName(name) || !created || reported.config === undefined)
       throw new Error('the request does not describe a valid consumer');
     if (unsupported !== undefined) throw new Error(unsupported);
-    const group = peers.placeConsumer(ofStream, config);
+    const group = placeConsumer(peers.planner, ofStream, config);
     const { client } = ofStream;
     meta.propose({
       op: 'assign',

@@ -7,18 +7,15 @@ import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
+import { isReadyToLead } from '../peers/step-down.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'assets' | 'meta' | 'self'>;
 
-const reason = 'wrong clock';
 const lookEveryMs = 1000;
-/** A leader that was not heard for so long counts as none. */
-const silentMs = 2500;
-/** In looks. With `silentMs`, `leaderless` is longer than an election, and `led` is longer than a caretaker is heard. */
+/** In looks. With the time after which `hearsLeader` ends, `leaderless` is longer than an election, and `led` is longer than a caretaker is heard. */
 const looks = { leaderless: 8, led: 4, ofNewGroup: 5, ofRescue: 60 } as const;
 
-interface Standing {
-  isAside: boolean;
+interface Watch {
   /** For so many more looks it may lead. */
   excused: number;
   /** Looks without a leader since the group was last led steadily, and looks in a row with one. */
@@ -28,7 +25,7 @@ interface Standing {
 
 export class ClockLeadership implements ClusterPart {
   private readonly cluster: ClusterView;
-  private standings = new WeakMap<RaftGroup, Standing>();
+  private watches = new WeakMap<RaftGroup, Watch>();
   private better: readonly PeerId[] = [];
   private timer: Timer | undefined;
 
@@ -47,7 +44,7 @@ export class ClockLeadership implements ClusterPart {
       return;
     }
     this.stop();
-    this.standings = new WeakMap();
+    this.watches = new WeakMap();
   }
 
   onAssetChange(asset: LocalAsset): void {
@@ -67,49 +64,44 @@ export class ClockLeadership implements ClusterPart {
       if (asset.replica !== undefined) visit(asset.replica.group, asset);
   }
 
-  private standingOf(group: RaftGroup, asset: LocalAsset | undefined): Standing {
-    let standing = this.standings.get(group);
-    if (standing === undefined) {
+  private watchOf(group: RaftGroup, asset: LocalAsset | undefined): Watch {
+    let watch = this.watches.get(group);
+    if (watch === undefined) {
       // A new group waits for its preferred leader, and would have none for seconds.
       const isAwaited =
         asset?.assignment.group.preferred === this.cluster.self && group.core.term === 0;
       const excused = isAwaited ? looks.ofNewGroup : 0;
-      standing = { isAside: false, excused, leaderless: 0, led: 0 };
-      this.standings.set(group, standing);
+      watch = { excused, leaderless: 0, led: 0 };
+      this.watches.set(group, watch);
     }
-    return standing;
+    return watch;
   }
 
   /** A group that is being moved may need this very server as its leader. */
   private update(group: RaftGroup, asset: LocalAsset | undefined): void {
-    const standing = this.standingOf(group, asset);
-    const isNeeded = standing.excused > 0 || asset?.assignment.group.desired !== undefined;
+    const watch = this.watchOf(group, asset);
+    const isNeeded = watch.excused > 0 || asset?.assignment.group.desired !== undefined;
     const holds = !isNeeded && this.better.some((peer) => group.core.members.peers.includes(peer));
-    if (holds === standing.isAside) return;
-    standing.isAside = holds;
-    void group.standAside(reason, holds);
+    if (holds !== group.standing.has('wrongClock')) void group.abstain('wrongClock', holds);
   }
 
   private look(group: RaftGroup, asset: LocalAsset | undefined): void {
-    const standing = this.standingOf(group, asset);
-    const nowMs = this.cluster.js.host.clock.monotonicMs();
-    const isLed = group.core.leader !== '' && nowMs - group.lastContactMs < silentMs;
-    standing.led = isLed || group.leads ? standing.led + 1 : 0;
-    if (standing.led >= looks.led) standing.leaderless = 0;
-    else if (standing.led === 0) standing.leaderless++;
-    const rescues = standing.isAside && standing.leaderless >= looks.leaderless;
-    if (rescues) standing.excused = looks.ofRescue;
-    else if (standing.excused > 1 || (standing.excused === 1 && this.mayLeave(group, asset, nowMs)))
-      standing.excused--;
+    const watch = this.watchOf(group, asset);
+    watch.led = group.hearsLeader || group.leads ? watch.led + 1 : 0;
+    if (watch.led >= looks.led) watch.leaderless = 0;
+    else if (watch.led === 0) watch.leaderless++;
+    const rescues = group.standing.has('wrongClock') && watch.leaderless >= looks.leaderless;
+    if (rescues) watch.excused = looks.ofRescue;
+    else if (watch.excused > 1 || (watch.excused === 1 && this.mayLeave(group, asset)))
+      watch.excused--;
     this.update(group, asset);
     if (rescues) group.act((core, atMs) => core.campaignSoon(atMs));
   }
 
   /** Another server leads, or one with a right clock is ready to. */
-  private mayLeave(group: RaftGroup, asset: LocalAsset | undefined, nowMs: number): boolean {
+  private mayLeave(group: RaftGroup, asset: LocalAsset | undefined): boolean {
     if (!group.leads) return group.core.leader !== '';
-    return this.better.some(
-      (peer) => group.core.isCaughtUp(peer, nowMs) && !asset?.stream.replica?.lagOf(peer),
-    );
+    const nowMs = this.cluster.js.host.clock.monotonicMs();
+    return this.better.some((peer) => isReadyToLead(group, peer, nowMs, asset?.stream));
   }
 }

@@ -31,10 +31,15 @@ export class Assignments {
     return this.entry(account, stream)?.consumers.get(name);
   }
 
+  /** The consumer if one is named, and otherwise the stream. */
+  find(account: string, stream: string, consumer?: string): Assignment | undefined {
+    const entry = this.entry(account, stream);
+    return consumer === undefined ? entry?.stream : entry?.consumers.get(consumer);
+  }
+
   /** What has the name of this one now. */
   current(one: Assignment): Assignment | undefined {
-    const entry = this.entry(accountOf(one), one.stream);
-    return one.kind === 'stream' ? entry?.stream : entry?.consumers.get(one.name);
+    return this.find(accountOf(one), one.stream, one.kind === 'stream' ? undefined : one.name);
   }
 
   *streams(account: string): Generator<StreamAssignment> {

@@ -21,7 +21,6 @@ type ClusterView = Pick<
 >;
 
 const fileName = 'extension.tnatsd';
-const reason = 'extending';
 
 export const howToJoinHub =
   'To keep this JetStream separate, give it its own domain. To join the hub with the existing streams, stop the server and run "tnatsd store adopt --leave-cluster"';
@@ -46,7 +45,7 @@ export class HubExtension implements ClusterPart {
     const file = await readIfThere(js.host.disk, `${js.storeDir}/${this.path}`);
     const { extended, own } = parseObject(file?.toString() ?? '') ?? {};
     this.kept = { hasExtended: extended === true, ownMembers: listOf(own).filter(isText) };
-    await meta.group.abstain(reason);
+    await meta.group.abstain('extendsHub');
   }
 
   /** Undefined: it waits for nothing. */
@@ -104,7 +103,7 @@ export class HubExtension implements ClusterPart {
     if (this.state === 'extends') host.extendOverHubs();
     if (this.state !== 'own') return;
     js.host.logger.notice('Turning JetStream metadata controller Observer Mode off');
-    void meta.group.abstain(reason, false);
+    void meta.group.abstain('extendsHub', false);
   }
 
   private sideOf(peer: PeerId): Side {

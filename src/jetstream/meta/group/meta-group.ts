@@ -121,15 +121,6 @@ export class MetaGroup implements StateMachine {
     return this.withProposals ?? this.applied;
   }
 
-  /** No leader is known, though there was time to hear of one. */
-  get isLeaderless(): boolean {
-    const { core, openedMs } = this.group;
-    return (
-      core.leader === '' &&
-      this.cluster.js.host.clock.monotonicMs() - openedMs > raftTimes.lostQuorum
-    );
-  }
-
   /** Since the start, at least once. */
   get hasCaughtUp(): boolean {
     return this.recovery === 'confirmed';

@@ -1,19 +1,9 @@
 /** Which servers there are, and which of them run what: placement, its changes, and what is told of it. */
 
-import type { PeerId } from '../../../raft/words.ts';
 import type { ApiHandler } from '../../api/api-handler.ts';
-import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import type { StreamConfig } from '../../config/stream-config.ts';
-import type { Requester } from '../../context/requester.ts';
 import type { ClusterContext, PeerDirectory } from '../cluster-context.ts';
-import type {
-  AssignedGroup,
-  Assignment,
-  ConsumerAssignment,
-  StreamAssignment,
-} from '../group/assignment.ts';
+import type { Assignment } from '../group/assignment.ts';
 import { PeerTable } from '../place/peer-table.ts';
-import { placeConsumer, placeStream } from '../place/place-group.ts';
 import { ClusterAdvisories } from '../status/cluster-advisories.ts';
 import { type ClusterInfo, ClusterInfos } from '../status/cluster-info.ts';
 import { ClusterStatus } from '../status/cluster-status.ts';
@@ -26,18 +16,17 @@ import { operatorApis } from './operator-apis.ts';
 import { OperatorRequests } from './operator-requests.ts';
 import { peerApis } from './peer-apis.ts';
 import { Reassignments } from './reassignments.ts';
-import { regroupConsumer, regroupStream } from './regroup.ts';
 import { ServerRemoval } from './server-removal.ts';
 
 export class ClusterPeers implements PeerDirectory {
   readonly table: PeerTable;
+  readonly planner: MetaPlanner;
   readonly infos: ClusterInfos;
   readonly status: ClusterStatus;
   /** They take the place of those with which a single server refuses. */
   readonly handlers: readonly ApiHandler[];
   private readonly cluster: ClusterContext;
   private readonly migrations: Migrations;
-  private readonly planner: MetaPlanner;
 
   constructor(cluster: ClusterContext) {
     const table = new PeerTable(cluster);
@@ -72,39 +61,7 @@ export class ClusterPeers implements PeerDirectory {
     });
   }
 
-  placeStream(config: StreamConfig, client: Requester['client']): AssignedGroup {
-    return placeStream(this.planner, config, client);
-  }
-
-  placeConsumer(stream: StreamAssignment, config: ConsumerConfig): AssignedGroup {
-    return placeConsumer(this.planner, stream, config);
-  }
-
-  regroupStream(
-    old: StreamAssignment,
-    config: StreamConfig,
-    client: Requester['client'],
-  ): AssignedGroup {
-    return regroupStream(this.planner, old, config, client);
-  }
-
-  regroupConsumer(
-    stream: StreamAssignment,
-    old: ConsumerAssignment,
-    config: ConsumerConfig,
-  ): AssignedGroup {
-    return regroupConsumer(this.planner, stream, old, config);
-  }
-
-  isOffline(peer: PeerId): boolean {
-    return !this.table.isOnline(peer);
-  }
-
   clusterInfo(assignment: Assignment): ClusterInfo {
     return this.infos.of(assignment, this.migrations.statusOf(this.cluster.assets.of(assignment)));
-  }
-
-  alternates(stream: StreamAssignment, client: Requester['client']): object[] | undefined {
-    return this.infos.alternates(stream, client);
   }
 }

@@ -40,7 +40,7 @@ export function followStream(planner: Planner, stream: StreamAssignment): Follow
 }
 
 /** Where the stream is going. If all those servers were removed from the cluster, it is where the stream still runs. */
-function hostsOf({ members }: Planner, { group }: StreamAssignment): Peers {
+export function hostsOf({ members }: Planner, { group }: StreamAssignment): Peers {
   const targets = targetPeers(group);
   const remaining = among(group.peers, members);
   return among(targets, members).length > 0 || remaining.length === 0 ? targets : remaining;

@@ -13,6 +13,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import type { Assignment } from '../group/assignment.ts';
 import type { PeerTable } from '../place/peer-table.ts';
+import { isReadyToLead } from './step-down.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'assets' | 'clockWatch'>;
 
@@ -88,9 +89,10 @@ export class LeaderBalance implements ClusterPart {
     const candidates = own.filter((asset) => !offered.has(groupOf(asset)));
     if (surplus <= 0 || candidates.length === 0) return false;
     const count = Math.min(Math.ceil(surplus * balancing.share), balancing.groupsMax);
+    const nowMs = this.cluster.js.host.clock.monotonicMs();
     // The latest first: those are the ones that came to this server when the other one went.
     const ready = candidates
-      .filter((asset) => this.isReady(asset, peer))
+      .filter((asset) => isReadyToLead(groupOf(asset), peer, nowMs, asset.stream))
       .map(groupOf)
       .sort((a, b) => (b.core.electedMs ?? 0) - (a.core.electedMs ?? 0));
     for (const group of ready.slice(0, count)) {
@@ -98,11 +100,6 @@ export class LeaderBalance implements ClusterPart {
       void group.stepDown(peer);
     }
     return true;
-  }
-
-  private isReady(asset: LocalAsset, peer: PeerId): boolean {
-    const nowMs = this.cluster.js.host.clock.monotonicMs();
-    return groupOf(asset).core.isCaughtUp(peer, nowMs) && !asset.stream.replica?.lagOf(peer);
   }
 }
 

@@ -3,8 +3,6 @@ import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { accountOf } from '../group/assignment.ts';
 
-const reason = 'cut off from the hub';
-
 export class LeaderMigration implements ClusterPart {
   private readonly cluster: Pick<ClusterContext, 'assets'>;
   private readonly cutOff = new Set<string>();
@@ -18,12 +16,12 @@ export class LeaderMigration implements ClusterPart {
     if (isCutOff) this.cutOff.add(account);
     else this.cutOff.delete(account);
     for (const { assignment, replica } of this.cluster.assets.all())
-      if (accountOf(assignment) === account) void replica?.group.abstain(reason, isCutOff);
+      if (accountOf(assignment) === account) void replica?.group.abstain('cutOffFromHub', isCutOff);
   }
 
   /** Groups that are opened meanwhile. */
   onAssetChange({ assignment, replica }: LocalAsset): void {
     if (replica === undefined || replica.group.core.isObserver) return;
-    if (this.cutOff.has(accountOf(assignment))) void replica.group.abstain(reason);
+    if (this.cutOff.has(accountOf(assignment))) void replica.group.abstain('cutOffFromHub');
   }
 }

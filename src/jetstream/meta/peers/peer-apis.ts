@@ -42,8 +42,8 @@ export function peerApis(parts: PeerParts): ApiHandler[] {
   });
   return [
     api('STREAM.LEADER.STEPDOWN.*', 'stream_leader_stepdown', 'stream', (call) => {
-      const { replica } = call.stream(call.token(3));
-      return stepDown(call, parts.table, replica?.group, (peer) => Boolean(replica?.lagOf(peer)));
+      const stream = call.stream(call.token(3));
+      return stepDown(call, parts.table, stream.replica?.group, stream);
     }),
     api('CONSUMER.LEADER.STEPDOWN.*.*', 'consumer_leader_stepdown', 'consumer', (call) => {
       const consumer = call.stream(call.token(3)).consumers.get(call.token(4));

@@ -32,7 +32,7 @@ import {
 } from '../place/place-group.ts';
 import { Refusals } from '../place/refusals.ts';
 import { aimAt, namedFor, withGroup } from './desired-group.ts';
-import { followStream } from './follow-stream.ts';
+import { followStream, hostsOf } from './follow-stream.ts';
 
 export function regroupStream(
   planner: Planner,
@@ -206,7 +206,7 @@ export function regroupConsumer(
   if (count === consumerReplicas(old.config, stream.config)) return group;
   if (count < group.peers.length)
     return aimAt(planner, group, { peers: group.peers, scale_down: true });
-  const hosts = targetPeers(stream.group);
+  const hosts = hostsOf(planner, stream);
   if (hosts.length < count) throw apiError('JSConsumerReplicasExceedsStream');
   const peers = union(group.peers, presentFirst(planner, hosts)).slice(0, count);
   checkHaAssets(planner, without(peers, consumerHaPeers(stream, old)), () => 1);

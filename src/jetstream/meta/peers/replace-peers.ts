@@ -30,7 +30,7 @@ import {
 import { type Planner, presentFirst } from '../place/place-group.ts';
 import { Refusals } from '../place/refusals.ts';
 import { aimAt, dropPeers, withGroup } from './desired-group.ts';
-import { followStream } from './follow-stream.ts';
+import { followStream, hostsOf } from './follow-stream.ts';
 
 export type Parting = 'drop' | 'evacuate';
 
@@ -117,9 +117,8 @@ export function replaceInConsumer(
   how: Parting,
 ): ConsumerAssignment | undefined {
   const before = (consumer.group.desired ?? consumer.group).peers;
-  const peers = without(union(before, presentFirst(planner, targetPeers(stream.group))), [
-    peer,
-  ]).slice(0, before.length);
+  const hosts = presentFirst(planner, hostsOf(planner, stream));
+  const peers = without(union(before, hosts), [peer]).slice(0, before.length);
   if (peers.length < consumerReplicas(consumer.config, stream.config)) return undefined;
   const isDropped = how === 'drop' && !isNeededBy(planner, consumer, peer);
   const group = replaced(planner, consumer, peers, isDropped ? [peer] : []);

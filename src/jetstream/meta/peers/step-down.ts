@@ -9,6 +9,7 @@ import { placementShape } from '../../config/config-shapes.ts';
 import type { Placement } from '../../config/stream-config.ts';
 import type { GroupView } from '../../context/membership.ts';
 import { apiError } from '../../errors/error-table.ts';
+import type { Stream } from '../../local/stream.ts';
 import { hasTag } from '../place/peer.ts';
 import { type Peers, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
@@ -18,12 +19,22 @@ const requestShape: GoShape = {
   fields: [field('placement', { struct: placementShape, pointer: true })],
 };
 
-/** Without a group there is nothing to do. `lags`: it has the log, and is not ready to lead all the same. */
+/** Whether a peer has the leader's log, and is not being sent messages of the stream. */
+export function isReadyToLead(
+  { core }: GroupView,
+  peer: PeerId,
+  nowMs: number,
+  stream?: Stream,
+): boolean {
+  return core.isCaughtUp(peer, nowMs) && !stream?.replica?.lagOf(peer);
+}
+
+/** Without a group there is nothing to do. */
 export async function stepDown(
   call: ApiCall,
   table: PeerTable,
   raft: GroupView | undefined,
-  lags = (_peer: PeerId) => false,
+  stream?: Stream,
 ): Promise<ApiResponse> {
   if (raft === undefined) return { success: true };
   const { placement } = (call.hasObject ? call.decode(requestShape) : {}) as {
@@ -31,9 +42,7 @@ export async function stepDown(
   };
   const { clock, random } = call.js.host;
   const wanted = shuffled(candidates(table, raft.core.members.peers, placement), random);
-  const ready = wanted.find(
-    (peer) => raft.core.isCaughtUp(peer, clock.monotonicMs()) && !lags(peer),
-  );
+  const ready = wanted.find((peer) => isReadyToLead(raft, peer, clock.monotonicMs(), stream));
   await raft.stepDown(ready ?? wanted[0]);
   return { success: true };
 }

@@ -58,17 +58,29 @@ export class ClusterStatus {
     };
   }
 
-  /** In the words of /healthz; undefined: all is well. */
-  get metaError(): string | undefined {
-    const { meta, groups, self } = this.cluster;
+  /** In the words of /healthz; undefined: all is well. The errors that every election causes may pass. */
+  get metaError(): { text: string; mayPass: boolean } | undefined {
+    const fault = this.metaFault;
+    const text = fault ?? this.metaLag;
+    return text === undefined ? undefined : { text, mayPass: fault === undefined };
+  }
+
+  private get metaFault(): string | undefined {
+    const { meta, groups } = this.cluster;
     const { group } = meta;
     if (groups.error !== undefined)
       return `JetStream meta layer write error: ${fileErrorText(groups.error)}`;
-    if (group.error !== undefined) return `JetStream meta layer apply error: ${group.error}`;
+    if (group.faults.error !== undefined)
+      return `JetStream meta layer apply error: ${group.faults.error}`;
     if (group.isClosed) return 'JetStream meta layer is not running';
     if (meta.state === 'replaying') return 'JetStream is still recovering meta layer';
-    if (group.core.conflict !== undefined)
-      return 'JetStream meta layer conflicts with the log of the meta leader';
+    if (group.core.conflict === undefined) return undefined;
+    return 'JetStream meta layer conflicts with the log of the meta leader';
+  }
+
+  private get metaLag(): string | undefined {
+    const { meta, self } = this.cluster;
+    const { group } = meta;
     if (group.core.leader === '')
       return `JetStream has not established contact with a meta leader${this.waitOf(group)}`;
     // Nothing is placed on a server before it is a member.
@@ -95,7 +107,8 @@ export class ClusterStatus {
     const { replica } = asset;
     if (!isReplicated(group)) return undefined;
     if (replica === undefined) return 'group node missing';
-    if (replica.group.error !== undefined) return `${kind} write error: ${replica.group.error}`;
+    if (replica.group.faults.error !== undefined)
+      return `${kind} write error: ${replica.group.faults.error}`;
     const error = replica.error ?? (replica.group.isCurrent ? undefined : 'group node unhealthy');
     return error && `${error}${this.waitOf(replica.group, replica.error !== undefined)}`;
   }

@@ -83,6 +83,6 @@ export class ConsumerChecks extends GroupChecks {
   private setOutvoted(isOutvoted: boolean): void {
     if (isOutvoted === this.isOutvoted) return;
     this.isOutvoted = isOutvoted;
-    void this.parts.group.standAside('differs', isOutvoted);
+    void this.parts.group.abstain('outvoted', isOutvoted);
   }
 }

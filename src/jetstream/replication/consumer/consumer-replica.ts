@@ -25,7 +25,6 @@ import {
 } from '../../consumer/state/recovered-state.ts';
 import type { Condition } from '../../context/condition.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
-import type { CheckExchange } from '../check/check-exchange.ts';
 import { ConsumerChecks } from '../check/consumer-checks.ts';
 import type { FormerLog } from '../driver/former-log.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
@@ -40,7 +39,6 @@ import { RaftCommitLog } from './raft-commit-log.ts';
 import { resumeSkipList } from './resume-skip-list.ts';
 
 export interface ConsumerReplicaParts extends ReplicaParts {
-  readonly checks: CheckExchange;
   /** Notified when `assigned` may have changed, and when the consumer has followed it. */
   readonly assignments: Pick<Condition, 'until'>;
   /** Undefined while the meta group replays past states, or if it no longer has this consumer. */
@@ -122,7 +120,8 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   get error(): string | undefined {
     return (
-      this.group.error ?? (this.differs ? 'consumer differs from its other replicas' : undefined)
+      this.group.faults.error ??
+      (this.differs ? 'consumer differs from its other replicas' : undefined)
     );
   }
 
@@ -322,7 +321,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     // Changes that it makes alone must not reach the disk while the log still counts, because a start would undo them.
     const isAlone = consumer.isLeader && this.isOnlyMember;
     const flushed = isAlone ? recordLog(consumer, undefined) : consumer.store?.flush();
-    await Promise.all([group.queue.stop(), group.abstain('dissolved'), flushed]);
+    await Promise.all([group.queue.stop(), group.abstain('leaving'), flushed]);
     if (consumer.isLeader) log?.held.release(Number.POSITIVE_INFINITY);
     await group.end();
     consumer.replica = undefined;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GroupsWorld, TextMachine } from '../../test-support/groups-world.ts';
+import { CopySources } from './copy-sources.ts';
 import { snapshotLimits } from './group-snapshots.ts';
 
 const texts = (count: number, prefix = 't') => Array.from({ length: count }, (_, i) => prefix + i);
@@ -141,5 +142,19 @@ test('a group that is opened again finds the log that only the journal has', asy
     const rules = { name: group.name, isManaged: true, isNew: false, peers: group.core.members };
     const again = await groups.open(rules, new TextMachine());
     assert.equal(again.core.lastIndex, group.core.lastIndex);
+  });
+});
+
+test('a member that lacks messages notes its leader as a source, and one with another reason does not', async (t) => {
+  const note = t.mock.method(CopySources.prototype, 'note');
+  await new GroupsWorld(9).run(async (world) => {
+    const leader = await world.leader();
+    const { group } = world.nodes.find((node) => node !== leader)!;
+    await world.sleep(3000);
+    note.mock.resetCalls();
+    await group.abstain('wrongClock');
+    assert.equal(note.mock.callCount(), 0);
+    await group.abstain('lacksMessages');
+    assert.deepEqual(note.mock.calls[0]?.arguments, [leader.id]);
   });
 });

@@ -18,7 +18,7 @@ import {
   openGroupFiles,
 } from './open-group-files.ts';
 import { RaftAlarms } from './raft-alarms.ts';
-import { RaftGroup, type RaftGroupHost } from './raft-group.ts';
+import { RaftGroup } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
 import { hasEarlyLog, recoverEarlyEntries } from './recover-early-entries.ts';
 import { withFirstSnapshot } from './restored-group.ts';
@@ -35,6 +35,21 @@ export interface RaftGroupsParts extends GroupStore {
   readonly system?: InternalClient;
   /** Undefined: this machine cannot have `durability: replicated`. */
   readonly earlySetting?: EarlySetting | undefined;
+}
+
+/** What the groups of a server share. */
+export interface RaftGroupHost
+  extends Pick<RaftGroupsParts, 'self' | 'clock' | 'timers' | 'scheduler' | 'random' | 'logger'> {
+  readonly transport: RaftTransport;
+  readonly alarms: RaftAlarms;
+  readonly writes: StagedWrites;
+  readonly ledger: PromiseLedger;
+  readonly budgets: GroupBudgets;
+  readonly stalls: StallLog;
+  readonly snapshotTurns: SnapshotTurns;
+  readonly heartbeats: SharedHeartbeats | undefined;
+  readonly early: EarlyDurability | undefined;
+  onClosed(group: RaftGroup): void;
 }
 
 export const metaGroupName = storeNames.metaGroup;
@@ -128,7 +143,7 @@ export class RaftGroups {
       );
     }
     const sources = await this.openSources(rules, host.writes);
-    const group = new RaftGroup(host, rules, { files: opened.files, found, machine, sources });
+    const group = new RaftGroup(host, { rules, files: opened.files, found, machine, sources });
     if (found.isDamaged) logDamagedGroup(this.parts, name);
     this.all.set(name, group);
     if (this.isLeaving) void group.abstain('leaving');

@@ -1,7 +1,7 @@
 /** The state that a Raft group replicates. The same entries produce the same state on all members. */
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 
-/** `apply`, `restoreSnapshot` and `encodeState` never overlap. If one fails, the member stops applying (`RaftGroup.error`). */
+/** `apply`, `restoreSnapshot` and `encodeState` never overlap. If one fails, the member stops applying (`GroupFaults.error`). */
 export interface StateMachine {
   /**
    * Applies the entries of one index, including Raft's own membership entries. A start applies again all that no snapshot

@@ -141,7 +141,8 @@ export class StoreRepair {
     const dueMs = this.cause === 'difference' ? this.refilled.atMs + this.refilled.restMs : 0;
     const isDue = (): boolean =>
       group.core.role === 'follower' && group.isCurrent && clock.monotonicMs() >= dueMs;
-    const isOver = (): boolean => this.isClosed || group.isClosed || group.error !== undefined;
+    const isOver = (): boolean =>
+      this.isClosed || group.isClosed || group.faults.error !== undefined;
     while (!isOver() && !isDue()) {
       const restMs = dueMs - clock.monotonicMs();
       await group.changes.until(() => isOver() || isDue(), restMs > 0 ? restMs : leaderWaitMs);

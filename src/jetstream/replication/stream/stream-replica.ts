@@ -19,7 +19,6 @@ import type { Stream } from '../../local/stream.ts';
 import { publishErrors, storeFailed } from '../../stream/publish-errors.ts';
 import { settledSoon } from '../../stream/settled-soon.ts';
 import type { StreamPart } from '../../stream/stream-context.ts';
-import type { CheckExchange } from '../check/check-exchange.ts';
 import { StreamChecks } from '../check/stream-checks.ts';
 import type { FormerLog } from '../driver/former-log.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
@@ -50,7 +49,6 @@ export interface StreamReplicaParts extends ReplicaParts {
   readonly hasAssignmentsOf: UnwantedMessagesParts['hasAssignmentsOf'];
   /** Whether the peer is known not to be a tnatsd. */
   readonly isForeign: (peer: PeerId) => boolean;
-  readonly checks: CheckExchange;
   /** See `ClusterResponses.whenWithdrawn`. */
   readonly whenWithdrawn: () => Promise<void>;
 }
@@ -71,14 +69,14 @@ export class StreamReplica implements Replica, StateMachine {
   readonly store: ReplicatedStore;
   readonly committer: DeferredCommitter;
   readonly applier: StreamApplier;
-  /** These three are set by `open`. */
+  /** These four are set by `open`. */
   group!: RaftGroup;
   config!: OrderedConfig;
   checks!: StreamChecks;
+  unreadable!: UnreadableBlocks;
   private readonly repair: StoreRepair;
   private readonly part: StreamPart;
   private readonly features: MemberFeatures;
-  private unreadable!: UnreadableBlocks;
   private census: CensusTaker | undefined;
   private server: MessageServer | undefined;
   /** The barrier of the term in which this member leads. It is created by the first strong read. */
@@ -197,7 +195,8 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   get error(): string | undefined {
-    if (this.group.error !== undefined) return `stream write error: ${this.group.error}`;
+    if (this.group.faults.error !== undefined)
+      return `stream write error: ${this.group.faults.error}`;
     if (this.group.retries.error !== undefined)
       return `stream disk error: ${this.group.retries.error}`;
     if (this.differs) return 'stream differs from its other replicas';
@@ -247,10 +246,7 @@ export class StreamReplica implements Replica, StateMachine {
     return this.checks.member.apply(entry, index);
   }
 
-  insistOn<T>(work: () => Promise<T>): Promise<T> {
-    return this.unreadable.insistOn(work);
-  }
-
+  /** The committer repeats its writes by itself. Unlike `DiskRetries`, this wait does not cost the member its leadership. */
   private async awaitDisk(): Promise<void> {
     const { timers } = this.stream.host;
     while (this.committer.hasBackPressure) {
@@ -290,7 +286,7 @@ export class StreamReplica implements Replica, StateMachine {
   async restoreSnapshot(state: Buffer, index: number, annex: Buffer): Promise<void> {
     const { applier, group, store } = this;
     // Such a store may lack messages because later entries have removed them.
-    const mayBeAhead = applier.correction.isDue || group.mayHaveAppliedAfter(index);
+    const mayBeAhead = applier.correction.isDue || index < group.formerIndex;
     const isComparable = !mayBeAhead && annex.length > 0 && !this.isMixed();
     if (isComparable && lacksMessagesOf(store.local, store.config, state)) this.repair.onLacking();
     await applier.restoreSnapshot(state, index, annex);
@@ -464,7 +460,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   onRepair(): void {
     const isLacking = this.lag > 0;
-    void this.group.standAside('lacks messages', isLacking);
+    void this.group.abstain('lacksMessages', isLacking);
     this.census?.update();
     this.stream.consumers.onStoreChanged();
     if (isLacking) this.stream.directGet.stop();

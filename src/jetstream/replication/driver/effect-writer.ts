@@ -1,0 +1,157 @@
+/**
+ * Stages what a step of the core has to write, and sends its messages: a leader's entries at once, and votes and confirmations
+ * when what they stand for is stored. So a member whose disk fails is silent.
+ */
+import { invariant } from '../../../base/invariant.ts';
+import { encodeAppendEntry } from '../../../raft/append-entry.ts';
+import type { Incoming, Outgoing } from '../../../raft/effects.ts';
+import { EntryList } from '../../../raft/entry-list.ts';
+import type { PeerState } from '../../../raft/peer-state.ts';
+import { lostEra } from '../../../store/raft/early-format.ts';
+import { EarlyMember } from './early-member.ts';
+import type { OpenedGroup, RaftGroup } from './raft-group.ts';
+import type { RaftGroupHost } from './raft-groups.ts';
+import type { GroupLink } from './raft-transport.ts';
+
+type Member = Pick<RaftGroup, 'core' | 'queue' | 'snapshots' | 'standing' | 'act' | 'send'>;
+
+export class EffectWriter {
+  private readonly host: RaftGroupHost;
+  private readonly opened: Omit<OpenedGroup, 'found'>;
+  private readonly member: Member;
+  private readonly early: EarlyMember | undefined;
+  private savedMembers: PeerState | undefined;
+  /** Calls of `whenStored` that were not answered yet. */
+  private unstored = 0;
+  /** The start found that it had confirmed entries before a sync, and could not get them back. */
+  private lacksEarlyEntries: boolean;
+
+  constructor(host: RaftGroupHost, { found, ...opened }: OpenedGroup, member: Member) {
+    this.host = host;
+    this.opened = opened;
+    this.member = member;
+    this.lacksEarlyEntries = found.early !== undefined;
+    const { allowsEarly: isAllowed, inMemory } = opened.rules;
+    const { early: shared, writes, clock, timers, scheduler } = host;
+    if (shared === undefined || isAllowed === undefined || inMemory === true) return;
+    this.early = new EarlyMember({
+      shared,
+      writes,
+      clock,
+      timers,
+      scheduler,
+      isAllowed,
+      core: member.core,
+      act: (run) => member.act(run),
+      send: (outgoing) => member.send(outgoing),
+      whenStored: (outgoing) => this.whenStored(outgoing),
+    });
+  }
+
+  get hasNewMembers(): boolean {
+    return this.savedMembers !== this.member.core.members;
+  }
+
+  /** Clears the effects before it sends, because a message to itself makes the core take another step. */
+  writeAndSend(link: GroupLink): void {
+    const { early, member } = this;
+    const { effects } = member.core;
+    const { atOnce, onceStored } = effects;
+    const request = early?.beginStep(this.hasNewMembers);
+    const isWritten = this.write(request !== undefined);
+    effects.clear();
+    for (const outgoing of atOnce) link.send(early?.withRequest(outgoing) ?? outgoing);
+    if (request !== undefined) early!.confirm(onceStored, request);
+    else if (isWritten || (onceStored.length > 0 && this.hasUnstored)) this.whenStored(onceStored);
+    else for (const outgoing of onceStored) member.send(outgoing);
+  }
+
+  private get hasUnstored(): boolean {
+    return this.unstored > 0 || this.early?.hasUnsynced === true;
+  }
+
+  /** Returns false if there is nothing to wait for. */
+  private write(isEarly: boolean): boolean {
+    const { core, queue, snapshots, standing } = this.member;
+    const { rules, files, machine, sources } = this.opened;
+    const { truncateTo, hardState, install, append, applyThrough } = core.effects;
+    invariant(applyThrough <= core.lastIndex, 'only what the log has is committed');
+    // Without a leader, any member may send the messages.
+    if (core.isInDoubt) sources.note('');
+    else if (
+      standing.has('lacksMessages') ||
+      (install && (machine.isChangedBy?.(install.data) ?? true))
+    )
+      sources.note(core.leader);
+    if (truncateTo >= 0) {
+      invariant(truncateTo >= queue.applied || !core.applies, 'what is applied stays in the log');
+      files.log.truncate(truncateTo);
+      queue.truncate(truncateTo);
+    }
+    if (hardState !== undefined) files.saveVote(hardState);
+    if (install !== undefined) {
+      files.install(install);
+      queue.install(install);
+      snapshots.index = install.index;
+    }
+    for (const entry of append) {
+      const bytes = entry.encoded ?? encodeAppendEntry(entry);
+      files.log.append(entry.previousIndex + 1, bytes, isEarly);
+      if (isEarly) this.early!.add(files.seal(bytes));
+      queue.hold(entry);
+    }
+    if (this.hasNewMembers) files.savePeers(core.members);
+    this.savedMembers = core.members;
+    this.saveMarks();
+    this.early?.endStep();
+    // Save the commit index before any of its effects, so that a start knows of every stream that it finds.
+    if (applyThrough > 0 && !rules.isManaged) files.saveCommit(applyThrough);
+    if (rules.inMemory !== true) this.host.ledger.note(rules.name, core);
+    return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
+  }
+
+  private saveMarks(): void {
+    const { isJoining, isInDoubt } = this.member.core;
+    const early = this.lacksEarlyEntries && isInDoubt ? lostEra : this.early?.mark;
+    this.opened.files.saveMarks({ isJoining, isInDoubt, early });
+  }
+
+  private whenStored(outgoing: readonly Outgoing[]): void {
+    const { member } = this;
+    const { lastIndex } = member.core;
+    this.unstored++;
+    this.host.writes.whenStored(() => {
+      this.unstored--;
+      if (!member.standing.mayVote) return;
+      if (member.core.role === 'leader')
+        member.act((core, nowMs) => core.onStored(lastIndex, nowMs));
+      for (const one of outgoing) member.send(one);
+    });
+  }
+
+  /** Call it at the end of each step of the core. */
+  onStep(): void {
+    const { core } = this.member;
+    if (this.lacksEarlyEntries && !core.isInDoubt) {
+      this.lacksEarlyEntries = false;
+      if (core.isElectedInDoubt)
+        this.host.early?.reportPossibleLoss(this.opened.rules.name, this.host.clock.nowMs());
+    }
+    this.early?.onStep();
+  }
+
+  close(): void {
+    const hadEra = this.early?.mark !== undefined;
+    this.early?.close();
+    if (hadEra) this.saveMarks();
+  }
+}
+
+/** For a member that cannot store: it still hears that there is a leader, and catches up later. */
+export function withoutEntries(incoming: Incoming): Incoming | undefined {
+  const { message, inbox } = incoming;
+  if (message.kind !== 'appendEntry') return incoming;
+  return inbox === 0
+    ? { ...incoming, message: { ...message, entries: EntryList.none } }
+    : undefined;
+}

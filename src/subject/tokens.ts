@@ -63,10 +63,6 @@ export function isLiteral(subject: string): boolean {
   return !hasWildcard(subject);
 }
 
-export function isLiteralBytes(buf: Uint8Array, start: number, end: number): boolean {
-  return !hasWildcardBytes(buf, start, end);
-}
-
 /** A subject of ordinary text (configuration, JSON) as the latin1 string of its UTF-8 bytes. */
 export function wireSubject(text: string): string {
   for (let i = 0; i < text.length; i++) {

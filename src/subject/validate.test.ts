@@ -53,9 +53,7 @@ test('the byte range forms agree with the string forms at any offset', () => {
       const end = start + subject.length;
       const pairs: [(s: string) => unknown, (b: Uint8Array, s: number, e: number) => unknown][] = [
         [validate.isInsertableSubject, validate.isInsertableSubjectBytes],
-        [validate.isValidSubject, validate.isValidSubjectBytes],
         [validate.isValidLiteralSubject, validate.isValidLiteralSubjectBytes],
-        [tokens.isLiteral, tokens.isLiteralBytes],
         [tokens.hasWildcard, tokens.hasWildcardBytes],
       ];
       for (const [onString, onBytes] of pairs) {

@@ -9,7 +9,7 @@
  *   tokens not empty, none of them a wildcard.
  * - `isValidPublishSubject`: `isValidSubject` and no wildcard.
  *
- * Each exists for strings and for a byte range; the latter allocate nothing.
+ * Those on the way of a message also exist for a byte range, and allocate nothing.
  */
 import { isLiteral } from './tokens.ts';
 
@@ -61,11 +61,6 @@ export function isInsertableSubjectBytes(buf: Uint8Array, start: number, end: nu
 export function isValidSubject(subject: string): boolean {
   for (let i = 0; i < subject.length; i++) if (isSpace(subject.charCodeAt(i))) return false;
   return isInsertableSubject(subject);
-}
-
-export function isValidSubjectBytes(buf: Uint8Array, start: number, end: number): boolean {
-  for (let i = start; i < end; i++) if (isSpace(buf[i])) return false;
-  return isInsertableSubjectBytes(buf, start, end);
 }
 
 /** No empty token and no wildcard token; white space is not looked at. */

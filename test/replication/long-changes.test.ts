@@ -103,6 +103,33 @@ for (const replicas of [1, 3]) {
     }));
 }
 
+for (const replicas of [1, 3]) {
+  test(`last_per_subject counts all that it will deliver after such a removal: ${replicas} replicas`, () =>
+    withSizes(sizes, async () => {
+      const { client } = await filled({ num_replicas: replicas });
+      const store = async (count: number): Promise<void> => {
+        for (let n = 0; n < count; n++) await client.store('S.b.9');
+      };
+      const purge = async (seq: number): Promise<number> => {
+        await client.api('STREAM.PURGE.S', { seq });
+        return (await client.api('CONSUMER.INFO.S.C')).num_pending;
+      };
+      const config = { deliver_policy: 'last_per_subject', filter_subject: 'S.b.*' };
+      await client.api('CONSUMER.CREATE.S.C', {
+        stream_name: 'S',
+        config: { ...config, durable_name: 'C', ack_policy: 'none' },
+      });
+      // It begins with the even sequences from 782 to 800.
+      await store(60);
+      await client.api('STREAM.MSG.DELETE.S', { seq: 796 });
+      assert.equal(await purge(785), 7 + 60);
+      const first = await client.fetch('S', 'C', 10);
+      assert.equal(first.at(-1)!.reply.split('.').at(-1), '57');
+      assert.equal(await purge(851), 10);
+      assert.equal((await client.fetch('S', 'C', 100)).length, 10);
+    }));
+}
+
 for (const [name, { api, body }] of Object.entries(changes)) {
   test(`messages that expire right behind ${name} hold up no publisher`, (t) =>
     withSizes(sizes, async () => {

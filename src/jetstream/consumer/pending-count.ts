@@ -7,7 +7,7 @@ import type { ConsumerContext } from './consumer-context.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'stream' | 'config' | 'settings' | 'state' | 'isAssigned' | 'hold'
+  'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'isAssigned' | 'hold'
 >;
 
 /** What goes while it is counted may be counted or not: then it is counted once more, so often. */
@@ -47,7 +47,7 @@ export class PendingCount {
     if (this.through < last) this.through = last;
   }
 
-  /** Counts from the store. Nothing is delivered meanwhile. `onFewer` gets the difference if the count falls. */
+  /** Counts from the store. Nothing is delivered meanwhile. After a cut of the front, `onFewer` gets the difference if the count falls. */
   async recount(onFewer?: (count: number) => void): Promise<void> {
     const { consumer, stream } = this;
     const release = consumer.hold();
@@ -64,12 +64,16 @@ export class PendingCount {
 
   /** False: what went meanwhile may be counted or not. */
   private async countOnce(onFewer?: (count: number) => void): Promise<boolean> {
-    const { config, settings, state, stream } = this.consumer;
-    const last = config.deliver_policy === 'last_per_subject';
+    const { config, settings, state, skipList, stream } = this.consumer;
+    const isAfterCut = onFewer !== undefined;
+    // Like nats-server, other counts take one message for each subject. A cut must not drop the rest from a running count.
+    const last = config.deliver_policy === 'last_per_subject' && !isAfterCut;
+    const from = Math.max(state.nextSequence, isAfterCut ? skipList.through + 1 : 0);
     let isExact = true;
-    await stream.store.numPending(state.nextSequence, settings.filters, last, (counted) => {
-      if (counted.total < this.value) onFewer?.(this.value - counted.total);
-      this.value = counted.total;
+    await stream.store.numPending(from, settings.filters, last, (counted) => {
+      const total = counted.total + (isAfterCut ? skipList.countIn(stream.store) : 0);
+      if (total < this.value) onFewer?.(this.value - total);
+      this.value = total;
       this.through = counted.through;
       // A replica of a stream may still get messages that were delivered from another one.
       if (this.consumer.isAssigned && state.deliveredConsumer > 0) {

@@ -1,5 +1,6 @@
 /** Hot: of the deliver policy last_per_subject, the messages that come before the rest of the stream. Budget: no allocation. */
 import { firstAtLeast } from '../../../base/first-at-least.ts';
+import type { StreamStore } from '../../../store/stream-store.ts';
 import type { StartPosition } from './start-position.ts';
 
 export class SkipList {
@@ -35,6 +36,18 @@ export class SkipList {
     if (this.sequences === null || ++this.at < this.sequences.length) return sequence + 1;
     this.sequences = null;
     return this.resume + 1;
+  }
+
+  /** The number of listed messages that are still to come and that the store still has. */
+  countIn(store: Pick<StreamStore, 'state' | 'deletedRanges'>): number {
+    if (this.sequences === null) return 0;
+    const rest = this.sequences.subarray(this.at);
+    let count = rest.length - firstAtLeast(rest, store.state().firstSequence);
+    store.deletedRanges((first, last) => {
+      count -= firstAtLeast(rest, last + 1) - firstAtLeast(rest, first);
+      return last < this.resume;
+    }, this.first);
+    return count;
   }
 
   /** Of how many of these ascending sequences `isToCome` is true. */

@@ -4,9 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { decodeMetaOp, encodeMetaOp } from '../../src/jetstream/meta/group/meta-codec.ts';
+import { GroupSnapshots } from '../../src/jetstream/replication/driver/group-snapshots.ts';
 import { namesIn, removeTree } from '../../src/platform/files/read-if-there.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
+import { patchesOf } from './healing-steps.ts';
 import { addConsumer, addStream, backUp, codeOf, restore } from './meta-steps.ts';
 
 const store = '/data/jetstream';
@@ -246,6 +248,20 @@ test('meta_compact and meta_compact_size say when the meta log is compacted', as
     await filled(cluster, 'S', 'T', 'U', 'V');
     assert.ok(snapshots.index > 0);
   }
+});
+
+test('a server that starts asks for each snapshot of the meta group only once', async (t) => {
+  const cluster = await SimJsCluster.start({ jetstream: 'meta_compact: 1000' });
+  const { follower } = await filled(cluster, 'S', 'T');
+  let asked = 0;
+  // Without this bound, an endless series of snapshots would stop simulated time.
+  patchesOf(t).around(GroupSnapshots, 'take', (_snapshots, take) => ++asked > 1000 || take());
+  await follower.kill();
+  follower.config = follower.config.replace('meta_compact: 1000', 'meta_compact: 1');
+  await follower.start();
+  await cluster.ready();
+  assert.ok(asked < 10, `${asked} snapshots`);
+  assert.ok(metaOf(follower).group.snapshots.index > 0);
 });
 
 test('a cluster needs routes', async () => {

@@ -336,7 +336,8 @@ export class MetaGroup implements StateMachine {
     this.knownState = this.state;
     cluster.assets.proceed();
     cluster.changes.notify();
-    if (this.isLogLong() === true) void group.snapshots.take();
+    // A snapshot makes the group take a step, which may lead here again before the disk has had a turn.
+    if (this.isLogLong() === true && !group.snapshots.isAsked) void group.snapshots.take();
   }
 
   private confirm(): void {

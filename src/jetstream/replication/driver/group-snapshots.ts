@@ -38,9 +38,14 @@ export class GroupSnapshots {
     this.parts = parts;
   }
 
+  /** Whether a snapshot was taken or tried since the last entry was applied. It may still be waiting for the disk. */
+  get isAsked(): boolean {
+    return this.parts.queue.applied <= Math.max(this.index, this.askedIndex);
+  }
+
   onApplied(): void {
     const { queue, core, timers, turns } = this.parts;
-    if (this.isClosed || queue.applied <= Math.max(this.index, this.askedIndex)) return;
+    if (this.isClosed || this.isAsked) return;
     this.timer ??= timers.after(snapshotLimits.delayMs, () => turns.ask(this.onTurn));
     const grace = core.isServingCatchUp ? catchUpGrace : 1;
     const entries = queue.applied - Math.max(this.index, this.tried.index);

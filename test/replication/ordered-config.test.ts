@@ -12,10 +12,11 @@ import { StreamIngest } from '../../src/jetstream/stream/ingest.ts';
 import type { Patches } from '../sim/replication/patches.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';
+import { streamReplicaOf } from './harness/replica-of.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { logged, patchesOf, streamOn, untilHealthy, withStream } from './healing-steps.ts';
-import { create, update } from './stream-works.ts';
+import { create, messagesOf, update } from './stream-works.ts';
 
 async function fill(client: JsClient, count: number, headers = {}): Promise<void> {
   for (let i = 0; i < count; i++) await client.store(`S.${i % 3}`, 'x', { headers });
@@ -246,6 +247,41 @@ test('the next leader publishes the markers that its predecessor owed', async (t
   assert.equal(message.seq, 2);
   assert.match(atob(message.hdrs), /Nats-Marker-Reason: MaxAge/);
 });
+
+for (const hasSnapshot of [false, true]) {
+  test(`markers are still owed after all servers have crashed; snapshot: ${hasSnapshot}`, async (t) => {
+    const { cluster, client } = await withStream({
+      ...withMarkers,
+      max_age: 0,
+      max_msgs_per_subject: 1,
+    });
+    const crash = async (): Promise<void> => {
+      for (const node of cluster.nodes) node.powerCut();
+      patches.undo();
+      await cluster.form();
+      await cluster.leaderOf('S');
+      await cluster.sleep(1000);
+    };
+    const held = async () =>
+      (await messagesOf(cluster.client(), 'S')).map(({ seq, subject }) => `${seq} ${subject}`);
+    await client.store('S.a', '', { headers: { 'Nats-TTL': '1s' } });
+    await client.store('S.b', '', { headers: { 'Nats-TTL': '3s' } });
+    await cluster.sleep(2000);
+    const patches = patchesOf(t);
+    patches.around(StreamIngest, 'publishInternal', () => {});
+    await cluster.sleep(2000);
+    assert.deepEqual(await held(), ['3 S.a']);
+    for (const node of hasSnapshot ? cluster.nodes : [])
+      assert.ok(await cluster.time.drive(streamReplicaOf(streamOn(node)).group.snapshots.take()));
+    await cluster.sleep(100);
+    await crash();
+    assert.deepEqual(await held(), ['3 S.a', '4 S.b']);
+    await cluster.client().api('STREAM.MSG.DELETE.S', { seq: 4 });
+    await cluster.sleep(1000);
+    await crash();
+    assert.deepEqual(await held(), ['3 S.a'], 'a marker is published only once');
+  });
+}
 
 test('after a long rest much expires, in entries of bounded work', async () => {
   const { cluster, client } = await withStream({ max_age: 600e9 });

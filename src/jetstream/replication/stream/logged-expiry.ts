@@ -11,6 +11,7 @@ import { entryTypes } from '../../../raft/entry-list.ts';
 import { expireAll } from '../../../store/expire-all.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
+import type { DueMarkers } from './due-markers.ts';
 
 const entryBytes = 8;
 /** After a long rest an entry goes so far beyond the first message that is due, or further where that takes few. */
@@ -20,9 +21,12 @@ const fewMsgs = 4096;
 export class LoggedExpiry {
   /** The leader has one entry under way at a time. */
   isProposed = false;
-  /** Subjects that the last entry has emptied, until they get a message. Its leader may have ended before it proposed their markers. */
-  readonly markersDue = new Set<string>();
+  readonly markersDue: DueMarkers;
   private stepMs = stepMsMin;
+
+  constructor(markersDue: DueMarkers) {
+    this.markersDue = markersDue;
+  }
 
   /** `dueMs`: when the first message expires. */
   propose(group: Pick<RaftGroup, 'propose'>, dueMs: number, nowHi: number, nowLo: number): void {
@@ -40,9 +44,9 @@ export class LoggedExpiry {
     this.isProposed = group.propose(entry, entryTypes.expire);
   }
 
-  async apply(store: StreamStore, entry: Buffer): Promise<void> {
+  async apply(store: StreamStore, entry: Buffer, index: number): Promise<void> {
     await store.settled();
-    this.markersDue.clear();
+    this.markersDue.onExpiry(index);
     const { msgs } = store.state();
     if (entry.length >= entryBytes)
       await expireAll(store, entry.readUInt32LE(0), entry.readUInt32LE(4));

@@ -38,6 +38,7 @@ export async function replayStreamLog(
     await log.replay(replay, stream.host.scheduler);
     await replay.applier.completed();
     await replay.config.files.finished;
+    replay.store.expiry.markersDue.clear();
     stream.sources.positions.writeFile();
     await committer.pass();
   } finally {

@@ -25,6 +25,7 @@ import { isLiteral } from '../../../subject/tokens.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import { type Stream, storeConfigOf } from '../../local/stream.ts';
 import { storedSize } from '../../stream/ingest-rules.ts';
+import { DueMarkers } from './due-markers.ts';
 import { GuardedReads } from './guarded-reads.ts';
 import { LoggedExpiry } from './logged-expiry.ts';
 import type { Proposals } from './proposals.ts';
@@ -38,7 +39,7 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
   /** Set only on the leader. */
   proposals: Proposals | undefined;
   config: StoreConfig;
-  readonly expiry = new LoggedExpiry();
+  readonly expiry: LoggedExpiry;
   /** The local store is being exchanged. Never rejects. */
   exchanging: Promise<void> | undefined;
   /** The purges that this member has proposed, and that have not ended. */
@@ -48,6 +49,7 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     super(stream.store);
     this.storage = stream.store.storage;
     this.listener = stream;
+    this.expiry = new LoggedExpiry(new DueMarkers(stream));
     this.config = storeConfigOf(stream.config);
   }
 

@@ -153,7 +153,8 @@ export class StreamApplier {
     if (kind === streamOps.gap) return this.applySkip(decodeGap(data).last);
     if (kind !== -1) throw new Error(`unknown stream entry op type: ${kind}`);
     if (type === entryTypes.config) return this.host.config.apply(data, this.index);
-    if (type === entryTypes.expire) return this.host.store.expiry.apply(this.local, data);
+    if (type === entryTypes.expire)
+      return this.host.store.expiry.apply(this.local, data, this.index);
     if (type === entryTypes.check) return this.host.applyCheck(data, this.index);
     const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
     return isState ? this.restoreSnapshot(data, this.index) : undefined;
@@ -266,8 +267,7 @@ export class StreamApplier {
         this.host.stream.ingest,
       );
     }
-    const { markersDue } = this.host.store.expiry;
-    if (markersDue.size > 0) markersDue.delete(subject);
+    this.host.store.expiry.markersDue.onMessage(subject);
     const stored = local.stage(staged);
     invariant(stored === sequence, 'a message is stored under the sequence that the log gives it');
   }

@@ -104,7 +104,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.part = {
       onConfig: () => this.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
-      onMarkerDue: (subject) => void this.store.expiry.markersDue.add(subject),
+      onMarkerDue: (subject) => this.store.expiry.markersDue.add(subject),
       onSuspect: () => this.repair.onDamage(),
       stop: (deleted) => this.stop(deleted),
     };
@@ -348,7 +348,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.server = new MessageServer(stream, group, parts.system, parts.syncSubject);
     stream.setLeads(true);
     this.features.watch(stream, this.checks.label);
-    for (const subject of store.expiry.markersDue) stream.ingest.onMarkerDue(subject);
+    for (const subject of store.expiry.markersDue.subjects) stream.ingest.onMarkerDue(subject);
     stream.ingest.onCommitted();
     // Only a snapshot tells others of messages that are older than the group.
     if (group.snapshots.index === 0 && lastSequence > 0) void group.snapshots.take();
@@ -551,6 +551,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.fetching?.cancel();
     await (deleted ? group.end() : group.close());
     this.census?.close();
+    this.store.expiry.markersDue.clear();
     repair.close();
   }
 }

@@ -1,4 +1,5 @@
 /** What consumers know of a cluster. Its code is loaded only by servers that are in one. */
+import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { GroupMembership } from '../context/membership.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 
@@ -8,27 +9,21 @@ interface Member {
   readonly replica: GroupMembership | undefined;
 }
 
+export interface NewConsumer {
+  readonly stream: StreamContext;
+  readonly config: ConsumerConfig;
+  readonly createdNs: bigint;
+}
+
 export interface ConsumerCluster {
   /** Every consumer that the stream has anywhere is open here. Asked for each message. */
   knowsAll(stream: StreamContext): boolean;
   /** When the stream was created in the cluster. Files that were restored into it are older. 0: unknown. */
   createdNs?(stream: StreamContext): bigint;
+  /** Resolves when the stream's replica on this server is recent enough for a new consumer to choose its start. */
+  streamCaughtUp(consumer: NewConsumer): Promise<void>;
   /** On its leader, again and again while nobody uses it. */
   onUnused(consumer: Pick<Member, 'stream' | 'name'>): void;
-}
-
-const caughtUpMsMax = 2000;
-
-/** Lets a follower apply what it has got: publishers may have heard already that it is stored. */
-export function streamCaughtUp(stream: StreamContext): Promise<void> | undefined {
-  const { replica } = stream;
-  if (replica === undefined || stream.leads) return undefined;
-  const { group } = replica;
-  const { lastIndex } = group.core;
-  const isThere = () => !group.isCurrent || replica.lag > 0 || group.applied >= lastIndex;
-  return group.changes
-    .until(isThere, caughtUpMsMax)
-    .then(() => stream.account.js.committer.settled());
 }
 
 /** This server's replica of the stream does not reach so far. */

@@ -24,7 +24,7 @@ import type { Audience } from './audience.ts';
 import { Audiences } from './audiences.ts';
 import { Consumer } from './consumer.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
-import { abstainWhileLacking, streamCaughtUp } from './consumer-cluster.ts';
+import { abstainWhileLacking } from './consumer-cluster.ts';
 import { deleteUnused } from './delete-consumer.ts';
 import { FrontCuts } from './front-cuts.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
@@ -241,7 +241,7 @@ export class StreamConsumers implements StreamPart {
       restoreState(consumer.state, recovered);
       if (consumer.isLeader) await this.fit(consumer, options);
     } else {
-      if (this.stream.replica !== undefined) await streamCaughtUp(this.stream);
+      if (this.stream.replica !== undefined) await this.cluster?.streamCaughtUp(consumer);
       const { store } = this.stream;
       const { config, settings } = consumer;
       const maxMsgsPerSubject = Number(this.stream.config.max_msgs_per_subject);

@@ -20,6 +20,7 @@ import { RaftGroups } from '../replication/driver/raft-groups.ts';
 import { SubjectTransport } from '../replication/driver/raft-transport.ts';
 import { AssetInfos } from './assets/asset-infos.ts';
 import { LocalAssets } from './assets/local-assets.ts';
+import { streamCaughtUp } from './assets/stream-caught-up.ts';
 import { Adoptions } from './assign/adoption.ts';
 import { MemberRequests } from './assign/member-requests.ts';
 import { UnfinishedRestores } from './assign/unfinished-restores.ts';
@@ -242,6 +243,7 @@ function hooksOf(cluster: JetStreamCluster): ClusterHooks {
       const assignment = meta.applied.stream(account.name, name);
       return assignment === undefined ? 0n : createdNsOf(assignment);
     },
+    streamCaughtUp: (consumer) => streamCaughtUp(cluster, consumer),
     onUnused: (consumer) => assets.onUnused(consumer),
     streamConfig: (account, stream) => meta.proposed.stream(account, stream)?.config,
     *streamConfigs(account) {

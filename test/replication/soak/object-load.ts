@@ -12,7 +12,6 @@ import type { Received } from '../harness/js-client.ts';
 
 export const objectStream = 'OBJ_FILES';
 const objectBytes = 200_000;
-const chunkBytes = 128 * 1024;
 const namesPerClient = 40;
 const readMsMax = 3000;
 
@@ -21,8 +20,6 @@ const contentOf = ({ description = '' }: { description?: string }): Buffer =>
 
 export class ObjectLoad {
   readonly counts = { 'objects put': 0, 'objects read': 0 };
-  /** Reads that ended after the first chunk, because their replica did not have the second one yet. */
-  shortReads = 0;
   private readonly random: SimRandom;
   private readonly findings: Findings;
   /** By name. While a replacement is under way, or after it has failed, nothing is promised about a name. */
@@ -73,7 +70,6 @@ export class ObjectLoad {
     if (this.confirmed.get(name)?.nuid !== result.info.nuid) return;
     const [got, content] = [Buffer.concat(chunks), contentOf(result.info)];
     if (got.equals(content)) this.counts['objects read']++;
-    else if (got.equals(content.subarray(0, chunkBytes))) this.shortReads++;
     else
       this.findings.add(
         'objects',

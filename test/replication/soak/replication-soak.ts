@@ -269,7 +269,6 @@ async function soak(t: Cleanup, references: number, jetstream: string): Promise<
     problems.push((error as Error).stack ?? String(error));
   }
   await load.close();
-  say(`${load.objects.shortReads} reads of objects ended after their first chunk`);
   say(
     problems.join('\n') ||
       `all three copies have what was promised: ${JSON.stringify(load.counts)}`,

@@ -7,7 +7,6 @@
 import { namesIn } from '../../../platform/files/read-if-there.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import type { ConsumerCluster } from '../../consumer/consumer-cluster.ts';
 import { Quarantine } from '../../replication/quarantine.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
 import { reportUnused } from '../assign/member-requests.ts';
@@ -37,7 +36,7 @@ import { respondToRemoval } from './pending-responses.ts';
 /** The name of a stream has no dot. */
 const keyOf = (account: string, stream: string): string => `${stream}.${account}`;
 
-export class LocalAssets implements AssetDirectory, ConsumerCluster, AssignmentFollower {
+export class LocalAssets implements AssetDirectory, AssignmentFollower {
   readonly groupFolders: GroupFolders;
   readonly deletedStreams: DeletedStreams;
   private readonly parts: ReconcilerParts;

@@ -152,6 +152,30 @@ test('the deletion is repeated while the origin is away, and the log says when i
   );
 });
 
+for (const [end, isMadeAgain] of [
+  ['DELETE', false],
+  ['UPDATE', false],
+  ['DELETE', true],
+] as const) {
+  test(`a cluster continues the deletion after a crash: ${end}, made again: ${isMadeAgain}`, async () => {
+    const w = await World.start(3);
+    const config = { sources: [afar.mirror] };
+    await w.put('CREATE', 'COPY', config);
+    const cleaner = await w.cluster.leaderOf('COPY');
+    if (end === 'UPDATE') await w.put(end, 'COPY', { subjects: ['c'] });
+    else await w.client.api('STREAM.DELETE.COPY');
+    await w.cluster.sleep(1000);
+    await cleaner.kill();
+    await w.cluster.sleep(20_000);
+    w.client = w.cluster.client();
+    if (isMadeAgain) await w.put('CREATE', 'COPY', { ...config, num_replicas: 1 });
+    const asked = w.client.collect('far.CONSUMER.DELETE.O.*');
+    await cleaner.start();
+    await w.cluster.sleep(30_000);
+    assert.equal(asked.length > 0, !isMadeAgain);
+  });
+}
+
 test('a mirror that is made again is not robbed of its consumer by the deletion of the old one', async () => {
   const w = await World.start(1);
   await w.put('CREATE', 'COPY', afar);

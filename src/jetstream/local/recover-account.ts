@@ -40,7 +40,7 @@ export async function recoverAccount(account: JsAccount): Promise<void> {
       await openStreams(account);
       return () => {
         for (const stream of account.streams.values()) beginOrNot(stream);
-        account.cleanups.resume(account);
+        if (!js.isClustered) account.cleanups.resume(account);
       };
     });
   } catch (error) {

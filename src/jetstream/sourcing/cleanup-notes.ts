@@ -1,5 +1,5 @@
 /**
- * The journal's notes of the consumers that a single server is about to delete on the origins of its mirrors and sources
+ * The journal's notes of the consumers that a server is about to delete on the origins of its mirrors and sources
  * (consumer-cleanup.ts). They outlast a crash, but not a clean stop, which leaves no journal.
  */
 import { parseObject } from '../../base/foreign-json.ts';

@@ -3,7 +3,7 @@
  * durable, and would make its stream keep every message. One that the configuration names is the user's, and stays.
  *
  * The origin may be out of reach for a while, so the request is repeated, unless the stream wants that consumer again.
- * A single server goes on with that after a crash. A server that is stopped names the remaining consumers in its log.
+ * A server goes on with that after a crash. A server that is stopped names the remaining consumers in its log.
  */
 
 import { parseObject } from '../../base/foreign-json.ts';
@@ -108,13 +108,16 @@ export class ConsumerCleanups {
   }
 
   /** Runs the change to the configuration `next`, or the deletion, so that a crash does not lose its cleanups. */
-  async withNote(
+  withNote(
     stream: CleanedStream,
     next: StreamConfig | undefined,
     change: () => Promise<void>,
   ): Promise<void> {
+    return this.noting(this.account.js.isClustered ? [] : dueWith(stream, next), change);
+  }
+
+  private async noting(due: readonly DueCleanup[], change: () => Promise<void>): Promise<void> {
     const { account } = this;
-    const due = account.js.isClustered ? [] : dueWith(stream, next);
     if (due.length === 0 || countCleanups(account) >= waitingMax) return change();
     this.notedChanges++;
     try {
@@ -129,14 +132,13 @@ export class ConsumerCleanups {
     }
   }
 
-  /** Call this when the streams have begun. One that is offline may still want its consumers. */
+  /** Call this when the streams have begun, or the assignments are current. A stream that is offline may still want its consumers. */
   resume({ offline }: { readonly offline: ReadonlyMap<string, string> }): void {
     const { account } = this;
-    if (account.js.isClustered) return;
     this.notedChanges++;
     for (const { stream: name, subject, isExternal } of readCleanups(account))
       if (!offline.has(name))
-        this.add({ name, account }, isExternal ? { external: {} } : {}, subject);
+        this.begin({ name, account }, isExternal ? { external: {} } : {}, subject);
     this.notedChanges--;
     this.dropNotesIfDone();
   }
@@ -146,7 +148,15 @@ export class ConsumerCleanups {
   }
 
   /** `subject`: the request that deletes the consumer. */
-  add({ name, account }: Reader, source: Origin, subject: string): void {
+  add(reader: Reader, source: Origin, subject: string): void {
+    this.begin(reader, source, subject);
+    // In a cluster it is only known now which server cleans up. If the note fails, the cleanup still goes on in memory.
+    if (!this.account.js.isClustered) return;
+    const due = { stream: reader.name, subject, isExternal: source.external !== undefined };
+    this.noting([due], async () => {}).catch(() => {});
+  }
+
+  private begin({ name, account }: Reader, source: Origin, subject: string): void {
     const cleanup = new Cleanup({ name, account }, source, subject, () => {
       this.waiting.delete(cleanup);
       this.dropNotesIfDone();

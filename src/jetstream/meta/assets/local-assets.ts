@@ -211,6 +211,7 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
   onAccount(name: string): void {
     const { js, meta } = this.cluster;
     const account = js.account(name);
+    if (meta.hasCaughtUp) account?.cleanups.resume(account);
     for (const stream of account ? [...account.streams.keys(), ...account.offline.keys()] : [])
       this.reconciler(name, stream).markStream();
     for (const assignment of meta.applied.streams(name)) this.mark(assignment);

@@ -104,3 +104,20 @@ for (const servers of [1, 3]) {
     }
   });
 }
+
+test('beside nats-servers, a consumer with one replica begins at once with all messages', async (t) => {
+  const cluster = await ProcessJsCluster.start(t, ['nats-server', 'tnatsd', 'nats-server']);
+  const [theirs, ours] = cluster.nodes as [ProcessJsNode, ProcessJsNode];
+  const client = cluster.client();
+  await addStream(client, 'S');
+  for (const leader of [theirs, ours]) {
+    await lead(cluster, leader, 'S');
+    await cluster.until('a consumer on tnatsd', async () => {
+      const stored = await client.store('S');
+      const body = { stream_name: 'S', config: { ack_policy: 'none' } };
+      const info = await client.api('CONSUMER.CREATE.S', body);
+      if (info.cluster.leader === ours.name) assert.equal(info.num_pending, stored);
+      return info.cluster.leader === ours.name;
+    });
+  }
+});

@@ -16,7 +16,8 @@ import {
 } from './s2-block.ts';
 import { encodeS2BlockThoroughly } from './s2-thorough.ts';
 
-const identifierS2 = Buffer.from('\xff\x06\x00\x00S2sTwO', 'latin1');
+/** Every S2 stream begins with these bytes. */
+export const s2StreamIdentifier: Buffer = Buffer.from('\xff\x06\x00\x00S2sTwO', 'latin1');
 const identifierSnappy = Buffer.from('\xff\x06\x00\x00sNaPpY', 'latin1');
 const chunks = { compressed: 0x00, stored: 0x01, firstSkippable: 0x80, identifier: 0xff };
 /** The default chunk size of the Go implementation. */
@@ -31,7 +32,7 @@ function maskedCrc(bytes: Uint8Array): number {
 }
 
 export function encodeS2Stream(input: Uint8Array): Buffer {
-  return encodeStream(input, identifierS2, chunkBytes, encodeS2Block);
+  return encodeStream(input, s2StreamIdentifier, chunkBytes, encodeS2Block);
 }
 
 /** A stream that every reader of Snappy's framing format understands. */
@@ -39,12 +40,7 @@ export function encodeSnappyStream(input: Uint8Array): Buffer {
   return encodeStream(input, identifierSnappy, snappyBlockBytesMax, encodeSnappyBlock);
 }
 
-/**
- * The start of a stream, and the encoder of one chunk (at most 4 MiB of input), for callers that write a stream
- * piece by piece.
- */
-export const s2StreamIdentifier: Buffer = identifierS2;
-
+/** Encodes at most 4 MiB as one chunk, for callers that write a stream piece by piece. */
 export function encodeS2Chunk(bytes: Uint8Array): [head: Buffer, body: Uint8Array] {
   return encodeChunk(bytes, encodeS2Block);
 }
@@ -69,10 +65,15 @@ const encoders: Record<Exclude<S2Mode, 's2_uncompressed'>, EncodeBlock> = {
 export function encodeLinkStream(input: Buffer, mode: S2Mode): Buffer {
   const worthwhile = mode !== 's2_uncompressed' && input.length > shortBytes;
   if (input.length > chunkBytes || worthwhile) {
-    return encodeStream(input, identifierS2, chunkBytes, worthwhile ? encoders[mode] : asItIs);
+    return encodeStream(
+      input,
+      s2StreamIdentifier,
+      chunkBytes,
+      worthwhile ? encoders[mode] : asItIs,
+    );
   }
-  const stream = Buffer.allocUnsafe(identifierS2.length + storedHeadBytes + input.length);
-  const at = identifierS2.copy(stream);
+  const stream = Buffer.allocUnsafe(s2StreamIdentifier.length + storedHeadBytes + input.length);
+  const at = s2StreamIdentifier.copy(stream);
   writeHead(stream, at, chunks.stored, input.length, maskedCrc(input));
   input.copy(stream, at + storedHeadBytes);
   return stream;
@@ -144,12 +145,23 @@ export function* listS2Chunks(stream: Buffer): Generator<{ position: number; siz
   }
 }
 
-/** Decodes one chunk of `splitS2Stream`. Returns undefined if it has no data. Throws S2Error. */
-export function decodeS2Chunk(chunk: Buffer): Buffer | undefined {
+/** Decodes one chunk of `splitS2Stream`. Returns undefined if it has no data. Throws S2Error, also if it has more than `max` bytes. */
+export function decodeS2Chunk(chunk: Buffer, max = chunkBytesMax): Buffer | undefined {
   const type = chunk[0]!;
-  if (type === chunks.identifier) checkIdentifier(chunk);
+  if (
+    type === chunks.identifier &&
+    !chunk.equals(s2StreamIdentifier) &&
+    !chunk.equals(identifierSnappy)
+  )
+    throw new S2Error('s2: corrupt input');
   if (type >= chunks.firstSkippable) return undefined;
-  return decodeChunk(type, chunk.subarray(headBytes), chunkBytesMax);
+  if (type > chunks.stored) throw new S2Error('s2: unsupported input');
+  if (chunk.length < storedHeadBytes) throw new S2Error('s2: corrupt input');
+  const data = chunk.subarray(storedHeadBytes);
+  const bytes = type === chunks.compressed ? decodeS2Block(data, max) : data;
+  if (bytes.length > max) throw new S2Error('s2: decoded stream is too large');
+  if (maskedCrc(bytes) !== chunk.readUInt32LE(headBytes)) throw new S2Error('s2: wrong checksum');
+  return bytes;
 }
 
 /** Decodes a stream that arrives in pieces. Keeps one chunk at most, 16 MiB or what `chunkBytesMax` allows. */
@@ -197,7 +209,10 @@ export class S2StreamDecoder {
       if (!this.identified && head[0] !== chunks.identifier) throw new S2Error('s2: corrupt input');
       if (size > s2EncodedBytesMax(this.chunkBytesMax)) throw new S2Error('s2: chunk is too large');
       if (queue.length < headBytes + size) return undefined;
-      const part = this.chunk(queue.take(headBytes + size));
+      const max = Math.min(this.room, this.chunkBytesMax);
+      const part = decodeS2Chunk(queue.take(headBytes + size), max);
+      this.identified = true;
+      this.room -= part?.length ?? 0;
       if (part !== undefined) return part;
     }
     return undefined;
@@ -207,36 +222,4 @@ export class S2StreamDecoder {
   finish(): void {
     if (this.queue.length > 0) throw new S2Error('s2: the stream is cut off');
   }
-
-  private chunk(chunk: Buffer): Buffer | undefined {
-    const type = chunk[0] as number;
-    if (type === chunks.identifier) checkIdentifier(chunk);
-    else if (type < chunks.firstSkippable) {
-      const max = Math.min(this.room, this.chunkBytesMax);
-      const part = decodeChunk(type, chunk.subarray(headBytes), max);
-      this.room -= part.length;
-      return part;
-    }
-    this.identified = true;
-    return undefined;
-  }
 }
-
-function checkIdentifier(chunk: Buffer): void {
-  if (!chunk.equals(identifierS2) && !chunk.equals(identifierSnappy)) {
-    throw new S2Error('s2: corrupt input');
-  }
-}
-
-function decodeChunk(type: number, body: Buffer, max: number): Buffer {
-  if (type > chunks.stored) throw new S2Error('s2: unsupported input');
-  if (body.length < checksumBytes) throw new S2Error('s2: corrupt input');
-  const data = body.subarray(checksumBytes);
-  const bytes = type === chunks.compressed ? decodeS2Block(data, max) : data;
-  if (bytes.length > max) throw new S2Error('s2: decoded stream is too large');
-  if (maskedCrc(bytes) !== body.readUInt32LE(0)) throw new S2Error('s2: wrong checksum');
-  return bytes;
-}
-
-/** Every S2 stream begins with these bytes. */
-export const s2Identifier: Uint8Array = identifierS2;

@@ -1,5 +1,5 @@
 /** A WebSocket or S2 layer that has moved from the main thread to an I/O worker; see transport/movable-layer.ts. */
-import { s2Identifier } from '../codec/s2-stream.ts';
+import { s2StreamIdentifier } from '../codec/s2-stream.ts';
 import type { Scheduler } from '../platform/clock.ts';
 import type { Stream } from '../platform/network.ts';
 import type { ReadTarget } from '../platform/read-target.ts';
@@ -40,7 +40,7 @@ export class HostedLayer {
     if (settings.kind === 's2') {
       this.stream = new S2Link(below, area, workTurns(scheduler).of(Symbol('link')), settings.mode);
       // A new decoder expects the identifier of a stream first.
-      this.returned.push(Buffer.from(s2Identifier));
+      this.returned.push(Buffer.from(s2StreamIdentifier));
     } else {
       this.inflatedMax = settings.inflatedMax;
       const limit = (): number => this.inflatedMax;

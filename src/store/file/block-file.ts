@@ -1,15 +1,12 @@
-/**
- * Decodes a compressed block in steps (format/block-compression.ts does it at once), and keeps the readable pieces of a
- * damaged one.
- */
+/** Decodes a compressed block (format/block-compression.ts) in steps, and keeps the readable pieces of a damaged one. */
 
 import { S2Error } from '../../codec/s2-block.ts';
 import { decodeS2Chunk, splitS2Stream } from '../../codec/s2-stream.ts';
 import type { Turns } from '../../platform/work-turns.ts';
+import { checksumBytes, readCompressedHead } from '../format/block-compression.ts';
 
 /** The largest uncompressed size of a block. */
 const plainBytesMax = 256 << 20;
-const trailerBytes = 8;
 
 /**
  * Returns the plain bytes, and in `complete` whether none is missing. A damaged piece is replaced by zeros, which
@@ -19,14 +16,13 @@ export async function decodeBlockFile(
   file: Buffer,
   turns: Turns,
 ): Promise<{ plain: Buffer; complete: boolean }> {
-  const { length, at } = lengthOf(file);
-  const end = file.length - trailerBytes;
+  const { size: length, start, end } = readCompressedHead(file);
   const parts: Buffer[] = [];
   let size = 0;
   let firstGap = -1;
-  let isCut = end < at;
+  let isCut = end < start;
   try {
-    for (const { chunk } of splitS2Stream(file.subarray(at, Math.max(at, end)))) {
+    for (const { chunk } of splitS2Stream(file.subarray(start, Math.max(start, end)))) {
       const part = decodeIfIntact(chunk);
       if (part !== undefined) parts.push(part);
       else if (firstGap < 0) firstGap = parts.length;
@@ -39,7 +35,7 @@ export async function decodeBlockFile(
     isCut = true;
   }
   if (isCut) return { plain: Buffer.concat(parts), complete: false };
-  const missing = length - size - trailerBytes;
+  const missing = length - size - checksumBytes;
   if (firstGap >= 0 && missing > 0 && length <= plainBytesMax)
     parts.splice(firstGap, 0, Buffer.alloc(missing));
   parts.push(file.subarray(end));
@@ -53,16 +49,4 @@ function decodeIfIntact(chunk: Buffer): Buffer | undefined {
     if (error instanceof S2Error) return undefined;
     throw error;
   }
-}
-
-/** Reads the length that follows `cmp` and the algorithm. */
-function lengthOf(file: Buffer): { length: number; at: number } {
-  let at = 4;
-  let length = 0;
-  for (let unit = 1; at < file.length; unit *= 128) {
-    const byte = file[at++] as number;
-    length += (byte & 0x7f) * unit;
-    if (byte < 0x80) break;
-  }
-  return { length, at };
 }

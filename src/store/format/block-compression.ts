@@ -6,7 +6,6 @@
  * `compressBlockInSteps` must yield between its steps.
  */
 import { encodeS2Chunk, s2StreamIdentifier } from '../../codec/s2-stream.ts';
-import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 
 const magic = Buffer.from('cmp\x01', 'latin1');
@@ -37,14 +36,17 @@ export function* compressBlockInSteps(plain: Buffer): Generator<undefined, Buffe
   return Buffer.concat(parts);
 }
 
-/** The size of the plain block, and where the S2 stream is in the file. Throws StoreFormatError. */
+/**
+ * Returns the size of the plain block, and where the S2 stream is in the file. It checks nothing, so that the pieces behind a
+ * damaged head can still be read. `end` is before `start` if the file is cut off.
+ */
 export function readCompressedHead(file: Buffer): { size: number; start: number; end: number } {
-  const from = new ByteReader(file, 'compressed block');
-  if (!isCompressedBlock(file)) from.fail('unknown algorithm');
-  from.skip(magic.length);
-  const size = from.uvarint();
-  if (size < checksumBytes) from.fail('bad length');
-  const end = file.length - checksumBytes;
-  if (end < from.at) from.fail('cut off');
-  return { size, start: from.at, end };
+  let start = magic.length;
+  let size = 0;
+  for (let unit = 1; start < file.length; unit *= 128) {
+    const byte = file[start++]!;
+    size += (byte & 0x7f) * unit;
+    if (byte < 0x80) break;
+  }
+  return { size, start, end: file.length - checksumBytes };
 }

@@ -4,8 +4,7 @@
  */
 import { S2Error } from '../../codec/s2-block.ts';
 import { listS2Chunks, S2StreamDecoder, s2StreamIdentifier } from '../../codec/s2-stream.ts';
-import { checksumBytes, readCompressedHead } from './block-compression.ts';
-import { StoreFormatError } from './format-error.ts';
+import { checksumBytes, isCompressedBlock, readCompressedHead } from './block-compression.ts';
 
 /** The last piece is the checksum at the end of the file, which is not compressed. Both lists end with a total size. */
 export interface Pieces {
@@ -19,25 +18,22 @@ const keptBytes = 5 << 18;
 
 /** Finds the pieces of a whole, unencrypted file. Returns undefined if it is damaged. */
 export function findPieces(file: Buffer): Pieces | undefined {
-  try {
-    return readPieces(file);
-  } catch (error) {
-    if (error instanceof StoreFormatError || error instanceof S2Error) return undefined;
-    throw error;
-  }
-}
-
-function readPieces(file: Buffer): Pieces | undefined {
   const head = readCompressedHead(file);
   const positions: number[] = [];
   const starts: number[] = [];
   let start = 0;
-  for (const { position, size } of listS2Chunks(file.subarray(head.start, head.end))) {
-    positions.push(head.start + position);
-    starts.push(start);
-    start += size;
+  try {
+    for (const { position, size } of listS2Chunks(file.subarray(head.start, head.end))) {
+      positions.push(head.start + position);
+      starts.push(start);
+      start += size;
+    }
+  } catch (error) {
+    if (error instanceof S2Error) return undefined;
+    throw error;
   }
-  if (start + checksumBytes !== head.size) return undefined;
+  if (!isCompressedBlock(file) || head.end < head.start || start + checksumBytes !== head.size)
+    return undefined;
   return {
     positions: [...positions, head.end, file.length],
     starts: [...starts, start, head.size],

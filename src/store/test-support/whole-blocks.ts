@@ -4,6 +4,7 @@ import { decodeS2Stream } from '../../codec/s2-stream.ts';
 import {
   checksumBytes,
   compressBlockInSteps,
+  isCompressedBlock,
   readCompressedHead,
 } from '../format/block-compression.ts';
 import { ByteReader } from '../format/byte-reader.ts';
@@ -21,7 +22,9 @@ export function compressBlock(plain: Buffer): Buffer {
 export function decompressBlock(bytes: Buffer, bytesMax: number): Buffer {
   const from = new ByteReader(bytes, 'compressed block');
   const { size, start, end } = readCompressedHead(bytes);
-  if (size > bytesMax) from.fail('bad length');
+  if (!isCompressedBlock(bytes)) from.fail('unknown algorithm');
+  if (end < start) from.fail('cut off');
+  if (size < checksumBytes || size > bytesMax) from.fail('bad length');
   const body = decompress(bytes.subarray(start, end), size - checksumBytes);
   if (body.length !== size - checksumBytes) from.fail('wrong length');
   return Buffer.concat([body, bytes.subarray(end)]);

@@ -41,7 +41,6 @@ export interface AccountContext {
   publishJson(subject: string, document: object): number;
   /** A small file beside a stream's definition; undefined when it is not there. */
   readSideFile(stream: string, name: string): Promise<Buffer | undefined>;
-  writeSideFile(stream: string, name: string, bytes: Buffer): Promise<void>;
 }
 
 export interface StoringStream {

@@ -1,6 +1,6 @@
 /** The folders of all streams of a store, without opening any. */
 import type { Disk } from '../../platform/disk.ts';
-import { namesIn } from '../../platform/files/read-if-there.ts';
+import { foldersIn as allFoldersIn } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
 
 export interface StoredStream {
@@ -23,9 +23,5 @@ export async function storedStreams(disk: Disk, storeDir: string): Promise<Store
 
 /** A leading dot is kept for what is neither an account nor a stream. */
 export async function foldersIn(disk: Disk, path: string): Promise<string[]> {
-  const folders: string[] = [];
-  for (const name of (await namesIn(disk, path)).sort())
-    if (!name.startsWith('.') && (await disk.stat(`${path}/${name}`))?.isDirectory)
-      folders.push(name);
-  return folders;
+  return (await allFoldersIn(disk, path)).filter((name) => !name.startsWith('.'));
 }

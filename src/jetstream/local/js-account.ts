@@ -9,6 +9,7 @@ import { goJson } from '../../base/go-json.ts';
 import { Nuid } from '../../base/nuid.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { StoredDelivery } from '../../deliver/stored-delivery.ts';
+import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { pacedJobs } from '../../platform/paced-jobs.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
 import type { DamageReport } from '../../store/stream-store.ts';
@@ -161,22 +162,9 @@ export class JsAccount implements AccountContext {
   }
 
   /** A small file beside a stream's definition, such as sources.db; undefined when it is not there. */
-  async readSideFile(stream: string, name: string): Promise<Buffer | undefined> {
+  readSideFile(stream: string, name: string): Promise<Buffer | undefined> {
     const { directory, disk } = this.storeParts(stream);
-    try {
-      return await disk.readFile(`${directory}/${name}`);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-      throw error;
-    }
-  }
-
-  /** Replaces it by a temporary file; rejects with the disk's error. */
-  async writeSideFile(stream: string, name: string, bytes: Buffer): Promise<void> {
-    const { directory, disk } = this.storeParts(stream);
-    const path = `${directory}/${name}`;
-    await disk.writeFile(`${path}.tmp`, bytes, 0o600);
-    await disk.rename(`${path}.tmp`, path);
+    return readIfThere(disk, `${directory}/${name}`);
   }
 
   onDamage(stream: Stream, report: DamageReport): void {

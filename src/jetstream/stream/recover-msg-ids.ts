@@ -6,6 +6,7 @@
 
 import { millisOf, setNanosFromBigInt } from '../../base/nanos.ts';
 import { inTurns, turnsOfAccount } from '../../platform/work-turns.ts';
+import { filePermissions } from '../../store/file/store-parts.ts';
 import { decodeMsgIds, encodeMsgIds, msgIdsName } from '../../store/format/msg-ids-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything } from '../../store/stream-store.ts';
@@ -61,8 +62,9 @@ export async function saveMsgIds({ stream, dedupe }: IngestView): Promise<void> 
   // What is still staged will be read.
   const pieces = encodeMsgIds(lastSequence + 1, dedupe.entries());
   const file = await inTurns(turnsOfAccount(account), pieces);
-  // It only saves reading.
-  await account.writeSideFile(name, msgIdsName, file).catch(() => {});
+  const { disk, directory } = account.storeParts(name);
+  // The file only saves reading, and its checksum shows if a crash has cut it off.
+  await disk.writeFile(`${directory}/${msgIdsName}`, file, filePermissions).catch(() => {});
 }
 
 async function findLastId(ingest: IngestView, sequence: number): Promise<void> {

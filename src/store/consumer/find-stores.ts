@@ -9,7 +9,12 @@
 import { mapConcurrently } from '../../base/concurrently.ts';
 import type { Random } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { namesIn, readIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import {
+  namesIn,
+  readIfThere,
+  removeIfThere,
+  removeTree,
+} from '../../platform/files/read-if-there.ts';
 import { settleUpdate } from '../file/interrupted-update.ts';
 import type { StoreEncryption } from '../file/store-parts.ts';
 import { keyContexts } from '../format/cipher.ts';
@@ -136,7 +141,7 @@ async function directoriesIn(disk: Disk, path: string): Promise<string[]> {
   const found = await mapConcurrently(await namesIn(disk, path), parallel, async (name) => {
     const below = `${path}/${name}`;
     if ((await disk.stat(below))?.isDirectory === true) return name;
-    if (name.endsWith(temporarySuffix)) await removeTemporary(disk, below);
+    if (name.endsWith(temporarySuffix)) await removeIfThere(disk, below);
     return undefined;
   });
   return found.filter((name) => name !== undefined);
@@ -146,16 +151,10 @@ async function directoriesIn(disk: Disk, path: string): Promise<string[]> {
 async function removeTemporaries(disk: Disk, directory: string): Promise<string[]> {
   const names = await namesIn(disk, directory);
   for (const name of names) {
-    if (name.endsWith(temporarySuffix)) await removeTemporary(disk, `${directory}/${name}`);
+    // The committer may still write a file of an account that was just turned off, and rename it meanwhile.
+    if (name.endsWith(temporarySuffix)) await removeIfThere(disk, `${directory}/${name}`);
   }
   return names.filter((name) => !name.endsWith(temporarySuffix));
-}
-
-/** Of an account that was turned off just now the committer may still write a file: it has its own name by then. */
-async function removeTemporary(disk: Disk, path: string): Promise<void> {
-  await disk.unlink(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error;
-  });
 }
 
 async function readStream(parts: FindParts, name: string, directory: string): Promise<FoundStore> {

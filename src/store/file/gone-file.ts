@@ -7,6 +7,7 @@
  */
 
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
+import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { ByteReader } from '../format/byte-reader.ts';
 import { ByteWriter } from '../format/byte-writer.ts';
 import { StoreFormatError } from '../format/format-error.ts';
@@ -14,7 +15,6 @@ import { storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { StoreConfig } from '../stream-store.ts';
 import type { StoreCore } from './store-core.ts';
-import { readIfThere } from './store-keys.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
 export const goneName = 'tnatsd-gone.db';
@@ -86,7 +86,7 @@ export class GoneMessages {
   /** Knows nothing when there is no such file, or a damaged one. */
   private static async readFile(parts: FileStoreParts): Promise<GoneMessages> {
     const path = `${parts.directory}/${storeNames.messages}/${goneName}`;
-    const file = await readIfThere(parts, path);
+    const file = await readIfThere(parts.disk, path);
     const gone = new GoneMessages();
     const content = file && hashedContent(keyOf(parts.name), file);
     if (content === undefined) return gone;

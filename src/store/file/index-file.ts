@@ -4,6 +4,7 @@
  */
 
 import { HighwayKey } from '../../codec/highway-hash.ts';
+import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { inTurns } from '../../platform/work-turns.ts';
 import type { CommitFile } from '../committer.ts';
 import { StoreFormatError } from '../format/format-error.ts';
@@ -32,7 +33,7 @@ import type { Loader } from './loader.ts';
 import { kindAt, recordKinds, sequenceAt } from './record.ts';
 import { gainsFromSavedState, SavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
-import { readIfThere, type StoreKeys } from './store-keys.ts';
+import type { StoreKeys } from './store-keys.ts';
 
 export const checksumBytes = 8;
 export const noChecksum = Buffer.alloc(checksumBytes);
@@ -48,7 +49,7 @@ export async function readIndex(
   loader: Loader,
   gone: GoneMessages,
 ): Promise<boolean> {
-  const file = await readIfThere(core.parts, pathBesideBlocks(core, storeNames.index));
+  const file = await readIfThere(core.parts.disk, pathBesideBlocks(core, storeNames.index));
   if (file === undefined) return false;
   try {
     return await new IndexReader(core, keys, loader, file).read(gone);
@@ -247,7 +248,7 @@ class IndexReader {
 
   private async readCompanion(db: IndexDb): Promise<Companion | undefined> {
     const { core, file } = this;
-    const bytes = await readIfThere(core.parts, pathBesideBlocks(core, companionName));
+    const bytes = await readIfThere(core.parts.disk, pathBesideBlocks(core, companionName));
     const hash = file.subarray(file.length - checksumBytes);
     const from = await inTurns(core.turns, openCompanion(core.parts.name, bytes, hash));
     return from && inTurns(core.turns, decodeCompanion(core, from, db.blocks.length, this.entries));
@@ -303,7 +304,7 @@ export async function readSideFiles(
   const from = { ttls: 0, schedules: 0 };
   const first = Math.max(1, core.firstSequence);
   if (core.config.allowMsgTtl) {
-    const bytes = await readIfThere(core.parts, pathBesideBlocks(core, storeNames.ttls));
+    const bytes = await readIfThere(core.parts.disk, pathBesideBlocks(core, storeNames.ttls));
     const found = bytes === undefined ? undefined : decodeHashWheel(bytes);
     found?.wheel.forEach((sequence, hi, lo) => {
       if (core.blockOf(sequence) !== undefined) core.timed.wheel.add(sequence, hi, lo);
@@ -311,7 +312,7 @@ export async function readSideFiles(
     from.ttls = Math.max(first, found?.stamp ?? 0);
   }
   if (core.config.allowMsgSchedules) {
-    const file = await readIfThere(core.parts, pathBesideBlocks(core, storeNames.schedules));
+    const file = await readIfThere(core.parts.disk, pathBesideBlocks(core, storeNames.schedules));
     const bytes = file && openSchedulesDb(file, keys.meta);
     const found = bytes === undefined ? undefined : decodeSchedulesDb(bytes);
     for (const { subject, sequence, timeHi, timeLo } of found?.entries ?? []) {

@@ -4,6 +4,7 @@
  *
  * A key file that the key does not open is damage, not a reason to delete its block.
  */
+import { readIfThere } from '../../platform/files/read-if-there.ts';
 import {
   createKeyFile,
   keyContexts,
@@ -49,7 +50,7 @@ export class StoreKeys {
   async openBlock(number: number): Promise<StoreKey | undefined> {
     const { directory, encryption } = this.parts;
     const path = `${directory}/${storeNames.messages}/${blockKeyFileName(number)}`;
-    const file = await readIfThere(this.parts, path);
+    const file = await readIfThere(this.parts.disk, path);
     if (file === undefined) return undefined;
     if (encryption === undefined)
       throw new Error('the file is encrypted, but no key is configured');
@@ -65,18 +66,5 @@ export class StoreKeys {
 
   private blockKek({ key, account }: StoreEncryption, number: number): Buffer {
     return keyEncryptingKey(key, account, keyContexts.block(this.parts.name, number));
-  }
-}
-
-/** Undefined when the file does not exist. */
-export async function readIfThere(
-  parts: Pick<FileStoreParts, 'disk'>,
-  path: string,
-): Promise<Buffer | undefined> {
-  try {
-    return await parts.disk.readFile(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
   }
 }

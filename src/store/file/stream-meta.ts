@@ -1,7 +1,10 @@
 /** `meta.inf`, `meta.sum` and `meta.key` of a stream. The JSON is the stream layer's. */
+
+import { readIfThere } from '../../platform/files/read-if-there.ts';
+import { commitAlone } from '../commit/commit-alone.ts';
 import type { CommitBatch } from '../committer.ts';
 import { decodeMeta, encodeMeta, storeNames } from '../format/meta-files.ts';
-import { readIfThere, StoreKeys } from './store-keys.ts';
+import { StoreKeys } from './store-keys.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
 /** Adds the definition to a batch: both files or none. */
@@ -9,10 +12,7 @@ export type WriteMeta = (batch: CommitBatch) => void;
 
 /** Replaces the definition, durably. Rejects when the disk fails; then it is as before. */
 export async function writeStreamMeta(parts: FileStoreParts, json: Buffer): Promise<void> {
-  const collect = await encodeStreamMeta(parts, json);
-  await new Promise<void>((resolve, reject) => {
-    parts.committer.enlist({ collect, onCommitted: resolve, onFailed: reject });
-  });
+  await commitAlone(parts.committer, await encodeStreamMeta(parts, json));
 }
 
 /** The definition, to be written with what belongs to it. The stream's store is, or was, open. */
@@ -35,9 +35,9 @@ export async function encodeStreamMeta(parts: FileStoreParts, json: Buffer): Pro
  */
 export async function readStreamMeta(parts: FileStoreParts): Promise<Buffer | undefined> {
   const { directory, name } = parts;
-  const meta = await readIfThere(parts, `${directory}/${storeNames.meta}`);
+  const meta = await readIfThere(parts.disk, `${directory}/${storeNames.meta}`);
   if (meta === undefined) return undefined;
-  const sum = await readIfThere(parts, `${directory}/${storeNames.sum}`);
+  const sum = await readIfThere(parts.disk, `${directory}/${storeNames.sum}`);
   const keys = new StoreKeys(parts);
   await keys.open(false);
   try {

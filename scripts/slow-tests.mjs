@@ -133,6 +133,7 @@ export const slowTests = [
   'test/embed/websocket.test.ts',
   'src/store/overlap.test.ts',
   'replication/more-messages.test.ts',
+  'replication/small-files.test.ts',
   'reload/like-a-restart.test.ts',
   'exemptions/exemptions.test.ts',
   'src/store/commit/crash.test.ts',

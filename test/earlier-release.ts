@@ -7,6 +7,8 @@ import { type Cleanup, temporaryFolder } from './conformance/spawned-server.ts';
 export const firstRelease = '686b493';
 export const release = 'c15bc64';
 export const lastRelease = '06a3ca16';
+/** 0.7.0, the last version whose small files have no checksums. */
+export const releaseWithoutChecksums = '5d249d12';
 export const hasHistory =
   spawnSync('git', ['cat-file', '-e', firstRelease], { cwd: __PROJECT_ROOT__ }).status === 0;
 

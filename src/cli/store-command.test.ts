@@ -101,7 +101,7 @@ test('tnatsd store lists, restores and deletes what is in quarantine', (t) => {
   assert.match(run('restore', consumer), /^Restored to .*\n$/);
   assert.deepEqual(
     ['meta.inf', 'obs/C/meta.inf', 'owner.tnatsd'].map((name) => textOf(`A/streams/S/${name}`)),
-    ['kept', 'kept', '{"detached":true}\n'],
+    ['kept', 'kept', '{\t"checksum":\t"3ef15f79","detached":true}'],
   );
 
   for (const outside of ['../jetstream', 'strays', ''])

@@ -2,18 +2,12 @@
 
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
-import {
-  decodeOwner,
-  encodeDetached,
-  encodeOwner,
-  logNameIn,
-  ownerFileName,
-} from '../jetstream/context/owner-file.ts';
+import { ownerFile } from '../jetstream/context/owner-file.ts';
 import { foldersIn, storedStreams } from '../jetstream/context/stored-streams.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
-import { orphanPlace, orphansFolder, writeOwner } from '../jetstream/replication/quarantine.ts';
+import { orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
-import { namesIn, readIfThere, removeTree } from '../platform/files/read-if-there.ts';
+import { namesIn, removeTree } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { lockStoreOf } from '../server/jetstream/jetstream-start.ts';
@@ -123,7 +117,7 @@ export class StoreFolder {
         await moveTree(disk, to, place);
         replaced = place.slice(this.quarantine.length + 1);
       }
-      if (kind === 'stream') await writeOwner(disk, from, encodeOwner('detached'));
+      if (kind === 'stream') await ownerFile.replace(disk, from, { owner: 'detached' });
       await moveTree(disk, from, to);
     });
     await this.removeEmptyParents(id);
@@ -137,8 +131,8 @@ export class StoreFolder {
     if (!isListed || !isAssetName(stream) || (await this.disk.stat(path)) === undefined)
       throw new Error(`no such stream: ${path}`);
     await this.whileStopped(async (disk) => {
-      const logName = logNameIn(await readIfThere(disk, `${path}/${ownerFileName}`));
-      await writeOwner(disk, path, encodeDetached(logName));
+      const { logName } = await ownerFile.read(disk, path);
+      await ownerFile.replace(disk, path, { owner: 'detached', logName });
     });
   }
 
@@ -153,7 +147,7 @@ export class StoreFolder {
     await this.whileStopped(async (disk) => {
       const groups = await this.raftGroups(leavesCluster);
       for (const { account, stream, path } of await storedStreams(disk, this.directory)) {
-        await writeOwner(disk, path, encodeOwner('offered'));
+        await ownerFile.replace(disk, path, { owner: 'offered' });
         labels.push(`${account} > ${stream}`);
       }
       const nowNs = this.platform.clock.nowNs();
@@ -187,8 +181,8 @@ export class StoreFolder {
   /** No stream can have a log that is ahead of it. */
   private async areStreamsWhole(): Promise<boolean> {
     for (const { path } of await storedStreams(this.disk, this.directory)) {
-      const file = await readIfThere(this.disk, `${path}/${ownerFileName}`);
-      if (decodeOwner(file) === undefined || logNameIn(file) !== undefined) return false;
+      const { owner, logName } = await ownerFile.read(this.disk, path);
+      if (owner === undefined || logName !== undefined) return false;
     }
     return true;
   }

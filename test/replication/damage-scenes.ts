@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict';
 import { Correction } from '../../src/jetstream/replication/stream/correction.ts';
 import type { StoreFileKind } from '../../src/store/store-files.ts';
+import type { Damage } from '../sim/replication/damage.ts';
 import type { Patches } from '../sim/replication/patches.ts';
 import type { JsClient, Json } from './harness/js-client.ts';
 import { streamReplicaOf } from './harness/replica-of.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { type SimJsNode, simStoreDir } from './harness/sim-js-node.ts';
-import { streamOn } from './healing-steps.ts';
+import { logged, streamOn } from './healing-steps.ts';
 import { create, lead, update } from './stream-works.ts';
 
 export interface Stage {
@@ -32,6 +33,8 @@ export interface Scene {
   prepare?(stage: Stage, round: number): Promise<unknown>;
   /** Files that are put into the stream's folder when n1 is down. */
   readonly plants?: readonly string[];
+  /** Runs as soon as n1 has opened the damaged files. */
+  check?(stage: Stage, damage: Damage): void;
   /** Runs when the cluster has healed, before the replicas compare themselves for the last time. */
   finish?(stage: Stage): Promise<unknown>;
   /** How many messages on `S.side` every replica has in the end. */
@@ -65,12 +68,29 @@ async function catchUpBySnapshot(stage: Stage, round: number): Promise<void> {
   await cluster.sleep(5000);
 }
 
-/** A member writes its marks when it is in doubt, and again when it has caught up. */
+/** A member writes its marks when it is in doubt, and again when it has caught up. small-files.test.ts damages them in between. */
 async function loseTheDisk({ cluster, n1 }: Stage, round: number): Promise<void> {
   if (round > 0) return;
   await n1.wipe();
   await n1.start();
   await cluster.sleep(15_000);
+}
+
+/** An older copy has a source too, because both rounds have copied from a leader. */
+function assertNotIndependent({ n1 }: Stage): void {
+  assert.notDeepEqual(streamReplicaOf(streamOn(n1)).group.sources.peers, []);
+}
+
+/** A replica that has waited for a block leaves the file behind, with no block in it. */
+function recordBlocks({ cluster, n1 }: Stage): Promise<void> {
+  return cluster.time.drive(streamReplicaOf(streamOn(n1))['unreadable']['write']());
+}
+
+/** A file that is cut within the name of the group looks like that of another group, and so like a missing one. */
+function assertFetches({ n1 }: Stage, damage: Damage): void {
+  if (damage === 'truncated') return;
+  const isNoticed = damage === 'bit flip' || damage === 'emptied';
+  assert.equal(logged(n1, /has fewer messages on this server/).length > 0, isNoticed);
 }
 
 async function addSource({ client }: Stage, round: number): Promise<void> {
@@ -118,7 +138,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   snapshot: { isVital: true },
   members: { isVital: true },
   marks: { prepare: loseTheDisk },
-  'copy sources': { prepare: catchUpBySnapshot, leaves: 4 },
+  'copy sources': { prepare: catchUpBySnapshot, check: assertNotIndependent, leaves: 4 },
   'group definition': {},
   'index of a Raft log': 'Only nats-server writes and reads it.',
   'key of a Raft group': { isVital: true, isEncrypted: true },
@@ -156,7 +176,8 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   'configuration index': { prepare: limitForAWhile, finish: limitForAWhile, leaves: 2 },
   correction: { prepare: catchUpBySnapshot, leaves: 4 },
   'repair marks': { plants: ['damaged.tnatsd', 'outvoted.tnatsd'] },
-  'unreadable blocks': { plants: ['unreadable.tnatsd'] },
+  // After a crash, the journal would write the file again.
+  'unreadable blocks': { end: 'stop', prepare: recordBlocks, check: assertFetches },
   'loss mark': { plants: ['lost.tnatsd'] },
   'restore mark':
     'It exists only during a restore, move or removal, which have their own crash tests.',

@@ -3,10 +3,12 @@
  * led the stream. Whatever the other servers do meanwhile, all three end up with everything that was acknowledged, and with
  * nothing that was removed.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sample } from '../../src/base/test-support/sample.ts';
 import { firstSeed } from '../../src/base/test-support/seeds.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { type StoreFileKind, storeFileKinds } from '../../src/store/store-files.ts';
 import {
   copyStore,
@@ -147,6 +149,15 @@ async function playScene(cell: Cell, scene: Scene, patches: Patches): Promise<vo
   for (const path of kind === 'block' ? [block] : paths) damageFile(n1, path, damage, older);
   await n1.start();
   if (others === 'stale') await n3.start();
+  if (scene.check !== undefined) {
+    const { all } = clusterOf(n1.jetstream)!.groups;
+    await cluster.until('n1 runs its replica', () =>
+      [...all.keys()].some((name) => name.startsWith('S-')),
+    );
+    // The replica reads its own files after those of its group.
+    await cluster.sleep(500);
+    scene.check(stage(), damage);
+  }
   // A leader that lacks messages would let consumers pass over them, even if it is repaired later.
   for (let i = 0; i < 5; i++) {
     await cluster.sleep(5000);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sample } from '../../src/base/test-support/sample.ts';
-import { damageFile, damages, filesOfKind } from '../sim/replication/damage.ts';
+import { damageFile, damages, filesOfKind, withoutChecksum } from '../sim/replication/damage.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import { addressOf, type SimJsNode } from './harness/sim-js-node.ts';
 import {
@@ -78,7 +78,7 @@ for (const damage of sample(extensionRows, { oneIn: 4, nameOf: (row) => `extensi
     await placeStream(cluster, cluster.client(leaf), 'S', {});
     await leaf.stop();
     const file = leaf.disk.readFileSync(filesOfKind(leaf, 'extension')[0]!);
-    assert.deepEqual(JSON.parse(file.toString()), { extended: true, own: [] });
+    assert.deepEqual(JSON.parse(withoutChecksum(file)), { extended: true, own: [] });
   });
 }
 

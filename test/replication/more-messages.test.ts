@@ -1,11 +1,13 @@
 /** One replica has more messages than the other two. Whether it is right depends on where their data has come from. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CheckExchange } from '../../src/jetstream/replication/check/check-exchange.ts';
 import { CheckPace } from '../../src/jetstream/replication/check/check-pace.ts';
+import { sourcesFile } from '../../src/jetstream/replication/driver/copy-sources.ts';
 import { StoreRepair } from '../../src/jetstream/replication/stream/store-repair.ts';
 import { StreamApplier } from '../../src/jetstream/replication/stream/stream-applier.ts';
-import { copyStore } from '../sim/replication/damage.ts';
+import { filesOfKind } from '../sim/replication/damage.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { streamReplicaOf } from './harness/replica-of.ts';
@@ -37,15 +39,17 @@ function holdChecks(t: TestContext): () => void {
 const countOn = (node: SimJsNode): number => streamOn(node).store.state().msgs;
 const repaired = ({ nodes }: SimJsCluster): string[] =>
   nodes.filter((node) => logged(node, / was repaired /).length > 0).map(({ name }) => name);
-const hasSourcesFile = (node: SimJsNode): boolean =>
-  [...copyStore(node).keys()].some((path) => path.endsWith('/copied.tnatsd'));
+const hasSources = (node: SimJsNode): boolean =>
+  filesOfKind(node, 'copy sources').some(
+    (path) => !sourcesFile.isDefault(sourcesFile.decode(node.disk.readFileSync(path))),
+  );
 
 async function assertAllHave(cluster: SimJsCluster, count: number): Promise<void> {
   await cluster.sleep(120_000);
   assert.deepEqual(cluster.nodes.map(countOn), [count, count, count]);
   assert.equal(await cluster.time.drive(differenceOf(copiesOf(cluster, 'S'))), undefined);
   assert.deepEqual(cluster.nodes.map(ailmentOf), [undefined, undefined, undefined]);
-  assert.deepEqual(cluster.nodes.map(hasSourcesFile), [false, false, false]);
+  assert.deepEqual(cluster.nodes.map(hasSources), [false, false, false]);
 }
 
 /** `node` is down. It returns when the leader's log no longer has what it has missed, so it copies the leader's messages. */
@@ -55,7 +59,7 @@ async function catchUpBySnapshot(cluster: SimJsCluster, node: SimJsNode): Promis
   await cluster.sleep(1000);
   await node.start();
   await cluster.sleep(5000);
-  assert.ok(hasSourcesFile(node));
+  assert.notDeepEqual(streamReplicaOf(streamOn(node)).group.sources.peers, []);
 }
 
 for (const storage of ['file', 'memory']) {
@@ -130,6 +134,22 @@ for (const end of ['stop', 'powerCut'] as const) {
     assert.deepEqual(repaired(cluster), ['n1', 'n3']);
   });
 }
+
+test('a replica and its copy do not outvote the third when the copy has lost the list of its sources', async (t) => {
+  const { cluster, client, n1, n3 } = await withStream();
+  const releaseChecks = holdChecks(t);
+  await n3.stop();
+  await fill(client);
+  streamReplicaOf(streamOn(n1)).store.local.stageRemove(4, 'delete');
+  await client.store('S.x');
+  await catchUpBySnapshot(cluster, n3);
+  await n3.stop();
+  n3.disk.unlinkSync(filesOfKind(n3, 'copy sources')[0]!);
+  await n3.start();
+  releaseChecks();
+  await assertAllHave(cluster, 21);
+  assert.deepEqual(repaired(cluster), ['n1', 'n3']);
+});
 
 test('a replica that was in doubt is no witness until all replicas were equal', async (t) => {
   const { cluster, client, n1, n2, n3 } = await withStream();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
-import { encodeOwner, ownerFileName } from '../../src/jetstream/context/owner-file.ts';
+import { ownerFile } from '../../src/jetstream/context/owner-file.ts';
 import { deletedKeptMs } from '../../src/jetstream/meta/reconcile/deleted-streams.ts';
 import { replaceFile } from '../../src/platform/files/replace-file.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -32,7 +32,7 @@ async function started(servers = 3) {
 
 /** As nats-server, and earlier versions, leave a stream. */
 function forgetOwner(cluster: SimJsCluster, node: SimJsNode, name: string): Promise<void> {
-  return cluster.time.drive(node.disk.unlink(`${store}/A/streams/${name}/${ownerFileName}`));
+  return cluster.time.drive(node.disk.unlink(`${store}/A/streams/${name}/${ownerFile.name}`));
 }
 
 /** Nothing is left in the store now, and nothing is left in quarantine a day later. */
@@ -305,8 +305,10 @@ for (const choice of ['serve the files', 'begin empty']) {
     const { cluster, client, away } = await started();
     await fill(client, 'S', onlyOn(away));
     await away.stop();
-    const stranger = encodeOwner({ createdNs: 1n, group: 'G', sync: 'S', isReplicated: false });
-    const path = `${store}/A/streams/S/${ownerFileName}`;
+    const stranger = ownerFile.encode({
+      owner: { createdNs: 1n, group: 'G', sync: 'S', isReplicated: false },
+    });
+    const path = `${store}/A/streams/S/${ownerFile.name}`;
     await cluster.time.drive(replaceFile(away.disk, path, stranger, 0o600));
     await away.start();
     await cluster.sleep(5000);

@@ -1,9 +1,15 @@
 /** A cluster of an earlier release, which is built from the history, is upgraded server by server, beside nats-server too. */
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { test } from 'node:test';
-import { buildRelease, hasHistory, lastRelease, release } from '../earlier-release.ts';
+import {
+  buildRelease,
+  hasHistory,
+  lastRelease,
+  release,
+  releaseWithoutChecksums,
+} from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { create, lead, sameEverywhere, update } from './stream-works.ts';
 
@@ -109,6 +115,59 @@ test(`the stores of ${lastRelease} get the files that witness damage, and can go
   const log = cluster.nodes.flatMap((node) => node.log);
   assert.deepEqual(
     log.filter((line) => /damage|in doubt|quarantine/i.test(line)),
+    [],
+  );
+});
+
+test(`the small files of ${releaseWithoutChecksums} get checksums, and that version reads them`, {
+  skip: !hasHistory,
+}, async (t) => {
+  const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
+  const asRelease = buildRelease(t, releaseWithoutChecksums);
+  const [first, , last] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
+  const haveChecksums = (): boolean[] =>
+    ['owner.tnatsd', 'config.tnatsd'].map((name) =>
+      readFileSync(`${last.storeDir}/jetstream/A/streams/S/${name}`).includes('"checksum"'),
+    );
+  const restartEach = async (end: 'kill' | 'stop', under: string[]): Promise<void> => {
+    for (const node of cluster.nodes) {
+      await node[end]();
+      node.under = under;
+      await node.start();
+      await untilHealthy(cluster);
+    }
+  };
+  // A server that has lost its disk writes its marks and its sources.
+  const refill = async (): Promise<void> => {
+    await last.wipe();
+    await last.start();
+    await untilHealthy(cluster);
+  };
+  for (const node of cluster.nodes) node.under = asRelease;
+  await prepare(cluster);
+  await refill();
+  let stored = await workUnder(cluster, first, 0);
+
+  await cluster.until('files without checksums', () =>
+    existsSync(`${last.storeDir}/jetstream/A/streams/S/config.tnatsd`),
+  );
+  assert.deepEqual(haveChecksums(), [false, false]);
+  await restartEach('kill', []);
+  stored = await workUnder(cluster, last, stored);
+  await refill();
+  stored = await workUnder(cluster, first, stored);
+  await last.stop();
+  assert.deepEqual(haveChecksums(), [true, true]);
+  await last.start();
+  await untilHealthy(cluster);
+
+  await restartEach('stop', asRelease);
+  stored = await workUnder(cluster, last, stored);
+  await restartEach('kill', []);
+  await assertEqual(cluster, await workUnder(cluster, last, stored));
+  const log = cluster.nodes.flatMap((node) => node.log);
+  assert.deepEqual(
+    log.filter((line) => /damage|in doubt|quarantine|has lost/i.test(line)),
     [],
   );
 });

@@ -6,13 +6,11 @@
  * The file also names the Raft group whose log may be ahead of these files. For that purpose a replicated consumer has one too.
  */
 
-import { Buffer } from 'node:buffer';
-import { parseObject, textOf } from '../../base/foreign-json.ts';
+import { textOf } from '../../base/foreign-json.ts';
 import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
+import { SmallFile } from '../../store/small-file.ts';
 import { isAssetName } from '../config/asset-names.ts';
-
-export const ownerFileName = storeNames.owner;
 
 /** Tells a stream or consumer from others that had its name. Each part may change in its life, but not all at once. */
 export interface AssetId {
@@ -29,32 +27,31 @@ export interface AssetId {
  */
 export type RecordedOwner = (AssetId & { readonly isReplicated: boolean }) | 'detached' | 'offered';
 
-export function encodeOwner(owner: RecordedOwner): Buffer {
-  if (owner === 'detached') return Buffer.from('{"detached":true}\n');
-  if (owner === 'offered') return Buffer.from('{"detached":true,"offered":true}\n');
-  const { createdNs, group, sync, isReplicated: replicated } = owner;
-  const json = JSON.stringify({ created: rfc3339(createdNs), group, sync, replicated });
-  return Buffer.from(`${json}\n`);
+export interface Ownership {
+  /** Undefined: there is no file, or it is damaged. */
+  readonly owner?: RecordedOwner;
+  /** The Raft group whose log may have more than the files. A detached replica has one until it has taken the rest of that log. */
+  readonly logName?: string | undefined;
 }
 
-/** Undefined: there is no file, or it cannot be understood. */
-export function decodeOwner(file: Buffer | undefined): RecordedOwner | undefined {
-  const { detached, offered, created, group, sync, replicated } =
-    parseObject(file?.toString() ?? '') ?? {};
-  if (detached === true) return offered === true ? 'offered' : 'detached';
-  const createdNs = parseRfc3339(textOf(created));
-  if (createdNs === undefined) return undefined;
-  return { createdNs, group: textOf(group), sync: textOf(sync), isReplicated: replicated === true };
-}
-
-/** `detached`, of a replica that has not taken the rest of its log yet. */
-export function encodeDetached(logName: string | undefined): Buffer {
-  if (logName === undefined) return encodeOwner('detached');
-  return Buffer.from(`${JSON.stringify({ detached: true, group: logName, replicated: true })}\n`);
-}
-
-/** The Raft group whose log may have more than the files. */
-export function logNameIn(file: Buffer | undefined): string | undefined {
-  const { group, replicated } = parseObject(file?.toString() ?? '') ?? {};
-  return replicated === true && isAssetName(textOf(group)) ? textOf(group) : undefined;
-}
+export const ownerFile = new SmallFile<Ownership>({
+  name: storeNames.owner,
+  ifMissing: {},
+  ifDamaged: {},
+  decode({ detached, offered, created, group, sync, replicated }) {
+    const isReplicated = replicated === true;
+    const logName = isReplicated && isAssetName(textOf(group)) ? textOf(group) : undefined;
+    if (detached === true) return { owner: offered === true ? 'offered' : 'detached', logName };
+    const createdNs = parseRfc3339(textOf(created));
+    if (createdNs === undefined) return { logName };
+    const owner = { createdNs, group: textOf(group), sync: textOf(sync), isReplicated };
+    return { owner, logName };
+  },
+  encode({ owner, logName }) {
+    if (owner === 'offered') return { detached: true, offered: true };
+    if (typeof owner !== 'object')
+      return { detached: true, ...(logName && { group: logName, replicated: true }) };
+    const { createdNs, group, sync, isReplicated: replicated } = owner;
+    return { created: rfc3339(createdNs), group, sync, replicated };
+  },
+});

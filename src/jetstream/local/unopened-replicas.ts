@@ -3,16 +3,9 @@
  * let expire in them would be missing from their Raft logs, and so from all other replicas. nats-server refuses too.
  * Streams with one replica are served: their server is the only one that knows them.
  */
-import { namesIn } from '../../platform/files/read-if-there.ts';
+import { foldersIn, namesIn } from '../../platform/files/read-if-there.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
-import { commitFile } from '../context/commit-file.ts';
-import {
-  decodeOwner,
-  encodeOwner,
-  logNameIn,
-  ownerFileName,
-  type RecordedOwner,
-} from '../context/owner-file.ts';
+import { ownerFile, type RecordedOwner } from '../context/owner-file.ts';
 import type { JetStream } from './jetstream.ts';
 import type { JsAccount } from './js-account.ts';
 
@@ -25,8 +18,7 @@ export interface DetachedCopy {
 
 /** The system account of the cluster may have had any name. */
 async function hasRaftGroups({ host: { disk }, storeDir }: JetStream): Promise<boolean> {
-  for (const name of await namesIn(disk, storeDir)) {
-    if ((await disk.stat(`${storeDir}/${name}`))?.isDirectory !== true) continue;
+  for (const name of await foldersIn(disk, storeDir)) {
     if ((await namesIn(disk, `${storeDir}/${name}/_js_`)).length > 0) return true;
   }
   return false;
@@ -44,9 +36,8 @@ export class UnopenedReplicas {
   /** Resolves with the configuration to serve it with. Rejects with the reason for which the stream must stay offline. */
   async admit(config: StreamConfig, createdNs: bigint): Promise<StreamConfig> {
     const { account } = this;
-    const file = await account.readSideFile(config.name, ownerFileName);
-    const owner = decodeOwner(file);
-    const logName = logNameIn(file);
+    const { disk, directory } = account.storeParts(config.name);
+    const { owner, logName } = await ownerFile.read(disk, directory);
     if (owner === 'detached' && logName !== undefined)
       return account.js.completeCopy(account, { config, createdNs, logName });
     await this.check(config, owner);
@@ -69,8 +60,8 @@ export class UnopenedReplicas {
       );
     }
     // Somebody has copied it here. If it goes back, the cluster must know that it may have changed.
-    const path = `${account.storeParts(name).path}/${ownerFileName}`;
-    if (!(await commitFile(js.committer, path, encodeOwner('detached'))))
+    const { path } = account.storeParts(name);
+    if (!(await ownerFile.commit(js.committer, path, { owner: 'detached' })))
       throw new Error(
         'the stream is a replica from a cluster, and could not be detached from that cluster',
       );

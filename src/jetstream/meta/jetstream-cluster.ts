@@ -77,10 +77,7 @@ export class JetStreamCluster implements ClusterContext {
     const { clock, timers, scheduler, random, logger, disk, systemAccount } = js.host;
     const { committer, storeDir, encryption } = js;
     this.js = js;
-    this.remembered = new RememberedPeers(
-      js.host.disk,
-      `${js.storeDir}/${js.host.systemAccount.name}`,
-    );
+    this.remembered = new RememberedPeers(committer, systemAccount.name);
     this.host = host;
     this.self = nameHash(js.host.serverName);
     this.system = new InternalClient(js.host.deliverer, systemAccount);
@@ -140,7 +137,7 @@ export class JetStreamCluster implements ClusterContext {
     try {
       await cluster.groups.recover();
       await cluster.assets.groupFolders.find();
-      await cluster.remembered.open();
+      await cluster.remembered.open(js.host.disk, js.storeDir);
       await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
       await cluster.extension?.open();
     } catch (error) {
@@ -227,7 +224,6 @@ export class JetStreamCluster implements ClusterContext {
   async close(): Promise<void> {
     await this.assets.groupFolders.idle();
     await this.assets.deletedStreams.idle();
-    await this.remembered.idle();
     await this.groups.close();
     this.transports.close();
     this.system.close();

@@ -4,8 +4,7 @@
  */
 
 import type { StreamConfig } from '../config/stream-config.ts';
-import { commitFile } from '../context/commit-file.ts';
-import { encodeDetached, encodeOwner, ownerFileName } from '../context/owner-file.ts';
+import { ownerFile } from '../context/owner-file.ts';
 import { foldersIn } from '../context/stored-streams.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
@@ -25,9 +24,9 @@ import { replayStreamLog } from './stream/replay-stream-log.ts';
  */
 export async function completeCopy(account: JsAccount, copy: DetachedCopy): Promise<StreamConfig> {
   // It is no replica any more, should a crash come in between: it may get entries that were never committed.
-  await writeOwner(account, copy, encodeDetached(copy.logName));
+  await markDetached(account, copy.config.name, copy.logName);
   const config = await replayLogs(account, copy);
-  await writeOwner(account, copy, encodeOwner('detached'));
+  await markDetached(account, copy.config.name);
   await retire(account, config.name);
   return config;
 }
@@ -93,8 +92,8 @@ async function findLog(js: JetStream, name: string): Promise<FormerLog | undefin
   return undefined;
 }
 
-async function writeOwner(account: JsAccount, copy: DetachedCopy, bytes: Buffer): Promise<void> {
-  const path = `${account.storeParts(copy.config.name).path}/${ownerFileName}`;
-  if (!(await commitFile(account.js.committer, path, bytes)))
-    throw new Error(`${path} could not be written`);
+async function markDetached(account: JsAccount, stream: string, logName?: string): Promise<void> {
+  const { path } = account.storeParts(stream);
+  if (!(await ownerFile.commit(account.js.committer, path, { owner: 'detached', logName })))
+    throw new Error(`${path}/${ownerFile.name} could not be written`);
 }

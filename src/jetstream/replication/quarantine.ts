@@ -8,12 +8,10 @@ import { rfc3339 } from '../../base/rfc3339.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { removeTree } from '../../platform/files/read-if-there.ts';
-import { replaceFile } from '../../platform/files/replace-file.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Committer } from '../../store/committer.ts';
 import { leaveDirectory } from '../../store/file/removal.ts';
-import { filePermissions } from '../../store/file/store-parts.ts';
-import { encodeOwner, ownerFileName } from '../context/owner-file.ts';
+import { ownerFile } from '../context/owner-file.ts';
 import { copyTree, moveTree } from './move-tree.ts';
 
 export const orphansFolder = 'strays';
@@ -36,11 +34,6 @@ export function orphanPlace(storeDir: string, path: string, nowNs: bigint): stri
 /** A time as it is written in the name of a folder: RFC 3339 without the colons. */
 export function folderTime(ns: bigint): string {
   return rfc3339(ns).replaceAll(':', '');
-}
-
-/** Replaces the owner file of a stream that nobody has open. */
-export function writeOwner(disk: Disk, directory: string, owner: Buffer): Promise<void> {
-  return replaceFile(disk, `${directory}/${ownerFileName}`, owner, filePermissions);
 }
 
 /** Resolves when the files at and below `path` have all that the journal has of them. */
@@ -67,7 +60,7 @@ export class Quarantine {
     const to = await this.take(path, why);
     // For who moves it back by hand; `tnatsd store restore` does not rely on it.
     if (to !== undefined)
-      await writeOwner(this.parts.disk, to, encodeOwner('detached')).catch(() => {});
+      await ownerFile.replace(this.parts.disk, to, { owner: 'detached' }).catch(() => {});
   }
 
   /** Resolves with where it is now; undefined: there is nothing at `path`. */

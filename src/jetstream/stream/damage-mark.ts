@@ -4,6 +4,7 @@
  * A stream without peers gets another file, which only keeps the finding.
  */
 
+import { commitAlone } from '../../store/commit/commit-alone.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
 import type { StreamContext } from './stream-context.ts';
 
@@ -46,19 +47,10 @@ export async function isMarkedLost({ account, config }: MarkedStream): Promise<b
   return (await disk.stat(`${directory}/${lostMarkName}`)) !== undefined;
 }
 
-/** Resolves as `markDamaged` does. */
-export async function writeMark(
-  { account, config }: MarkedStream,
-  name: string,
-  text: string,
-): Promise<void> {
+async function writeMark(stream: MarkedStream, name: string, text: string): Promise<void> {
+  const { account, config } = stream;
   if (config.storage !== 'file') return;
   const { committer, path } = account.storeParts(config.name);
-  await new Promise<void>((done) =>
-    committer.enlist({
-      collect: (batch) => batch.replace(`${path}/${name}`, Buffer.from(text)),
-      onCommitted: done,
-      onFailed: () => done(),
-    }),
-  );
+  const bytes = Buffer.from(text);
+  await commitAlone(committer, (batch) => batch.replace(`${path}/${name}`, bytes)).catch(() => {});
 }

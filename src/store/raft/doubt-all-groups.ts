@@ -6,7 +6,8 @@
 import type { Disk } from '../../platform/disk.ts';
 import { foldersIn } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../format/meta-files.ts';
-import { markInDoubt } from './group-files.ts';
+import { lostEra } from './early-format.ts';
+import { marksFile } from './group-files.ts';
 
 /** Before any group is opened. Resolves with how many there are, once their marks are durable. */
 export async function doubtAllGroups(disk: Disk, storeDir: string): Promise<number> {
@@ -14,7 +15,9 @@ export async function doubtAllGroups(disk: Disk, storeDir: string): Promise<numb
   for (const account of await foldersIn(disk, storeDir)) {
     const groups = `${storeDir}/${account}/${storeNames.groups}`;
     for (const group of await foldersIn(disk, groups)) {
-      await markInDoubt(disk, `${groups}/${group}`);
+      const { isJoining, early } = await marksFile.read(disk, `${groups}/${group}`);
+      const marks = { isJoining, isInDoubt: true, early: early && lostEra };
+      await marksFile.replace(disk, `${groups}/${group}`, marks);
       count++;
     }
   }

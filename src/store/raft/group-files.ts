@@ -13,11 +13,8 @@
  * All changes are staged: they reach the disk together, and in order, with those of other groups.
  */
 
-import { parseObject } from '../../base/foreign-json.ts';
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
-import type { Disk } from '../../platform/disk.ts';
 import { readIfThere, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
-import { replaceFile } from '../../platform/files/replace-file.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
 import { decodePeerState, encodePeerState, type PeerState } from '../../raft/peer-state.ts';
 import { decodeSnapshot, encodeSnapshot, type Snapshot } from '../../raft/snapshot-file.ts';
@@ -33,10 +30,9 @@ import {
 import { keepDamaged } from '../file/quarantine.ts';
 import { leaveDirectory } from '../file/removal.ts';
 import { StoreKeys } from '../file/store-keys.ts';
-import { filePermissions } from '../file/store-parts.ts';
 import { raftGroupCipher } from '../format/cipher.ts';
 import { encodeMeta, storeNames } from '../format/meta-files.ts';
-import { lostEra } from './early-format.ts';
+import { SmallFile } from '../small-file.ts';
 import { MemoryLog } from './memory-log.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
 import { type FoundEntry, type Judgement, RaftLog } from './raft-log.ts';
@@ -45,7 +41,6 @@ const names = {
   vote: 'tav.idx',
   peers: 'peers.idx',
   commit: 'commit.idx',
-  marks: 'tnatsd.idx',
   snapshots: 'snapshots',
 } as const;
 
@@ -65,6 +60,17 @@ export interface MemberMarks {
 }
 
 const noMarks: MemberMarks = { isJoining: false, isInDoubt: false };
+
+export const marksFile = new SmallFile<MemberMarks>({
+  name: 'tnatsd.idx',
+  ifMissing: noMarks,
+  // It may have said that the member is in doubt.
+  ifDamaged: { isJoining: false, isInDoubt: true },
+  decode({ isJoining, isInDoubt, early }) {
+    const marks = { isJoining: isJoining === true, isInDoubt: isInDoubt !== false };
+    return typeof early === 'string' ? { ...marks, early } : marks;
+  },
+});
 
 /** The state of a group as it is read from disk at a start. */
 export interface FoundGroup extends MemberMarks {
@@ -159,10 +165,10 @@ export class GroupFiles {
     const fileOf = (name: string): Promise<Buffer | undefined> =>
       readIfThere(disk, `${directory}/${name}`);
     const snapshot = this.parts.inMemory ? undefined : await this.readSnapshot();
-    const [marksFile, voteFile, peersFile, commitFile] = await Promise.all(
-      [names.marks, names.vote, names.peers, names.commit].map(fileOf),
+    const [voteFile, peersFile, commitFile] = await Promise.all(
+      [names.vote, names.peers, names.commit].map(fileOf),
     );
-    const marks = decodeMarks(marksFile);
+    const marks = await this.readSmallFile(marksFile);
     const { log, isDamaged } = await this.readLog(snapshot);
     const hardState = decodeVote(voteFile);
     this.marks = marks;
@@ -178,6 +184,14 @@ export class GroupFiles {
       log,
       commit: this.decodeCommit(commitFile),
     };
+  }
+
+  /** The ledger knows which files said more than a missing one would, so that their loss counts as damage. */
+  async readSmallFile<T>(file: SmallFile<T>): Promise<T> {
+    const { disk, directory, ledger, name } = this.parts;
+    const value = await file.read(disk, directory, await ledger?.requires(name, file.name));
+    ledger?.require(name, file.name, !file.isDefault(value));
+    return value;
   }
 
   private async readLog(
@@ -242,6 +256,11 @@ export class GroupFiles {
     });
   }
 
+  saveSmallFile<T>(file: SmallFile<T>, value: T): void {
+    this.replace(file.name, file.encode(value));
+    this.parts.ledger?.require(this.parts.name, file.name, !file.isDefault(value));
+  }
+
   saveVote({ term, vote }: { readonly term: number; readonly vote: PeerId }): void {
     const bytes = Buffer.alloc(vote === '' ? 8 : 8 + peerIdBytes);
     writeCount(bytes, 0, term);
@@ -260,7 +279,7 @@ export class GroupFiles {
     if (isJoining === known.isJoining && isInDoubt === known.isInDoubt && early === known.early)
       return;
     this.marks = { isJoining, isInDoubt, early };
-    this.replace(names.marks, Buffer.from(JSON.stringify(this.marks)));
+    this.saveSmallFile(marksFile, this.marks);
   }
 
   saveCommit(index: number): void {
@@ -357,27 +376,6 @@ function decodeVote(file: Buffer | undefined): { readonly term: number; readonly
   if (file === undefined || file.length < 8) return { term: 0, vote: '' };
   const vote = file.length < 8 + peerIdBytes ? '' : readPeer(file, 8);
   return { term: decodeOr(file, (from) => readCount(from, 0, names.vote), 0), vote };
-}
-
-/** A file that cannot be read may have said that the member is in doubt. */
-function decodeMarks(file: Buffer | undefined): MemberMarks {
-  if (file === undefined) return noMarks;
-  const { isJoining, isInDoubt, early } = parseObject(file.toString()) ?? {};
-  const marks = { isJoining: isJoining === true, isInDoubt: isInDoubt !== false };
-  return typeof early === 'string' ? { ...marks, early } : marks;
-}
-
-/** Reads the marks of a group that is not open. */
-export async function readMarks(disk: Disk, directory: string): Promise<MemberMarks> {
-  return decodeMarks(await readIfThere(disk, `${directory}/${names.marks}`));
-}
-
-/** Marks a group that is not open, and whose files have no records in the journal. Resolves when the mark is durable. */
-export async function markInDoubt(disk: Disk, directory: string): Promise<void> {
-  const path = `${directory}/${names.marks}`;
-  const { isJoining, early } = await readMarks(disk, directory);
-  const marks = { isJoining, isInDoubt: true, early: early && lostEra };
-  await replaceFile(disk, path, Buffer.from(JSON.stringify(marks)), filePermissions);
 }
 
 function definition(name: string, created: Date): object {

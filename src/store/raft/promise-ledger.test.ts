@@ -134,6 +134,27 @@ for (const [what, release] of Object.entries(releases)) {
     }));
 }
 
+test('a file is required from one run to the next, beside the promises, until it is released', () =>
+  afterPromise(promised, async (world) => {
+    const files = ['tnatsd.idx', 'copied.tnatsd'];
+    const required = (ledger: PromiseLedger) =>
+      Promise.all(files.map((file) => ledger.requires('G', file)));
+    await run(world, async (ledger) => {
+      assert.deepEqual(await required(ledger), [false, false]);
+      for (const file of files) ledger.require('G', file, true);
+      ledger.note('G', { ...promised, lastIndex: 11 });
+    });
+    await run(world, async (ledger) => {
+      assert.deepEqual(await required(ledger), [true, true]);
+      ledger.require('G', 'tnatsd.idx', false);
+    });
+    assert.deepEqual(await run(world, required), [false, true]);
+    assert.equal(
+      await verify(world, { ...lacksAnEntry, entries: 10 }),
+      '5, server_1, in doubt, reported',
+    );
+  }));
+
 test('a promise is durable after two seconds, without a clean shutdown', () =>
   afterPromise({ ...promised, lastIndex: 1 }, async (world) => {
     const { ledger } = await open(world);

@@ -6,7 +6,10 @@
  * It has the end of the log, not the commit index, because a leader commits an entry before its followers hear of that. When a
  * log is cut, the file changes in the same commit batch. Version 0.6.0 writes its commit index there, which is a lower bound too.
  *
- *     JSON { "<group>": [term, vote, last index] } · checksum
+ * It also names the small files of a group whose loss would make the member trust itself too much: its marks and its sources,
+ * while it has any. These files are never removed, so a name that stays here too long does no harm. Older versions ignore the names.
+ *
+ *     JSON { "<group>": [term, vote, last index, "<file>", …] } · checksum
  */
 import { parseObject } from '../../base/foreign-json.ts';
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
@@ -23,7 +26,7 @@ const key = HighwayKey.from('tnatsd promises 1');
 /** With many groups the file is larger, and is written less often. */
 const delayMs = { least: 1000, perGroup: 1 } as const;
 
-type Promised = readonly [term: number, vote: PeerId, index: number];
+type Promised = readonly [term: number, vote: PeerId, index: number, ...files: string[]];
 
 const nothingPromised: Promised = [0, '', 0];
 
@@ -59,17 +62,26 @@ export class PromiseLedger {
 
   /** What the files of a group have, with what they should have. Rejects with the error of the disk. */
   async verify(group: string, found: FoundGroup): Promise<FoundGroup> {
-    await (this.loaded ??= this.load().catch((error: unknown) => {
-      this.loaded = undefined;
-      throw error;
-    }));
-    const [term, vote, index] = this.promised.get(group) ?? nothingPromised;
+    const [term, vote, index] = await this.promisedBy(group);
     const lastIndex = (found.snapshot?.index ?? 0) + found.log.length;
     const lacksVote =
       term > found.term || (term === found.term && ![found.vote, ''].includes(vote));
     if (!lacksVote && index <= lastIndex) return found;
     const hasForgotten = !found.isInDoubt;
     return { ...found, ...(lacksVote && { term, vote }), isInDoubt: true, hasForgotten };
+  }
+
+  /** Whether this file of the group must exist. Rejects with the error of the disk. */
+  async requires(group: string, file: string): Promise<boolean> {
+    return (await this.promisedBy(group)).includes(file);
+  }
+
+  private async promisedBy(group: string): Promise<Promised> {
+    await (this.loaded ??= this.load().catch((error: unknown) => {
+      this.loaded = undefined;
+      throw error;
+    }));
+    return this.promised.get(group) ?? nothingPromised;
   }
 
   private async load(): Promise<void> {
@@ -90,9 +102,19 @@ export class PromiseLedger {
     // Until it has caught up, the next start is to find the same gap.
     const index = isInDoubt ? Math.max(lastIndex, known[2]) : lastIndex;
     if (term === known[0] && votedFor === known[1] && index === known[2]) return;
-    this.promised.set(group, [term, votedFor, index]);
+    const [, , , ...files] = known;
+    this.promised.set(group, [term, votedFor, index, ...files]);
     if (index < known[2]) this.write();
     else this.writeSoon();
+  }
+
+  /** To be called after the file's write is staged. */
+  require(group: string, file: string, isRequired: boolean): void {
+    const [term, vote, index, ...files] = this.promised.get(group) ?? nothingPromised;
+    if (files.includes(file) === isRequired) return;
+    const required = isRequired ? [...files, file] : files.filter((one) => one !== file);
+    this.promised.set(group, [term, vote, index, ...required]);
+    this.writeSoon();
   }
 
   /** The group has no member on this server any more. */

@@ -66,6 +66,10 @@ export function filesOfKind(node: SimJsNode, kind: StoreFileKind): string[] {
   return filesOf(node).filter((path) => kindOfPath(path) === kind && isUsed(path));
 }
 
+/** What version 0.7.0 would have written in the place of a small file (src/store/small-file.ts). */
+export const withoutChecksum = (file: Buffer): string =>
+  file.toString().replace(/\n?\t"checksum":\t"[0-9a-f]{8}",?/, '');
+
 /** The positions of the two lengths in each record of an unencrypted block that nats-server's checksum leaves out. */
 export function uncheckedLengths(block: Buffer): { subject: number; header?: number }[] {
   const view = viewOf(block);

@@ -4,12 +4,10 @@
  * needs neither the hub nor all members. nats-server ignores the file.
  */
 
-import { Buffer } from 'node:buffer';
-import { isText, listOf, parseObject } from '../../../base/foreign-json.ts';
-import { readIfThere } from '../../../platform/files/read-if-there.ts';
+import { isText, listOf } from '../../../base/foreign-json.ts';
 import { raftTimes } from '../../../raft/rules.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import { commitFile } from '../../context/commit-file.ts';
+import { SmallFile } from '../../../store/small-file.ts';
 import { metaGroupName } from '../../replication/driver/raft-groups.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
@@ -20,7 +18,13 @@ type ClusterView = Pick<
   'js' | 'host' | 'meta' | 'peers' | 'delays' | 'groupsPath' | 'isStopped'
 >;
 
-const fileName = 'extension.tnatsd';
+const nothingKept = { extended: false, own: [] as readonly PeerId[] };
+const file = new SmallFile({
+  name: 'extension.tnatsd',
+  ifMissing: nothingKept,
+  ifDamaged: nothingKept,
+  decode: ({ extended, own }) => ({ extended: extended === true, own: listOf(own).filter(isText) }),
+});
 const reason = 'extending';
 
 export const howToJoinHub =
@@ -31,21 +35,19 @@ export class HubExtension implements ClusterPart {
   private readonly cluster: ClusterView;
   private readonly path: string;
   /** What the file says. */
-  private kept = { hasExtended: false, ownMembers: [] as readonly PeerId[] };
+  private kept = nothingKept;
   private listening: 'not yet' | 'begun' | 'done' = 'not yet';
   private hasWarned = false;
 
   constructor(cluster: ClusterView) {
     this.cluster = cluster;
-    this.path = `${cluster.groupsPath}/${metaGroupName}/${fileName}`;
+    this.path = `${cluster.groupsPath}/${metaGroupName}`;
   }
 
   /** Before the group starts. Rejects with the error of the disk. */
   async open(): Promise<void> {
     const { js, meta } = this.cluster;
-    const file = await readIfThere(js.host.disk, `${js.storeDir}/${this.path}`);
-    const { extended, own } = parseObject(file?.toString() ?? '') ?? {};
-    this.kept = { hasExtended: extended === true, ownMembers: listOf(own).filter(isText) };
+    this.kept = await file.read(js.host.disk, `${js.storeDir}/${this.path}`);
     await meta.group.abstain(reason);
   }
 
@@ -98,7 +100,7 @@ export class HubExtension implements ClusterPart {
       hubDomain: this.hubDomain,
       members: core.lastIndex === 0 ? [] : core.members.peers.map((peer) => this.sideOf(peer)),
       leader: this.sideOf(core.leader),
-      hasExtended: this.kept.hasExtended,
+      hasExtended: this.kept.extended,
       hasListened: this.listening === 'done',
     });
     if (this.state === 'extends') host.extendOverHubs();
@@ -109,7 +111,7 @@ export class HubExtension implements ClusterPart {
 
   private sideOf(peer: PeerId): Side {
     const { table } = this.cluster.peers;
-    if (this.kept.ownMembers.includes(peer) || table.isInside(peer)) return 'inside';
+    if (this.kept.own.includes(peer) || table.isInside(peer)) return 'inside';
     return table.get(peer) === undefined ? 'unknown' : 'outside';
   }
 
@@ -130,14 +132,12 @@ export class HubExtension implements ClusterPart {
   private keep(): void {
     const { js, meta } = this.cluster;
     const { lastIndex, members } = meta.group.core;
-    const hasExtended = this.state === 'extends';
-    const ownMembers = hasExtended ? [] : members.peers;
-    const { kept } = this;
-    const isKept = hasExtended === kept.hasExtended && ownMembers.join() === kept.ownMembers.join();
+    const extended = this.state === 'extends';
+    const own = extended ? [] : members.peers;
+    const isKept = extended === this.kept.extended && own.join() === this.kept.own.join();
     if (isKept || lastIndex === 0) return;
-    this.kept = { hasExtended, ownMembers };
-    const json = JSON.stringify({ extended: hasExtended, own: ownMembers });
-    void commitFile(js.committer, this.path, Buffer.from(`${json}\n`));
+    this.kept = { extended, own };
+    void file.commit(js.committer, this.path, this.kept);
   }
 
   private warn(): void {

@@ -3,17 +3,23 @@
  * The file is written before a snapshot takes the place of the ops from which they were made. nats-server ignores the
  * file and does not answer.
  */
+
 import { Buffer } from 'node:buffer';
+import type { Json } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Disk } from '../../../platform/disk.ts';
-import { readIfThere } from '../../../platform/files/read-if-there.ts';
 import type { Committer } from '../../../store/committer.ts';
+import { SmallFile } from '../../../store/small-file.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
-import { commitFile } from '../../context/commit-file.ts';
 import type { Questions } from '../questions.ts';
 import { Tombstones } from './tombstones.ts';
 
-export const tombstonesFileName = 'tombstones.tnatsd';
+const file = new SmallFile<Json>({
+  name: 'tombstones.tnatsd',
+  ifMissing: {},
+  ifDamaged: {},
+  decode: (lists) => lists,
+});
 const subject = '$JSC.TNATSD.TOMBSTONES';
 /** A server that is down, or is no tnatsd, costs all of this. */
 const asking = { times: 3, timeoutMs: 1000 } as const;
@@ -46,12 +52,11 @@ export class TombstoneKeeper {
   /** Rejects with the error of the disk. */
   async open(): Promise<void> {
     const { disk, storeDir, folder, system, self } = this.parts;
-    const file = await readIfThere(disk, `${storeDir}/${folder}/${tombstonesFileName}`);
-    if (file !== undefined) this.tombstones.restore(file);
+    this.tombstones.restore(await file.read(disk, `${storeDir}/${folder}`));
     this.savedVersion = this.tombstones.version;
     system.subscribe(subject, (_subject, reply, _header, asker) => {
       if (isValidLiteralSubject(reply) && asker.toString() !== self)
-        system.publish(reply, this.tombstones.encode(self));
+        system.publish(reply, Buffer.from(JSON.stringify(this.tombstones.list(self))));
     });
   }
 
@@ -60,8 +65,7 @@ export class TombstoneKeeper {
     const { committer, folder, self } = this.parts;
     const { version } = this.tombstones;
     if (version === this.savedVersion) return;
-    const path = `${folder}/${tombstonesFileName}`;
-    if (await commitFile(committer, path, this.tombstones.encode(self)))
+    if (await file.commit(committer, folder, this.tombstones.list(self)))
       this.savedVersion = version;
   }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseObject } from '../../../base/foreign-json.ts';
 import { History, tenuresMax } from '../reconcile/history.ts';
 import { idOf } from './asset-id.ts';
 import { labelOf, type StreamAssignment } from './assignment.ts';
@@ -26,9 +27,9 @@ const fateOf = (tombstones: Tombstones, one: StreamAssignment, peer = 'a') =>
 test('a tombstone is of one stream, survives in a file, and can be told by members only', () => {
   const [own, restarted, other] = [new Tombstones(), new Tombstones(), new Tombstones()];
   own.onRemoved(stream(1), [], state);
-  const encoded = own.encode('a');
+  const encoded = Buffer.from(JSON.stringify(own.list('a')));
   assert.ok(!encoded.includes('SECRET'));
-  restarted.restore(encoded);
+  restarted.restore(JSON.parse(encoded.toString()));
   assert.equal(other.learn(encoded, new Set(['b'])), undefined);
   assert.equal(fateOf(other, stream(1)), undefined);
   assert.equal(other.learn(encoded, new Set(['a'])), 'a');
@@ -39,7 +40,7 @@ test('a tombstone is of one stream, survives in a file, and can be told by membe
 test('what has another shape has no tombstones', () => {
   const tombstones = new Tombstones();
   for (const text of ['', 'null', '[]', '{"server":"a","streams":7,"moves":[null,{}]}']) {
-    tombstones.restore(Buffer.from(text));
+    tombstones.restore(parseObject(text) ?? {});
     tombstones.learn(Buffer.from(text), new Set(['a']));
   }
   assert.equal(tombstones.version, 0);

@@ -5,9 +5,8 @@
  *
  * Tombstones are hashes, so they reveal no names. The oldest are forgotten; files that needed them go to quarantine.
  */
-import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import { isText, listOf, parseObject } from '../../../base/foreign-json.ts';
+import { isText, type Json, listOf, parseObject } from '../../../base/foreign-json.ts';
 import type { AssetId } from '../../context/owner-file.ts';
 import { idOf, relievedPeers } from './asset-id.ts';
 import { type Assignment, accountOf, isReplicated, labelOf } from './assignment.ts';
@@ -40,7 +39,7 @@ function keysOf(scope: string, { createdNs, group, sync }: AssetId, peer: string
 const groupOnly = (group: string): AssetId => ({ createdNs: 0n, group, sync: '' });
 
 export class Tombstones {
-  /** Counts changes of what `encode` returns. */
+  /** Counts changes of what `list` returns. */
   version = 0;
   private readonly own: Record<Kind, Set<string>> = {
     streams: new Set(),
@@ -102,18 +101,16 @@ export class Tombstones {
   }
 
   /** For the own file, and for other servers. */
-  encode(server: string): Buffer {
-    const lists = Object.fromEntries(kinds.map((kind) => [kind, [...this.own[kind]]]));
-    return Buffer.from(JSON.stringify({ server, ...lists }));
+  list(server: string): Json {
+    return { server, ...Object.fromEntries(kinds.map((kind) => [kind, [...this.own[kind]]])) };
   }
 
-  /** The own file. What cannot be understood has no tombstones. */
-  restore(encoded: Buffer): void {
-    const lists = parseObject(encoded.toString()) ?? {};
+  /** Takes the lists of the own file. */
+  restore(lists: Json): void {
     for (const kind of kinds) this.add(kind, listOf(lists[kind]).filter(isText));
   }
 
-  /** Takes what one of `servers` has encoded, and returns which one it is. */
+  /** Takes the JSON of what one of `servers` has listed, and returns which one it is. */
   learn(encoded: Buffer, servers: ReadonlySet<string>): string | undefined {
     const { server, ...lists } = parseObject(encoded.toString()) ?? {};
     if (!isText(server) || !servers.has(server)) return undefined;

@@ -98,7 +98,8 @@ export class PeerTable {
   remember(): void {
     const { meta, remembered } = this.cluster;
     // Before that, the list of members may be that of an empty or damaged log.
-    if (meta.hasCaughtUp) remembered.keep(this.members.flatMap((id) => this.lastKnown(id) ?? []));
+    if (meta.hasCaughtUp)
+      void remembered.keep(this.members.flatMap((id) => this.lastKnown(id) ?? []));
   }
 
   /** Known to name no feature of tnatsd. */

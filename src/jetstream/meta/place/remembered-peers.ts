@@ -4,65 +4,58 @@
  *
  *     JSON { "<name>": ["<feature>", …] }
  */
+
 import { type Feature, knownFeatures } from '../../../base/features.ts';
-import { parseObject } from '../../../base/foreign-json.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import type { Disk } from '../../../platform/disk.ts';
-import { readIfThere } from '../../../platform/files/read-if-there.ts';
-import { replaceFile } from '../../../platform/files/replace-file.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import { filePermissions } from '../../../store/file/store-parts.ts';
+import type { Committer } from '../../../store/committer.ts';
+import { SmallFile } from '../../../store/small-file.ts';
 
 export interface RememberedPeer {
   readonly name: string;
   readonly features: readonly Feature[];
 }
 
-export class RememberedPeers {
-  private readonly disk: Disk;
-  private readonly path: string;
-  private peers = new Map<PeerId, RememberedPeer>();
-  private written = '{}';
-  private writing: Promise<void> = Promise.resolve();
+const file = new SmallFile<readonly RememberedPeer[]>({
+  name: 'members.tnatsd',
+  ifMissing: [],
+  ifDamaged: [],
+  decode: (json) =>
+    Object.entries(json).flatMap(([name, named]) =>
+      Array.isArray(named) ? [{ name, features: knownFeatures(named) }] : [],
+    ),
+  encode: (peers) => Object.fromEntries(peers.map(({ name, features }) => [name, features])),
+});
 
-  /** `directory`: that of the system account. */
-  constructor(disk: Disk, directory: string) {
-    this.disk = disk;
-    this.path = `${directory}/members.tnatsd`;
+export class RememberedPeers {
+  private readonly committer: Committer;
+  private readonly folder: string;
+  private peers = new Map<PeerId, RememberedPeer>();
+  /** The last write has succeeded, or is under way. */
+  private isSaved = true;
+
+  /** `folder`: that of the system account, below the store directory. */
+  constructor(committer: Committer, folder: string) {
+    this.committer = committer;
+    this.folder = folder;
   }
 
-  async open(): Promise<void> {
-    const file = await readIfThere(this.disk, this.path).catch(() => undefined);
-    this.written = file?.toString() ?? this.written;
-    for (const [name, named] of Object.entries(parseObject(this.written) ?? {})) {
-      if (Array.isArray(named))
-        this.peers.set(nameHash(name), { name, features: knownFeatures(named) });
-    }
+  async open(disk: Disk, storeDir: string): Promise<void> {
+    const peers = await file.read(disk, `${storeDir}/${this.folder}`).catch(() => []);
+    this.peers = new Map(peers.map((one) => [nameHash(one.name), one]));
   }
 
   get(id: PeerId): RememberedPeer | undefined {
     return this.peers.get(id);
   }
 
-  /** Keeps these and no others. It writes only what has changed. */
-  keep(members: readonly RememberedPeer[]): void {
+  /** Keeps these and no others. It writes only after a change or a failed write, and never rejects. */
+  async keep(members: readonly RememberedPeer[]): Promise<void> {
     const sorted = members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    const text = JSON.stringify(Object.fromEntries(sorted.map((one) => [one.name, one.features])));
-    if (text === this.written) return;
-    this.written = text;
+    if (this.isSaved && file.encode(sorted).equals(file.encode([...this.peers.values()]))) return;
     this.peers = new Map(sorted.map((one) => [nameHash(one.name), one]));
-    this.writing = this.writing.then(() => this.write(text));
-  }
-
-  private async write(text: string): Promise<void> {
-    if (text !== this.written) return;
-    await replaceFile(this.disk, this.path, Buffer.from(text), filePermissions).catch(() => {
-      // The next change of the meta group tries again.
-      if (text === this.written) this.written = '';
-    });
-  }
-
-  idle(): Promise<void> {
-    return this.writing;
+    this.isSaved = true;
+    this.isSaved = await file.commit(this.committer, this.folder, sorted);
   }
 }

@@ -10,14 +10,13 @@ import { certainMs } from '../../../platform/clock.ts';
 import { namesIn, removeTree } from '../../../platform/files/read-if-there.ts';
 import type { Waits } from '../../../platform/waits.ts';
 import { isOutOfSpace } from '../../../store/commit/write-all.ts';
-import { encodeOwner } from '../../context/owner-file.ts';
+import { ownerFile } from '../../context/owner-file.ts';
 import { removeUnfinishedCopy } from '../../replication/move-tree.ts';
 import {
   folderTime,
   orphansFolder,
   type Quarantine,
   type QuarantineParts,
-  writeOwner,
 } from '../../replication/quarantine.ts';
 
 const keptHours = 24;
@@ -57,7 +56,7 @@ export class DeletedStreams {
     const isKept = await this.move(path, to, label).finally(() => this.watch());
     if (!isKept) return;
     // This is for an operator who moves it back by hand; `tnatsd store restore` does not rely on it.
-    await writeOwner(disk, to, encodeOwner('detached')).catch(() => {});
+    await ownerFile.replace(disk, to, { owner: 'detached' }).catch(() => {});
     const command = `tnatsd store restore -sd ${shellWord(dirname(this.root))} --replace ${shellWord(entry)}`;
     logger.warn(
       `Stream '${label}' was deleted in the cluster, but this server still had it. For ${keptHours} hours its files are kept in ${to}. ` +

@@ -3,8 +3,7 @@
 import { errorText } from '../../../base/error-text.ts';
 import { isAssetName } from '../../config/asset-names.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
-import { commitFile } from '../../context/commit-file.ts';
-import { decodeOwner, encodeOwner, logNameIn, ownerFileName } from '../../context/owner-file.ts';
+import { ownerFile } from '../../context/owner-file.ts';
 import { checkServerCapacity } from '../../local/account-limits.ts';
 import { deleteStream } from '../../local/delete-stream.ts';
 import type { JsAccount } from '../../local/js-account.ts';
@@ -94,9 +93,9 @@ export class StreamSteps implements Steps<StreamAssignment> {
       return { recorded: idOf(record.running.assignment), isRunning: true, createdNs };
     }
     if (stream === undefined && !(await this.isOfflineWithFiles())) return undefined;
-    const file = await account.readSideFile(name, ownerFileName);
+    const file = await account.readSideFile(name, ownerFile.name);
     if (stream !== undefined && file !== undefined) ownerFiles.set(stream, file);
-    const recorded = decodeOwner(file);
+    const recorded = ownerFile.decode(file).owner;
     return {
       recorded,
       hasUnassignedConsumers:
@@ -172,7 +171,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   private adopt(stream: Stream, wanted: StreamAssignment, wasThere: boolean): RunningAsset {
     const { parts } = this;
-    const logName = logNameIn(ownerFiles.get(stream));
+    const { logName } = ownerFile.decode(ownerFiles.get(stream));
     const running = new RunningAsset(parts.record, wanted, { stream, wasThere, logName });
     parts.record.running = running;
     parts.record.isOffered = false;
@@ -183,11 +182,11 @@ export class StreamSteps implements Steps<StreamAssignment> {
   /** A disk that refuses it does not keep the stream from running: it is tried again later. */
   private async recordOwner(stream: Stream, wanted: StreamAssignment): Promise<void> {
     if (stream.config.storage !== 'file') return;
-    const file = encodeOwner({ ...idOf(wanted), isReplicated: isReplicated(wanted.group) });
+    const owner = { ...idOf(wanted), isReplicated: isReplicated(wanted.group) };
+    const file = ownerFile.encode({ owner });
     if (ownerFiles.get(stream)?.equals(file)) return;
     const { committer } = this.parts.account.js;
-    if (await commitFile(committer, `${this.path}/${ownerFileName}`, file))
-      ownerFiles.set(stream, file);
+    if (await ownerFile.commit(committer, this.path, { owner })) ownerFiles.set(stream, file);
     else this.parts.record.retryLater();
   }
 
@@ -252,7 +251,10 @@ export class StreamSteps implements Steps<StreamAssignment> {
   /** The Raft log that may be ahead of the files of the open stream. */
   private get logName(): string | undefined {
     const { stream } = this;
-    return this.parts.record.running?.logName ?? (stream && logNameIn(ownerFiles.get(stream)));
+    return (
+      this.parts.record.running?.logName ??
+      (stream && ownerFile.decode(ownerFiles.get(stream)).logName)
+    );
   }
 
   async quarantine(): Promise<void> {

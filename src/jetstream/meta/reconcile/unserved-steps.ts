@@ -3,10 +3,9 @@
  * those of an account that was purged must leave the disk. All others stay, for an account that comes back.
  */
 import { dirname } from 'node:path';
-import { readIfThere } from '../../../platform/files/read-if-there.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { isAssetName } from '../../config/asset-names.ts';
-import { decodeOwner, ownerFileName } from '../../context/owner-file.ts';
+import { ownerFile } from '../../context/owner-file.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
@@ -54,9 +53,8 @@ export class UnservedSteps implements Steps<StreamAssignment> {
     if (/^\.|[/\\\0]/.test(account) || !isAssetName(name)) return undefined;
     await js.left(account);
     if ((await js.host.disk.stat(directory)) === undefined) return undefined;
-    const file = await readIfThere(js.host.disk, `${directory}/${ownerFileName}`);
-    const unreadable = this.advice;
-    return { recorded: decodeOwner(file), isRunning: false, createdNs: 0n, unreadable };
+    const { owner } = await ownerFile.read(js.host.disk, directory);
+    return { recorded: owner, isRunning: false, createdNs: 0n, unreadable: this.advice };
   }
 
   async runsElsewhere(): Promise<boolean> {

@@ -6,7 +6,7 @@
 import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { encodedState, restoreState } from '../../consumer/state/recovered-state.ts';
-import { encodeOwner, logNameIn, ownerFileName } from '../../context/owner-file.ts';
+import { ownerFile } from '../../context/owner-file.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { FormerLog } from '../driver/former-log.ts';
 import { ConsumerMachine } from './consumer-machine.ts';
@@ -14,8 +14,8 @@ import { LoggedSettings } from './logged-settings.ts';
 
 /** The name of the group. Undefined: its files have all of its state. */
 export async function recordedLogOf(stream: Stream, name: string): Promise<string | undefined> {
-  const path = `${storeNames.consumers}/${name}/${ownerFileName}`;
-  return logNameIn(await stream.account.readSideFile(stream.name, path));
+  const { disk, directory } = stream.account.storeParts(stream.name);
+  return (await ownerFile.read(disk, `${directory}/${storeNames.consumers}/${name}`)).logName;
 }
 
 /**
@@ -25,7 +25,7 @@ export async function recordedLogOf(stream: Stream, name: string): Promise<strin
 export async function recordLog(consumer: Consumer, group: string | undefined): Promise<void> {
   const { createdNs, store } = consumer;
   const owner = { createdNs, group: group ?? '', sync: '', isReplicated: group !== undefined };
-  await store?.flushWith(ownerFileName, encodeOwner(owner));
+  await store?.flushWith(ownerFile.name, ownerFile.encode({ owner }));
 }
 
 /**

@@ -1,27 +1,30 @@
 /**
  * The members from which this one has copied data, by a snapshot or by fetching messages, since all members were last found
  * equal. A copy repeats the losses of its source, so the comparison of replicas must not count the two as independent
- * (check/verdict.ts). A file in the group's folder keeps the list across a restart. There is no file while the list is empty,
+ * (check/verdict.ts). A file in the group's folder keeps the list across a restart. There is no file before the first copy,
  * and nats-server ignores it.
  *
  *     JSON { "peers": ["<peer>", …] }, or {} if the sources are unknown
  */
-import { listOf, parseObject } from '../../../base/foreign-json.ts';
-import { readIfThere, removeIfThere } from '../../../platform/files/read-if-there.ts';
-import { isPeerId, type PeerId } from '../../../raft/words.ts';
-import type { StagedWrites } from '../../../store/raft/staged-writes.ts';
-import { type GroupStore, groupPathOf } from './open-group-files.ts';
 
-const fileName = 'copied.tnatsd';
+import { listOf } from '../../../base/foreign-json.ts';
+import { isPeerId, type PeerId } from '../../../raft/words.ts';
+import type { GroupFiles } from '../../../store/raft/group-files.ts';
+import { SmallFile } from '../../../store/small-file.ts';
+import type { RaftGroupRules } from './group-rules.ts';
+
 /** A longer list counts as unknown. */
 export const sourcesMax = 8;
 
 type Peers = readonly PeerId[] | undefined;
 
-interface SourcesFile {
-  write(bytes: Buffer): void;
-  remove(): void;
-}
+export const sourcesFile = new SmallFile<Peers>({
+  name: 'copied.tnatsd',
+  ifMissing: [],
+  ifDamaged: undefined,
+  decode: ({ peers }) => decodeSources(peers),
+  encode: (peers) => ({ peers }),
+});
 
 /** Reads a list that a file or another server has supplied. Anything else than a short list of peers is unknown. */
 export function decodeSources(value: unknown): Peers {
@@ -36,32 +39,19 @@ export class CopySources {
   peers: Peers;
   /** Changes whenever the member copies, also from a source that is known already. */
   version = 0;
-  private file: SourcesFile | undefined;
+  private readonly files: GroupFiles | undefined;
 
-  /** Without a file, the list ends with the process. */
-  constructor(peers: Peers, file?: SourcesFile) {
+  /** Without files, the list ends with the process. */
+  constructor(peers: Peers, files?: GroupFiles) {
     this.peers = peers;
-    this.file = file;
+    this.files = files;
   }
 
   /** Rejects with the error of the disk. */
-  static async open(store: GroupStore, group: string, writes: StagedWrites): Promise<CopySources> {
-    const { disk, storeDir, committer } = store;
-    const path = `${groupPathOf(store, group)}/${fileName}`;
-    const found = await readIfThere(disk, `${storeDir}/${path}`);
-    const peers =
-      found === undefined ? [] : decodeSources(parseObject(found.toString())?.['peers']);
-    const unlink = (): Promise<void> => removeIfThere(disk, `${storeDir}/${path}`);
-    const sources: CopySources = new CopySources(peers, {
-      write: (bytes) => writes.add((batch) => sources.file && batch.replace(path, bytes)),
-      // A file that stays only makes the member wait for one more comparison after its next start.
-      remove: () =>
-        writes.whenStored(() => {
-          if (sources.file === undefined || sources.peers?.length !== 0) return;
-          committer.remove([path], unlink).catch(() => {});
-        }),
-    });
-    return sources;
+  static async open(rules: RaftGroupRules, files: GroupFiles): Promise<CopySources> {
+    if (rules.notesSources !== true) return new CopySources(undefined);
+    if (rules.inMemory === true) return new CopySources([]);
+    return new CopySources(await files.readSmallFile(sourcesFile), files);
   }
 
   /** Call it before the copied data is staged. `source` is empty if it is unknown. */
@@ -70,18 +60,13 @@ export class CopySources {
     this.version++;
     if (peers === undefined || peers.includes(source)) return;
     this.peers = source === '' || peers.length === sourcesMax ? undefined : [...peers, source];
-    this.file?.write(Buffer.from(JSON.stringify({ peers: this.peers })));
+    this.files?.saveSmallFile(sourcesFile, this.peers);
   }
 
   /** All members had the same data when this one had `version`. */
   clear(version: number): void {
     if (version !== this.version || this.peers?.length === 0) return;
     this.peers = [];
-    this.file?.remove();
-  }
-
-  /** The group's folder is about to be removed, so nothing more may be written there. */
-  discard(): void {
-    this.file = undefined;
+    this.files?.saveSmallFile(sourcesFile, this.peers);
   }
 }

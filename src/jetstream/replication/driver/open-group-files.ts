@@ -1,4 +1,5 @@
 /** Where the files of a Raft group are in a store, and how they are opened. */
+
 import type { Clock, Random, Timers } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import type { Logger } from '../../../platform/logger.ts';
@@ -6,6 +7,7 @@ import type { Committer } from '../../../store/committer.ts';
 import type { StoreEncryption } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { type FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
+import type { RaftGroupParts } from '../../../store/raft/raft-group-parts.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import { FormerLog } from './former-log.ts';
 
@@ -22,6 +24,8 @@ export interface GroupStore {
   readonly accountName: string;
   readonly encryption: Omit<StoreEncryption, 'account'> | undefined;
 }
+
+type GroupToOpen = Pick<RaftGroupParts, 'name' | 'writes' | 'ledger'> & { inMemory: boolean };
 
 const blockBytesMax = { meta: 1 << 20, others: 4 << 20 } as const;
 
@@ -43,7 +47,7 @@ export function logDamagedGroup(store: GroupStore, name: string): void {
 /** Makes them if they are not there. Rejects with the error of the disk. */
 export function openGroupFiles(
   store: GroupStore,
-  { name, inMemory, writes }: { name: string; inMemory: boolean; writes: StagedWrites },
+  { name, inMemory, writes, ledger }: GroupToOpen,
 ): Promise<{ files: GroupFiles; found: FoundGroup }> {
   const { disk, clock, random, storeDir, encryption } = store;
   const path = groupPathOf(store, name);
@@ -54,6 +58,7 @@ export function openGroupFiles(
     name,
     path,
     writes,
+    ledger,
     inMemory,
     directory: `${storeDir}/${path}`,
     quarantine: groupQuarantine(store, name),

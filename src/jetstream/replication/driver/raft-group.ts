@@ -607,7 +607,6 @@ export class RaftGroup implements Sleeper {
     const { name, files, core, applied } = this;
     invariant(this.isClosed, 'a former log does not change');
     this.host.ledger.forget(name);
-    this.sources.discard();
     return new FormerLog(name, files, { lastIndex: core.lastIndex, applied });
   }
 
@@ -615,7 +614,6 @@ export class RaftGroup implements Sleeper {
   async destroy(): Promise<void> {
     await this.end();
     this.host.ledger.forget(this.name);
-    this.sources.discard();
     await this.files.destroy();
   }
 

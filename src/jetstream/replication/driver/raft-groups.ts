@@ -111,6 +111,7 @@ export class RaftGroups {
       name,
       inMemory: rules.inMemory === true,
       writes: host.writes,
+      ledger: rules.inMemory === true ? undefined : host.ledger,
     });
     const read = await withFirstSnapshot(opened, rules, machine);
     const verified = await host.ledger.verify(name, read);
@@ -127,18 +128,12 @@ export class RaftGroups {
           'until this server has caught up',
       );
     }
-    const sources = await this.openSources(rules, host.writes);
+    const sources = await CopySources.open(rules, opened.files);
     const group = new RaftGroup(host, rules, { files: opened.files, found, machine, sources });
     if (found.isDamaged) logDamagedGroup(this.parts, name);
     this.all.set(name, group);
     if (this.isLeaving) void group.abstain('leaving');
     return group;
-  }
-
-  private async openSources(rules: RaftGroupRules, writes: StagedWrites): Promise<CopySources> {
-    if (rules.notesSources !== true) return new CopySources(undefined);
-    if (rules.inMemory === true) return new CopySources([]);
-    return CopySources.open(this.parts, rules.name, writes);
   }
 
   /** The log of a group that is not open. Undefined: this server has none. Rejects with the error of the disk. */

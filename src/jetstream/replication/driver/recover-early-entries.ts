@@ -16,7 +16,7 @@ import {
   earlyFileNames,
 } from '../../../store/raft/early-format.ts';
 import { removeEarlyFiles } from '../../../store/raft/early-log.ts';
-import { type FoundGroup, type GroupFiles, readMarks } from '../../../store/raft/group-files.ts';
+import { type FoundGroup, type GroupFiles, marksFile } from '../../../store/raft/group-files.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import { type GroupStore, logDamagedGroup, openGroupFiles } from './open-group-files.ts';
 
@@ -57,7 +57,7 @@ async function recoverGroups(
   const byRun = new Map<string, EarlyEntries>();
   const folder = `${directory}/${storeNames.groups}`;
   for (const name of await foldersIn(disk, folder)) {
-    const { early } = await readMarks(disk, `${folder}/${name}`);
+    const { early } = await marksFile.read(disk, `${folder}/${name}`);
     const era = early === undefined ? undefined : decodeEra(early);
     if (era === undefined) continue;
     const isSameBoot = era.boot === boot;

@@ -2,15 +2,22 @@
  * Changes the configuration of a replica's store at an index of its log. The index is written with the definition, in
  * `config.tnatsd`: a start applies the log again, and an earlier limit must not come back for a moment.
  */
-import { countOf, parseObject } from '../../../base/foreign-json.ts';
+
+import { countOf, textOf } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import type { CommitBatch } from '../../../store/committer.ts';
+import { SmallFile } from '../../../store/small-file.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import type { Stream } from '../../local/stream.ts';
 import { changeConfig } from '../../local/stream-life.ts';
 
-const fileName = 'config.tnatsd';
+const file = new SmallFile({
+  name: 'config.tnatsd',
+  ifMissing: { group: '', index: 0 },
+  ifDamaged: { group: '', index: 0 },
+  decode: ({ group, index }) => ({ group: textOf(group), index: countOf(index) }),
+});
 
 export const configText = (config: StreamConfig): string => goJson(streamConfigOf(config));
 
@@ -29,9 +36,9 @@ export class ConfigStore {
 
   async open(): Promise<void> {
     const { account, name, config } = this.stream;
-    const file = config.storage === 'file' && (await account.readSideFile(name, fileName));
-    const { group, index } = (file && parseObject(file.toString('utf8'))) || {};
-    if (group === this.group) this.index = countOf(index);
+    if (config.storage !== 'file') return;
+    const { group, index } = await file.read(account.host.disk, account.storeParts(name).directory);
+    if (group === this.group) this.index = index;
   }
 
   has(config: StreamConfig): boolean {
@@ -43,7 +50,7 @@ export class ConfigStore {
     const { stream, group } = this;
     const { path } = stream.account.storeParts(stream.name);
     const mark = (to: CommitBatch): void =>
-      to.replace(`${path}/${fileName}`, Buffer.from(JSON.stringify({ group, index })));
+      to.replace(`${path}/${file.name}`, file.encode({ group, index }));
     const finish = await changeConfig(stream, config, mark);
     this.index = index;
     // It may need later entries of the log. What fails there is reported, and tried again, by its owners.

@@ -5,8 +5,8 @@ import { readIfThere } from '../../../platform/files/read-if-there.ts';
 import { replaceFile } from '../../../platform/files/replace-file.ts';
 import { type FileStoreParts, filePermissions } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
-import { encodeOwner } from '../../context/owner-file.ts';
-import { Quarantine, type QuarantineParts, writeOwner } from '../quarantine.ts';
+import { ownerFile } from '../../context/owner-file.ts';
+import { Quarantine, type QuarantineParts } from '../quarantine.ts';
 
 /** The store is closed. Resolves with where they are; undefined: there are none. */
 export async function keepOutvoted(
@@ -21,6 +21,6 @@ export async function keepOutvoted(
     const file = await readIfThere(disk, `${directory}/${name}`);
     if (file !== undefined) await replaceFile(disk, `${to}/${name}`, file, filePermissions);
   }
-  await writeOwner(disk, to, encodeOwner('detached'));
+  await ownerFile.replace(disk, to, { owner: 'detached' });
   return to;
 }

@@ -4,13 +4,20 @@
  *
  * The file has the name of the Raft group, and then the name of each block, one to a line.
  */
+
 import { storeNames } from '../../../store/format/meta-files.ts';
+import { SmallFile } from '../../../store/small-file.ts';
 import type { Stream } from '../../local/stream.ts';
-import { writeMark } from '../../stream/damage-mark.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 
-const markName = 'unreadable.tnatsd';
 const blockName = /\b\d+\.blk$/;
+const file = new SmallFile<string | undefined>({
+  name: 'unreadable.tnatsd',
+  ifMissing: '',
+  // It may have named any block.
+  ifDamaged: undefined,
+  decode: (_json, text) => (/^.+(\n\d+\.blk)*$/.test(text) ? text : undefined),
+});
 
 export class UnreadableBlocks {
   private readonly stream: Stream;
@@ -22,16 +29,16 @@ export class UnreadableBlocks {
     this.group = group;
   }
 
-  /** Calls `onMissing` if a block for which the last run waited is gone, and then forgets these blocks. */
+  /** Calls `onMissing` if a block for which the last run waited is gone, or may be, and then forgets these blocks. */
   async open(onMissing: () => void): Promise<void> {
     const { account, name, config } = this.stream;
     if (config.storage !== 'file') return;
-    const text = (await account.readSideFile(name, markName))?.toString() ?? '';
-    const [group, ...lines] = text.split('\n');
-    if (group !== this.group.name || lines.length === 0) return;
     const { disk, directory } = account.storeParts(name);
+    const text = await file.read(disk, directory);
+    const [group, ...blocks] = text?.split('\n') ?? [];
+    if (text !== undefined && (group !== this.group.name || blocks.length === 0)) return;
     const present = await disk.readdir(`${directory}/${storeNames.messages}`);
-    if (lines.some((line) => blockName.test(line) && !present.includes(line))) onMissing();
+    if (text === undefined || blocks.some((block) => !present.includes(block))) onMissing();
     await this.write();
   }
 
@@ -48,7 +55,10 @@ export class UnreadableBlocks {
     return result;
   }
 
-  private write(): Promise<void> {
-    return writeMark(this.stream, markName, [this.group.name, ...this.names].join('\n'));
+  private async write(): Promise<void> {
+    const { account, name, config } = this.stream;
+    const { committer, path } = account.storeParts(name);
+    const text = [this.group.name, ...this.names].join('\n');
+    if (config.storage === 'file') await file.commit(committer, path, text);
   }
 }

@@ -401,7 +401,6 @@ export class RaftGroup implements Sleeper {
     const { name, files, core, applied } = this;
     invariant(this.isClosed, 'a former log does not change');
     this.host.ledger.forget(name);
-    this.sources.discard();
     return new FormerLog(name, files, { lastIndex: core.lastIndex, applied });
   }
 

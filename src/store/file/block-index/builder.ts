@@ -68,12 +68,30 @@ export class IndexBuilder {
     for (let at = 0; at < bytes.length; at += sizeAt(view, at)) {
       const kind = kindAt(view, at);
       this.records++;
-      if (kind === recordKinds.message) this.addMessage(bytes, view, at);
+      if (kind === recordKinds.message) at = this.addMessages(bytes, view, at);
       else if (kind === recordKinds.tombstone) this.addTombstone(view, at);
       else if (sequenceAt(view, at) > facts.lastSequence) this.noteLast(view, at);
     }
     facts.plainBytes += bytes.length;
     bytes.copy(this.ending, 0, bytes.length - endingBytes);
+  }
+
+  /** Adds a message and the plain ones that follow it. Returns where the last of them begins. */
+  private addMessages(bytes: Buffer, view: DataView, first: number): number {
+    const { facts } = this;
+    this.addMessage(bytes, view, first);
+    const hasRow = this.rowEnd === facts.plainBytes + first + sizeAt(view, first);
+    if (!hasRow) return first;
+    const last = encodeRun(bytes, view, first, this.subjects, facts.firstWithId > 0);
+    const count = sequenceAt(view, last) - facts.lastSequence;
+    if (count === 0) return first;
+    this.rows.copy(run.bytes, 0, run.length);
+    this.records += count;
+    this.rowCount += count;
+    this.rowEnd = facts.plainBytes + last + sizeAt(view, last);
+    facts.lastMessage += count;
+    this.noteLast(view, last);
+    return last;
   }
 
   private addMessage(bytes: Buffer, view: DataView, at: number): void {
@@ -156,6 +174,59 @@ export class IndexBuilder {
     const body = [...counts.chunks(), texts, ...this.rows.chunks(), ...this.tombstones.chunks()];
     return { head: head.finish(), body: Buffer.concat(body) };
   }
+}
+
+const run = { bytes: Buffer.alloc(16 << 10), length: 0 };
+
+/**
+ * Encodes into `run` the rows of the messages behind the one at `previous`, as long as they change no other fact of the block. Returns
+ * where the last of them begins. It touches little else, so V8 compiles it once and early.
+ */
+function encodeRun(
+  bytes: Buffer,
+  view: DataView,
+  previous: number,
+  subjects: Dictionary,
+  takesHeaders: boolean,
+): number {
+  const to = run.bytes;
+  let last = previous;
+  let length = 0;
+  for (
+    let at = last + sizeAt(view, last);
+    at < bytes.length && length < to.length - 16;
+    at += sizeAt(view, at)
+  ) {
+    const isNext =
+      kindAt(view, at) === recordKinds.message &&
+      sequenceAt(view, at) === sequenceAt(view, last) + 1;
+    if (
+      !isNext ||
+      view.getInt32(at + 16, true) <= 0 ||
+      (view.getInt32(at, true) < 0 && !takesHeaders)
+    )
+      break;
+    const subject = at + subjectOffset;
+    to[length++] = 1;
+    to[length++] = 0;
+    length = putUvarint(to, length, sizeAt(view, at));
+    length = putUvarint(
+      to,
+      length,
+      subjects.numberOf(bytes, subject, subject + subjectSizeAt(view, at)),
+    );
+    last = at;
+  }
+  run.length = length;
+  return last;
+}
+
+function putUvarint(to: Buffer, start: number, value: number): number {
+  let at = start;
+  let rest = value;
+  for (; rest >= 0x80; rest >>>= 7) to[at++] = (rest & 0x7f) | 0x80;
+  to[at++] = rest;
+  return at;
 }
 
 function namesMsgId(bytes: Buffer, start: number, end: number): boolean {

@@ -55,11 +55,6 @@ export interface Scheduler {
   endOfTurn(callback: () => void): void;
   /** Runs `callback` soon, after I/O had its chance: long work uses it through `work-turns.ts`. */
   yieldThen(callback: () => void): void;
-  /**
-   * Runs `callback` at the end of the first turn at which `isReady` says so, or `maxMs` later. Does not sleep
-   * meanwhile: for waits that are shorter than waking up. Where it is missing `endOfTurn` takes its place.
-   */
-  gather?(isReady: () => boolean, maxMs: number, callback: () => void): void;
   /** A fine clock for the time budget of long work. */
   fineMs?(): number;
   /** How often something arrived from the network so far. */

@@ -90,16 +90,6 @@ export const nodeScheduler: Scheduler = {
   yieldThen(callback) {
     setImmediate(callback);
   },
-  gather(isReady, maxMs, callback) {
-    let untilMs = 0;
-    const look = (): void => {
-      const nowMs = performance.now();
-      if (untilMs === 0) untilMs = nowMs + maxMs;
-      if (isReady() || nowMs >= untilMs) callback();
-      else setImmediate(look);
-    };
-    setImmediate(look);
-  },
   fineMs: () => performance.now(),
   reads: () => activity.reads,
   acceptStreak: () => activity.acceptStreak,

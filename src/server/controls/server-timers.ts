@@ -16,8 +16,6 @@ export class ServerTimers implements Timers {
     ...nodeScheduler,
     endOfTurn: (callback) => nodeScheduler.endOfTurn(this.counted(callback)),
     yieldThen: (callback) => nodeScheduler.yieldThen(this.counted(callback)),
-    gather: (isReady, maxMs, callback) =>
-      nodeScheduler.gather?.(isReady, maxMs, this.counted(callback)),
   };
   private readonly running = new Set<Running>();
   private scheduled = 0;

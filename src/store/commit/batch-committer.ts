@@ -29,11 +29,10 @@
 
 import { fileErrorText } from '../../base/error-text.ts';
 import { invariant } from '../../base/invariant.ts';
-import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
+import type { Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { CommitFile, CommitParticipant, Committer } from '../committer.ts';
-import { BatchPace } from './batch-pace.ts';
 import { BatchWriter } from './batch-writer.ts';
 import { type CheckpointHost, type CheckpointRules, Checkpoints } from './checkpoint.ts';
 import { GatheredBatch } from './commit-batch.ts';
@@ -56,11 +55,18 @@ const lastCheckpointsMax = 5;
 /** Batches up to this size are written at once. */
 const promptBytesMax = { always: 2 << 10, interval: 128 << 10 };
 
+/** With this much, half of a fast batch's window is written while the other half comes in, for 9 % more messages a second. */
+const muchBytes = 16 << 10;
+const muchParticipants = 8;
+
+const isMuch = (participants: readonly CommitParticipant[]): boolean =>
+  participants.length > muchParticipants ||
+  participants.reduce((sum, { waitingBytes = 0 }) => sum + waitingBytes, 0) >= muchBytes;
+
 export interface BatchCommitterParts {
   readonly mode: 'always' | 'interval';
   readonly access: FileAccess;
   readonly journal: Journal;
-  readonly clock: Clock;
   readonly timers: Timers;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
@@ -92,7 +98,6 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private readonly large: LargeAppends;
   private readonly writer: BatchWriter;
   private readonly notes: Notes;
-  private readonly pace: BatchPace;
   private readonly checkpoints: Checkpoints;
   private enlisted: CommitParticipant[] = [];
   private readonly enlistedSet = new Set<CommitParticipant>();
@@ -129,7 +134,6 @@ export class BatchCommitter implements Committer, CheckpointHost {
     });
     this.access.onExpected = (file, bytes) => void this.large.expect(file, bytes);
     this.notes = new Notes(parts.notes);
-    this.pace = new BatchPace(() => parts.clock.monotonicMs());
     this.writer = new BatchWriter({
       mode: this.mode,
       files: this.files,
@@ -263,17 +267,9 @@ export class BatchCommitter implements Committer, CheckpointHost {
   }
 
   private readonly onTurnEnd = (): void => {
-    const { scheduler, pace } = this;
-    const waitMs = scheduler.gather === undefined ? 0 : pace.waitMs(this.enlisted);
-    if (waitMs === 0) this.formNow(false);
-    else scheduler.gather?.(pace.isReady, waitMs, () => this.formNow(true));
-  };
-
-  private formNow(waited: boolean): void {
     this.scheduled = false;
-    this.pace.begin(this.enlisted, waited);
     this.form();
-  }
+  };
 
   /**
    * Whether there was exactly one network read since the last batch. No read means work of the server, or of the embedding
@@ -390,11 +386,9 @@ export class BatchCommitter implements Committer, CheckpointHost {
 
   /** The batch has ended. The next one begins at once when much waits for it, else at the end of the turn. */
   private goOn(): void {
-    const { enlisted, pace } = this;
     this.underWay = false;
     this.batchBytes = 0;
-    pace.end(enlisted);
-    if (pace.isMuch(enlisted)) this.formNow(false);
+    if (isMuch(this.enlisted)) this.form();
     else this.scheduleNext();
   }
 

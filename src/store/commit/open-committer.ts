@@ -94,7 +94,6 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
     mode,
     access,
     journal,
-    clock: parts.clock,
     timers,
     scheduler,
     logger,

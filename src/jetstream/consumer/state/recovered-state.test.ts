@@ -52,8 +52,33 @@ test('a stream that lost its tail draws the consumer back', async () => {
   const config = { ...(await w.consumer()).config, durable_name: 'D', name: 'D' };
   const after = await w.time.runUntil(w.consumers.create(config, { store, recovering: true }));
   const info = after.info();
-  assert.deepEqual([info.delivered.stream_seq, info.delivered.consumer_seq], [2, 2]);
+  assert.deepEqual([info.delivered.stream_seq, info.delivered.consumer_seq], [2, 9]);
   assert.deepEqual([info.num_ack_pending, info.num_redelivered], [1, 0]);
+});
+
+test('a consumer that is ahead of its stream does not get acknowledged messages again', async () => {
+  for (const unacked of [2, 7]) {
+    const w = new ConsumerWorld();
+    await w.openStream();
+    await w.store('a', 'b', 'c', 'd');
+    const store = new FakeConsumerStore(w.time, {
+      deliveredConsumer: 9,
+      deliveredStream: 9,
+      ackFloorConsumer: unacked - 1,
+      ackFloorStream: unacked - 1,
+      pending: new Map([[unacked, { consumerSequence: unacked, timeMs: w.time.nowMs() }]]),
+      redelivered: new Map(),
+    });
+    const after = await w.time.runUntil(
+      w.consumers.create({ ...durable }, { store, recovering: true }),
+    );
+    const { delivered, ack_floor } = after.info();
+    assert.deepEqual([delivered.stream_seq, ack_floor.stream_seq], [4, unacked === 2 ? 1 : 4]);
+    await w.store('e');
+    w.pull(after, '10');
+    await w.settle();
+    assert.deepEqual(w.take(), ['e 5']);
+  }
 });
 
 test('what was acknowledged before a crash is removed after it', async () => {

@@ -113,38 +113,23 @@ function goneAmong(sequences: readonly number[], store: StreamStore, within: boo
   return gone;
 }
 
-/** nats-server's reconcileStateWithStream. */
+/**
+ * Forgets what was delivered beyond `last`. nats-server goes further back, to the newest pending message, and so delivers
+ * acknowledged messages again.
+ */
 function backTo(state: DeliveryState, last: number): void {
   const { pending } = state;
-  if (state.floorStream > last) {
+  for (const sequence of livePending(state)) {
+    if (sequence > last) pending.remove(pending.find(sequence));
+  }
+  for (const bySequence of [state.termTexts, state.redeliveries]) {
+    for (const sequence of bySequence.keys()) if (sequence > last) bySequence.delete(sequence);
+  }
+  state.deliveredStream = last;
+  state.nextSequence = last + 1;
+  if (pending.count === 0) {
     state.floorStream = last;
     state.floorConsumer = state.deliveredConsumer;
-    pending.clear();
-    state.redeliveries.clear();
   }
-  for (const sequence of state.termTexts.keys())
-    if (sequence > last || pending.count === 0) state.termTexts.delete(sequence);
-  let highest = 0;
-  let delivery = 0;
-  for (let slot = pending.slots - 1; slot >= 0; slot--) {
-    if (!pending.isLive(slot)) continue;
-    const sequence = pending.sequence(slot);
-    if (sequence > last) pending.remove(slot);
-    else {
-      highest = Math.max(highest, sequence);
-      delivery = Math.max(delivery, pending.delivery(slot));
-    }
-  }
-  for (const sequence of [...state.redeliveries.keys()]) {
-    if (sequence > last) state.redeliveries.delete(sequence);
-  }
-  if (highest === 0) {
-    state.deliveredStream = state.floorStream;
-    state.deliveredConsumer = state.floorConsumer;
-  } else {
-    state.deliveredStream = highest;
-    state.deliveredConsumer = delivery;
-  }
-  state.nextSequence = state.deliveredStream + 1;
   state.startAtFloor();
 }

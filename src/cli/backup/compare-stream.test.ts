@@ -6,6 +6,9 @@ const at = (sequence: number) => ({ consumer_seq: sequence, stream_seq: sequence
 const position = { delivered: at(3), ack_floor: at(2) };
 const epoch = '1970-01-01T00:00:00Z';
 const purged = { messages: 0, first_seq: 6 };
+const rewritten = { messages: 1, bytes: 40, first_seq: 6, last_seq: 6, num_subjects: 1 };
+const queue = { retention: 'workqueue' };
+const bucket = (history: number) => ({ max_msgs_per_subject: history, allow_rollup_hdrs: true });
 const unsampled = { messages: 2, sampleTimeMs: undefined };
 const older = { ...unsampled, listsMessages: false };
 const filters = (...filter_subjects: string[]) => ({ filter_subjects });
@@ -31,7 +34,7 @@ const cases: [string, Change, string][] = [
   ['begins within a backup in the older format', { saved: older }, ''],
   ['has only newer messages', { saved: unsampled, state: { first_seq: 6, last_seq: 10 }, config: { max_msgs: 5 } }, 'warning'],
   ['was given a limit', { state: { messages: 2 }, liveConfig: { max_msgs: 2 } }, 'warning'],
-  ['has a lower limit', { state: { messages: 2 }, config: { max_bytes: 900 }, liveConfig: { max_bytes: 90 } }, 'warning,warning'],
+  ['has a lower limit', { state: { messages: 2, bytes: 80 }, config: { max_bytes: 900 }, liveConfig: { max_bytes: 90 } }, 'warning,warning'],
   ['was given a maximum age', { state: purged, liveConfig: { max_age: 1e9 } }, 'warning'],
   ['was purged below the same limit', { state: purged, config: { max_msgs: 5 } }, 'error'],
   ['has a consumer with more filters', { consumerConfig: filters('a'), consumer: { config: filters('a', 'b') } }, 'error'],
@@ -40,7 +43,24 @@ const cases: [string, Change, string][] = [
   ['lacks a saved message', { state: { messages: 7, last_seq: 8, deleted: [2] } }, 'error'],
   ['has expired', { state: purged, config: { max_age: 1e9 } }, 'warning'],
   ['cannot have expired', { state: purged, config: { max_age: 3600e9 } }, 'error'],
-  ['was worked off', { state: purged, config: { retention: 'workqueue' } }, 'warning'],
+  ['was worked off', { state: purged, config: queue, consumer: { delivered: at(5) } }, 'warning'],
+  ['was worked off by a source', { state: purged, config: queue, consumer: { config: { sourcing: true } } }, 'warning'],
+  ['was purged after fewer deliveries than it had messages', { state: purged, config: queue }, 'error'],
+  ['was purged while its deliveries were pending', { state: purged, config: queue, consumer: { delivered: at(5), num_ack_pending: 3 } }, 'error'],
+  ['was purged, and had only older messages acknowledged', { saved: { messages: 3, firstSequence: 3 }, state: purged, config: queue }, 'error'],
+  ['was purged while a consumer had interest', { state: purged, config: { retention: 'interest' } }, 'error'],
+  ['has lost the consumer that had interest', { state: purged, config: { retention: 'interest' }, consumer: null, consumerConfig: { inactive_threshold: 5e9 } }, 'warning,warning'],
+  ['was purged and written to far below max_bytes', { state: rewritten, config: { max_bytes: 1e9 } }, 'error'],
+  ['was purged and written to at max_bytes', { state: rewritten, config: { max_bytes: 200 } }, 'error'],
+  ['has reached max_bytes', { state: { last_seq: 8, bytes: 200 }, config: { max_bytes: 210 } }, 'warning'],
+  ['was purged and written to at max_msgs', { state: rewritten, config: { max_msgs: 5 } }, 'error'],
+  ['refuses messages at its limit', { state: { last_seq: 8 }, config: { max_msgs: 5, discard: 'new' } }, 'error'],
+  ['is a purged bucket with a new key', { state: rewritten, config: bucket(64) }, 'error'],
+  ['is a new bucket with one busy key', { state: { ...rewritten, first_seq: 99, last_seq: 99 }, config: bucket(1) }, 'error'],
+  ['is a bucket with newer values', { state: { first_seq: 95, last_seq: 99, num_subjects: 5 }, config: bucket(1) }, 'warning'],
+  ['is a bucket with a purged key', { saved: { subjects: 1 }, state: rewritten, config: bucket(5) }, 'warning'],
+  ['is a bucket with less history', { saved: { subjects: 1 }, state: { messages: 1, num_subjects: 1 }, config: bucket(5), liveConfig: bucket(1) }, 'warning,warning'],
+  ['was purged when only its oldest message had expired', { saved: { precedingTimeMs: 59_500 }, state: purged, config: { max_age: 1e9 } }, 'error'],
   ['has reached its limit', { state: { last_seq: 8 }, config: { max_msgs: 5 } }, 'warning'],
   ['has other subjects', { liveConfig: { subjects: ['b'] } }, 'error'],
   ['has more subjects', { liveConfig: { subjects: ['a', 'b'] } }, 'warning'],
@@ -59,7 +79,10 @@ for (const [name, change, expected] of cases) {
       config,
       messages: 5,
       lastSequence: 5,
-      firstTimeMs: 0,
+      subjects: 5,
+      messageBytesMax: 40,
+      firstSequence: 1,
+      precedingTimeMs: 0,
       sampleTimeMs: 0,
       lastTimeMs: 500,
       listsMessages: true,

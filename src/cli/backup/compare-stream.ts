@@ -5,14 +5,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { keptMessages, type LiveStream, limitOf, removesMessages } from './missing-messages.ts';
 import type { SavedConsumer, SavedContents } from './saved-contents.ts';
-
-export interface LiveStream {
-  /** The response to STREAM.INFO. Without `deleted` in its state, gaps count as gaps in the saved messages. */
-  readonly info: Json;
-  readonly consumers: readonly Json[];
-  readonly nowMs: number;
-}
 
 export interface Difference {
   readonly isError: boolean;
@@ -31,12 +25,8 @@ const essential = [
 ];
 /** A restore changes these. */
 const ignored = ['name', 'num_replicas', 'metadata'];
-const sizeLimits = ['max_msgs', 'max_bytes', 'max_msgs_per_subject'];
 
 const error = (text: string): Difference => ({ isError: true, text });
-const isSet = (limit: unknown): boolean => typeof limit === 'number' && limit > 0;
-const limitOf = (limit: unknown): number =>
-  isSet(limit) ? Number(limit) : Number.POSITIVE_INFINITY;
 
 /** `saved` has the time of the message with which the live stream begins. */
 export function* compareStream(saved: SavedContents, live: LiveStream): Generator<Difference> {
@@ -51,7 +41,7 @@ export function* compareStream(saved: SavedContents, live: LiveStream): Generato
     const info = infos.get(name);
     if (info !== undefined)
       yield* compareConsumer(`consumer ${name}`, consumer, info, saved.lastSequence);
-    else if (isSet(threshold) && ageNs >= Number(threshold))
+    else if (ageNs >= limitOf(threshold))
       yield { isError: false, text: `consumer ${name} is missing, and may have expired` };
     else yield error(`consumer ${name} is missing`);
   }
@@ -61,8 +51,7 @@ function* compareMessages(saved: SavedContents, live: LiveStream): Generator<Dif
   const state = objectOf(live.info.state);
   const [messages, last] = [countOf(state.messages), countOf(state.last_seq)];
   const { lastSequence } = saved;
-  const newerGaps = listOf(state.deleted).filter((one) => countOf(one) > lastSequence).length;
-  const kept = Math.max(0, messages - (last - lastSequence - newerGaps));
+  const kept = keptMessages(saved, state);
   if (last < lastSequence)
     yield error(`it ends at sequence ${last}, and the backup at ${lastSequence}`);
   else if (messages > 0 && beginsDifferently(saved, state))
@@ -85,32 +74,6 @@ function beginsDifferently(saved: SavedContents, state: Json): boolean {
   const timeMs = Date.parse(textOf(state.first_ts));
   if (saved.listsMessages || saved.sampleTimeMs !== undefined) return timeMs !== saved.sampleTimeMs;
   return saved.lastTimeMs > 0 && timeMs > saved.lastTimeMs;
-}
-
-/** Whether the stream may have removed saved messages by itself, with its saved or its present configuration. */
-export function removesMessages(saved: SavedContents, live: LiveStream): boolean {
-  const [was, is] = [saved.config, objectOf(live.info.config)];
-  const isLowered = sizeLimits.some((key) => limitOf(is[key]) < limitOf(was[key]));
-  return isLowered || removesWith(was, saved, live) || removesWith(is, saved, live);
-}
-
-function removesWith(
-  config: Json,
-  saved: SavedContents,
-  { info, consumers, nowMs }: LiveStream,
-): boolean {
-  if (config.allow_msg_ttl || config.allow_msg_schedules || config.retention === 'interest')
-    return true;
-  if (isSet(config.max_age) && (nowMs - saved.firstTimeMs) * 1e6 >= Number(config.max_age))
-    return true;
-  if (
-    config.retention === 'workqueue' &&
-    consumers.some(({ delivered }) => objectOf(delivered).consumer_seq)
-  )
-    return true;
-  const hasLimit = sizeLimits.some((key) => isSet(config[key]));
-  const hasGrown = countOf(objectOf(info.state).last_seq) > saved.lastSequence;
-  return hasGrown && (hasLimit || config.allow_rollup_hdrs === true);
 }
 
 function* compareConsumer(

@@ -2,8 +2,9 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorText } from '../../base/error-text.ts';
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
-import { compareStream, type Difference, removesMessages } from './compare-stream.ts';
+import { compareStream, type Difference } from './compare-stream.ts';
 import type { Login } from './login.ts';
+import { removesMessages } from './missing-messages.ts';
 import { readContents, readDescription, type SavedContents } from './saved-contents.ts';
 
 export interface Target {

@@ -22,8 +22,13 @@ export interface SavedConsumer {
 export interface SavedContents {
   readonly config: Json;
   readonly messages: number;
+  readonly subjects: number;
+  /** No message counts for more than this towards `max_bytes`. */
+  readonly messageBytesMax: number;
+  readonly firstSequence: number;
   readonly lastSequence: number;
-  readonly firstTimeMs: number;
+  /** The time of the last message before the one that was asked for, or an earlier time. Undefined if there is no such message. */
+  readonly precedingTimeMs: number | undefined;
   readonly lastTimeMs: number;
   /** False for the older format, of which only the first and the last message are known. */
   readonly listsMessages: boolean;
@@ -31,6 +36,9 @@ export interface SavedContents {
   readonly sampleTimeMs: number | undefined;
   readonly consumers: ReadonlyMap<string, SavedConsumer>;
 }
+
+/** What a store adds to the subject, headers and payload of a message, at most. */
+const recordOverheadBytes = 34;
 
 async function archiveIn(folder: string): Promise<string> {
   const name = (await readdir(folder)).find((one) => one.endsWith('.s2'));
@@ -58,8 +66,11 @@ export async function readContents(folder: string, sampleSequence = 0): Promise<
 class Contents implements SavedContents, ArchiveTarget {
   readonly config: Json;
   messages: number;
+  readonly subjects: number;
+  messageBytesMax: number;
+  readonly firstSequence: number;
   readonly lastSequence: number;
-  readonly firstTimeMs: number;
+  precedingTimeMs: number | undefined;
   readonly lastTimeMs: number;
   listsMessages = false;
   sampleTimeMs: number | undefined;
@@ -74,20 +85,30 @@ class Contents implements SavedContents, ArchiveTarget {
     this.config = config;
     this.messages = countOf(state.messages);
     this.lastSequence = countOf(state.last_seq);
-    this.firstTimeMs = Date.parse(textOf(state.first_ts));
+    this.firstSequence = countOf(state.first_seq);
+    this.subjects = countOf(state.num_subjects);
+    this.messageBytesMax = countOf(state.bytes);
     this.lastTimeMs = Date.parse(textOf(state.last_ts));
     this.sampleSequence = sampleSequence;
-    if (this.messages > 0 && state.first_seq === sampleSequence)
-      this.sampleTimeMs = this.firstTimeMs;
+    if (this.messages === 0) return;
+    const firstTimeMs = Date.parse(textOf(state.first_ts));
+    if (sampleSequence === this.firstSequence) this.sampleTimeMs = firstTimeMs;
+    else if (sampleSequence > this.lastSequence) this.precedingTimeMs = this.lastTimeMs;
+    else if (sampleSequence > this.firstSequence) this.precedingTimeMs = firstTimeMs;
   }
 
-  onEntry({ name, sequence, timeHi, timeLo, payload }: ArchiveEntry): void {
+  onEntry({ name, sequence, timeHi, timeLo, header, payload }: ArchiveEntry): void {
     if (sequence > 0) {
       this.messages++;
-      if (sequence === this.sampleSequence)
-        this.sampleTimeMs = Number(nanosToBigInt(timeHi, timeLo) / 1_000_000n);
+      const bytes = recordOverheadBytes + name.length + header.length + payload.length;
+      this.messageBytesMax = Math.max(this.messageBytesMax, bytes);
+      if (sequence > this.sampleSequence) return;
+      const timeMs = Number(nanosToBigInt(timeHi, timeLo) / 1_000_000n);
+      if (sequence === this.sampleSequence) this.sampleTimeMs = timeMs;
+      else this.precedingTimeMs = timeMs;
     } else if (name === archiveNames.state) {
       this.messages = 0;
+      this.messageBytesMax = 0;
       this.listsMessages = true;
     } else if (name.startsWith(archiveNames.consumers)) {
       const { config, state } = parseObject(payload.toString()) ?? {};

@@ -62,6 +62,8 @@ export interface CommitFile {
   writeLazily?(): void;
   /** Whether all buffers that batches took for this range have been written, so that their memory can be reused. */
   isWritten(from: number, end: number): boolean;
+  /** Writes what batches have committed to the file now, without a sync. Rejects with the error of the disk. */
+  drain?(): Promise<void>;
   /** Reads bytes that are not cached. The read may be short only at the end of the file. */
   read(buffer: Buffer, offset: number, length: number, position: number): Promise<number>;
   size(): Promise<number>;

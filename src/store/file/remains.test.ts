@@ -65,8 +65,8 @@ for (const [name, kind] of Object.entries(kinds)) {
         isReached = steps > step;
         disk.check = () => {};
         if (error !== undefined) reported++;
-        // The journal writes over a plain record a moment later.
-        await time.run(error === undefined ? 500 : 5000);
+        else assert.deepEqual(filesWithSecret(rig), [], `at the response, step ${step}`);
+        await time.run(5000);
         const isRefused = error !== undefined && store.read(2, into) !== 'none';
         if (!isRefused) assert.deepEqual(filesWithSecret(rig), [], `step ${step}`);
         await until(rig.close());

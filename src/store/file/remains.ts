@@ -87,20 +87,31 @@ export class Remains {
   onErasing(block: Block, sequence: number, isOverwritten: boolean): void {
     const { core, staging, indexer } = this.parts;
     if (indexer.onErasing(block)) this.add(block, 'erased subjects');
-    if (isOverwritten && !this.due.has(block)) return;
+    const needsNote = !isOverwritten || this.due.has(block);
     const applied = staging.stream.act(() => {
       if (!isOverwritten) this.add(block, 'erased records');
       core.track(
-        this.attempt(block, true).then((error) => {
-          if (error !== undefined) this.failed = { sequence, error };
+        this.erase(block, isOverwritten, needsNote).catch((error: Error) => {
+          this.failed = { sequence, error };
         }),
       );
     });
+    void this.track(applied);
+    if (!needsNote) return;
     staging.collectWith((batch) =>
       batch.note(erasedKey(core.parts), encodeNumberNote(block.number)),
     );
     this.hasNotes = true;
-    void this.track(applied);
+  }
+
+  /** Rejects if a file of the block still has something of the message. */
+  private async erase(block: Block, isOverwritten: boolean, needsAttempt: boolean): Promise<void> {
+    const error = needsAttempt ? await this.attempt(block, true) : undefined;
+    if (error !== undefined) throw error;
+    if (!isOverwritten) return;
+    // The batch has put the new bytes only into the journal, and that of a replica not even there.
+    await block.file.deferredBy?.whenDurable();
+    await block.file.drain?.();
   }
 
   /** As in StreamStore. */

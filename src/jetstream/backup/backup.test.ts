@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
@@ -190,6 +191,27 @@ test('a backup of an older server, the files of the stream in a tar', (t) =>
     await world.ask('STREAM.DELETE.CONS');
     const other = await restore(world, { ...config, storage: 'memory' }, archive);
     assert.equal(other.error?.description, 'restore failed: unexpected content');
+  }));
+
+test('a backup of a busy older server, whose index and consumers are newer than its blocks', (t) =>
+  new ApiWorld().run(async (world) => {
+    const cwd = mkdtempSync(join(tmpdir(), 'tnatsd-busy-'));
+    t.after(() => rmSync(cwd, { recursive: true }));
+    const fixture = 'test/fixtures/store/consumers/jetstream/$G/streams/CONS';
+    cpSync(join(__PROJECT_ROOT__, fixture), cwd, { recursive: true });
+    const block = readFileSync(join(cwd, 'msgs/1.blk'));
+    let end = 0;
+    for (let n = 0; n < 19; n++) end += block.readUInt32LE(end) & 0x7fffffff;
+    truncateSync(join(cwd, 'msgs/1.blk'), end);
+    const files = ['meta.inf', 'meta.sum', 'msgs/1.blk', 'msgs/index.db', 'obs'];
+    const made = spawnSync('tar', ['-cf', '-', ...files], { cwd });
+    if (made.error !== undefined) return t.skip('no tar here');
+    const { Created: _, ...config } = JSON.parse(readFileSync(join(cwd, 'meta.inf'), 'utf8'));
+    const { state } = await restore(world, config, encodeS2Stream(made.stdout));
+    // A message that counted as lost would keep its sequence.
+    assert.deepEqual([state?.messages, state?.last_seq], [19, 19]);
+    const { delivered, ack_floor } = await world.ask('CONSUMER.INFO.CONS.push');
+    assert.deepEqual([delivered?.stream_seq, ack_floor?.stream_seq], [19, 8]);
   }));
 
 test('a backup ends when its receiver is gone or silent', () =>

@@ -46,18 +46,6 @@ export function hasWildcard(subject: string): boolean {
   return false;
 }
 
-/** `hasWildcard` of the subject in `buf[start, end)`. */
-export function hasWildcardBytes(buf: Uint8Array, start: number, end: number): boolean {
-  for (let i = start; i < end; i++) {
-    const c = buf[i];
-    if (c !== 0x2a && c !== 0x3e) continue;
-    const opens = i === start || buf[i - 1] === 0x2e;
-    const closes = i + 1 === end || buf[i + 1] === 0x2e;
-    if (opens && closes) return true;
-  }
-  return false;
-}
-
 /** No whole token is a wildcard. Says nothing about validity. */
 export function isLiteral(subject: string): boolean {
   return !hasWildcard(subject);

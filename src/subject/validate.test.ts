@@ -52,9 +52,7 @@ test('the byte range forms agree with the string forms at any offset', () => {
       const start = before.length;
       const end = start + subject.length;
       const pairs: [(s: string) => unknown, (b: Uint8Array, s: number, e: number) => unknown][] = [
-        [validate.isInsertableSubject, validate.isInsertableSubjectBytes],
         [validate.isValidLiteralSubject, validate.isValidLiteralSubjectBytes],
-        [tokens.hasWildcard, tokens.hasWildcardBytes],
       ];
       for (const [onString, onBytes] of pairs) {
         assert.equal(onBytes(buf, start, end), onString(subject), onString.name);

@@ -46,17 +46,6 @@ export function isInsertableSubject(subject: string): boolean {
   return true;
 }
 
-export function isInsertableSubjectBytes(buf: Uint8Array, start: number, end: number): boolean {
-  let tokenStart = start;
-  for (let i = start; i <= end; i++) {
-    if (i < end && buf[i] !== DOT) continue;
-    if (i === tokenStart) return false;
-    if (i === tokenStart + 1 && buf[tokenStart] === FULL && i < end) return false;
-    tokenStart = i + 1;
-  }
-  return true;
-}
-
 /** A subject, literal or with wildcards, as configuration and APIs accept it. */
 export function isValidSubject(subject: string): boolean {
   for (let i = 0; i < subject.length; i++) if (isSpace(subject.charCodeAt(i))) return false;

@@ -91,7 +91,9 @@ export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
   const isLong = isWhole || suite === 'simulated';
   // The cluster suite is one file, in which a step must not wait for the processor.
   // The large cluster of the dashboard takes both cores, and checks by the clock how soon a lost server is shown.
-  const isAlone = suite === 'cluster' || name.endsWith('dashboard/large-cluster.interop.test.ts');
+  // Installing from git is one command with a minute of processor time, which exceeds its time limit beside twenty other processes.
+  const alone = ['dashboard/large-cluster.interop.test.ts', 'embed/git-package.interop.test.ts'];
+  const isAlone = suite === 'cluster' || alone.some((end) => name.endsWith(end));
   return { isAlone, msMax: isLong ? 4_800_000 : 600_000 };
 }
 

@@ -87,6 +87,25 @@ function filesOfChunks({ outputs }, entry, files) {
 const nameOf = (path) => path.replace(/^.*[\\/]/, './');
 
 /**
+ * esbuild puts its helpers for CommonJS libraries into a chunk without sources, and has every entry point import it. It has no
+ * effects, so those that use none of it do without, and it can move to the file of the libraries.
+ */
+function dropUnusedHelpers({ outputs }, outputFiles) {
+  const helpers = Object.keys(outputs).find(
+    (path) =>
+      outputs[path].entryPoint === undefined && Object.keys(outputs[path].inputs).length === 0,
+  );
+  if (helpers === undefined) return;
+  const bareImport = `import "${nameOf(helpers)}";\n`;
+  for (const [path, output] of Object.entries(outputs)) {
+    const file = outputFiles.find((one) => nameOf(one.path) === nameOf(path));
+    if (!file.text.includes(bareImport)) continue;
+    file.contents = Buffer.from(file.text.replace(bareImport, ''));
+    output.imports = output.imports.filter((one) => one.path !== helpers);
+  }
+}
+
+/**
  * `options` are esbuild's, with one entry point. Resolves with the text of the file, and with those of `files` by their names:
  * the first tells `module.expect` of them, has `module.more` run one, and shows in `module.parts` what has run.
  * With `isLibrary`, all are ordinary modules, and the first loads the others with a `require` that bundlers can follow.
@@ -103,6 +122,7 @@ export async function bundleInChunks(options, files, isLibrary = false) {
     metafile: true,
     write: false,
   });
+  dropUnusedHelpers(metafile, outputFiles);
   const all = new Set(outputFiles.map(({ path }) => nameOf(path)));
   const fileOf = filesOfChunks(metafile, options.entryPoints[0], files ?? {});
   const linked = (file) =>

@@ -15,6 +15,7 @@ const layers = {
   wire: 2,
   conf: 2,
   raft: 2,
+  s3: 2,
   auth: 3,
   store: 3,
   options: 4,

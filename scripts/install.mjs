@@ -16,6 +16,8 @@ import { root, run } from './project.mjs';
 const buildPackages = [
   '@nats-io/nats-core',
   '@noble/ciphers',
+  '@rgrove/parse-xml',
+  'aws4',
   'bcryptjs',
   'esbuild',
   'jose',

@@ -1,0 +1,171 @@
+/** A bucket of an S3 service. It uses only the credentials of its settings, and sends requests only to their endpoint. */
+import { setMaxListeners } from 'node:events';
+import type { Clock } from '../platform/clock.ts';
+import {
+  HttpFailure,
+  type HttpResponseWithHeaders,
+  type HttpSender,
+} from '../platform/http-client.ts';
+import type { Turns } from '../platform/work-turns.ts';
+import type { Bucket, ByteRange, ListedObject, WholeObject } from './bucket.ts';
+import { BucketError, cancelledCall } from './bucket-error.ts';
+import { keyBytesMax, Listing, type ListingLimits } from './listing.ts';
+import { readConfirmation, readRange, readWhole } from './read-object.ts';
+import { type RetryHost, withRetries } from './retry.ts';
+import { errorBytesMax, errorOfFailure, errorOfResponse, isSuccess } from './s3-errors.ts';
+import { isPlainPath, type S3Settings, s3SettingsError } from './s3-settings.ts';
+import { type HashedBody, hashBody, type S3Request, signRequest } from './sign-request.ts';
+
+export interface S3Host extends RetryHost {
+  readonly http: HttpSender;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly turns: Pick<Turns, 'next'>;
+}
+
+export interface S3Limits extends ListingLimits {
+  /** For each request. */
+  readonly attemptsMax: number;
+  /** The time limit of an attempt is this, and the time that its data takes at `slowestBytesPerSecond`. */
+  readonly attemptMs: number;
+  readonly slowestBytesPerSecond: number;
+  /** A page is parsed in one turn, so this is less than the 1,000 that S3 allows. */
+  readonly pageKeys: number;
+}
+
+export const defaultS3Limits: S3Limits = {
+  attemptsMax: 10,
+  attemptMs: 10_000,
+  slowestBytesPerSecond: 256 * 1024,
+  pageKeys: 500,
+  listedObjectsMax: 500_000,
+  listedPagesMax: 5_000,
+};
+
+/** Enough for 1,000 entries with the longest keys. */
+const pageBytesMax = 2 * 1024 * 1024;
+
+/** What a request does with a successful response. */
+interface Reading<Result> {
+  /** The most bytes of an object that the request or its response carries. */
+  readonly objectBytes: number;
+  readonly responseBytesMax: number;
+  read(response: HttpResponseWithHeaders): Result;
+}
+
+export class S3Bucket implements Bucket {
+  /** A private field of JavaScript, so that printing the bucket does not show the credentials. */
+  readonly #settings: S3Settings;
+  private readonly host: S3Host;
+  private readonly limits: S3Limits;
+  /** What precedes every key. */
+  private readonly base: string;
+
+  /** Throws if the settings cannot be used. `host.http` must trust their `caFile`. */
+  constructor(settings: S3Settings, host: S3Host, limits: Partial<S3Limits> = {}) {
+    const error = s3SettingsError(settings);
+    if (error !== undefined) throw new Error(error.join(' '));
+    this.#settings = { ...settings };
+    this.host = host;
+    this.limits = { ...defaultS3Limits, ...limits };
+    this.base = settings.prefix === '' ? '' : `${settings.prefix}/`;
+  }
+
+  async put(key: string, body: Buffer, signal?: AbortSignal): Promise<void> {
+    const fullKey = this.fullKey(key);
+    const hashed = await this.hash(body, signal);
+    const reading = { objectBytes: body.length, responseBytesMax: 0, read: readConfirmation };
+    await this.call({ method: 'PUT', key: fullKey, body: hashed }, reading, signal);
+  }
+
+  async get(key: string, part: ByteRange | WholeObject, signal?: AbortSignal): Promise<Buffer> {
+    const isRange = 'offset' in part;
+    const range = isRange ? rangeHeader(part) : undefined;
+    const bytes = isRange ? part.length : part.bytesMax;
+    const reading: Reading<Buffer> = {
+      objectBytes: bytes,
+      responseBytesMax: bytes,
+      read: (response) => (isRange ? readRange(response, part) : readWhole(response, part)),
+    };
+    return this.call({ method: 'GET', key: this.fullKey(key), range }, reading, signal);
+  }
+
+  async delete(key: string, signal?: AbortSignal): Promise<void> {
+    const reading = { objectBytes: 0, responseBytesMax: 0, read: readConfirmation };
+    try {
+      await this.call({ method: 'DELETE', key: this.fullKey(key) }, reading, signal);
+    } catch (error) {
+      if (!(error instanceof BucketError) || error.kind !== 'missing') throw error;
+    }
+  }
+
+  async list(prefix: string, signal?: AbortSignal): Promise<ListedObject[]> {
+    const listing = new Listing(this.base, prefix, this.limits);
+    const reading: Reading<void> = {
+      objectBytes: 0,
+      responseBytesMax: pageBytesMax,
+      read: (response) => listing.addPage(response),
+    };
+    do {
+      const query = {
+        'continuation-token': listing.token,
+        'list-type': '2',
+        'max-keys': String(this.limits.pageKeys),
+        prefix: listing.prefix,
+      };
+      await this.call({ method: 'GET', query }, reading, signal);
+    } while (listing.token !== undefined);
+    return listing.objects;
+  }
+
+  /** An empty key would address the bucket itself, and `..` could leave the prefix. */
+  private fullKey(key: string): string {
+    const full = this.base + key;
+    if (isPlainPath(full) && Buffer.byteLength(full) <= keyBytesMax) return full;
+    throw new RangeError(`${JSON.stringify(key)} cannot be the key of an object`);
+  }
+
+  private async hash(body: Buffer, signal: AbortSignal | undefined): Promise<HashedBody> {
+    for (const pieces = hashBody(body); !signal?.aborted; await this.host.turns.next()) {
+      const step = pieces.next();
+      if (step.done) return step.value;
+    }
+    throw cancelledCall();
+  }
+
+  private call<Result>(
+    request: S3Request,
+    reading: Reading<Result>,
+    signal: AbortSignal | undefined,
+  ): Promise<Result> {
+    // Many calls may share one signal, and Node would warn of a leak from the eleventh on.
+    if (signal !== undefined) setMaxListeners(0, signal);
+    return withRetries(this.host, this.limits.attemptsMax, signal, () =>
+      this.attempt(request, reading, signal),
+    );
+  }
+
+  private async attempt<Result>(
+    request: S3Request,
+    reading: Reading<Result>,
+    signal: AbortSignal | undefined,
+  ): Promise<Result> {
+    const { http, clock } = this.host;
+    const { attemptMs, slowestBytesPerSecond } = this.limits;
+    const limits = {
+      timeoutMs: attemptMs + Math.floor((reading.objectBytes * 1000) / slowestBytesPerSecond),
+      bytesMax: Math.max(reading.responseBytesMax, errorBytesMax),
+    };
+    const signed = signRequest(this.#settings, request, clock.nowMs(), signal);
+    const response = await http.send(signed, limits).catch((error: unknown) => {
+      throw error instanceof HttpFailure ? errorOfFailure(error) : error;
+    });
+    if (isSuccess(response.status)) return reading.read(response);
+    throw errorOfResponse(response, this.#settings, clock.nowMs(), request.key !== undefined);
+  }
+}
+
+function rangeHeader({ offset, length }: ByteRange): string {
+  if (!Number.isSafeInteger(offset) || !Number.isSafeInteger(length) || offset < 0 || length < 1)
+    throw new RangeError(`${length} bytes at ${offset} are not a range`);
+  return `bytes=${offset}-${offset + length - 1}`;
+}

@@ -46,7 +46,7 @@ export const shortTier = [
   'test/replication/lost-log-end.test.ts',
   'sim/raft/raft.test.ts',
 
-  // One test with each real component: the clients, the CLI, mosquitto, nginx and HAProxy, Prometheus, and an OpenID provider.
+  // One test with each real component: the clients, the CLI, mosquitto, nginx and HAProxy, Prometheus, an OpenID provider, and SeaweedFS.
   'interop/go.interop.test.ts',
   'interop/javascript.interop.test.ts',
   'interop/python.interop.test.ts',
@@ -55,4 +55,5 @@ export const shortTier = [
   'http/proxies.interop.test.ts',
   'release/alerts.interop.test.ts',
   'oidc/real-provider.test.ts',
+  'offload/seaweedfs.interop.test.ts',
 ];

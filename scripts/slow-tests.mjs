@@ -21,6 +21,7 @@ export const slowTests = [
   'oidc/login.test.ts',
   'oidc/with-others.test.ts',
   'oidc/crowd.test.ts',
+  'offload/check.test.ts',
   'oidc/oidc-logins.test.ts',
   'fuzz/forged/forged.test.ts',
   'replication/reconcile.test.ts',

@@ -42,6 +42,7 @@ export type {
   HttpApiConfig,
   MappingDestination,
   MqttConfig,
+  OffloadConfig,
   OidcConfig,
   OidcRuleConfig,
   PermissionConfig,

@@ -49,6 +49,12 @@ export const commandRows = [
     doc: 'Explain why the OpenID Connect token on standard input is accepted or refused',
   },
   {
+    name: 'offload',
+    synopsis: 'check -c <file>',
+    words: ['check', '-c'],
+    doc: 'Test the S3 bucket of the offload block, and explain what fails',
+  },
+  {
     name: 'completion',
     synopsis: '<shell>',
     words: ['bash', 'zsh', 'fish'],

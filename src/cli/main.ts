@@ -30,6 +30,7 @@ const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   backup: async () => (await import('./backup/backup-command.ts')).backupCommand,
   declarations: async () => (await import('./declarations-command.ts')).declarationsCommand,
   oidc: async () => (await import('./oidc-command.ts')).oidcCommand,
+  offload: async () => (await import('./offload/offload-command.ts')).offloadCommand,
   completion: async () => (await import('./completion.ts')).completionCommand,
   man: async () => (await import('./man-page.ts')).manCommand,
 };

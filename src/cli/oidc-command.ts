@@ -4,14 +4,10 @@ import { text as readAll } from 'node:stream/consumers';
 import { explainToken, type Verdict } from '../auth/oidc/explain-token.ts';
 import type { KeyIo } from '../auth/oidc/fetch-keys.ts';
 import { errorText } from '../base/error-text.ts';
-import { setBaselineOptions } from '../options/baseline-options.ts';
-import { defaultOptions, emptyTls } from '../options/default-options.ts';
-import { processConfigFileInPieces } from '../options/process-config.ts';
+import { emptyTls } from '../options/default-options.ts';
 import type { Options } from '../options/types.ts';
-import { checkOptions } from '../options/validate/validate-options.ts';
-import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
-import { atOnce } from '../platform/work-turns.ts';
 import { NodeHttpClient } from '../transport/http/http-client.ts';
+import { configPathOf, readOptions } from './check-config.ts';
 import { printable } from './doctor-verdict.ts';
 import { print } from './print.ts';
 
@@ -49,6 +45,7 @@ export async function oidcCommand(args: readonly string[], program: string): Pro
   let options: Options;
   try {
     options = readOptions(path);
+    if (options.oidc.length === 0) throw new Error(`${path} has no oidc block`);
   } catch (error) {
     print(2, `${program}: ${errorText(error).trimEnd()}\n`);
     return exitCodes.misused;
@@ -57,20 +54,4 @@ export async function oidcCommand(args: readonly string[], program: string): Pro
   const { lines, verdict } = await explainToken(sent, options, io, Date.now());
   print(1, lines.map((line) => `${printable(line)}\n`).join(''));
   return exitCodes[verdict];
-}
-
-/** Undefined unless the words are `check` and the flag with its file. */
-function configPathOf([verb, ...rest]: readonly string[]): string | undefined {
-  const words = rest.length === 1 ? rest[0]!.split(/=(.*)/s, 2) : rest;
-  const [flag = '', path] = words;
-  return verb === 'check' && words.length === 2 && /^--?c(onfig)?$/.test(flag) ? path : undefined;
-}
-
-function readOptions(path: string): Options {
-  const options = defaultOptions();
-  atOnce(processConfigFileInPieces(path, nodeConfigFiles, options));
-  setBaselineOptions(options);
-  checkOptions(options);
-  if (options.oidc.length === 0) throw new Error(`${path} has no oidc block`);
-  return options;
 }

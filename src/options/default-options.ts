@@ -212,6 +212,7 @@ export function emptyJetStream(): JetStreamOptions {
     syncAlways: false,
     syncSet: false,
     durability: 'synced',
+    offload: undefined,
   };
 }
 

@@ -9,6 +9,7 @@
 import type { OidcProvider } from '../auth/oidc/oidc-options.ts';
 import type { RateLimit, UserQuota } from '../auth/rate-limit.ts';
 import type { GoUrl } from '../base/go-url.ts';
+import type { S3Settings } from '../s3/s3-settings.ts';
 import type { OcspPeerOptions } from './rows/ocsp-peer-block.ts';
 import type { OcspCache } from './rows/ocsp-rows.ts';
 
@@ -337,6 +338,8 @@ export interface JetStreamOptions {
    * written.
    */
   durability?: 'synced' | 'replicated';
+  /** Our addition: the S3 bucket for old messages. */
+  offload?: S3Settings | undefined;
 }
 
 /** One destination of a subject mapping. `cluster` empty applies everywhere. */

@@ -33,6 +33,9 @@ export const featurePages = ['docs/ORDER.md', 'docs/DEAD-LETTERS.md', 'docs/STRO
 /** Its commands need a provider too: test/oidc/manual.interop.test.ts runs them. */
 export const oidcPage = 'docs/OIDC.md';
 
+/** Its commands need SeaweedFS: test/offload/manual.interop.test.ts runs them. */
+export const offloadPage = 'docs/OFFLOAD.md';
+
 /** walkthrough.interop.test.ts runs its commands. */
 export const walkthroughPage = 'docs/WALKTHROUGH.md';
 

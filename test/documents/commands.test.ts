@@ -14,6 +14,7 @@ import {
   featurePages,
   httpPage,
   manual,
+  offloadPage,
   oidcPage,
   portsForExamples,
   read,
@@ -140,9 +141,15 @@ for (const document of manual) {
   const commands = commandsOf(document);
   if (
     commands.length === 0 ||
-    [...runbooks, ...featurePages, backupsPage, httpPage, oidcPage, walkthroughPage].includes(
-      document,
-    )
+    [
+      ...runbooks,
+      ...featurePages,
+      backupsPage,
+      httpPage,
+      offloadPage,
+      oidcPage,
+      walkthroughPage,
+    ].includes(document)
   )
     continue;
   test(`the commands of ${document}`, async (t) => {

@@ -5,7 +5,7 @@ import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
 import type { Options } from '../../src/options/types.ts';
 import { ConfigText } from '../../src/server/embed/config-text.ts';
-import type { ServerConfig } from '../../src/server/embed/server-config.ts';
+import type { JetStreamConfig, ServerConfig } from '../../src/server/embed/server-config.ts';
 
 /* Typed options become a text of the configuration language, and nothing is lost on the way. */
 
@@ -79,6 +79,16 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
     maxBufferedSize: '1MB',
     requestQueueLimit: 7,
     infoQueueLimit: 8,
+    offload: {
+      endpoint: 'http://s3.example.com',
+      region: 'auto',
+      bucket: 'logs',
+      prefix: 'prod',
+      accessKey: 'id',
+      secretKey: '$ecret',
+      pathStyle: true,
+      insecure: true,
+    },
   },
   http: 8333,
   https: '127.0.0.1:8334',
@@ -154,6 +164,10 @@ test('every typed option is an option of the configuration file', () => {
   );
   assert.deepEqual([jetstream.syncIntervalNs, jetstream.oldKey], [120_000_000_000n, 'j']);
   assert.deepEqual([jetstream.limits.maxBatchSize, jetstream.streamMaxBufferedMsgs], [3, 6]);
+  assert.deepEqual(jetstream.offload, {
+    ...(all.jetstream as JetStreamConfig).offload,
+    caFile: '',
+  });
   assert.equal(read({ jetstream: true }).jetstream.enabled, true);
   assert.deepEqual(
     options.mappings.map(({ source }) => source),

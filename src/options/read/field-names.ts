@@ -26,7 +26,7 @@ export function goFieldName(field: keyof Options | (string & {})): string {
   return exceptions[field] ?? plain.charAt(0).toUpperCase() + plain.slice(1);
 }
 
-const secret = /password|credentials|secret|^(token|key|oldKey|nkey|authorization)$/i;
+const secret = /password|credentials|secret|^(token|key|oldKey|accessKey|nkey|authorization)$/i;
 
 /** A value as Go's `%v` prints it; what is secret is not shown. */
 export function shownValue(field: string, value: unknown): string {

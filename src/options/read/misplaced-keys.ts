@@ -4,6 +4,7 @@ const places = new Map([
     'rate_limit',
     'in a user, in the limits block of an account, in an OIDC rule, or in the websocket, mqtt or http_api block',
   ],
+  ['offload', 'in the jetstream block at the top level'],
   ['declarations', 'at the top level of the configuration, outside of all blocks'],
 ]);
 

@@ -9,6 +9,7 @@ import { readStorageSize } from '../read/storage-size.ts';
 import type { JetStreamOptions, Options } from '../types.ts';
 import { declaredRows } from './declared-rows.ts';
 import { plainDuration } from './listen-rows.ts';
+import { offloadRow } from './offload-block.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
 
@@ -525,6 +526,7 @@ export const jetstreamRows: Row[] = [
     ...factsOf({ doc: 'Maximum number of concurrent disk operations, 4 to 8192.' }),
     read: readConcurrentIos,
   },
+  offloadRow,
   ...declaredRows<Options>(({ jetstream }) => jetstream.declared),
 ];
 

@@ -166,6 +166,25 @@ export interface WebSocketConfig {
   headers?: Record<string, string>;
 }
 
+/** The S3 bucket for old messages. This is a preview: no messages move to it yet. */
+export interface OffloadConfig {
+  /** The URL of the service, without the bucket. */
+  endpoint: string;
+  /** By default `us-east-1`. */
+  region?: string;
+  bucket: string;
+  /** The path in the bucket below which all objects are. */
+  prefix?: string;
+  accessKey: string;
+  secretKey: string;
+  /** Name the bucket in the path of requests, not in the host name. */
+  pathStyle?: boolean;
+  /** Allow an `http` endpoint that is not on loopback. */
+  insecure?: boolean;
+  /** CA certificates (PEM) for verifying the service; by default those of the system. */
+  caFile?: string;
+}
+
 /** Streams and consumers; `true` for all defaults. */
 export interface JetStreamConfig {
   /** Folder of the store; by default a new one for temporary files, which goes when the server stops. */
@@ -203,6 +222,7 @@ export interface JetStreamConfig {
   maxBufferedSize?: number | string;
   requestQueueLimit?: number;
   infoQueueLimit?: number;
+  offload?: OffloadConfig;
   /** These three are created where they are missing, before clients connect. Only a higher `revision` updates one, and nothing is deleted. */
   streams?: readonly StreamDeclaration[];
   buckets?: readonly BucketDeclaration[];

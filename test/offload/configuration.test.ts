@@ -1,0 +1,154 @@
+/** The `offload` block: its errors, `tnatsd -t`, and a server that has it. */
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { errorText } from '../../src/base/error-text.ts';
+import type { S3Settings } from '../../src/s3/s3-settings.ts';
+import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { read } from '../documents/blocks.ts';
+import { logIn, page, startServer } from '../oidc/issuer.ts';
+import { optionsOf } from '../options/sample-configs.ts';
+import { eventually } from '../patience.ts';
+import { assertNoSecret, configOf, credentials, runProgram, settingsFor } from './client.ts';
+import { MockS3, pem } from './mock-s3.ts';
+
+const { accessKey, secretKey } = credentials;
+const configWith = (more: Partial<S3Settings>): string =>
+  configOf(settingsFor('https://s3.example.com', more));
+
+function errorOf(text: string): string {
+  try {
+    optionsOf(text);
+  } catch (error) {
+    assertNoSecret(errorText(error));
+    return errorText(error);
+  }
+  return assert.fail(`accepted: ${text}`);
+}
+
+test('a wrong value is refused at its line, with what to do and without the value', () => {
+  const cases: [Partial<S3Settings>, string, RegExp][] = [
+    [{ endpoint: 's3.example.com:9000' }, 'endpoint', /must be an https or http URL, such as/],
+    [
+      { endpoint: `https://${accessKey}:${secretKey}@s3.example.com` },
+      'endpoint',
+      /use access_key/,
+    ],
+    [{ endpoint: `https://a:${secretKey}/x@s3.example.com` }, 'endpoint', /https or http URL/],
+    [{ endpoint: 'https://s3.example.com/logs' }, 'endpoint', /use bucket and prefix/],
+    [{ endpoint: 'http://s3.example.com' }, 'endpoint', /use https, or set "insecure: true"/],
+    [{ endpoint: 'http://127.0.0.1.example.com' }, 'endpoint', /plain HTTP/],
+    [{ endpoint: 'http://localhost:9000', pathStyle: false }, 'endpoint', /"path_style: true"/],
+    [{ endpoint: 'https://[::1]', pathStyle: false }, 'endpoint', /"path_style: true"/],
+    [{ region: `${secretKey}/` }, 'region', /such as "eu-central-1"/],
+    [{ bucket: 's3://logs' }, 'bucket', /only the name/],
+    [{ bucket: 'my.logs', pathStyle: false }, 'bucket', /"path_style: true"/],
+    [{ prefix: '/prod' }, 'prefix', /without a leading slash/],
+    [{ prefix: 'a/../b' }, 'prefix', /such as "nats\/prod"/],
+    [{ prefix: 'a*' }, 'prefix', /may only contain/],
+    [{ prefix: 'a'.repeat(513) }, 'prefix', /longer than 512/],
+    [{ accessKey: `${secretKey}/+` }, 'access_key', /not its secret/],
+    [{ secretKey: `${secretKey}\n` }, 'secret_key', /remove it/],
+    [{ caFile: pem('none') }, 'ca_file', /no such file/],
+    [{ caFile: pem('ca-key') }, 'ca_file', /PEM certificates/],
+    [{ endpoint: 'http://127.0.0.1', caFile: pem('ca') }, 'ca_file', /needs an https endpoint/],
+  ];
+  for (const [more, option, advice] of cases) {
+    const config = configWith(more);
+    const line = config.split('\n').findIndex((one) => one.startsWith(`${option}:`)) + 1;
+    assert.match(errorOf(config), new RegExp(`s\\.conf:${line}:\\d+: offload: ${option} `));
+    assert.match(errorOf(config), advice);
+  }
+});
+
+test('a missing, misspelt or misplaced option is refused', () => {
+  const config = configWith({});
+  for (const option of ['endpoint', 'bucket', 'access_key', 'secret_key']) {
+    const without = config.replace(new RegExp(`^${option}:.*$`, 'm'), '');
+    assert.match(
+      errorOf(without),
+      new RegExp(`s\\.conf:3:\\d+: offload: ${option} is required: add`),
+    );
+  }
+  assert.match(errorOf(config.replace('secret_key', 'secretkey')), /"secretkey".*secret_key/);
+  assert.match(
+    errorOf(config.replace('path_style: true', 'path_style: "a"')),
+    /"path_style" takes/,
+  );
+  assert.match(errorOf('jetstream { offload: true }'), /"offload" takes/);
+  assert.match(errorOf('offload {}'), /belongs in the jetstream block/);
+  for (const written of [
+    `$${secretKey}`,
+    `[${secretKey}]`,
+    `a ${secretKey}`,
+    `"${secretKey}`,
+    `"\\q${secretKey}"`,
+  ])
+    errorOf(config.replace(`"${secretKey}"`, () => written));
+});
+
+test('plain HTTP is accepted on loopback, and elsewhere with insecure', () => {
+  const loopback = ['127.0.0.1:9000/', 'localhost', '[::1]:1'].map((host) => ({
+    endpoint: `http://${host}`,
+  }));
+  for (const more of [...loopback, { endpoint: 'http://minio:9000', insecure: true }])
+    assert.deepEqual(optionsOf(configWith(more)).options.jetstream.offload, settingsFor('', more));
+});
+
+test('tnatsd -t checks the block without a request', async (t) => {
+  const mock = await MockS3.start(t);
+  const check = (more: Partial<S3Settings>): Promise<string> => {
+    const config = configOf(settingsFor(mock.url, more), `store_dir: "${temporaryFolder(t)}"`);
+    return runProgram(t, ['-t'], `listen: "127.0.0.1:-1"\n${config}`).output;
+  };
+  assert.match(await check({}), /^[^\n]* is valid [^\n]*\nexit 0$/);
+  assert.match(
+    await check({ pathStyle: false }),
+    /server\.conf:5:\d+: offload: endpoint.*exit 1$/s,
+  );
+  assert.deepEqual(mock.requests, []);
+});
+
+test('a server with the block says once that it moves no messages, and shows no secret', async (t) => {
+  const mock = await MockS3.start(t);
+  const config = (more = {}): string => configOf(settingsFor(mock.url, more), 'store_dir: "store"');
+  const server = await startServer(t, config(), '-DV');
+  const client = await logIn(t, server, {});
+  await (await jetstreamManager(client)).streams.add({ name: 'S', subjects: ['s'] });
+  await jetstream(client).publish('s', 'kept');
+  assert.match(await server.reload(config()), /Reloaded/);
+  const changed = config({ accessKey: `${accessKey}2`, secretKey: `${secretKey}2` });
+  assert.match(await server.reload(changed), /not supported for JetStreamOffload/);
+  await eventually('the refusal', () => server.log().includes('JetStreamOffload'));
+  for (const path of [
+    '/varz',
+    '/jsz?config=1&streams=1',
+    '/metrics',
+    '/findings',
+    '/healthz',
+    '/debug/vars',
+  ])
+    assertNoSecret(await page(server, path));
+  assertNoSecret(server.log());
+  assert.equal(server.log().match(/\[INF\] .*moves no messages to the bucket yet\n/g)?.length, 1);
+  assert.deepEqual(mock.requests, []);
+});
+
+test('the client and its libraries are only in the part that the command loads', () => {
+  const files = readdirSync(join(__PROJECT_ROOT__, 'dist')).filter((name) =>
+    /^tnatsd.*\.cjs$/.test(name),
+  );
+  for (const text of [
+    'AWS4-HMAC-SHA256',
+    'Root element is missing',
+    'NextContinuationToken',
+    '__commonJS',
+  ])
+    assert.deepEqual(
+      files.filter((name) => read(`dist/${name}`).includes(text)),
+      ['tnatsd-more.cjs'],
+      text,
+    );
+});

@@ -1,0 +1,39 @@
+/** The local trial of the manual, on free ports and with the SeaweedFS that is installed already. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { blocksOf, commandsOf, offloadPage, read } from '../documents/blocks.ts';
+import { freePort } from '../free-port.ts';
+import { portFlags, removeSockets, weed } from './seaweedfs.ts';
+
+test(`the local trial of ${offloadPage}`, async (t) => {
+  const folder = temporaryFolder(t);
+  const port = await freePort();
+  const ports = await portFlags(port);
+  t.after(() => removeSockets(ports));
+  const onFreePort = (text: string): string => text.replace(':8333', `:${port}`);
+  writeFileSync(join(folder, 'trial.conf'), onFreePort(blocksOf(offloadPage, 'conf').at(-1)!.text));
+  symlinkSync(join(weed, '../..'), join(folder, 'seaweedfs'));
+
+  const [install = '', ...commands] = commandsOf(offloadPage).map(({ text }) => text);
+  assert.ok(read('.ci/install').includes(`version=${/seaweedfs=(\S+)$/.exec(install)?.[1]}\n`));
+  assert.match(commands[0]!, /^AWS_ACCESS_KEY_ID=\S+ AWS_SECRET_ACCESS_KEY=.* -ip.bind=127.0.0.1 /);
+  const script = [
+    'set -e',
+    // SeaweedFS takes long to stop by itself.
+    "trap 'kill -9 $!; wait' EXIT",
+    `tnatsd() { "${process.execPath}" "${join(__PROJECT_ROOT__, 'bin/tnatsd.cjs')}" "$@"; }`,
+    ...commands.map((line) => onFreePort(line).replace(' -s3 ', ` -s3 ${ports.join(' ')} `)),
+  ].join('\n');
+  const env = { PATH: process.env.PATH, HOME: folder, TMPDIR: folder };
+  const shell = spawn('sh', ['-c', script], { cwd: folder, env });
+  let output = '';
+  for (const stream of [shell.stdout, shell.stderr]) stream.on('data', (text) => (output += text));
+  const [code] = await once(shell, 'close');
+  assert.match(output, /The bucket works/);
+  assert.equal(code, 0, output);
+});

@@ -173,7 +173,7 @@ export class FakeContext implements MonitorContext {
   }
 
   notReady(): ReturnType<MonitorContext['notReady']> {
-    return this.missing === undefined ? undefined : { text: this.missing, mayPass: true };
+    return this.missing === undefined ? undefined : { text: this.missing, mayPass: false };
   }
 
   certificateNotAfterMs(): number | undefined {

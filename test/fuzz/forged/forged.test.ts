@@ -28,7 +28,8 @@ async function sendStrangers(cluster: SimJsCluster, forger: Forger, tour: Tour):
 /** Resolves with the readers that got real messages. */
 async function play(tour: Tour, seed: number): Promise<string[]> {
   const ofRaft = tour === tours.raft;
-  const forger = new Forger(seed, tour.oneIn, (reader) => isRaft(reader) !== ofRaft);
+  const spares = (reader: string) => isRaft(reader) !== ofRaft || tour.only?.test(reader) === false;
+  const forger = new Forger(seed, tour.oneIn, spares);
   try {
     const cluster = await tour.start(seed);
     const answers: string[] = [];
@@ -69,7 +70,7 @@ const ofClusters = [
     '$JSC.CHECK.*',
     '$SYS.LATENCY.M2.*',
   ],
-  ...['$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE', '$SYS.JSC.CONSUMER.ASSIGNMENT.CREATE'],
+  '$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE',
   ...['$SYS.SERVER.*.STATSZ', '$SYS.SERVER.ACCOUNT.*.CONNS', '$JS.API.META.LEADER.STEPDOWN'],
 ];
 
@@ -82,6 +83,7 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
   server: { seeds: 20, reaches: ofEveryServer },
   cluster: { seeds: 12, reaches: [...ofEveryServer, ...ofClusters] },
   raft: { seeds: 3, reaches: ['$NRG.AE.*', '$NRG.V.*', '$NRG.R.*', '$NRG.CR.*'] },
+  restores: { seeds: 8, reaches: ['$SYS.JSC.CONSUMER.ASSIGNMENT.CREATE'] },
   origins: { seeds: 4, reaches: ['$JSC.R.*', '$JS.M.*', '$JS.S.*'] },
   features: { seeds: 10, reaches: ofFeatures },
   replicatedFeatures: { seeds: 3, reaches: [...ofFeatures, ...ofLetters] },

@@ -17,6 +17,8 @@ export interface Tour {
   readonly accounts: readonly string[];
   /** One of so many readers gets forged messages in a run, so that the others are reached at all. */
   readonly oneIn: number;
+  /** Only these readers do. */
+  readonly only?: RegExp;
   start(seed: number): Promise<SimJsCluster>;
   play(cluster: SimJsCluster, answers: string[]): Promise<void>;
 }
@@ -267,6 +269,15 @@ async function jetStream(cluster: SimJsCluster, answers: string[]): Promise<void
   await operations(visitor, answers);
 }
 
+/** A restore gets as far as its consumers only if nothing before was forged. */
+async function restores(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const visitor = new Visitor(cluster, answers);
+  await visitor.stream('o', origin);
+  await visitor.ask('o.a', 'x');
+  for (const name of ['a', 'b', 'c', 'd']) await visitor.consumer('o', name);
+  await backups(visitor);
+}
+
 /** Order per key, dead letters, strong reads, and the requests for what is declared. */
 async function features(cluster: SimJsCluster, answers: string[]): Promise<void> {
   const v = new Visitor(cluster, answers);
@@ -515,6 +526,7 @@ export const tours = {
   server: { accounts: ['A', 'SYS'], oneIn: 3, start: alone(accounts), play: jetStream },
   cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
   raft: { accounts: ['SYS'], oneIn: 1, start: three, play: jetStream },
+  restores: { accounts: [], oneIn: 1, only: /\.ASSIGNMENT\./, start: three, play: restores },
   origins: { accounts: [], oneIn: 1, start: alone(`${accounts}\n${leafListener}`), play: origins },
   features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },
   replicatedFeatures: { accounts: ['A'], oneIn: 3, start: three, play: features },

@@ -106,12 +106,14 @@ for (const replicas of [1, 3]) {
 for (const replicas of [1, 3]) {
   test(`last_per_subject counts all that it will deliver after such a removal: ${replicas} replicas`, () =>
     withSizes(sizes, async () => {
-      const { client } = await filled({ num_replicas: replicas });
+      const { cluster, client } = await filled({ num_replicas: replicas });
       const store = async (count: number): Promise<void> => {
         for (let n = 0; n < count; n++) await client.store('S.b.9');
       };
       const purge = async (seq: number): Promise<number> => {
         await client.api('STREAM.PURGE.S', { seq });
+        // The consumer may be led by a follower of the stream, which applies the purge after the response.
+        await cluster.sleep(500);
         return (await client.api('CONSUMER.INFO.S.C')).num_pending;
       };
       const config = { deliver_policy: 'last_per_subject', filter_subject: 'S.b.*' };

@@ -245,6 +245,7 @@ export class StreamConsumers implements StreamPart {
       const { store } = this.stream;
       const { config, settings } = consumer;
       const maxMsgsPerSubject = Number(this.stream.config.max_msgs_per_subject);
+      consumer.skipList.mayEndEarly = this.stream.replica?.group.isCurrent === false;
       consumer.startAt(await startPosition({ store, config, settings, maxMsgsPerSubject }));
       if (recovered !== undefined) consumer.state.showUntouched();
     }

@@ -4,6 +4,8 @@ import type { StreamStore } from '../../../store/stream-store.ts';
 import type { StartPosition } from './start-position.ts';
 
 export class SkipList {
+  /** The stream's replica on this server was behind when the list was made. */
+  mayEndEarly = false;
   /** Ascending; those from `at` on are still to come. Null: nothing comes first. */
   private sequences: Float64Array | null = null;
   private at = 0;

@@ -210,7 +210,11 @@ export class ConsumerReplica implements Replica, StateMachine {
     const isFirst = !machine.isAgreed;
     const { through } = consumer.skipList;
     const log = this.takeOver();
-    if (!isFirst && through >= log.state.nextSequence) await resumeSkipList(consumer, through);
+    if (!isFirst && through > 0)
+      await resumeSkipList(
+        consumer,
+        consumer.skipList.mayEndEarly ? Number.POSITIVE_INFINITY : through,
+      );
     await consumer.count.recount();
     if (isFirst) await this.makeKnown(log);
     if (this.log !== log) return;

@@ -7,9 +7,11 @@ import { sequenceFromTime } from '../../consumer/state/start-position.ts';
 /**
  * `through` is the end of the list that this member made when it opened the consumer. That may have been long after the creation,
  * and every message since the creation has to be delivered. So the list is made again, for the earlier of the two moments.
+ * `through` is infinite if the member's replica was behind then, and its list may have ended too early.
  */
 export async function resumeSkipList(consumer: Consumer, through: number): Promise<void> {
   const { stream, settings, state, createdNs } = consumer;
+  if (through < state.nextSequence) return;
   const release = consumer.hold();
   try {
     const firstNew = await sequenceFromTime(stream.store, rfc3339(createdNs));

@@ -67,7 +67,7 @@ export interface Scheduler {
 
 /** Randomness: `bytes` is cryptographic in production, seeded in the simulator. */
 export interface Random {
-  /** Uniform in [0, n), n ≤ 2^32. Fast, not cryptographic. */
+  /** Uniform in [0, n). Above 2^32, not every number can occur. Fast, not cryptographic. */
   below(n: number): number;
   /** Fresh buffer of n unpredictable bytes. */
   bytes(n: number): Buffer;

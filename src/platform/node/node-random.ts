@@ -30,7 +30,8 @@ export class NodeRandom implements Random {
   }
 
   below(n: number): number {
-    if (n <= SMALL) return Math.floor((this.next() / TWO_32) * n);
+    // Above 2^32, the loop below would reject every value.
+    if (n <= SMALL || n > TWO_32) return Math.floor((this.next() / TWO_32) * n);
     const limit = TWO_32 - (TWO_32 % n);
     let value = this.next();
     while (value >= limit) value = this.next();

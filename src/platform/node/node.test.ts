@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from '../../../test/patience.ts';
+import { SimRandom } from '../sim/sim-random.ts';
 import { nodePlatform } from './node.ts';
 import { NodeClock } from './node-clock.ts';
 
@@ -131,4 +132,13 @@ test('a directory that cannot be synced is no error, a missing one is', async (t
   if (process.platform !== 'linux') return t.skip('needs /proc, which answers EINVAL');
   await platform.disk.syncDirectory('/proc');
   await assert.rejects(platform.disk.syncDirectory('/proc/none'), { code: 'ENOENT' });
+});
+
+test('a bound above 2^32, as the queue weights of peers can add up to, gives a number too', () => {
+  for (const random of [nodePlatform().random, new SimRandom(1)]) {
+    const n = 3 * 2 ** 31;
+    const values = Array.from({ length: 200 }, () => random.below(n));
+    assert.ok(values.every((value) => Number.isInteger(value) && value >= 0 && value < n));
+    assert.ok(values.some((value) => value > 2 ** 32));
+  }
 });

@@ -36,6 +36,7 @@ export class SimRandom implements Random {
   }
 
   below(n: number): number {
+    if (n > TWO_32) return Math.floor(this.fraction() * n);
     const limit = TWO_32 - (TWO_32 % n);
     let value = this.next();
     while (value >= limit) value = this.next();

@@ -150,11 +150,8 @@ export class Reader implements LastMatchesHost {
       at = plan.through + 1;
     }
     if (filter.all) return result;
-    const to = isMiss(result)
-      ? result.sequence
-      : result === 'ok'
-        ? this.sequence
-        : lastSequence + 1;
+    let to = result === 'ok' ? this.sequence : lastSequence + 1;
+    if (isMiss(result)) to = result.sequence;
     if (to > from) filter.noteEmpty(from, to);
     return result;
   }

@@ -32,6 +32,20 @@ groups:
         annotations:
           summary: "The replica of {{ $labels.account }} > {{ $labels.stream_name }}{{ with $labels.consumer_name }} > {{ . }}{{ end }} on {{ $labels.server_name }} differs from its peers"
           description: "If it is not repaired automatically, read the log of that server and check its disk."
+      - alert: NatsOffloadMissing
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="offload_missing"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The bucket lacks offloaded messages of {{ $labels.account }} > {{ $labels.stream_name }}"
+          description: "Check the offload block, or restore the object that the log of the server names."
+      - alert: NatsOffloadFailing
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="offload_failing"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The offloading of {{ $labels.account }} > {{ $labels.stream_name }} fails"
+          description: "Read the log of the server, run tnatsd offload check, and watch the free disk space."
       - alert: NatsStreamDamaged
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_damaged"})
         for: 1m

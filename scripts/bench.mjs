@@ -232,6 +232,18 @@ async function large(options) {
   });
 }
 
+/** Runs bench/offload.ts, and resolves with the exit code. */
+async function offload({ quick, scale, node }) {
+  ensureInstalled();
+  await ensureBuilt();
+  const { bundleTests } = await import('./bundle.mjs');
+  const { pathOf } = await bundleTests(['bench/offload.ts']);
+  return (
+    spawnSync(node, [pathOf('bench/offload.ts'), `${quick ? 0.03 : scale}`], { stdio: 'inherit' })
+      .status ?? 1
+  );
+}
+
 async function main() {
   const options = parseCommandLine(process.argv.slice(2));
   if (options.help) return console.log(help);
@@ -243,8 +255,9 @@ async function main() {
     return;
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
-  if (options.names.join() === 'large') {
-    process.exitCode = await large(options);
+  const ownRun = new Map(Object.entries({ large, offload })).get(options.names.join());
+  if (ownRun !== undefined) {
+    process.exitCode = await ownRun(options);
     return;
   }
   const chosen = selectRows(options.names, options.quick);

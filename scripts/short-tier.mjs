@@ -56,4 +56,8 @@ export const shortTier = [
   'release/alerts.interop.test.ts',
   'oidc/real-provider.test.ts',
   'offload/seaweedfs.interop.test.ts',
+  'offload/streams.interop.test.ts',
+  'offload/overlap.test.ts',
+  'offload/each-step.test.ts',
+  'offload/reading.test.ts',
 ];

@@ -8,9 +8,10 @@ export class FewAtATime {
     this.max = max;
   }
 
-  async run<T>(work: () => Promise<T>): Promise<T> {
+  /** Work that still waits when `signal` is aborted never begins, and rejects at once. */
+  async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.underWay < this.max) this.underWay++;
-    else await new Promise<void>((resolve) => this.waiting.push(resolve));
+    else await this.wait(signal);
     try {
       return await work();
     } finally {
@@ -19,6 +20,22 @@ export class FewAtATime {
       if (next === undefined) this.underWay--;
       else next();
     }
+  }
+
+  private wait(signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const begin = (): void => {
+        signal?.removeEventListener('abort', leave);
+        resolve();
+      };
+      const leave = (): void => {
+        this.waiting.splice(this.waiting.indexOf(begin), 1);
+        reject(signal?.reason);
+      };
+      signal?.addEventListener('abort', leave);
+      this.waiting.push(begin);
+    });
   }
 }
 

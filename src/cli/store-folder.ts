@@ -3,7 +3,11 @@
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { ownerFile } from '../jetstream/context/owner-file.ts';
-import { foldersIn, storedStreams } from '../jetstream/context/stored-streams.ts';
+import {
+  foldersIn,
+  refuseOffloadedInCluster,
+  storedStreams,
+} from '../jetstream/context/stored-streams.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import { orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
@@ -145,6 +149,7 @@ export class StoreFolder {
       throw new Error(`no such directory: ${this.directory}`);
     const labels: string[] = [];
     await this.whileStopped(async (disk) => {
+      await refuseOffloadedInCluster(disk, this.directory);
       const groups = await this.raftGroups(leavesCluster);
       for (const { account, stream, path } of await storedStreams(disk, this.directory)) {
         await ownerFile.replace(disk, path, { owner: 'offered' });

@@ -4,7 +4,7 @@
  */
 
 import type { TlsOptions } from '../options/types.ts';
-import type { HttpClient } from '../platform/http-client.ts';
+import type { HttpClient, HttpSender } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
 import type { BoundPort } from '../transport/addresses/bound-port.ts';
 import type { listenHttp } from '../transport/http/http-listener.ts';
@@ -75,7 +75,7 @@ export interface ServerNetwork {
   /** For monitoring; absent: a real listener. */
   listenHttp?: typeof listenHttp;
   /** Where a `resolver: URL(…)` can be asked; rejects when the certificates cannot be used. */
-  openHttp?(tls: TlsOptions | undefined): Promise<HttpClient>;
+  openHttp?(tls: TlsOptions | undefined): Promise<HttpClient & HttpSender>;
   /** Where streams deliver (see transport/read-area.ts). */
   readonly readBuffer: {
     readonly buffer: Buffer;

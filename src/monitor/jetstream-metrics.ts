@@ -21,6 +21,7 @@ import {
 } from './feature-metrics.ts';
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
 import type { Labels, MetricsText } from './metrics-text.ts';
+import { addOffload, addOffloadedStream } from './offload-metrics.ts';
 
 /** It is a label of each series of its consumer. */
 const descriptionLengthMax = 200;
@@ -51,6 +52,7 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
   if (js === undefined) return;
   addServer(add, js);
   addDeclared(text, js.declared, labels);
+  if (js.offload !== undefined) addOffload(text, js.offload, labels);
   if (cluster !== undefined) {
     const { checks, differences } = cluster.checks.counts;
     addGroup(add, 'meta', cluster.meta.group, labels);
@@ -132,6 +134,7 @@ function* addAccount(
     ];
     addStream(add, stream, named);
     addStrongReads(text, stream.strongReads, named);
+    if (stream.offload !== undefined) addOffloadedStream(text, stream.offload.status(), named);
     if (stream.replica !== undefined) {
       addGroup(add, 'stream', stream.replica.group, named);
       addDiffers(add, 'stream', stream.replica, named);

@@ -339,7 +339,7 @@ export interface JetStreamOptions {
    */
   durability?: 'synced' | 'replicated';
   /** Our addition: the S3 bucket for old messages. */
-  offload?: S3Settings | undefined;
+  offload?: OffloadOptions | undefined;
 }
 
 /** One destination of a subject mapping. `cluster` empty applies everywhere. */
@@ -599,4 +599,15 @@ export interface Options {
   /** Keys of boolean options that the file (or a flag) set explicitly. */
   inConfig: Record<string, boolean>;
   inCmdLine: Record<string, boolean>;
+}
+
+export interface OffloadOptions extends S3Settings {
+  /** Encrypts new objects, unless it is empty. */
+  key: string;
+  oldKeys: string[];
+  /** Whose streams may be offloaded. Undefined: those of all accounts. */
+  accounts: string[] | undefined;
+  uploadAfterMs: number;
+  sweepIntervalMs: number;
+  deleteAfterMs: number;
 }

@@ -130,6 +130,22 @@ export const storeSizes = {
   /** A stream keeps this many compiled filters. */
   filterSets: 1024,
 
+  // ---- offloading ----
+
+  /** Messages are uploaded when they have this many bytes, a little less than four full blocks. An object takes the rest of its last block too. */
+  objectBytes: 31 << 20,
+  /** A read fetches at least one segment of an object, which ends at this size. */
+  objectSegmentBytes: 128 << 10,
+  /** All streams share this much memory for what they have fetched. */
+  objectCacheBytes: 64 << 20,
+  /** A fast reader has this many segments fetched ahead, and one request takes this many of them. */
+  segmentsAhead: 128,
+  segmentsPerRequest: 16,
+  /** Uploads and conversions let others run after this many bytes. */
+  offloadPieceBytes: 1 << 20,
+  /** The delay between a change of a stream and the next look at what to upload or convert. */
+  offloadDelayMs: 200,
+
   // ---- the memory store ----
 
   slabRows: 1024,

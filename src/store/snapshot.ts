@@ -60,6 +60,11 @@ export class Snapshots {
     return false;
   }
 
+  /** The same for any message of a range. */
+  keepsAny(first: number, last: number): boolean {
+    return [...this.open].some((snapshot) => snapshot.keepsAny(first, last));
+  }
+
   /** All messages from `first` to `last` are removed from the stream, and can be read in `place`. */
   onRemoved(first: number, last: number, place: KeptMessages): void {
     for (const snapshot of this.open) snapshot.keep(first, last, place);
@@ -108,6 +113,11 @@ export class Snapshot implements StoreSnapshot {
 
   keeps(sequence: number): boolean {
     return sequence >= this.position && this.kept?.has(sequence) === true;
+  }
+
+  keepsAny(first: number, last: number): boolean {
+    const next = this.kept?.next(Math.max(first, this.position)) ?? -1;
+    return next > 0 && next <= last;
   }
 
   keep(from: number, to: number, place: KeptMessages): void {

@@ -3,7 +3,7 @@
  * The damage tests (test/replication/damage-scenes.ts) and the manual (docs/SAFETY.md) are made from this table, and a
  * test fails when a store or the source has a file that is not in it. So a new file begins with a row here.
  */
-import { newSuffix, stagedSuffix, temporarySuffix } from './format/meta-files.ts';
+import { newSuffix, stagedSuffix, streamFolders, temporarySuffix } from './format/meta-files.ts';
 
 /** A word in angle brackets stands for one name or number, and `*` for any path. */
 export const storeFolders = {
@@ -42,6 +42,8 @@ export const storeFiles = {
     effect: 'The next start cannot notice a shortened journal.' },
   lock: { folder: 'store', names: ['.tnatsd.lock/<claim>', '.tnatsd.lock.<id>/<claim>'], holds: 'which server has the store', format: 'mark', hasChecksum: false,
     effect: 'A stopped server does not need it. Do not remove it while the server runs.' },
+  'deletion mark': { folder: 'store', names: ['.tnatsd.offload/<id>'], holds: 'that a stream has given up its objects in the [bucket](OFFLOAD.md), and when', format: 'JSON', hasChecksum: true,
+    effect: 'Those objects stay in the bucket until you delete them.' },
 
   ledger: { folder: 'system', names: ['promises.tnatsd'], holds: 'the term, the vote and the end of the log of each group, and which of its files must exist', format: 'JSON', hasChecksum: true,
     effect: 'The next start cannot notice a shortened Raft log, a lost vote, or a missing `tnatsd.idx` or `copied.tnatsd`.' },
@@ -133,6 +135,7 @@ export function patternOf(kind: StoreFileKind): RegExp {
     text
       .replaceAll('.', '\\.')
       .replaceAll('*', '.+')
+      .replace('/streams/', `/(?:${streamFolders.join('|')})/`)
       .replaceAll(/<(n|term|index)>/g, '\\d+')
       .replaceAll(/<[\w ]+>/g, '[^/]+');
   return new RegExp(

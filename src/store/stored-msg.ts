@@ -16,6 +16,8 @@ export class StoredMsg {
   headerEnd = 0;
   payloadStart = 0;
   payloadEnd = 0;
+  /** The payload is in a bucket, and the bytes in its place are not it. Only `headsOf` returns such messages. */
+  isStub = false;
 
   /** latin1 of its bytes. */
   subject(): string {

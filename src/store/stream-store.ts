@@ -12,7 +12,7 @@
  * asked for, even if one needs the disk or several batches (changes/stream-changes.ts). Age and TTL are staged by `expire`, which the owner
  * calls when `nextExpiryMs` says so.
  *
- * **Cold reads.** A read that would have to wait for the disk returns `cold`; await `warm` and ask again. Anything that was read before
+ * **Cold reads.** A read that would have to wait for the disk or a bucket returns `cold`; await `warm` and ask again. Anything that was read before
  * that await must be checked again after it.
  *
  * Subjects are latin1 strings of their bytes. Filters are subjects, wildcards allowed; `>` or '' is everything.
@@ -197,7 +197,28 @@ export interface MatchCount {
   readonly isGuess?: boolean;
 }
 
-export interface StreamStore {
+export interface MessageReads {
+  read(sequence: number, into: StoredMsg): ReadResult;
+  /** The message with the lowest sequence >= `from` whose subject matches one of the filters; sets `into`. */
+  readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult;
+  /** The last message of a literal subject or of all subjects that match. */
+  readLast(filter: string, into: StoredMsg): ReadResult;
+  /** Makes the block around a sequence readable without waiting. Rejects on damage or a failing disk. */
+  warm(sequence: number): Promise<void>;
+  /**
+   * Loads what `readNext` from this sequence, or `readLast`, needs. Call it after they have returned `cold`. A long search gives up when
+   * `isWanted` returns false, and rejects with StoreClosedError when the store is closed.
+   */
+  warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void>;
+  warmLast(filter: string, isWanted?: () => boolean): Promise<void>;
+}
+
+/** The reads for a caller that needs no payloads. They never wait for a bucket. */
+export function headsOf(store: MessageReads & Pick<StreamStore, 'heads'>): MessageReads {
+  return store.heads ?? store;
+}
+
+export interface StreamStore extends MessageReads {
   readonly storage: 'file' | 'memory';
   listener: StoreListener;
 
@@ -277,19 +298,8 @@ export interface StreamStore {
   // ---- reading, applied state ----
 
   state(): StoreState;
-  read(sequence: number, into: StoredMsg): ReadResult;
-  /** The message with the lowest sequence >= `from` whose subject matches one of the filters; sets `into`. */
-  readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult;
-  /** The last message of a literal subject or of all subjects that match. */
-  readLast(filter: string, into: StoredMsg): ReadResult;
-  /** Makes the block around a sequence readable without waiting. Rejects on damage or a failing disk. */
-  warm(sequence: number): Promise<void>;
-  /**
-   * Loads what `readNext` from this sequence, or `readLast`, needs. Call it after they have returned `cold`. A long search gives up when
-   * `isWanted` returns false, and rejects with StoreClosedError when the store is closed.
-   */
-  warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void>;
-  warmLast(filter: string, isWanted?: () => boolean): Promise<void>;
+  /** Only a store that can offload has it. Use `headsOf`. */
+  readonly heads?: MessageReads;
   /** The messages up to a sequence that match and are there now. */
   snapshot(filters: readonly string[], through: number): StoreSnapshot;
 
@@ -357,6 +367,17 @@ export class StoreClosedError extends Error {
 
   constructor() {
     super('stream closed');
+  }
+}
+
+/** The message exists, but its payload cannot be fetched from the bucket now. */
+export class OffloadedReadError extends Error {
+  readonly code = 'OFFLOADED_READ';
+  readonly sequence: number;
+
+  constructor(sequence: number, reason: string) {
+    super(`message ${sequence} is offloaded, and cannot be read now: ${reason}`);
+    this.sequence = sequence;
   }
 }
 

@@ -1,6 +1,6 @@
 /** The network of a start that only looks whether it would succeed: certificates are loaded, and no port is taken. */
 import type { TlsOptions } from '../options/types.ts';
-import type { HttpClient } from '../platform/http-client.ts';
+import type { HttpClient, HttpSender } from '../platform/http-client.ts';
 import { checkPort, listenProblem } from './addresses/bound-port.ts';
 import type { HttpListener, HttpListenOptions } from './http/http-listener.ts';
 import { NodeNetwork, type SecuredListener } from './node-network.ts';
@@ -36,10 +36,14 @@ export class DryNetwork extends NodeNetwork {
   }
 
   /** With certificates that can be used; whoever is asked has nothing. */
-  override async openHttp(tls: TlsOptions | undefined): Promise<HttpClient> {
+  override async openHttp(tls: TlsOptions | undefined): Promise<HttpClient & HttpSender> {
     (await super.openHttp(tls)).close();
     const answer = { status: 200, statusText: '200 OK', body: Buffer.alloc(0) };
-    return { get: () => Promise.resolve(answer), close() {} };
+    return {
+      get: () => Promise.resolve(answer),
+      send: () => Promise.reject(new Error('a check sends no requests')),
+      close() {},
+    };
   }
 }
 

@@ -2,7 +2,7 @@
 
 import * as net from 'node:net';
 import type { TlsOptions } from '../options/types.ts';
-import type { HttpClient } from '../platform/http-client.ts';
+import type { HttpClient, HttpSender } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
 import { nodeTimers } from '../platform/node/node-timers.ts';
 import { noteAccept } from './accept-streak.ts';
@@ -156,7 +156,7 @@ export class NodeNetwork {
   ocspOf: OcspOf | undefined;
 
   /** Rejects in nats-server's words when a certificate or key cannot be used. */
-  async openHttp(tls: TlsOptions | undefined): Promise<HttpClient> {
+  async openHttp(tls: TlsOptions | undefined): Promise<HttpClient & HttpSender> {
     const { NodeHttpClient } = await import('./http/http-client.ts');
     return new NodeHttpClient(tls, tls && this.ocspOf?.(tls));
   }

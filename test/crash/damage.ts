@@ -78,6 +78,8 @@ async function check(world: SimWorld, peer: Peer, stream: string, stored: Stored
     }
   }
   if (whole) assert.equal(missing, 0, `${stream} was not touched and misses messages`);
+  // Damage is reported when a copy of its block is in quarantine, which may be after the response to the get.
+  if (missing > 0) await world.run(200);
   if (missing > 0) assert.match(world.log.join('\n'), /\[(ERR|WRN)\]/, 'nothing was said');
   return missing;
 }

@@ -88,6 +88,12 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
       secretKey: '$ecret',
       pathStyle: true,
       insecure: true,
+      key: 'new',
+      oldKeys: ['old'],
+      accounts: ['A'],
+      uploadAfter: '1s',
+      sweepInterval: '2s',
+      deleteAfter: '3s',
     },
   },
   http: 8333,
@@ -164,8 +170,14 @@ test('every typed option is an option of the configuration file', () => {
   );
   assert.deepEqual([jetstream.syncIntervalNs, jetstream.oldKey], [120_000_000_000n, 'j']);
   assert.deepEqual([jetstream.limits.maxBatchSize, jetstream.streamMaxBufferedMsgs], [3, 6]);
+  const { uploadAfter, sweepInterval, deleteAfter, ...offload } = (all.jetstream as JetStreamConfig)
+    .offload!;
+  assert.deepEqual([uploadAfter, sweepInterval, deleteAfter], ['1s', '2s', '3s']);
   assert.deepEqual(jetstream.offload, {
-    ...(all.jetstream as JetStreamConfig).offload,
+    ...offload,
+    uploadAfterMs: 1000,
+    sweepIntervalMs: 2000,
+    deleteAfterMs: 3000,
     caFile: '',
   });
   assert.equal(read({ jetstream: true }).jetstream.enabled, true);

@@ -94,7 +94,15 @@ test('plain HTTP is accepted on loopback, and elsewhere with insecure', () => {
     endpoint: `http://${host}`,
   }));
   for (const more of [...loopback, { endpoint: 'http://minio:9000', insecure: true }])
-    assert.deepEqual(optionsOf(configWith(more)).options.jetstream.offload, settingsFor('', more));
+    assert.deepEqual(optionsOf(configWith(more)).options.jetstream.offload, {
+      ...settingsFor('', more),
+      key: '',
+      oldKeys: [],
+      accounts: undefined,
+      uploadAfterMs: 3_600_000,
+      sweepIntervalMs: 3_600_000,
+      deleteAfterMs: 86_400_000,
+    });
 });
 
 test('tnatsd -t checks the block without a request', async (t) => {
@@ -111,7 +119,7 @@ test('tnatsd -t checks the block without a request', async (t) => {
   assert.deepEqual(mock.requests, []);
 });
 
-test('a server with the block says once that it moves no messages, and shows no secret', async (t) => {
+test('a server with the block sends no request for a plain stream, and shows no secret', async (t) => {
   const mock = await MockS3.start(t);
   const config = (more = {}): string => configOf(settingsFor(mock.url, more), 'store_dir: "store"');
   const server = await startServer(t, config(), '-DV');
@@ -132,7 +140,7 @@ test('a server with the block says once that it moves no messages, and shows no 
   ])
     assertNoSecret(await page(server, path));
   assertNoSecret(server.log());
-  assert.equal(server.log().match(/\[INF\] .*moves no messages to the bucket yet\n/g)?.length, 1);
+  assert.equal(server.log().match(/\[INF\] .*This feature is a preview\n/g)?.length, 1);
   assert.deepEqual(mock.requests, []);
 });
 
@@ -144,6 +152,7 @@ test('the client and its libraries are only in the part that the command loads',
     'AWS4-HMAC-SHA256',
     'Root element is missing',
     'NextContinuationToken',
+    'too many reads wait for the bucket',
     '__commonJS',
   ])
     assert.deepEqual(
@@ -151,4 +160,20 @@ test('the client and its libraries are only in the part that the command loads',
       ['tnatsd-more.cjs'],
       text,
     );
+});
+
+test('a time out of range, and an encrypted store without a key for the bucket, are refused', async (t) => {
+  const settings = settingsFor('http://127.0.0.1:1');
+  const check = (more: object, inJetStream = '') =>
+    runProgram(t, ['-t'], configOf({ ...settings, ...more }, inJetStream)).output;
+  assert.match(
+    await check({ sweepInterval: '0s' }),
+    /:\d+:\d+: offload: sweep_interval must be between "1ms" and "168h"/,
+  );
+  assert.match(
+    await check({}, 'key: store'),
+    /offload: key is required, because the store is encrypted/,
+  );
+  const declared = 'key: store, streams: [{ name: S, metadata: { "tnatsd.offload": s3 } }]';
+  assert.match(await check({ key: 'objects' }, declared), /exit 0/);
 });

@@ -55,7 +55,7 @@ export class MockS3 {
     return mock;
   }
 
-  private replyTo(request: SeenRequest): Reply {
+  replyTo(request: SeenRequest): Reply {
     const { method, url, headers } = request;
     this.requests.push({ method, url, headers });
     const refusal = this.checkLogin(request);

@@ -182,6 +182,10 @@ function factsOf(row: StreamRow, status: Status) {
     Retention: row.retention,
     Messages: isReported && `${count(row.msgs)} · ${compact(row.rate)}/s`,
     Size: isReported && sizeOf(row),
+    'On disk': row.offload !== undefined && bytes(row.offload.localBytes),
+    Offloaded:
+      row.offload !== undefined &&
+      `${bytes(row.offload.offloadedBytes)} · ${bytes(row.offload.waitingBytes)} not uploaded yet`,
     Sequences: row.msgs > 0 && `${count(row.firstSequence)} to ${count(row.lastSequence)}`,
     'Last message': row.lastMs > 0 && time(row.lastMs),
     'Message limit': limitOf(row.maxMsgs),

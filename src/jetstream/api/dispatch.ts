@@ -13,6 +13,7 @@ import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { pacedJobs } from '../../platform/paced-jobs.ts';
 import { noteWork } from '../../platform/stall-watch.ts';
+import { OffloadedReadError } from '../../store/stream-store.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
@@ -278,6 +279,14 @@ export class ApiDispatch {
   /** What is no API error is a failing disk, or a fault of ours; both are logged. */
   private toApiError(error: unknown, request: ApiRequest): ApiError {
     if (error instanceof ApiError) return error;
+    if (error instanceof OffloadedReadError) {
+      const { code, errCode, message } = apiError('JSClusterNotAvail');
+      return new ApiError(
+        code,
+        errCode,
+        `${message}: message ${error.sequence} is offloaded, and cannot be read now`,
+      );
+    }
     const { message, stack } = error as Error;
     this.js.host.logger.error(`JetStream API request on "${request.subject}": ${stack ?? message}`);
     return apiError('JSStreamGeneralError', message);

@@ -26,6 +26,12 @@ export const msgDelete: ApiHandler = {
     if (config.deny_delete) {
       throw apiError('JSStreamMsgDeleteFailed', 'message delete not permitted');
     }
+    if (!no_erase && stream.offload !== undefined) {
+      throw apiError(
+        'JSStreamMsgDeleteFailed',
+        'a message of an offloaded stream cannot be erased, because objects in the bucket never change: delete it with no_erase',
+      );
+    }
     if (!store.stageRemove(Number(seq), 'delete', !no_erase)) {
       return { error: notThere(store, seq).body() };
     }

@@ -9,8 +9,10 @@ import { field, type GoStructValue, goTime } from '../../base/go-struct-decode.t
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { RestoreSession } from '../backup/restore-session.ts';
 import { type RestoreInCluster, StreamRestore } from '../backup/stream-restore.ts';
+import { withOffloadId } from '../config/asset-metadata.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
+import { offloadKey, wantsOffload } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -26,9 +28,21 @@ export const streamRestore: ApiHandler = {
   whenFailed: { deliver_subject: '' },
   handle(call, catalog) {
     const { config, state } = decodeRestoreRequest(call);
-    return catalog.restoreStream(call, config, state);
+    return catalog.restoreStream(call, restorable(call.account, config), state);
   },
 };
+
+/** A backup has whole messages, so it must also be of use on a server that cannot offload them. */
+function restorable(account: JsAccount, given: StreamConfig): StreamConfig {
+  const config = withOffloadId(given, undefined);
+  const { offloadRefusal } = account.checkContext();
+  if (offloadRefusal === undefined || !wantsOffload(config)) return config;
+  account.host.logger.warn(
+    `Stream '${account.name} > ${config.name}' is restored without offloading, because ${offloadRefusal}`,
+  );
+  const kept = [...(config.metadata ?? [])].filter(([name]) => !name.startsWith(offloadKey.name));
+  return { ...config, metadata: new Map(kept) };
+}
 
 /** `config` passed every check; `client`: for advisories. Throws ApiError. */
 export function beginRestore(

@@ -12,6 +12,7 @@ import { isClosedDestination } from '../../subject/reserved-destination.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type BackupSource, type SnapshotRequest, sendSnapshot } from '../backup/send-snapshot.ts';
+import { withOffloadId } from '../config/asset-metadata.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { Stream } from '../local/stream.ts';
@@ -36,7 +37,7 @@ export const streamSnapshot: ApiHandler = {
     const messages = stream.store.snapshot(everything, state.last_seq);
     call.account.snapshots++;
     call.afterwards = () => void backUp(call, stream, request, { state, messages });
-    return { config: stream.config, state };
+    return { config: withOffloadId(stream.config, undefined), state };
   },
 };
 

@@ -11,6 +11,7 @@
  * are ordered among the account's changes (account-life.ts); in between, other changes run.
  */
 import { Buffer } from 'node:buffer';
+import { dirname } from 'node:path';
 import { decodeLeniently, type GoShape, goTime } from '../../base/go-struct-decode.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { makeDirectory, replaceFile } from '../../platform/files/replace-file.ts';
@@ -79,7 +80,7 @@ export class StreamRestore implements RestorePlan {
     this.stream = stream;
     this.inCluster = inCluster;
     this.config = stream.config;
-    const streams = `${js.storeDir}/${account.directory}/${storeNames.streams}`;
+    const streams = dirname(account.storeParts(stream.name).directory);
     this.files = new ArchiveFiles(host.disk, streams, account.ids.next());
     const limits = {
       payloadMax: host.options.maxPayload,
@@ -110,6 +111,7 @@ export class StreamRestore implements RestorePlan {
       throw apiError('JSStreamNameExistRestoreFailed');
     }
     restoring.add(config.name);
+    account.js.folders.place(account.directory, config);
     try {
       await clearPlace(account, config);
       if (config.storage === 'file') await markUnfinished(account, config.name);

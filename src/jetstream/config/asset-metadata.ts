@@ -6,9 +6,9 @@ import type { Feature } from '../../base/features.ts';
 import { apiLevel, natsVersion } from '../../base/version.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { featuresOf } from './feature-keys.ts';
+import { offloadIdKey, offloadLevel, requiredLevelKey } from './offload-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
 
-const requiredKey = '_nats.req.level';
 const versionKey = '_nats.ver';
 const levelKey = '_nats.level';
 const activeKey = '_nats.tnatsd.active';
@@ -24,7 +24,7 @@ type Metadata = Map<string, string> | undefined;
 
 function withLevel(metadata: Metadata, level: number): Map<string, string> {
   const set = withoutDynamic(metadata);
-  set.set(requiredKey, String(level));
+  set.set(requiredLevelKey, String(level));
   return set;
 }
 
@@ -47,6 +47,17 @@ export function requiredStreamLevel(config: StreamConfig): number {
 
 export function setStreamLevel(config: StreamConfig): void {
   config.metadata = withLevel(config.metadata, requiredStreamLevel(config));
+}
+
+/** The configuration with this id and its level, or without both. */
+export function withOffloadId(config: StreamConfig, id: string | undefined): StreamConfig {
+  const hasEither =
+    config.metadata?.has(offloadIdKey) || config.metadata?.get(requiredLevelKey) === offloadLevel;
+  if (id === undefined && !hasEither) return config;
+  const metadata = withLevel(config.metadata, requiredStreamLevel(config));
+  if (id === undefined) metadata.delete(offloadIdKey);
+  else metadata.set(offloadIdKey, id).set(requiredLevelKey, offloadLevel);
+  return { ...config, metadata };
 }
 
 const zeroTime = '0001-01-01T00:00:00Z';
@@ -93,15 +104,15 @@ export function copyLevel<Config extends { metadata?: Metadata }>(
   from: Config,
 ): Config {
   const metadata = withoutDynamic(config.metadata);
-  const level = from.metadata?.get(requiredKey);
-  if (level === undefined) metadata.delete(requiredKey);
-  else metadata.set(requiredKey, level);
+  const level = from.metadata?.get(requiredLevelKey);
+  if (level === undefined) metadata.delete(requiredLevelKey);
+  else metadata.set(requiredLevelKey, level);
   return { ...config, metadata: metadata.size === 0 ? undefined : metadata };
 }
 
 /** False: this server is too old for what is stored. */
 export function supportsRequiredLevel(metadata: Metadata): boolean {
-  const level = metadata?.get(requiredKey);
+  const level = metadata?.get(requiredLevelKey);
   if (level === undefined || level === '') return true;
   return /^[+-]?\d+$/.test(level) && Number(level) <= apiLevel;
 }

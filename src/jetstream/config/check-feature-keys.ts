@@ -22,6 +22,7 @@ import {
   stalledAfterKey,
   valueIn,
 } from './feature-keys.ts';
+import { localBytesKey, offloadIdOf, offloadKey, wantsOffload } from './offload-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
 
 type Refuse = (text: string) => ApiError;
@@ -117,11 +118,50 @@ export function checkDeadLetterTarget(
 // ---- streams ----
 
 export function checkStreamKeys({ metadata, mirror }: StreamConfig): void {
-  checkValues(metadata, [readConsistencyKey, durabilityKey], ofStream);
+  checkValues(metadata, [readConsistencyKey, durabilityKey, offloadKey, localBytesKey], ofStream);
+  if (metadata?.has(localBytesKey.name) === true && !metadata.has(offloadKey.name))
+    throw ofStream(`metadata ${localBytesKey.name} needs ${offloadKey.name}`);
   if (mirror === undefined || valueIn(readConsistencyKey, metadata) === undefined) return;
   throw ofStream(
     `metadata ${readConsistencyKey.name} can not be "strong" on a mirror, which lags behind its origin: set it on the origin stream`,
   );
+}
+
+/** `refusal` says why the server offloads no stream of this account, if that is so. */
+export function checkOffload(config: StreamConfig, refusal: string | undefined): void {
+  if (!wantsOffload(config)) return;
+  checkOffloadable(config);
+  if (refusal !== undefined)
+    throw ofStream(`metadata ${offloadKey.name} cannot be "s3", because ${refusal}`);
+}
+
+function checkOffloadable({
+  storage,
+  retention,
+  allow_msg_counter,
+  allow_msg_schedules,
+}: StreamConfig): void {
+  const refuse: Refuse = (text) => ofStream(`metadata ${offloadKey.name} ${text}`);
+  if (storage !== 'file') throw refuse(`needs storage "file", not "${storage}"`);
+  if (retention !== 'limits') throw refuse(`needs retention "limits", not "${retention}"`);
+  if (!allow_msg_counter && !allow_msg_schedules) return;
+  const option = allow_msg_counter ? 'allow_msg_counter' : 'allow_msg_schedules';
+  throw refuse(`cannot be used with ${option}, which reads old messages to store new ones`);
+}
+
+/** `whyNotWhole` says what is still offloaded, if anything is. */
+export function checkOffloadUpdate(
+  old: StreamConfig,
+  next: StreamConfig,
+  whyNotWhole: string | undefined,
+): void {
+  if (offloadIdOf(old) === undefined) return;
+  if (wantsOffload(old)) checkKept(offloadKey, old.metadata, next.metadata, ofStream);
+  if (offloadIdOf(next) !== undefined) checkOffloadable(next);
+  else if (whyNotWhole !== undefined)
+    throw ofStream(
+      `metadata ${offloadKey.name} cannot be removed yet, because ${whyNotWhole}: keep it at "none", and try again later`,
+    );
 }
 
 export function checkStreamKeysUpdate(old: StreamConfig, next: StreamConfig): void {

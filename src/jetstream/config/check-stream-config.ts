@@ -22,7 +22,7 @@ import {
   metadataSize,
   nameMax,
 } from './asset-names.ts';
-import { checkStreamKeys } from './check-feature-keys.ts';
+import { checkOffload, checkStreamKeys } from './check-feature-keys.ts';
 import { checkStreamLinks } from './check-stream-links.ts';
 import { streamConfigOf } from './decode-config.ts';
 import type { StreamConfig } from './stream-config.ts';
@@ -32,6 +32,8 @@ export interface StreamCheckContext {
   readonly random: Random;
   /** `limits.duplicate_window` of the server; 0: none. */
   readonly duplicatesMaxNs: bigint;
+  /** Why no stream of the account can be offloaded. */
+  readonly offloadRefusal?: string | undefined;
   stream(name: string): StreamConfig | undefined;
   /** What the account says about max_bytes of a stream; 0: no limit. */
   maxBytes(config: StreamConfig): { readonly required: boolean; readonly limit: bigint };
@@ -61,6 +63,7 @@ export function checkStreamConfig(
   checkTransforms(config, context, pedantic);
   checkPlacement(config);
   checkStreamKeys(config);
+  checkOffload(config, context.offloadRefusal);
   return streamConfigOf(config);
 }
 

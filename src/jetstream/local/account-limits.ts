@@ -3,6 +3,7 @@
  * max_bytes of streams reserve of them.
  */
 
+import { reservedBytesOf } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { SelectedLimits } from '../context/account-tiers.ts';
 import { limitsFor, selectLimits } from '../context/account-tiers.ts';
@@ -80,28 +81,33 @@ export function checkLimits(
   selected: SelectedLimits,
   config: StreamConfig,
   reserved: bigint,
+  ofServer?: bigint,
 ): void {
   checkMaxConsumers(selected, config);
   const { limits, tier } = selected;
   const inMemory = config.storage === 'memory';
   const ofAccount = inMemory ? limits.maxMemory : limits.maxStore;
-  const counted = reservationOf(tier, config.num_replicas, wantedBytes(config));
+  const counted = reservationOf(tier, config.num_replicas, wantedBytes(config.max_bytes));
   if (ofAccount >= 0n && reserved + counted > ofAccount) throw noCapacityFor(config);
   // In a cluster the servers that get the stream look for themselves.
-  if (!account.js.isClustered) checkServerCapacity(account.js, config);
+  if (!account.js.isClustered) checkServerCapacity(account.js, config, ofServer);
 }
 
 /** Whether this server can reserve max_bytes for one more stream. Throws ApiError. */
-export function checkServerCapacity(js: JetStream, config: StreamConfig): void {
+export function checkServerCapacity(
+  js: JetStream,
+  config: StreamConfig,
+  bytes = reservedBytesOf(config),
+): void {
   const inMemory = config.storage === 'memory';
   const ofServer = () => BigInt(inMemory ? js.maxMemory : js.maxStore);
-  const wanted = js.reserved[config.storage] + wantedBytes(config);
+  const wanted = js.reserved[config.storage] + wantedBytes(bytes);
   if (wanted > ofServer() && !inMemory) js.findsMoreCapacity();
   if (wanted > ofServer()) throw noCapacityFor(config);
 }
 
-function wantedBytes({ max_bytes }: StreamConfig): bigint {
-  return max_bytes < 0n ? 1n : max_bytes;
+function wantedBytes(maxBytes: bigint): bigint {
+  return maxBytes < 0n ? 1n : maxBytes;
 }
 
 export function noCapacityFor({ storage }: StreamConfig): ApiError {

@@ -41,15 +41,15 @@ export class AccountUsage {
     this.account = account;
   }
 
-  /** A stream of this storage grew by so many bytes. */
-  add(storage: StorageType, bytes: number): void {
+  /** A stream of this storage grew by so many bytes, and by `localBytes` on this server. */
+  add(storage: StorageType, bytes: number, localBytes: number): void {
     const { js } = this.account;
     if (storage === 'memory') {
       this.memory += bytes;
       js.usedMemory += bytes;
     } else {
       this.store += bytes;
-      js.usedStore += bytes;
+      js.usedStore += localBytes;
     }
   }
 

@@ -4,13 +4,16 @@ import { errorText } from '../../base/error-text.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { reopenStream } from './recover-account.ts';
 import type { Stream } from './stream.ts';
+import { givingUpObjects } from './stream-life.ts';
 
 /**
  * Removes the stream, its consumers and its files, durably. When the disk does not let them go the stream is there again, as after
  * a restart, and this rejects.
  */
 export function deleteStream(stream: Stream): Promise<void> {
-  return stream.account.cleanups.withNote(stream, undefined, () => removeStream(stream));
+  return stream.account.cleanups.withNote(stream, undefined, () =>
+    givingUpObjects(stream, () => removeStream(stream)),
+  );
 }
 
 async function removeStream(stream: Stream): Promise<void> {
@@ -29,6 +32,7 @@ async function removeStream(stream: Stream): Promise<void> {
     const label = `'${account.name} > ${name}'`;
     account.host.logger.warn(`Files of stream ${label} could not be removed: ${errorText(error)}`);
   }
+  account.js.folders.forget(account.directory, name);
   cleanUp();
   // The removal goes on when this sync fails, but must not be confirmed without it.
   const parent = dirname(directory);

@@ -13,8 +13,10 @@ import { rfc3339 } from '../../base/rfc3339.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { eachInPieces, inTurns, workTurns } from '../../platform/work-turns.ts';
 import type { Committer } from '../../store/committer.ts';
+import { DeletionMarks } from '../../store/deletion-marks.ts';
 import { BlockCache } from '../../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
+import type { OffloadService } from '../../store/offload/offload-service.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { DeclaredStatus } from '../context/declared-status.ts';
 import type { JetStreamContext } from '../context/jetstream-context.ts';
@@ -25,6 +27,7 @@ import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
 import { JsAccount } from './js-account.ts';
 import type { Reserved } from './server-reservations.ts';
+import { StreamFolders } from './stream-folders.ts';
 import { StreamTurns } from './stream-turns.ts';
 import type { DetachedCopy } from './unopened-replicas.ts';
 
@@ -56,6 +59,10 @@ export class JetStream implements JetStreamContext {
   readonly turns = new StreamTurns();
   /** Set before streams are recovered. */
   cluster: ClusterHooks | undefined;
+  /** The same, on a single server with an `offload` block. */
+  offload: OffloadService | undefined;
+  readonly folders: StreamFolders;
+  readonly deletionMarks: DeletionMarks;
   readonly upstreams = new Upstreams();
   /** What lies in the store directory of accounts without JetStream. */
   unserved: readonly UnservedStream[] = [];
@@ -107,6 +114,8 @@ export class JetStream implements JetStreamContext {
     this.host = host;
     this.committer = parts.committer;
     this.storeDir = parts.storeDir;
+    this.folders = new StreamFolders(host, parts.storeDir);
+    this.deletionMarks = new DeletionMarks(host, parts.storeDir);
     this.maxMemory = parts.maxMemory;
     this.maxStore = parts.maxStore;
     this.syncsAlways = parts.syncsAlways ?? true;
@@ -120,7 +129,7 @@ export class JetStream implements JetStreamContext {
 
   /** Memory of a load that is over goes back to the system. */
   private sweep(): void {
-    const freed = this.cache.sweep() + sweepReusedMemory();
+    const freed = this.cache.sweep() + sweepReusedMemory() + (this.offload?.sweepCache() ?? 0);
     if (freed > releasedBytesMin && this.cache.bytes < releasedBytesMin) {
       this.host.releaseMemory?.();
     }
@@ -224,7 +233,7 @@ export class JetStream implements JetStreamContext {
   /** What the file store of a stream is given. */
   storePartsOf(account: JsAccount, stream: string): FileStoreParts {
     const { disk, clock, timers, scheduler, random } = this.host;
-    const path = `${account.directory}/streams/${stream}`;
+    const path = this.folders.pathOf(account.directory, stream);
     return {
       disk,
       clock,
@@ -263,6 +272,8 @@ export class JetStream implements JetStreamContext {
     if (removing !== undefined) await removing;
     while (this.leaving.size > 0) await Promise.all(this.leaving.values());
     if (this.cluster !== undefined) await this.cluster.close();
+    if (this.offload !== undefined) await this.offload.close();
     await this.committer.close();
+    await this.folders.settle();
   }
 }

@@ -27,6 +27,7 @@ import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
 import { maxBytesOf } from './account-limits.ts';
 import { AccountUsage } from './account-usage.ts';
 import type { JetStream } from './jetstream.ts';
+import { offloadRefusal } from './offloaded-stream.ts';
 import { Reservations } from './server-reservations.ts';
 import type { Stream } from './stream.ts';
 import { StreamTable } from './stream-table.ts';
@@ -101,6 +102,7 @@ export class JsAccount implements AccountContext {
     return {
       random: this.host.random,
       duplicatesMaxNs: this.host.options.jetstream.limits.duplicatesNs,
+      offloadRefusal: offloadRefusal(this.js, this.name),
       stream: (name) => this.configOf(name),
       maxBytes: (config) => maxBytesOf(this, config),
     };

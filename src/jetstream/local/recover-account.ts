@@ -10,11 +10,12 @@ import { formatDuration } from '../../base/duration.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { decodeStrictly, field, type GoShape, goTime } from '../../base/go-struct-decode.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
-import { type FoundStore, findStreams } from '../../store/consumer/find-stores.ts';
+import type { FoundStore } from '../../store/consumer/find-stores.ts';
 import { supportsRequiredLevel } from '../config/asset-metadata.ts';
 import { checkStreamKeys } from '../config/check-feature-keys.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
+import { offloadIdOf } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { JsAccount } from './js-account.ts';
 import { recoverConsumers } from './recover-consumers.ts';
@@ -51,15 +52,13 @@ export async function recoverAccount(account: JsAccount): Promise<void> {
 
 async function openStreams(account: JsAccount): Promise<void> {
   const { js, life, streams } = account;
-  const { host, storeDir, turns } = js;
+  const { host, folders, turns } = js;
   if (life.isClosed) return;
   const parts = { disk: host.disk, random: host.random, encryption: account.encryption };
-  const found = await turns.run(account, () =>
-    findStreams(parts, `${storeDir}/${account.directory}`),
-  );
+  const found = await turns.run(account, () => folders.find(parts, account.directory));
   if (found.length === 0) return;
   host.logger.debug(`Recovering JetStream state for account ${goQuote(account.name)}`);
-  const definitions = found.sort(byName).map(readDefinition);
+  const definitions = found.sort(byName).map((one) => readDefinition(one, !js.isClustered));
   account.reservations.set(
     'found',
     definitions.flatMap(({ config }) => config ?? []),
@@ -97,6 +96,8 @@ async function recoverStream(
     const beganMs = clock.monotonicMs();
     stream = await openStream(account, admitted, createdNs);
     warnOfKeys(stream);
+    // Its deletion has failed, or its files were put back.
+    if (stream.offload !== undefined) await account.js.deletionMarks.remove(stream.offload.id);
     await recoverConsumers(stream);
     const { msgs } = stream.store.state();
     const took = formatDuration(BigInt(Math.round((clock.monotonicMs() - beganMs) * 1e6)));
@@ -174,10 +175,13 @@ interface Definition {
   readonly error: string | undefined;
 }
 
-function readDefinition({ name, definition, error: failure }: FoundStore): Definition {
+function readDefinition(
+  { name, definition, error: failure }: FoundStore,
+  mayOffload: boolean,
+): Definition {
   try {
     if (definition === undefined) throw new Error(failure);
-    const { config, createdNs } = decodeDefinition(definition);
+    const { config, createdNs } = decodeDefinition(definition, mayOffload);
     if (config.name !== name)
       throw new Error('the stored stream configuration has a different name');
     return { name, config, createdNs, error: undefined };
@@ -187,10 +191,16 @@ function readDefinition({ name, definition, error: failure }: FoundStore): Defin
 }
 
 /** Throws with what is not understood. */
-function decodeDefinition(json: Buffer): { config: StreamConfig; createdNs: bigint } {
+function decodeDefinition(
+  json: Buffer,
+  mayOffload: boolean,
+): { config: StreamConfig; createdNs: bigint } {
   const value = decodeStrictly(json, definitionShape);
   const config = streamConfigOf(value);
-  if (!supportsRequiredLevel(config.metadata)) {
+  if (
+    !supportsRequiredLevel(config.metadata) &&
+    !(mayOffload && offloadIdOf(config) !== undefined)
+  ) {
     const level = config.metadata?.get('_nats.req.level');
     throw new Error(`unsupported - required API level: ${level}, current API level: 5`);
   }

@@ -88,7 +88,7 @@ async function recoverOne(stream: Stream, found: FoundStore): Promise<string | u
     const { message } = error as Error;
     offline(message);
     if (error instanceof Unsupported) return `stopped - unsupported consumer "${found.name}"`;
-    const file = `${stream.account.directory}/streams/${stream.name}/obs/${found.name}`;
+    const file = `${stream.account.storeParts(stream.name).path}/obs/${found.name}`;
     stream.onDamage({ file, what: message, lost: [], quarantine: undefined });
     if (stream.config.retention !== 'interest') return undefined;
     return `stopped - damaged consumer "${found.name}"`;

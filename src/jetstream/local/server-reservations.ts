@@ -1,5 +1,6 @@
 /** What `max_bytes` of streams reserves of the server. The sums are kept up to date, so a new stream or account need not add them up. */
 
+import { reservedBytesOf } from '../config/offload-keys.ts';
 import type { StorageType, StreamConfig } from '../config/stream-config.ts';
 
 export type Reserved = Record<StorageType, bigint>;
@@ -32,6 +33,6 @@ export class Reservations {
   private add(configs: readonly StreamConfig[], sign: bigint): void {
     const { ofServer } = this;
     if (ofServer === undefined) return;
-    for (const { storage, max_bytes } of configs) ofServer[storage] += sign * max_bytes;
+    for (const config of configs) ofServer[config.storage] += sign * reservedBytesOf(config);
   }
 }

@@ -7,9 +7,13 @@ import { goJson } from '../../base/go-json.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
-import { copyLevel } from '../config/asset-metadata.ts';
+import { copyLevel, withOffloadId } from '../config/asset-metadata.ts';
 import type { Neighbour } from '../config/check-consumer-capacity.ts';
-import { checkStreamKeysUpdate, checkStrongReads } from '../config/check-feature-keys.ts';
+import {
+  checkOffloadUpdate,
+  checkStreamKeysUpdate,
+  checkStrongReads,
+} from '../config/check-feature-keys.ts';
 import {
   checkDiscardPerSubject,
   checkFirstSequence,
@@ -17,6 +21,7 @@ import {
   invalidConfig,
 } from '../config/check-stream-config.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
+import { nextOffloadId, reservedBytesOf } from '../config/offload-keys.ts';
 import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
 import { limitsFor, selectLimits } from '../context/account-tiers.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -30,7 +35,7 @@ export function checkStreamCreate(
   given: StreamConfig,
   pedantic: boolean,
 ): StreamConfig | Stream {
-  const config = checkStreamConfig(given, account.checkContext(), pedantic);
+  const config = checkWithId(account, given, account.streams.get(given.name)?.config, pedantic);
   if (config.num_replicas > 1) throw apiError('JSStreamReplicasNotSupported');
   if (account.restoring.has(config.name)) throw apiError('JSStreamNameExist');
   // A stream on disk that could not be understood must not be overwritten.
@@ -45,6 +50,16 @@ export function checkStreamCreate(
   checkLimits(account, selected, config, reservedByOthers(account, selected, config));
   checkAmongStreams(account, config);
   return config;
+}
+
+function checkWithId(
+  account: JsAccount,
+  given: StreamConfig,
+  old: StreamConfig | undefined,
+  pedantic: boolean,
+): StreamConfig {
+  const config = checkStreamConfig(given, account.checkContext(), pedantic);
+  return withOffloadId(config, nextOffloadId(config, old, account.host.random));
 }
 
 /**
@@ -104,6 +119,7 @@ interface KnownStream {
   readonly account: JsAccount;
   readonly config: StreamConfig;
   readonly consumers: Iterable<Neighbour>;
+  readonly offload?: Stream['offload'];
 }
 
 /** The configuration that the stream is to have. Throws ApiError. */
@@ -113,7 +129,7 @@ export function checkStreamUpdate(
   pedantic: boolean,
 ): StreamConfig {
   const { account, config: old } = stream;
-  const config = checkStreamConfig(given, account.checkContext(), pedantic);
+  const config = checkWithId(account, given, old, pedantic);
   checkWhatMayChange(stream, config);
   if (config.sealed) seal(config);
   checkUpdateLimits(account, old, config);
@@ -121,6 +137,7 @@ export function checkStreamUpdate(
   checkOverlap(account, config, old);
   checkFirstSequence(config);
   checkStreamKeysUpdate(old, config);
+  checkOffloadUpdate(old, config, stream.offload?.whyNotWhole());
   checkStrongReads(old, config, account.configs());
   return streamConfigOf(config);
 }
@@ -173,7 +190,8 @@ function checkUpdateLimits(account: JsAccount, old: StreamConfig, config: Stream
   const more = positive(positive(config.max_bytes) - positive(old.max_bytes));
   const others = reservedByOthers(account, selected, config);
   const rest = reservationOf(tier, config.num_replicas, config.max_bytes - more);
-  checkLimits(account, selected, { ...config, max_bytes: more }, others + rest);
+  const moreOfServer = positive(positive(reservedBytesOf(config)) - positive(reservedBytesOf(old)));
+  checkLimits(account, selected, { ...config, max_bytes: more }, others + rest, moreOfServer);
 }
 
 function checkConsumerLimits(stream: KnownStream, config: StreamConfig): void {

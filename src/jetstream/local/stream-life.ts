@@ -13,6 +13,7 @@ import { encodeStreamMeta, openFileStore, writeStreamMeta } from '../../store/fi
 import type { WriteMeta } from '../../store/file/stream-meta.ts';
 import { openMemoryStore } from '../../store/memory/memory-store.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
+import { offloadIdOf } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { StreamLetterTarget } from '../consumer/dead-letters/letter-target.ts';
 import { StreamConsumers } from '../consumer/stream-consumers.ts';
@@ -56,6 +57,7 @@ async function makeStream(
   birth: StreamBirth,
 ): Promise<Stream> {
   const { createdNs = account.host.clock.nowNs(), begins = true } = birth;
+  account.js.folders.place(account.directory, config);
   const clear = () => clearPlace(account, config);
   const stream = await openStream(account, config, createdNs, { clear }).catch(
     async (error: unknown) => {
@@ -121,6 +123,7 @@ export async function openStream(
   stream.hasLostMessages = clear === undefined && (await isMarkedLost(stream));
   stream.store = await openStore(stream, clear);
   try {
+    stream.followOffload();
     stream.countUsage();
     stream.ingest = stream.add(new StreamIngest(stream));
     stream.consumers = stream.add(new StreamConsumers(stream, account.js.cluster));
@@ -202,8 +205,22 @@ export async function updateStream(stream: Stream, config: StreamConfig): Promis
   };
   const { retention, size } = stream.consumers;
   const mayEmpty = size === 0 && config.retention !== stream.config.retention;
-  await stream.account.cleanups.withNote(stream, config, () =>
-    mayEmpty ? retention.endInterest(update, config.retention) : update(),
+  const noted = (): Promise<void> =>
+    stream.account.cleanups.withNote(stream, config, () =>
+      mayEmpty ? retention.endInterest(update, config.retention) : update(),
+    );
+  await (offloadIdOf(config) === undefined ? givingUpObjects(stream, noted) : noted());
+}
+
+/** Runs a change after which the stream does not need its objects in the bucket, if it has any. */
+export function givingUpObjects(
+  { account, name, offload }: Stream,
+  change: () => Promise<void>,
+): Promise<void> {
+  if (offload === undefined) return change();
+  return account.js.deletionMarks.around(
+    { id: offload.id, account: account.name, stream: name },
+    change,
   );
 }
 

@@ -14,6 +14,7 @@
 import { errorText } from '../../base/error-text.ts';
 import { runAll } from '../../base/run-all.ts';
 import type { Committer } from '../../store/committer.ts';
+import { FileStreamStore } from '../../store/file/file-store.ts';
 import { DeferredCommitter } from '../../store/raft/deferred-committer.ts';
 import type {
   DamageReport,
@@ -23,6 +24,7 @@ import type {
   StoreListener,
   StreamStore,
 } from '../../store/stream-store.ts';
+import { offloadIdOf } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
@@ -35,6 +37,7 @@ import type { StreamIngest } from '../stream/ingest.ts';
 import type { InternalMsg } from '../stream/internal-msg.ts';
 import type { StreamContext, StreamMembership, StreamPart } from '../stream/stream-context.ts';
 import type { JsAccount } from './js-account.ts';
+import { OffloadedStream } from './offloaded-stream.ts';
 
 export class Stream implements StreamContext, StoreListener {
   readonly account: JsAccount;
@@ -49,6 +52,8 @@ export class Stream implements StreamContext, StoreListener {
   directGet!: DirectGet;
   mirror: Mirror | undefined;
   sources!: Sources;
+  /** While it may have stubs or objects in a bucket. */
+  offload: OffloadedStream | undefined;
   /** The committer through which its store writes. */
   readonly committer: Committer;
   /** While it is a member of a Raft group. */
@@ -65,6 +70,7 @@ export class Stream implements StreamContext, StoreListener {
   private readonly parts: StreamPart[] = [];
   /** Bytes that the account counts for this stream. */
   private countedBytes = 0;
+  private countedLocalBytes = 0;
   /** Damage that was found, for health and monitoring; bounded. */
   readonly damage: DamageReport[] = [];
   /** It has lost messages while it had no peer to repair it, also before this start. */
@@ -111,6 +117,7 @@ export class Stream implements StreamContext, StoreListener {
 
   private notifyLeader(leads: boolean): void {
     for (const part of this.parts) part.onLeader?.(leads);
+    if (leads) this.offload?.start();
     if (leads) this.account.js.upstreams.onStream(this);
   }
 
@@ -130,6 +137,21 @@ export class Stream implements StreamContext, StoreListener {
     this.config = config;
     this.account.streams.recount(this.name);
     for (const part of this.parts) part.onConfig?.(old);
+    this.followOffload();
+  }
+
+  /** Begins or ends offloading, as the configuration says. */
+  followOffload(): void {
+    const id = offloadIdOf(this.config);
+    const { store, account } = this;
+    if (id !== this.offload?.id && store instanceof FileStreamStore) {
+      void this.offload?.stop();
+      this.offload =
+        id === undefined
+          ? undefined
+          : new OffloadedStream(this, id, store.offloadParts, account.js);
+    }
+    if (this.leads) this.offload?.start();
   }
 
   publishInternal(msg: InternalMsg): void {
@@ -161,16 +183,24 @@ export class Stream implements StreamContext, StoreListener {
     if (this.closed) return;
     this.closed = true;
     await runAll([
+      ...(this.offload === undefined ? [] : [() => this.offload?.stop()]),
       ...[...this.parts].reverse().map((part) => () => part.stop?.(deleted)),
       () => this.countUsage(0),
       () => (deleted ? this.store.destroy() : this.store.close()),
       () => (this.replica === undefined ? undefined : this.committer.close()),
     ]);
+    if (!deleted) this.account.js.folders.onClosed(this.account.directory, this.config);
   }
 
   /** Tells the account how much the stream holds; `bytes`: what it is about to hold. */
   countUsage(bytes = this.store.state().bytes): void {
-    this.account.usage.add(this.config.storage, bytes - this.countedBytes);
+    const localBytes = Math.min(bytes, this.offload?.localBytes ?? bytes);
+    this.account.usage.add(
+      this.config.storage,
+      bytes - this.countedBytes,
+      localBytes - this.countedLocalBytes,
+    );
+    this.countedLocalBytes = localBytes;
     this.countedBytes = bytes;
   }
 
@@ -208,6 +238,7 @@ export class Stream implements StreamContext, StoreListener {
 
   onCommitted(): void {
     if (!this.closed) this.countUsage();
+    this.offload?.wake();
     for (const part of this.parts) part.onCommitted?.();
   }
 

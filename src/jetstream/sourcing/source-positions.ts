@@ -12,7 +12,7 @@ import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { CommitBatch, CommitParticipant, Committer } from '../../store/committer.ts';
 import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
-import { everything } from '../../store/stream-store.ts';
+import { everything, headsOf } from '../../store/stream-store.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import { parseSourceHeader, sourceHeaderName } from './source-header.ts';
 
@@ -197,10 +197,10 @@ export class SourcePositions implements CommitParticipant {
         left = stretch;
         await turnsOfAccount(account).next();
       }
-      let result = store.readNext(sequence, everything, msg);
+      let result = headsOf(store).readNext(sequence, everything, msg);
       while (result === 'cold') {
-        await store.warmNext(sequence, everything);
-        result = store.readNext(sequence, everything, msg);
+        await headsOf(store).warmNext(sequence, everything);
+        result = headsOf(store).readNext(sequence, everything, msg);
       }
       if (result !== 'ok') return;
       const header = msg.header();

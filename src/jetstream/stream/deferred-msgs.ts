@@ -6,6 +6,7 @@
 
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
+import { headsOf } from '../../store/stream-store.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { ColdRead } from './publish-checks.ts';
 
@@ -138,6 +139,6 @@ function sizeOf({ subject, reply, header, payload }: DeferredMsg): number {
 /** It waits for a long change only if that may remove the last match. */
 async function findLast(store: StreamStore, filter: string): Promise<void> {
   await store.confirmed();
-  await store.warmLast(filter);
+  await headsOf(store).warmLast(filter);
   if (store.isLagging && store.stagedMatch(filter) === undefined) await store.settled();
 }

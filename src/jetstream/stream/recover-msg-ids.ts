@@ -9,7 +9,7 @@ import { inTurns, turnsOfAccount } from '../../platform/work-turns.ts';
 import { filePermissions } from '../../store/file/store-parts.ts';
 import { decodeMsgIds, encodeMsgIds, msgIdsName } from '../../store/format/msg-ids-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
-import { everything } from '../../store/stream-store.ts';
+import { everything, headsOf } from '../../store/stream-store.ts';
 import { HeaderScan, headers } from './header-scan.ts';
 import type { IngestContext } from './ingest-context.ts';
 
@@ -70,10 +70,12 @@ export async function saveMsgIds({ stream, dedupe }: IngestView): Promise<void> 
 async function findLastId(ingest: IngestView, sequence: number): Promise<void> {
   const { store } = ingest.stream;
   const msg = new StoredMsg();
-  let result = store.read(sequence, msg);
+  let result = headsOf(store).read(sequence, msg);
   if (result === 'cold') {
-    await store.warm(sequence).catch(() => {});
-    result = store.read(sequence, msg);
+    await headsOf(store)
+      .warm(sequence)
+      .catch(() => {});
+    result = headsOf(store).read(sequence, msg);
   }
   if (result === 'ok') ingest.lastMsgId = msgIdOf(msg);
 }
@@ -88,10 +90,10 @@ async function readIds(ingest: IngestView, first: number, last: number): Promise
       await turnsOfAccount(stream.account).next();
       left = sliceMax;
     }
-    const result = store.readNext(next, everything, msg);
+    const result = headsOf(store).readNext(next, everything, msg);
     if (result === 'cold') {
       // What cannot be read is reported by the store; its ids are lost.
-      if (!(await store.warmNext(next, everything).then(yes, no))) return;
+      if (!(await headsOf(store).warmNext(next, everything).then(yes, no))) return;
       continue;
     }
     if (result === 'none') return;

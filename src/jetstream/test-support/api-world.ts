@@ -52,6 +52,8 @@ export class ApiWorld {
   readonly warnings: string[] = [];
   /** Small segments of the journal make each start cheaper. */
   segmentBytes: number | undefined = undefined;
+  /** Runs at each start, before the streams are opened. */
+  beforeStreams: (() => Promise<void>) | undefined = undefined;
   client!: InternalClient;
   account!: JsAccount;
   js!: JetStream;
@@ -122,7 +124,9 @@ export class ApiWorld {
       (request.subject.startsWith('$JS.API.ACCOUNT.PURGE.') ? system : dispatch).process(request);
     this.account = this.js.addAccount(account);
     this.client = new InternalClient(deliverer, account);
+    if (this.beforeStreams !== undefined) await this.beforeStreams();
     await recoverAccount(this.account);
+    this.js.offload?.start();
     this.js.listenInAccounts([account]);
   }
 

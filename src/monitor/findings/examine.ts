@@ -28,6 +28,7 @@ import {
   streamDiscards,
   streamLosses,
 } from './loss-findings.ts';
+import { offloadFindings } from './offload-findings.ts';
 import { stalledAfterMs } from './progress.ts';
 import { reportMissing, routeMissing, serverFindings } from './server-findings.ts';
 
@@ -120,6 +121,7 @@ function* ofStream(from: Examined, row: StreamRow): Generator<Finding> {
   const down = outage(row, place, lasting);
   if (down !== undefined) yield down;
   else if (row.leads) {
+    yield* offloadFindings(row);
     yield* streamLosses(row, lasting, from.stalledAfterMs);
     yield* streamDiscards(row, from.stalledAfterMs);
     yield* copierLosses(row, from.stalledAfterMs);

@@ -91,6 +91,29 @@ export const findingKinds = {
         'If it is not repaired automatically, read the log of that server and check its disk.',
     },
   },
+  offload_missing: {
+    severity: 'critical',
+    title: 'object missing',
+    about: 'streams',
+    when: 'No object in the bucket has an [offloaded message](OFFLOAD.md#when-the-bucket-fails)',
+    alert: {
+      summary: `The bucket lacks offloaded messages of ${stream}`,
+      description:
+        'Check the offload block, or restore the object that the log of the server names.',
+    },
+  },
+  offload_failing: {
+    severity: 'warning',
+    title: 'offload fails',
+    about: 'streams',
+    when: '[Requests to the bucket fail](OFFLOAD.md#when-the-bucket-fails), or offloading cannot go on for another reason',
+    alert: {
+      minutes: 5,
+      summary: `The offloading of ${stream} fails`,
+      description:
+        'Read the log of the server, run tnatsd offload check, and watch the free disk space.',
+    },
+  },
   stream_damaged: {
     severity: 'critical',
     title: 'damaged',

@@ -7,6 +7,7 @@ import { millisOf } from '../../base/nanos.ts';
 import type { Consumer } from '../../jetstream/consumer/consumer.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
+import { headsOf } from '../../store/stream-store.ts';
 import type { MonitorContext } from '../context.ts';
 
 /** After a look it rests so many times as long. */
@@ -142,7 +143,7 @@ async function oldestTimeOf(consumer: Consumer): Promise<number | undefined> {
   const { store } = consumer.stream;
   const { filters } = consumer.settings;
   const [from, msg] = [oldestOf(consumer), new StoredMsg()];
-  const read = () => (consumer.closed ? 'none' : store.readNext(from, filters, msg));
-  if (read() === 'cold') await store.warmNext(from, filters);
+  const read = () => (consumer.closed ? 'none' : headsOf(store).readNext(from, filters, msg));
+  if (read() === 'cold') await headsOf(store).warmNext(from, filters);
   return read() === 'ok' ? millisOf(msg.timeHi, msg.timeLo) : undefined;
 }

@@ -48,6 +48,7 @@ export function bareStream(account: string, name: string, anyConfig: object): St
     upstreams: [],
     replicas: amountOf(config.num_replicas),
     isDamaged: false,
+    offload: undefined,
     refused: undefined,
     discarded: undefined,
     copiers: [],

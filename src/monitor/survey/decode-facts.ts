@@ -86,6 +86,15 @@ export const decodeStream = record<StreamFacts>({
   isDamaged: flag,
   refused: optional(record({ count: amount, firstMs: amount, lastMs: amount, error: text })),
   discarded: streak,
+  offload: optional(
+    record({
+      localBytes: amount,
+      offloadedBytes: amount,
+      waitingBytes: amount,
+      error: text,
+      missing: text,
+    }),
+  ),
   copiers: list(
     record({ account: text, stream: text, startSequence: amount, aheadMs: amount, missed: streak }),
   ),

@@ -84,6 +84,16 @@ export interface StreamFacts extends AssetFacts {
   discarded: Streak | undefined;
   /** Only those that do not get all of its messages. */
   copiers: CopierFacts[];
+  /** Only of an offloaded stream. The texts are empty while all is well. */
+  offload:
+    | {
+        localBytes: number;
+        offloadedBytes: number;
+        waitingBytes: number;
+        error: string;
+        missing: string;
+      }
+    | undefined;
 }
 
 export interface ConsumerFacts extends AssetFacts {

@@ -40,7 +40,14 @@ export function streamFacts(stream: Stream): StreamFacts {
   facts.refused = refused && { ...refused };
   facts.discarded = discardedOf(stream, state.lastSequence);
   facts.copiers = copiersOf(stream);
+  facts.offload = offloadOf(stream);
   return facts;
+}
+
+function offloadOf({ offload }: Stream): StreamFacts['offload'] {
+  if (offload === undefined) return undefined;
+  const { localBytes, offloadedBytes, waitingBytes, error = '', missing = '' } = offload.status();
+  return { localBytes, offloadedBytes, waitingBytes, error, missing };
 }
 
 /** With consumers, to discard what none of their filters matches is the purpose of an interest stream. */

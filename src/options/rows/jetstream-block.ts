@@ -9,7 +9,7 @@ import { readStorageSize } from '../read/storage-size.ts';
 import type { JetStreamOptions, Options } from '../types.ts';
 import { declaredRows } from './declared-rows.ts';
 import { plainDuration } from './listen-rows.ts';
-import { offloadRow } from './offload-block.ts';
+import { checkOffloadKey, offloadRow } from './offload-block.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
 
@@ -541,6 +541,7 @@ export function readJetStream(context: ParseContext, node: ConfNode, options: Op
     const before = context.errors.length;
     readEntries(context, value, jetstreamRows, options);
     moveMismatches(context, before, node);
+    checkOffloadKey(node, options);
   } else {
     const type = goTypeName(value);
     const wanted = 'Expected map, bool or string to define JetStream';

@@ -8,18 +8,51 @@ import {
 } from '../../s3/s3-settings.ts';
 import { emptyTls } from '../default-options.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
+import { readDuration, readStrings } from '../read/readers.ts';
 import { tlsFilesProblem } from '../read/tls-files.ts';
-import type { Options } from '../types.ts';
+import type { OffloadOptions, Options } from '../types.ts';
 import { asChildren, type OptionRow, readBlock } from './option-row.ts';
 import { boolRow, type Facts, factsOf, stringRow } from './row-makers.ts';
 
-type Row = OptionRow<S3Settings>;
-type TextField = Exclude<keyof S3Settings, 'pathStyle' | 'insecure'>;
+type Row = OptionRow<OffloadOptions>;
+type TextField = Exclude<keyof S3Settings, 'pathStyle' | 'insecure'> | 'key';
 
 function textRow(key: string, field: TextField, facts: Facts): Row {
   return stringRow([key], facts, (settings, value) => {
     settings[field] = value;
   });
+}
+
+function listRow(key: string, field: 'oldKeys' | 'accounts', facts: Facts): Row {
+  return {
+    keys: [key],
+    shape: 'strings',
+    ...factsOf(facts),
+    read(context, node, settings) {
+      settings[field] = readStrings(context, node, key) ?? [];
+    },
+  };
+}
+
+const hourMs = 3_600_000;
+
+function timeRow(
+  key: string,
+  field: keyof OffloadOptions & `${string}Ms`,
+  hoursMax: number,
+  facts: Facts,
+): Row {
+  return {
+    keys: [key],
+    shape: 'duration',
+    ...factsOf(facts),
+    read(context, node, settings) {
+      const ms = Number(readDuration(context, key, node)) / 1e6;
+      if (ms < 1 || ms > hoursMax * hourMs)
+        throw new ConfigError(node, `offload: ${key} must be between "1ms" and "${hoursMax}h"`);
+      settings[field] = ms;
+    },
+  };
 }
 
 const offloadRows: Row[] = [
@@ -57,6 +90,29 @@ const offloadRows: Row[] = [
   textRow('ca_file', 'caFile', {
     doc: 'CA certificates (PEM) for verifying the service. The default is the CAs of the system.',
   }),
+  textRow('key', 'key', {
+    doc: 'Encrypts new objects. Required if the store is encrypted.',
+    secret: true,
+  }),
+  listRow('old_keys', 'oldKeys', {
+    doc: 'Former values of `key`, for the objects that they have encrypted.',
+    secret: true,
+  }),
+  listRow('accounts', 'accounts', {
+    doc: 'The accounts whose streams may be offloaded. Without it, all may.',
+  }),
+  timeRow('upload_after', 'uploadAfterMs', 168, {
+    doc: 'Messages that do not fill an object are uploaded after this time.',
+    byDefault: '1h',
+  }),
+  timeRow('sweep_interval', 'sweepIntervalMs', 168, {
+    doc: 'Time between two searches for objects without messages.',
+    byDefault: '1h',
+  }),
+  timeRow('delete_after', 'deleteAfterMs', 87_600, {
+    doc: 'The objects of a deleted stream are deleted after this time.',
+    byDefault: '24h',
+  }),
 ];
 
 function caFileError({ io }: ParseContext, { caFile }: S3Settings): SettingError | undefined {
@@ -72,7 +128,14 @@ function placeOf(block: ConfNode, option: string): ConfNode {
 }
 
 function readOffload(context: ParseContext, node: ConfNode, { jetstream }: Options): void {
-  const settings = emptyS3Settings();
+  const settings: OffloadOptions = Object.assign(emptyS3Settings(), {
+    key: '',
+    oldKeys: [],
+    accounts: undefined,
+    uploadAfterMs: hourMs,
+    sweepIntervalMs: hourMs,
+    deleteAfterMs: 24 * hourMs,
+  });
   const errorsBefore = context.errors.length;
   readBlock(context, node, offloadRows, settings, 'Expected a map to define offload, got ');
   // An option that could not be read would also be reported as missing.
@@ -83,12 +146,21 @@ function readOffload(context: ParseContext, node: ConfNode, { jetstream }: Optio
   jetstream.offload = settings;
 }
 
+/** Call it when the whole `jetstream` block is read. */
+export function checkOffloadKey(block: ConfNode, { jetstream }: Options): void {
+  if (jetstream.key === '' || jetstream.offload?.key !== '') return;
+  throw new ConfigError(
+    placeOf(block, 'offload'),
+    'offload: key is required, because the store is encrypted: add a key for the objects in the bucket',
+  );
+}
+
 export const offloadRow: OptionRow<Options> = {
   keys: ['offload'],
   shape: 'block',
   children: asChildren(offloadRows),
   ...factsOf({
-    doc: 'The S3 bucket for [offloading](OFFLOAD.md), which is a preview: no messages move to it yet. A change needs a restart. Only tnatsd has this option.',
+    doc: 'The S3 bucket for [offloading](OFFLOAD.md), which is a preview. A change needs a restart. Only tnatsd has this option.',
     shownBy: 'test/offload/check.test.ts: the check writes, reads, lists and deletes an object',
   }),
   read: readOffload,

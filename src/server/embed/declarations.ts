@@ -8,6 +8,10 @@ export interface StreamMetadata {
   'tnatsd.read_consistency'?: 'strong' | 'default';
   /** `synced`: the stream waits for syncs although its servers have `durability: replicated`. */
   'tnatsd.durability'?: 'synced' | 'default';
+  /** `s3`: old messages move to the bucket of the `offload` block. `none` brings them back. */
+  'tnatsd.offload'?: 's3' | 'none';
+  /** So much of the newest messages stays on disk; by default `1GB`. */
+  'tnatsd.offload.local_bytes'?: string;
   [name: string]: string | undefined;
 }
 

@@ -166,7 +166,7 @@ export interface WebSocketConfig {
   headers?: Record<string, string>;
 }
 
-/** The S3 bucket for old messages. This is a preview: no messages move to it yet. */
+/** The S3 bucket for old messages. This is a preview. */
 export interface OffloadConfig {
   /** The URL of the service, without the bucket. */
   endpoint: string;
@@ -183,6 +183,16 @@ export interface OffloadConfig {
   insecure?: boolean;
   /** CA certificates (PEM) for verifying the service; by default those of the system. */
   caFile?: string;
+  /** Encrypts new objects. It is required if the store is encrypted. */
+  key?: string;
+  /** Former values of `key`. */
+  oldKeys?: readonly string[];
+  /** The accounts whose streams may be offloaded; by default all. */
+  accounts?: readonly string[];
+  /** Durations, by default `1h`, `1h` and `24h`. */
+  uploadAfter?: string;
+  sweepInterval?: string;
+  deleteAfter?: string;
 }
 
 /** Streams and consumers; `true` for all defaults. */

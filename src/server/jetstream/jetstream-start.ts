@@ -146,8 +146,6 @@ export function logJetStreamBanner(
   }
   logger.notice(`  API Level:       ${apiLevel}`);
   logger.notice('-------------------------------------------');
-  if (jetstream.offload !== undefined)
-    logger.notice('Offload is a preview: this version moves no messages to the bucket yet');
 }
 
 /** Is everything on disk before it is acknowledged? */

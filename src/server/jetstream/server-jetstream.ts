@@ -18,6 +18,7 @@ import { ApiDispatch } from '../../jetstream/api/dispatch.ts';
 import { SystemApi } from '../../jetstream/api/system-api.ts';
 import { ClusterClock } from '../../jetstream/context/cluster-clock.ts';
 import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
+import { refuseOffloadedInCluster } from '../../jetstream/context/stored-streams.ts';
 import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
@@ -52,6 +53,7 @@ import {
 } from './jetstream-start.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
 import { JetStreamStorageWatch } from './jetstream-storage-watch.ts';
+import { openOffload } from './late-offload.ts';
 import { whyLeafNodeRunsAlone } from './lone-leaf-node.ts';
 import { refuseOldLayouts } from './old-layouts.ts';
 import { ServerDeclarations } from './server-declarations.ts';
@@ -147,6 +149,7 @@ export class ServerJetStream {
     const diskWatch = new DiskWatch(lock.disk, clock);
     const { disk } = diskWatch;
     const isClustered = await this.isClustered(disk, storeDir);
+    if (isClustered) await refuseOffloadedInCluster(disk, storeDir);
     const committer = await openCommitter({
       disk,
       clock,
@@ -180,6 +183,10 @@ export class ServerJetStream {
     });
     if (clusterClock !== undefined) await this.openCluster(jetstream, clusterClock);
     else serveAlone(jetstream);
+    await openOffload(jetstream, platform, server.network).catch(async (error: unknown) => {
+      await jetstream.close();
+      throw error;
+    });
     this.watch = new JetStreamStorageWatch(jetstream, diskWatch);
     jetstream.dynamicStore = dynamicStore;
     this.jetstream = jetstream;
@@ -195,6 +202,7 @@ export class ServerJetStream {
     }
     jetstream.dynamicStore = false;
     clusterOf(jetstream)?.start();
+    jetstream.offload?.start();
     if (!dynamicStore) return;
     const ofUsed = () => Math.floor(jetstream.usedStore / 4) * 3;
     jetstream.maxStore += ofUsed();

@@ -2,6 +2,7 @@
 import type { Account } from '../../account/account.ts';
 import type { UnservedStream } from '../../jetstream/local/jetstream.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { streamFolders } from '../../store/format/meta-files.ts';
 
 /** So many are told at most. */
 const unservedMax = 1000;
@@ -15,7 +16,11 @@ export async function findUnserved(
   const found: UnservedStream[] = [];
   for (const name of await namesIn(disk, storeDir)) {
     if (name.startsWith('.') || served.has(name)) continue;
-    const streams = await namesIn(disk, `${storeDir}/${name}/streams`);
+    const streams = (
+      await Promise.all(
+        streamFolders.map((folder) => namesIn(disk, `${storeDir}/${name}/${folder}`)),
+      )
+    ).flat();
     if (streams.length === 0) continue;
     if (accountOf(name) === undefined) found.push({ account: name, stream: undefined });
     else for (const stream of streams) found.push({ account: name, stream });

@@ -18,7 +18,13 @@ import {
 import { settleUpdate } from '../file/interrupted-update.ts';
 import type { StoreEncryption } from '../file/store-parts.ts';
 import { keyContexts } from '../format/cipher.ts';
-import { decodeMeta, metaHashNames, storeNames, temporarySuffix } from '../format/meta-files.ts';
+import {
+  decodeMeta,
+  metaHashNames,
+  storeNames,
+  streamFolders,
+  temporarySuffix,
+} from '../format/meta-files.ts';
 import { openDefinitionKey, refuseHalfConverted } from '../keys/definition-key.ts';
 
 /** Streams that are looked at at a time. */
@@ -48,8 +54,10 @@ export async function findAccounts(disk: Disk, storeDirectory: string): Promise<
   const accounts: string[] = [];
   for (const name of await namesIn(disk, storeDirectory)) {
     if (name.startsWith('.')) continue;
-    const streams = `${storeDirectory}/${name}/${storeNames.streams}`;
-    if ((await disk.stat(streams))?.isDirectory === true) accounts.push(name);
+    const found = await Promise.all(
+      streamFolders.map((folder) => disk.stat(`${storeDirectory}/${name}/${folder}`)),
+    );
+    if (found.some((stat) => stat?.isDirectory === true)) accounts.push(name);
   }
   return accounts;
 }
@@ -57,9 +65,10 @@ export async function findAccounts(disk: Disk, storeDirectory: string): Promise<
 export async function findStreams(
   parts: FindParts,
   accountDirectory: string,
+  folder: string = storeNames.streams,
 ): Promise<FoundStore[]> {
   const { disk } = parts;
-  const around = `${accountDirectory}/${storeNames.streams}`;
+  const around = `${accountDirectory}/${folder}`;
   const names = await directoriesIn(disk, around);
   const found = await mapConcurrently(names, parallel, async (name) => {
     const directory = `${around}/${name}`;

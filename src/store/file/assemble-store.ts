@@ -10,6 +10,7 @@ import { Indexer } from './block-index/indexer.ts';
 import { Indexes } from './block-index/indexes.ts';
 import { BlockLife, type KeyFile, nextBlock } from './block-life.ts';
 import { BlockMessages } from './block-messages.ts';
+import { BlockReads } from './block-reads.ts';
 import { BlockRemovals } from './block-removals.ts';
 import { blockBytesFor } from './block-size.ts';
 import { Compaction } from './compaction.ts';
@@ -19,6 +20,7 @@ import { FrontCut } from './front-cut.ts';
 import { GoneKeeper } from './gone-keeper.ts';
 import { KeptBlocks } from './kept-block.ts';
 import { Loader } from './loader.ts';
+import { LocalBlocks } from './local-blocks.ts';
 import { LostSubjects } from './lost-subjects.ts';
 import { Maintenance } from './maintenance.ts';
 import { MarkerOffers } from './marker-offers.ts';
@@ -36,9 +38,16 @@ import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { Tail } from './tail.ts';
 import { UnfinishedNote } from './unfinished-note.ts';
+import { WholeReads } from './whole-reads.ts';
 
 /** Whoever needs parts picks them from this type. */
 export type StoreAssembly = Readonly<ReturnType<typeof assembleStore>>;
+
+/** The parts that store/offload/ works with. */
+export type OffloadParts = Pick<
+  StoreAssembly,
+  'core' | 'loader' | 'heads' | 'whole' | 'local' | 'maintenance' | 'indexer'
+>;
 
 /** `core` has been recovered. Parts that need each other get a function, which is not called before all of them exist. */
 export function assembleStore(core: StoreCore, keys: StoreKeys) {
@@ -56,6 +65,8 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
   const indexer: Indexer = new Indexer(core, indexFiles, loader);
   const searches = new Searches(core, reader, loader);
   const queries = new Queries(core, reader, loader, searches);
+  const heads = new BlockReads({ core, reader, loader, searches, queries });
+  const whole = new WholeReads(heads);
   const pages = new SubjectPages(core.subjects.index, reader.questions, () => clock.monotonicMs());
 
   // ---- writing ----
@@ -101,6 +112,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     },
   });
   const life = new BlockLife({ core, tail, staging, remover });
+  const local = new LocalBlocks(core, loader, remover);
   const compaction = new Compaction(core, loader, remover, life, indexer);
   const maintenance = new Maintenance(core, keys, loader, compaction, {
     tail: () => tail.block,
@@ -160,6 +172,6 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
   const writing = { core, loader, keyFiles, tail, staging, markers, applier, gone, unfinished };
   const parts = { ...writing, indexer, life, maintenance, expiry, changes };
   const commits: StoreCommits = new StoreCommits(parts);
-  const reading = { reader, searches, queries, pages };
+  const reading = { reader, heads, whole, local, queries, pages };
   return { ...parts, ...reading, commits, remover, remains, retry, lostSubjects, damage };
 }

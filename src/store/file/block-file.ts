@@ -1,12 +1,47 @@
-/** Decodes a compressed block (format/block-compression.ts) in steps, and keeps the readable pieces of a damaged one. */
+/** Encodes and decodes the whole file of a block (format/block-compression.ts) in steps. The readable pieces of a damaged one are kept. */
 
 import { S2Error } from '../../codec/s2-block.ts';
 import { decodeS2Chunk, splitS2Stream } from '../../codec/s2-stream.ts';
-import type { Turns } from '../../platform/work-turns.ts';
-import { checksumBytes, readCompressedHead } from '../format/block-compression.ts';
+import { inTurns, type Turns } from '../../platform/work-turns.ts';
+import {
+  checksumBytes,
+  compressBlockInSteps,
+  readCompressedHead,
+} from '../format/block-compression.ts';
+import { findPieces, type Pieces } from '../format/compressed-pieces.ts';
+import type { BlockCipher } from './block-cipher.ts';
 
 /** The largest uncompressed size of a block. */
 const plainBytesMax = 256 << 20;
+const encryptStep = 256 << 10;
+
+export interface EncodedBlock {
+  readonly file: Buffer;
+  readonly compressed: boolean;
+  readonly pieces: Pieces | undefined;
+}
+
+/** With `s2`, the block is compressed only if that makes it smaller. An offloaded block always is. */
+export async function encodeBlockFile(
+  chunks: readonly Buffer[],
+  form: 'none' | 's2' | 'offloaded',
+  cipher: BlockCipher | undefined,
+  turns: Turns,
+): Promise<EncodedBlock> {
+  const plain = Buffer.concat(chunks);
+  let file: Buffer = plain;
+  if (form !== 'none') {
+    const packed = await inTurns(turns, compressBlockInSteps(plain, form === 'offloaded'));
+    if (packed.length < plain.length || form === 'offloaded') file = packed;
+  }
+  const compressed = file !== plain;
+  const pieces = compressed ? findPieces(file) : undefined;
+  for (let at = 0; cipher !== undefined && at < file.length; at += encryptStep) {
+    cipher.apply(file.subarray(at, at + encryptStep), at);
+    await turns.next();
+  }
+  return { file, compressed, pieces };
+}
 
 /**
  * Returns the plain bytes, and in `complete` whether none is missing. A damaged piece is replaced by zeros, which

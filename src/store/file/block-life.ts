@@ -139,6 +139,7 @@ export function nextBlock(
   keyFiles: KeyFile[],
 ): Block {
   const block = core.newBlock(core.highestBlock + 1, lastSequence);
+  block.isOffloaded = false;
   const made = keys.newBlock(block.number);
   if (made !== undefined) {
     block.cipher = made.key.blockCipher();

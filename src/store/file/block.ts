@@ -50,6 +50,8 @@ export class Block {
   appliedSize = 0;
   /** The size of the file if it is compressed, and so differs from `size`. */
   fileSize = -1;
+  /** Its file may have stubs. Undefined: nobody has looked yet. */
+  isOffloaded: boolean | undefined = undefined;
   /** The pieces of a compressed block, if they are known. They are forgotten with the table of segments. */
   pieces: Pieces | undefined = undefined;
   /** Tombstones in it that name messages of older blocks, staged ones included; -1: unknown. */
@@ -105,6 +107,13 @@ export class Block {
 
   get removed(): boolean {
     return this.state === 'removed';
+  }
+
+  /** Nothing is on its way into its file, so that file can be replaced. */
+  get isAtRest(): boolean {
+    return (
+      this.closed && !this.removed && this.pendingOverwrites === 0 && this.appliedSize === this.size
+    );
   }
 
   close(): void {

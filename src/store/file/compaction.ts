@@ -13,28 +13,39 @@
 
 import { invariant } from '../../base/invariant.ts';
 import { encodeS2Block } from '../../codec/s2-block.ts';
-import { compressBlockInSteps, isCompressedBlock } from '../format/block-compression.ts';
-import { findPieces, type Pieces } from '../format/compressed-pieces.ts';
+import { isCompressedBlock } from '../format/block-compression.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
+import { type EncodedBlock, encodeBlockFile } from './block-file.ts';
 import type { Indexer } from './block-index/indexer.ts';
 import type { BlockLife } from './block-life.ts';
 import type { Loader } from './loader.ts';
-import { kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
+import { isStubAt, kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
 import type { Remover } from './remover.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 import { filePermissions } from './store-parts.ts';
 
 const sampleBytes = 64 << 10;
-const encryptStep = 256 << 10;
 
-interface Rewritten {
+/** The new content of a block, in segments. */
+export interface BlockRecords {
   readonly chunks: Buffer[];
   /** Where each segment begins, and a sequence that all earlier messages are below. */
   readonly starts: number[];
   readonly floors: number[];
   size: number;
+  isOffloaded: boolean;
+}
+
+/** Turns messages into stubs, or stubs into messages (offload/conversions.ts). */
+export interface Conversion {
+  convert(chunks: readonly Buffer[]): BlockRecords | Promise<BlockRecords>;
+  /** It is asked until the moment in which the file is replaced. */
+  isWanted(): boolean;
+}
+
+interface Rewritten extends BlockRecords {
   lastSequence: number;
   lastHi: number;
   lastLo: number;
@@ -61,12 +72,6 @@ interface Attempts {
 const noAttempts: Readonly<Attempts> = {};
 
 type Life = Pick<BlockLife, 'keepPosition' | 'onEmptied'>;
-
-interface EncodedBlock {
-  readonly file: Buffer;
-  readonly compressed: boolean;
-  readonly pieces: Pieces | undefined;
-}
 
 export class Compaction {
   private readonly core: StoreCore;
@@ -102,10 +107,8 @@ export class Compaction {
   }
 
   private wants(block: Block): boolean {
-    if (!block.closed || block.removed) return false;
-    if (block.pendingOverwrites > 0) return false;
     const { error, isCompressionTried, buries = [] } = this.attemptsOf(block);
-    if (block.appliedSize !== block.size || error !== undefined) return false;
+    if (!block.isAtRest || error !== undefined) return false;
     if (block.mustCompact) return true;
     if (block.readers > 0) return false;
     if (block.msgs === 0) {
@@ -150,13 +153,23 @@ export class Compaction {
     await this.loader.completeTable(block);
     // It may be compressed already.
     if (!this.wants(block)) return true;
+    return this.rewriteOrUndo(block);
+  }
+
+  /** False: the block changed meanwhile. Rejects with the error of the disk or of the conversion. */
+  async convert(block: Block, conversion: Conversion): Promise<boolean> {
+    await this.loader.completeTable(block);
+    return block.isAtRest && this.rewriteOrUndo(block, conversion);
+  }
+
+  private async rewriteOrUndo(block: Block, conversion?: Conversion): Promise<boolean> {
     if (this.endsWithDeadLast(block)) await this.life.keepPosition();
     const must = block.mustCompact;
     // Bytes that are erased from now on wait for the next round.
     block.mustCompact = false;
     let isDone = false;
     try {
-      isDone = await this.rewrite(block);
+      isDone = await this.rewrite(block, conversion);
       return isDone;
     } finally {
       if (!isDone) {
@@ -183,14 +196,19 @@ export class Compaction {
     this.note(block, { isCompressionTried });
   }
 
-  private async rewrite(block: Block): Promise<boolean> {
+  private async rewrite(block: Block, conversion?: Conversion): Promise<boolean> {
     const { generation, overwrites, msgs } = block;
     const same = () =>
-      !block.removed && block.generation === generation && block.overwrites === overwrites;
-    const made = await this.copy(block);
+      !block.removed &&
+      block.generation === generation &&
+      block.overwrites === overwrites &&
+      conversion?.isWanted() !== false;
+    const made = await this.copy(block, conversion !== undefined);
     if (made === undefined || !same()) return false;
     if (msgs === 0 && made.tombstones === 0 && made.dead.size === 0) return this.retire(block);
-    const bytes = await this.encode(block, made);
+    if (conversion !== undefined) Object.assign(made, await conversion.convert(made.chunks));
+    const form = made.isOffloaded ? 'offloaded' : this.core.config.compression;
+    const bytes = await encodeBlockFile(made.chunks, form, block.cipher, this.core.turns);
     if (!same()) return false;
     let indexed: Promise<void> | undefined;
     const isReplaced = await this.replace(block, bytes.file, same, () => {
@@ -218,12 +236,14 @@ export class Compaction {
 
   // ---- copying ----
 
-  private async copy(block: Block): Promise<Rewritten | undefined> {
+  /** `isUrgent`: the disk fills up unless this keeps up with the publishers, so it takes several segments in a turn. */
+  private async copy(block: Block, isUrgent: boolean): Promise<Rewritten | undefined> {
     const made: Rewritten = {
       chunks: [],
       starts: [],
       floors: [],
       size: 0,
+      isOffloaded: false,
       lastSequence: 0,
       lastHi: 0,
       lastLo: 0,
@@ -233,10 +253,11 @@ export class Compaction {
       dead: new Set(),
     };
     for (let i = 0; i < block.starts.length; i++) {
+      if (isUrgent && block.segments[i] === undefined) await this.loader.loadRun(block, i);
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
       if (segment === undefined || block.removed) return undefined;
       this.copySegment(block, segment, made);
-      await this.core.turns.next();
+      if (!isUrgent || (i + 1) % storeSizes.decodedAhead === 0) await this.core.turns.next();
     }
     return made;
   }
@@ -274,6 +295,7 @@ export class Compaction {
       if (sequence <= made.lastSequence || !(isLive || this.core.snapshots.keeps(sequence)))
         return false;
       if (!isLive) made.dead.add(sequence);
+      made.isOffloaded ||= isStubAt(view, at);
     } else if (sequence !== this.core.lastSequence) return false;
     this.noteLast(made, sequence, view, at);
     return true;
@@ -299,33 +321,6 @@ export class Compaction {
   }
 
   // ---- the file ----
-
-  private async encode(block: Block, made: Rewritten): Promise<EncodedBlock> {
-    const plain = Buffer.concat(made.chunks);
-    let file: Buffer = plain;
-    if (this.core.config.compression === 's2') {
-      const packed = await this.compress(plain);
-      if (packed.length < plain.length) file = packed;
-    }
-    const compressed = file !== plain;
-    const pieces = compressed ? findPieces(file) : undefined;
-    if (block.cipher !== undefined) {
-      for (let at = 0; at < file.length; at += encryptStep) {
-        block.cipher.apply(file.subarray(at, Math.min(file.length, at + encryptStep)), at);
-        await this.core.turns.next();
-      }
-    }
-    return { file, compressed, pieces };
-  }
-
-  private async compress(plain: Buffer): Promise<Buffer> {
-    const steps = compressBlockInSteps(plain);
-    for (;;) {
-      const step = steps.next();
-      if (step.done === true) return step.value;
-      await this.core.turns.next();
-    }
-  }
 
   private async replace(
     block: Block,
@@ -382,6 +377,8 @@ export class Compaction {
     block.tableLast = made.lastSequence;
     block.fileSize = compressed ? file.length : -1;
     block.pieces = pieces;
+    block.isOffloaded = made.isOffloaded;
+    this.core.rewrites++;
     block.tombstones = made.tombstones;
     this.core.changes++;
     if (block.msgs === 0 || made.lastSequence >= block.lastSequence) return;

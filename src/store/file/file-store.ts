@@ -17,6 +17,7 @@ import type {
   ConfigChange,
   DueSchedule,
   MatchCount,
+  MessageReads,
   NewMsg,
   PurgeRequest,
   ReadResult,
@@ -29,14 +30,14 @@ import type {
   StreamStore,
 } from '../stream-store.ts';
 import type { SubjectPage } from '../subject-pages.ts';
-import type { StoreAssembly } from './assemble-store.ts';
+import type { OffloadParts, StoreAssembly } from './assemble-store.ts';
 import { closeStore, destroyStore } from './close-store.ts';
-import type { Reader } from './reader.ts';
 import { recordBytesMax, recordSize } from './record.ts';
 import { readMissingTtls } from './recovery.ts';
 import type { BlockEnd } from './restore-messages.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
+import type { WholeReads } from './whole-reads.ts';
 
 export { BlockCache } from './block-cache.ts';
 export { openFileStore } from './open-store.ts';
@@ -48,14 +49,14 @@ export class FileStreamStore implements StreamStore {
   private readonly parts: StoreAssembly;
   /** These parts are used for every message. */
   private readonly core: StoreCore;
-  private readonly reader: Reader;
+  private readonly whole: WholeReads;
   private readonly staging: Staging;
   private readonly changes: StreamChanges;
 
   constructor(parts: StoreAssembly) {
     this.parts = parts;
     this.core = parts.core;
-    this.reader = parts.reader;
+    this.whole = parts.whole;
     this.staging = parts.staging;
     this.changes = parts.changes;
   }
@@ -176,36 +177,42 @@ export class FileStreamStore implements StreamStore {
   }
 
   read(sequence: number, into: StoredMsg): ReadResult {
-    return this.reader.read(sequence, into);
+    return this.whole.read(sequence, into);
   }
 
   readNext(from: number, filters: readonly string[], into: StoredMsg): ReadResult {
-    return this.reader.readNext(from, filters, into);
+    return this.whole.readNext(from, filters, into);
   }
 
   readLast(filter: string, into: StoredMsg): ReadResult {
-    return this.reader.readLast(filter, into);
+    return this.whole.readLast(filter, into);
   }
 
-  async warm(sequence: number): Promise<void> {
-    const block = this.core.blockOf(sequence);
-    if (block !== undefined) await this.parts.loader.loadSingle(block, sequence);
+  warm(sequence: number): Promise<void> {
+    return this.whole.warm(sequence);
   }
 
   warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
-    return this.parts.searches.warmNext(from, this.reader.filterSets.of(filters), isWanted);
+    return this.whole.warmNext(from, filters, isWanted);
   }
 
   warmLast(filter: string, isWanted?: () => boolean): Promise<void> {
-    return this.parts.searches.warmLast(filter, isWanted);
+    return this.whole.warmLast(filter, isWanted);
   }
 
   snapshot(filters: readonly string[], through: number): StoreSnapshot {
-    return this.core.snapshots.take(this, filters, this.reader.filterSets.of(filters), through);
+    const { heads, reader } = this.parts;
+    return this.whole.over(
+      this.core.snapshots.take(heads, filters, reader.filterSets.of(filters), through),
+    );
+  }
+
+  get heads(): MessageReads {
+    return this.parts.heads;
   }
 
   subjects(filter: string, page: SubjectPage): Promise<number> {
-    return this.parts.pages.read(this.reader.filterSets.ofOne(filter), page);
+    return this.parts.pages.read(this.parts.reader.filterSets.ofOne(filter), page);
   }
 
   countOf(subject: string): number {
@@ -293,6 +300,10 @@ export class FileStreamStore implements StreamStore {
   /** Rejects when what is staged cannot be written; it is closed all the same. */
   close(): Promise<void> {
     return closeStore(this.parts, this);
+  }
+
+  get offloadParts(): OffloadParts {
+    return this.parts;
   }
 
   /** For restore-messages.ts. */

@@ -138,7 +138,7 @@ class IndexReader {
   /** Whether a file is smaller than its messages, which means that it was truncated or compacted since. */
   private async hasShortBlock(): Promise<boolean> {
     for (const block of this.core.blocks) {
-      const isShort = block.msgs > 0 && block.size < block.bytes;
+      const isShort = block.msgs > 0 && block.fileSize < 0 && block.size < block.bytes;
       if (isShort && !(await this.loader.looksCompressed(block))) return true;
     }
     return false;

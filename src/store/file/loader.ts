@@ -8,7 +8,7 @@
  */
 
 import { checkRecord, type HighwayKey } from '../../codec/highway-hash.ts';
-import { isCompressedBlock } from '../format/block-compression.ts';
+import { isCompressedBlock, isOffloadedBlock } from '../format/block-compression.ts';
 import { decodePieces, findPieces, piecesFor } from '../format/compressed-pieces.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
@@ -64,6 +64,21 @@ export class Loader {
   async loadSingle(block: Block, sequence: number): Promise<void> {
     if (block.tableEnd === 0 && block.hasIndex) await this.host.loadTable?.(block);
     if (!(await this.core.cache.singles.read(block, sequence))) await this.load(block, sequence);
+  }
+
+  /** Loads the segments from this one on with one wait for the disk, for a caller that has to keep up with publishers. */
+  async loadRun(block: Block, index: number): Promise<void> {
+    if (block.fileSize >= 0 || block.removed || !block.tableComplete) return;
+    const run = Array.from({ length: this.segmentsAhead }, (_, i) => index + i);
+    await this.alone(block, async () => {
+      // The caller's own load of each segment reports an error.
+      await Promise.allSettled(run.map((one) => this.loadSegment(block, one)));
+    });
+  }
+
+  private get segmentsAhead(): number {
+    const room = Math.max(1, Math.floor(this.core.cache.bytesMax / storeSizes.segmentBytes / 16));
+    return Math.min(storeSizes.decodedAhead, room);
   }
 
   /** Finds where all segments of a block begin, for those who read all of it. The table does not change afterwards. */
@@ -214,8 +229,7 @@ export class Loader {
   private async loadFromPieces(block: Block, index: number): Promise<boolean> {
     const { pieces, starts, floors, segments } = block;
     if (pieces === undefined) return false;
-    const room = Math.max(1, Math.floor(this.core.cache.bytesMax / storeSizes.segmentBytes / 16));
-    const ahead = segments[index - 1] === undefined ? 1 : Math.min(storeSizes.decodedAhead, room);
+    const ahead = segments[index - 1] === undefined ? 1 : this.segmentsAhead;
     const last = Math.min(index + ahead, starts.length) - 1;
     const range = piecesFor(pieces, starts[index]!, block.segmentEnd(last));
     const position = pieces.positions[range.first]!;
@@ -243,6 +257,7 @@ export class Loader {
     const { plain, complete } = await decodeBlockFile(file, this.core.turns);
     if (block.swapping !== undefined || block.generation !== generation) return;
     block.fileSize = length;
+    block.isOffloaded = isOffloadedBlock(file);
     block.size = plain.length;
     block.appliedSize = plain.length;
     this.cutIntoSegments(block, plain);
@@ -331,7 +346,7 @@ export function findRecord(bytes: Buffer, key: HighwayKey): number {
   for (let at = 0; at + emptyRecordBytes <= end; at++) {
     // A sequence is below 2^53 and has at most one marking bit. This rules out most positions.
     const high = view.getUint32(at + 8, true);
-    if ((high & 0x3fff_ffff) >= 0x20_0000 || view.getUint8(at + 2) > 32) continue;
+    if ((high & 0x1fff_ffff) >= 0x20_0000 || view.getUint8(at + 2) > 32) continue;
     if (!plausibleAt(view, at, end)) continue;
     if (checkRecord(key, bytes, at, sizeAt(view, at))) return at;
   }

@@ -10,7 +10,7 @@ import type { Timer } from '../../platform/clock.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { FormerIndexes } from './block-index/former-indexes.ts';
-import type { Compaction } from './compaction.ts';
+import type { Compaction, Conversion } from './compaction.ts';
 import type { Loader } from './loader.ts';
 import { changesBetweenSaves, gainsFromSavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
@@ -77,10 +77,11 @@ export class Maintenance {
     });
   }
 
-  private start(): void {
+  /** The round waits for `first`. */
+  private start(first: Promise<unknown> = Promise.resolve()): void {
     if (this.stopped) return;
     // The caller may be applying a batch.
-    this.running ??= Promise.resolve()
+    this.running ??= first
       .then(() => this.run())
       .catch(() => {})
       .finally(() => {
@@ -132,6 +133,15 @@ export class Maintenance {
       }
     }
     if (isDue()) throw new Error(`${block.file.path} is being changed`);
+  }
+
+  /** As `Compaction.convert`, when no other work is running. */
+  async convert(block: Block, conversion: Conversion): Promise<boolean> {
+    while (this.running !== undefined) await this.running;
+    if (this.stopped || block === this.host.tail()) return false;
+    const converted = this.compaction.convert(block, conversion);
+    this.start(converted.catch(() => {}));
+    return converted;
   }
 
   private async run(): Promise<void> {

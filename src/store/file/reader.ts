@@ -21,7 +21,7 @@ import type { Indexes } from './block-index/indexes.ts';
 import type { IndexRows } from './block-index/rows.ts';
 import { isMiss, type Miss, type Search } from './miss.ts';
 import type { ReadPlan } from './read-plans.ts';
-import { fillMsg, sizeAt, subjectOf } from './record.ts';
+import { fillMsg, messageSizeAt, subjectOf } from './record.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 
@@ -113,7 +113,7 @@ export class Reader implements LastMatchesHost {
 
   size(): number {
     const { segment, at } = this;
-    return segment === undefined ? this.rows!.sizes[at]! : sizeAt(segment.view, at);
+    return segment === undefined ? this.rows!.sizes[at]! : messageSizeAt(segment.view, at);
   }
 
   // ---- forward ----

@@ -34,8 +34,10 @@ import {
   floorScopeOf,
   floorScopes,
   headerOf,
+  isStubAt,
   isZeroTime,
   kindAt,
+  messageSizeAt,
   recordKinds,
   sequenceAt,
   sizeAt,
@@ -315,7 +317,7 @@ export class Rebuild {
     const { view } = segment;
     segment.eachRecord((at) => {
       if (kindAt(view, at) !== recordKinds.tombstone) return;
-      const sequence = servedSequence(view, at);
+      const sequence = servedSequence(block, view, at);
       this.tombstones.add(sequence);
       block.tombstones++;
       const hi = timeHiAt(view, at);
@@ -359,7 +361,7 @@ export class Rebuild {
     segment.eachRecord((at) => {
       const kind = kindAt(view, at);
       if (kind === recordKinds.tombstone) return;
-      const sequence = servedSequence(view, at);
+      const sequence = servedSequence(block, view, at);
       // Sequences only grow. A record that breaks the order is an old erased one, or invalid.
       if (sequence <= block.lastSequence || sequence >= this.ceiling) return;
       const size = sizeAt(view, at);
@@ -369,7 +371,7 @@ export class Rebuild {
       }
       const live = !this.isRemoved(sequence) && !this.isBelowFloor(segment, at, sequence);
       if (live && kind === recordKinds.message) {
-        this.addMessage(block, segment, at, sequence, size);
+        this.addMessage(block, segment, at, sequence, messageSizeAt(view, at));
       } else this.addGone(block, segment, at, sequence);
     });
   }
@@ -508,8 +510,9 @@ export class Rebuild {
 }
 
 /** Throws for a sequence that is not a safe integer, so that such a stream is refused rather than corrupted. */
-function servedSequence(view: DataView, at: number): number {
+function servedSequence(block: Block, view: DataView, at: number): number {
   const sequence = sequenceAt(view, at);
-  if (sequence > Number.MAX_SAFE_INTEGER) throw new Error('sequences above 2^53 are not supported');
+  if (sequence > Number.MAX_SAFE_INTEGER || (isStubAt(view, at) && block.isOffloaded !== true))
+    throw new Error('sequences above 2^53 are not supported');
   return sequence;
 }

@@ -4,7 +4,7 @@
  * message into the block's buffer, no allocation.
  *
  * Bit 31 of the length says that there is a header. Bit 63 of the sequence marks an erased or skipped
- * one, bit 62 a tombstone, whose sequence names the message that is gone.
+ * one, bit 62 a tombstone, whose sequence names the message that is gone. Bit 61 marks a stub, which only tnatsd has (stub.ts).
  */
 import { type HighwayKey, hash64, recordBytesMin, sealRecord } from '../../codec/highway-hash.ts';
 
@@ -12,11 +12,14 @@ export const emptyRecordBytes = recordBytesMin;
 /** As in nats-server, a record that claims to be longer is invalid. */
 export const recordBytesMax = 32 << 20;
 const subjectAt = 22;
-const checksumBytes = 8;
+export const checksumBytes = 8;
+/** What a stub has in place of the payload. */
+export const stubPayloadBytes = 8;
 const headerBit = 0x8000_0000;
 const two32 = 4_294_967_296;
 
 /** High halves of the marked sequences. */
+export const stubBit = 0x2000_0000;
 const tombstoneBit = 0x4000_0000;
 const erasedBit = 0x8000_0000;
 
@@ -155,6 +158,17 @@ export function sizeAt(view: DataView, at: number): number {
   return view.getUint32(at, true) & 0x7fff_ffff;
 }
 
+export function isStubAt(view: DataView, at: number): boolean {
+  return (view.getUint32(at + 8, true) & stubBit) !== 0;
+}
+
+/** The size that counts for limits. For a stub, it is the length that its whole record had. */
+export function messageSizeAt(view: DataView, at: number): number {
+  const size = sizeAt(view, at);
+  if (!isStubAt(view, at)) return size;
+  return Math.max(size, view.getUint32(at + size - checksumBytes - stubPayloadBytes, true));
+}
+
 export function kindAt(view: DataView, at: number): 0 | 1 | 2 {
   const hi = view.getUint32(at + 8, true);
   if (hi >= erasedBit) return recordKinds.skipped;
@@ -163,7 +177,7 @@ export function kindAt(view: DataView, at: number): 0 | 1 | 2 {
 
 /** The record's sequence, without the marking bits. */
 export function sequenceAt(view: DataView, at: number): number {
-  return (view.getUint32(at + 8, true) & 0x3fff_ffff) * two32 + view.getUint32(at + 4, true);
+  return (view.getUint32(at + 8, true) & 0x1fff_ffff) * two32 + view.getUint32(at + 4, true);
 }
 
 export function timeHiAt(view: DataView, at: number): number {
@@ -209,12 +223,14 @@ export function fillMsg(
     headerEnd: number;
     payloadStart: number;
     payloadEnd: number;
+    isStub: boolean;
   },
 ): void {
   const { view } = memory;
   const word = view.getUint32(at, true);
   into.buffer = memory.buffer;
   into.sequence = sequenceAt(view, at);
+  into.isStub = isStubAt(view, at);
   into.timeHi = view.getUint32(at + 16, true);
   into.timeLo = view.getUint32(at + 12, true);
   into.subjectStart = at + subjectAt;

@@ -15,7 +15,15 @@ import type { SubjectIndex } from '../format/subject-index.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { CacheEntry } from './block-cache.ts';
-import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, subjectOffset } from './record.ts';
+import {
+  kindAt,
+  messageSizeAt,
+  plausibleAt,
+  recordKinds,
+  sequenceAt,
+  sizeAt,
+  subjectOffset,
+} from './record.ts';
 
 /** Bytes of a segment that are no good record. */
 export interface BadRange {
@@ -145,7 +153,7 @@ export class Segment implements CacheEntry {
   }
 
   sizeOf(index: number): number {
-    return sizeAt(this.view, this.offsets[index] as number);
+    return messageSizeAt(this.view, this.offsets[index] as number);
   }
 
   /** The entry of a message's subject. */

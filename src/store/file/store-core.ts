@@ -54,6 +54,8 @@ export class StoreCore {
   highestAtStart = 0;
   /** Grows with every change that index.db would show. */
   changes = 0;
+  /** How often the file of a block was replaced. */
+  rewrites = 0;
   /** Searches for readers end when the store begins to close; changes go on until it is closed. */
   isClosing = false;
   closed = false;
@@ -199,6 +201,15 @@ export class StoreCore {
       if (block.msgs > 0) return undefined;
     }
     return undefined;
+  }
+
+  /** The first live sequence from the given one on; 0 when there is none. */
+  nextLive(from: number): number {
+    for (let i = this.blockFrom(from); i < this.blocks.length; i++) {
+      const sequence = this.blocks[i]!.nextLive(from);
+      if (sequence > 0) return sequence;
+    }
+    return 0;
   }
 
   /** Index of the first block whose number is not below the given one. */

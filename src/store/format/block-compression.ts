@@ -9,6 +9,9 @@ import { encodeS2Chunk, s2StreamIdentifier } from '../../codec/s2-stream.ts';
 import { ByteWriter } from './byte-writer.ts';
 
 const magic = Buffer.from('cmp\x01', 'latin1');
+/** A block with stubs names an algorithm that no other program knows, so that none takes its records for messages. */
+const offloadedMagic = Buffer.from('cmpS', 'latin1');
+export const magicBytes = magic.length;
 /** The last bytes of a block, which stay uncompressed. */
 export const checksumBytes = 8;
 /** nats-server puts 1 MiB into a chunk and accepts any; less keeps the steps short. */
@@ -16,15 +19,22 @@ const stepBytes = 128 * 1024;
 
 /** A plain block whose first record is 24,145,251 bytes long begins alike. */
 export function isCompressedBlock(bytes: Uint8Array): boolean {
-  return magic.every((byte, i) => bytes[i] === byte);
+  return magic.every((byte, i) => bytes[i] === byte) || isOffloadedBlock(bytes);
+}
+
+export function isOffloadedBlock(bytes: Uint8Array): boolean {
+  return offloadedMagic.every((byte, i) => bytes[i] === byte);
 }
 
 /** Yields after every 128 KiB; `plain` must not change meanwhile. */
-export function* compressBlockInSteps(plain: Buffer): Generator<undefined, Buffer> {
+export function* compressBlockInSteps(
+  plain: Buffer,
+  isOffloaded = false,
+): Generator<undefined, Buffer> {
   const end = plain.length - checksumBytes;
   if (end < 0) throw new RangeError('a block without a record');
   const head = new ByteWriter(16);
-  head.bytes(magic);
+  head.bytes(isOffloaded ? offloadedMagic : magic);
   head.uvarint(plain.length);
   const parts: Uint8Array[] = [head.finish()];
   if (end > 0) parts.push(s2StreamIdentifier);

@@ -12,6 +12,8 @@ import { StoreFormatError } from './format-error.ts';
 export const storeNames = {
   root: 'jetstream',
   streams: 'streams',
+  /** Beside `streams`, where no other server looks: the streams that may have stubs. */
+  offloaded: 'offloaded.tnatsd',
   consumers: 'obs',
   messages: 'msgs',
   /** The blocks of a replica while it is being repaired. */
@@ -94,3 +96,6 @@ export function decodeMeta(
   }
   return key === undefined ? meta : key.open(meta);
 }
+
+/** The folders of an account that have streams. */
+export const streamFolders: readonly string[] = [storeNames.streams, storeNames.offloaded];

@@ -1,7 +1,7 @@
 /** The folders of a store that have a meta.key when it is encrypted, found by their place alone: no definition is read. */
 import type { Disk } from '../../platform/disk.ts';
 import { keyContexts } from '../format/cipher.ts';
-import { metaHashNames, storeNames } from '../format/meta-files.ts';
+import { metaHashNames, storeNames, streamFolders } from '../format/meta-files.ts';
 import type { KeyScope } from './keyring.ts';
 
 export interface KeyedFolder extends KeyScope {
@@ -30,7 +30,7 @@ export async function findKeyedFolders(disk: Disk, storeDirectory: string): Prom
   const search = async (account: string, depth: number): Promise<void> => {
     for (const name of await listFolder(disk, `${storeDirectory}/${account}`).catch(notOurs)) {
       const around = `${storeDirectory}/${account}/${name}`;
-      if (name === storeNames.streams || name === storeNames.groups) {
+      if (streamFolders.includes(name) || name === storeNames.groups) {
         for (const one of await listFolder(disk, around)) {
           const folder = streamFolder(account, one, `${around}/${one}`);
           const isGroup = name === storeNames.groups;

@@ -315,6 +315,7 @@ const offsets = {
   headerEnd: 0,
   payloadStart: 0,
   payloadEnd: 0,
+  isStub: false,
 };
 
 function payloadAt(buffer: Buffer, view: DataView, at: number): Buffer {

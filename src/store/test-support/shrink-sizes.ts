@@ -75,6 +75,13 @@ const smallOfSecondGenerator = {
   listShare: [0.5, 4],
   matchLists: [1, 2],
   unusedListMs: [1, 500],
+  objectBytes: [500, 4000],
+  objectSegmentBytes: [1, 300, 1500],
+  objectCacheBytes: [20_000, 60_000],
+  segmentsAhead: [1, 6],
+  segmentsPerRequest: [1, 3],
+  offloadPieceBytes: [2000, 20_000],
+  offloadDelayMs: [1, 10],
 };
 
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */

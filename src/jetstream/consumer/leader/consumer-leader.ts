@@ -220,7 +220,10 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
       }
       if (left === 0) return true;
     }
-    if (found === 'cold') return false;
+    if (found === 'cold') {
+      if (this.finder.hasFailed) this.pull?.onUnreadable();
+      return false;
+    }
     if (this.replay !== null && this.hasCaughtUp(this.replay)) this.replay = null;
     this.pull?.onIdle(found !== 'full', consumer.isPaused || found === 'full');
     return false;

@@ -171,6 +171,11 @@ export class MessageFinder {
     return 'cold';
   }
 
+  /** The last read has failed, and is not repeated yet. */
+  get hasFailed(): boolean {
+    return this.retryAtMs !== 0;
+  }
+
   /** Many things wake a consumer, the end of its hold among them. None of them may repeat a failed read at once. */
   private awaitsRetry(): boolean {
     const restMs = Math.ceil(this.retryAtMs - this.consumer.steadyMs);

@@ -299,11 +299,16 @@ export class PullTarget {
     if (isDue || (atEnd && this.waiting.impatient > 0)) this.sweep(atEnd);
   }
 
+  /** The next message cannot be read now. Requests that do not wait time out, because "no messages" would not be true. */
+  onUnreadable(): void {
+    if (this.waiting.impatient > 0) this.sweep(false, true);
+  }
+
   /**
    * Ends requests whose time is over, whose receiver is gone and, at the end of the stream (`atEnd`), that do
    * not wait; sends heartbeats. Returns how many messages those that stay still want.
    */
-  sweep(atEnd: boolean): number {
+  sweep(atEnd: boolean, isUnreadable = false): number {
     const { waiting, consumer } = this;
     const nowMs = consumer.steadyMs;
     this.sweptMs = nowMs;
@@ -312,7 +317,7 @@ export class PullTarget {
     let before: WaitingRequest | null = null;
     for (let request = waiting.head; request !== null; ) {
       const { next } = request;
-      if (this.ends(request, atEnd && !this.leader.isPacing, nowMs))
+      if (this.ends(request, atEnd && !this.leader.isPacing, isUnreadable, nowMs))
         waiting.remove(before, request);
       else {
         wanted += request.left;
@@ -328,17 +333,26 @@ export class PullTarget {
     return wanted;
   }
 
-  private ends(request: WaitingRequest, atEnd: boolean, nowMs: number): boolean {
+  private ends(
+    request: WaitingRequest,
+    atEnd: boolean,
+    isUnreadable: boolean,
+    nowMs: number,
+  ): boolean {
     if (request.expiresMs > 0 && nowMs > request.expiresMs) {
       this.sendPendingStatus(request, 408, 'Request Timeout');
       this.lastActivityMs = Math.max(this.lastActivityMs, request.expiresMs);
       return true;
     }
-    if (atEnd && request.noWait && (request.expiresMs === 0 || request.delivered > 0)) {
+    if (
+      (atEnd || isUnreadable) &&
+      request.noWait &&
+      (request.expiresMs === 0 || request.delivered > 0)
+    ) {
       // So nats-server ends a request whose messages wait for a quorum.
       const isHeld =
         request.delivered > 0 && this.leader.log.outlet !== this.consumer.account.delivery;
-      if (isHeld) this.sendPendingStatus(request, 408, 'Request Timeout');
+      if (isHeld || isUnreadable) this.sendPendingStatus(request, 408, 'Request Timeout');
       else this.status(request.reply, 404, 'No Messages');
       this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
       return true;

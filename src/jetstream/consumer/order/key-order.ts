@@ -14,6 +14,7 @@ import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { sleep } from '../../../platform/waits.ts';
 import { DueHeap } from '../../../store/memory/due-heap.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
+import { headsOf } from '../../../store/stream-store.ts';
 import { matchesSubject } from '../../../subject/match.ts';
 import type { KeySource } from '../../config/feature-keys.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
@@ -262,7 +263,7 @@ export class KeyOrder implements OrderGate, PendingReader {
     const { store } = this.consumer.stream;
     const msg = new StoredMsg();
     return this.lines.longest(count).map(({ first, behind }) => {
-      const isRead = source !== undefined && store.read(first, msg) === 'ok';
+      const isRead = source !== undefined && headsOf(store).read(first, msg) === 'ok';
       return { first, behind, key: isRead ? utf8FromLatin1(keyOf(msg, source)) : undefined };
     });
   }

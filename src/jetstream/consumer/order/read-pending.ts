@@ -3,6 +3,7 @@
 import { sleep } from '../../../platform/waits.ts';
 import { turnsOfAccount } from '../../../platform/work-turns.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
+import { headsOf } from '../../../store/stream-store.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import { livePending } from '../state/recovered-state.ts';
@@ -31,8 +32,9 @@ export async function readPending(consumer: ConsumerView, reader: PendingReader)
   for (let at = 0; at < sequences.length && !reader.isClosed; ) {
     const sequence = sequences[at]!;
     const { state, stream } = consumer;
-    const read = state.pending.find(sequence) < 0 ? 'finished' : stream.store.read(sequence, msg);
-    if (read === 'cold') await stream.store.warm(sequence).catch(pause);
+    const read =
+      state.pending.find(sequence) < 0 ? 'finished' : headsOf(stream.store).read(sequence, msg);
+    if (read === 'cold') await headsOf(stream.store).warm(sequence).catch(pause);
     else if (read === 'none' && isAheadOfReplica(stream, sequence)) await pause();
     else {
       if (read === 'ok') reader.onPending(msg);

@@ -6,6 +6,7 @@ import { setNanosFromBigInt } from '../../../base/nanos.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
+import { headsOf } from '../../../store/stream-store.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { ConsumerSettings } from '../../config/consumer-settings.ts';
 
@@ -70,10 +71,10 @@ async function lastOf(store: StreamStore, filters: readonly string[]): Promise<n
   let last = 0;
   for (const filter of filters) {
     for (;;) {
-      const read = store.readLast(filter, msg);
+      const read = headsOf(store).readLast(filter, msg);
       if (read === 'ok') last = Math.max(last, msg.sequence);
       if (read !== 'cold') break;
-      await store.warmLast(filter);
+      await headsOf(store).warmLast(filter);
     }
   }
   return last;
@@ -104,9 +105,9 @@ export async function firstMatch(
 ): Promise<number> {
   const msg = new StoredMsg();
   for (;;) {
-    const read = store.readNext(from, filters, msg);
+    const read = headsOf(store).readNext(from, filters, msg);
     if (read === 'ok') return msg.sequence;
     if (read !== 'cold') return 0;
-    await store.warmNext(from, filters);
+    await headsOf(store).warmNext(from, filters);
   }
 }

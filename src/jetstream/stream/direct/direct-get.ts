@@ -19,6 +19,7 @@ import { nanosWithin, secondsOf } from '../../../base/nanos.ts';
 import { rfc3339Of } from '../../../base/rfc3339.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
+import { OffloadedReadError } from '../../../store/stream-store.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
@@ -53,6 +54,7 @@ export const directStatus = {
   /** The "no responders" status, because the stream no longer exists. */
   gone: status('503'),
   noMajority: status('503 No Majority'),
+  offloaded: status('503 Offloaded Message Unavailable'),
 };
 
 function status(text: string): Buffer {
@@ -148,14 +150,15 @@ export class DirectGet implements StreamPart {
   }
 
   private read(request: DirectGetRequest, reply: string): void {
-    if (isAboutMany(request)) this.runDetached(() => new DirectBatch(this, request, reply).run());
+    if (isAboutMany(request))
+      this.runDetached(reply, () => new DirectBatch(this, request, reply).run());
     else this.respondCaughtUp(request, reply);
   }
 
   private respondCaughtUp(request: DirectGetRequest, reply: string): void {
     if (this.waiting >= waitingMax || !this.isStaged(request)) this.respondOnce(request, reply);
     else {
-      this.runDetached(async () => {
+      this.runDetached(reply, async () => {
         await settledSoon(this.stream);
         this.respondOnce(request, reply);
       });
@@ -186,7 +189,7 @@ export class DirectGet implements StreamPart {
     if (result === 'ok') this.respondWith(reply, msg, request.noHeaders);
     else if (result !== 'cold') this.respond(reply, directStatus.notFound);
     else {
-      this.runDetached(async () => {
+      this.runDetached(reply, async () => {
         const isWanted = this.stream.account.client.watchInterest(reply);
         if (nextBySubject !== '') await store.warmNext(seq, filters, isWanted);
         else if (seq > 0) await store.warm(seq);
@@ -196,12 +199,13 @@ export class DirectGet implements StreamPart {
     }
   }
 
-  private runDetached(work: () => Promise<void>): void {
+  private runDetached(reply: string, work: () => Promise<void>): void {
     if (this.waiting >= waitingMax) return;
     this.waiting++;
     work()
       .catch((error: Error) => {
         if (this.stream.closed) return;
+        if (error instanceof OffloadedReadError) return this.respond(reply, directStatus.offloaded);
         this.stream.host.logger.error(
           `JetStream direct get on '${this.stream.name}' failed: ${error.message}`,
         );

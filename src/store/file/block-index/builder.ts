@@ -10,6 +10,7 @@ import {
   floorScopes,
   isZeroTime,
   kindAt,
+  messageSizeAt,
   recordKinds,
   sequenceAt,
   sizeAt,
@@ -110,7 +111,7 @@ export class IndexBuilder {
     const subjectEnd = at + subjectOffset + subjectSizeAt(view, at);
     rows.uvarint(sequence - facts.lastMessage);
     rows.uvarint(position - this.rowEnd);
-    rows.uvarint(size);
+    rows.uvarint(messageSizeAt(view, at));
     rows.uvarint(this.subjects.numberOf(bytes, at + subjectOffset, subjectEnd));
     this.rowEnd = position + size;
     facts.lastMessage = sequence;
@@ -209,7 +210,7 @@ function encodeRun(
     const subject = at + subjectOffset;
     to[length++] = 1;
     to[length++] = 0;
-    length = putUvarint(to, length, sizeAt(view, at));
+    length = putUvarint(to, length, messageSizeAt(view, at));
     length = putUvarint(
       to,
       length,

@@ -9,7 +9,7 @@ const overheadBytes = 1000;
 
 export class IndexRows {
   readonly count: number;
-  /** Where each record begins in the plain bytes of the block. */
+  /** Where each record begins in the plain bytes of the block. Stubs count with their whole size, so they are not read by position. */
   readonly positions: Uint32Array;
   readonly sizes: Uint32Array;
   /** The number of each row's subject. Subject `n` is `texts[textStarts[n], textStarts[n + 1])`. */

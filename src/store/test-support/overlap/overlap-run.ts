@@ -12,6 +12,7 @@ import type { StreamStore } from '../../stream-store.ts';
 import { plainConfig } from '../plain-config.ts';
 import { withSmallSizes } from '../shrink-sizes.ts';
 import { History, never } from './history.ts';
+import { OffloadRig } from './offload-rig.ts';
 import { Reads, rareSubjects, subjects } from './reads.ts';
 import { Rig } from './rigs.ts';
 import { Visible } from './visible.ts';
@@ -54,9 +55,21 @@ export function playOverlaps(storage: 'file' | 'memory', seed: number): Promise<
   return withSmallSizes(random, () => new OverlapRun(storage, random).play());
 }
 
+/** The same with stubs, against the same model. Resolves with the number of blocks that were converted. */
+export function playOffloadedOverlaps(seed: number): Promise<number> {
+  const random = new SimRandom(seed);
+  return withSmallSizes(random, async () => {
+    const run = new OverlapRun('file', random);
+    const offload = new OffloadRig(run.rig.platform, random.fork('offload'));
+    run.rig.offload = offload;
+    await run.play();
+    return offload.conversions;
+  });
+}
+
 class OverlapRun {
   private readonly random: SimRandom;
-  private readonly rig: Rig;
+  readonly rig: Rig;
   private readonly history: History;
   /** Each seed leaves out some kinds of operations, so that the others meet more often. */
   private readonly lots: Operation[];
@@ -87,6 +100,11 @@ class OverlapRun {
     try {
       await this.open();
       for (let round = 0; round < rounds; round++) await this.playRound();
+      if (this.rig.offload !== undefined) {
+        await this.rig.offload.finish();
+        await this.crash();
+        await this.getAll();
+      }
       await this.until(this.rig.close());
     } catch (error) {
       const changes = this.history.changes
@@ -106,7 +124,10 @@ class OverlapRun {
       : 'rest';
     this.story.push(`a round that ends at a ${end}`);
     this.allowed = { reads: rig.reads, turns: this.turns };
+    // Offloading works in the background and repeats what fails, so there the budget only finds operations that never end.
+    if (rig.offload !== undefined) this.allowed = { reads: never, turns: this.turns + 200_000 };
     if (this.history.model.msgs.length < 60 && random.chance(0.7)) await this.fill();
+    if (rig.offload !== undefined) await rig.offload.beforeRound();
     if (random.chance(0.5)) rig.coolDown();
     if (end === 'step') this.killAfter.turns = this.turns + random.below(150);
     if (end === 'confirmation') this.killAfter.confirmations = 1 + random.below(6);
@@ -246,8 +267,11 @@ class OverlapRun {
       subjects.map((subject) => store.countOf(subject)),
       subjects.map((subject) => model.msgs.filter((msg) => msg.subject === subject).length),
     );
-    if (!this.random.chance(0.3)) return;
-    for (const { sequence } of model.msgs) await this.until(this.reads.get(sequence));
+    if (this.random.chance(0.3)) await this.getAll();
+  }
+
+  private async getAll(): Promise<void> {
+    for (const { sequence } of this.history.model.msgs) await this.until(this.reads.get(sequence));
   }
 
   private storedSequences(): number[] {

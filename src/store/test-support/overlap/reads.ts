@@ -4,6 +4,7 @@ import { setNanosFromBigInt } from '../../../base/nanos.ts';
 import type { SimRandom } from '../../../platform/sim/sim-random.ts';
 import { StoredMsg } from '../../stored-msg.ts';
 import type { ReadResult, StreamStore } from '../../stream-store.ts';
+import { OffloadedReadError } from '../../stream-store.ts';
 import type { ModelMsg } from '../stream-store-model.ts';
 import type { Visible } from './visible.ts';
 
@@ -70,7 +71,15 @@ export class Reads {
   ): Promise<void> {
     const into = new StoredMsg();
     let result = read(into);
-    for (; result === 'cold'; result = read(into)) await warm();
+    for (let failures = 0; result === 'cold'; result = read(into)) {
+      try {
+        await warm();
+      } catch (error) {
+        // Like a consumer, it waits for a bucket that fails.
+        if (!(error instanceof OffloadedReadError) || ++failures > 10_000) throw error;
+        await this.pause();
+      }
+    }
     const msg = expected();
     assert.equal(result === 'ok' ? into.sequence : result, msg?.sequence ?? 'none', what);
     if (msg === undefined) return;

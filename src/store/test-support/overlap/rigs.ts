@@ -13,6 +13,7 @@ import { openMemoryStore } from '../../memory/memory-store.ts';
 import { messageOverhead } from '../../memory/message-log.ts';
 import type { ConfigChange, StoreConfig, StoreListener, StreamStore } from '../../stream-store.ts';
 import type { SizeOf } from '../stream-store-model.ts';
+import type { OffloadRig } from './offload-rig.ts';
 
 const directory = '/js';
 const path = 'A/streams/S';
@@ -25,6 +26,7 @@ export class Rig {
   readonly sizeOf: SizeOf;
   /** Reads of blocks so far. */
   reads = 0;
+  offload: OffloadRig | undefined;
   /** The configuration with which the store was opened last. */
   config: StoreConfig;
   private readonly configs: StoreConfig[];
@@ -83,6 +85,7 @@ export class Rig {
     this.store = await (this.storage === 'file'
       ? openFileStore(fileParts, this.config, listener)
       : openMemoryStore(parts, this.config, listener));
+    if (this.store instanceof FileStreamStore) this.offload?.attach(this.store.offloadParts);
     return this.store;
   }
 
@@ -148,10 +151,12 @@ export class Rig {
 
   kill(): void {
     this.store = undefined;
+    void this.offload?.stop();
     this.process.kill();
   }
 
   async close(): Promise<void> {
+    if (this.offload !== undefined) await this.offload.stop();
     await this.store?.close();
     await this.committer.close();
     this.kill();

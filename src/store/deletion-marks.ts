@@ -1,0 +1,82 @@
+/**
+ * Remembers the offloaded streams that were deleted or have come back to the disk, until their objects are deleted too
+ * (offload/deletions.ts). A mark is written before the change, so it does not prove that the change took place.
+ */
+import { countOf, textOf } from '../base/foreign-json.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Disk } from '../platform/disk.ts';
+import { namesIn, removeIfThere } from '../platform/files/read-if-there.ts';
+import { makeDirectory } from '../platform/files/replace-file.ts';
+import { isOutOfSpace } from './commit/write-all.ts';
+import { directoryPermissions } from './file/store-parts.ts';
+import { SmallFile } from './small-file.ts';
+
+export interface DeletionMark {
+  readonly id: string;
+  readonly account: string;
+  readonly stream: string;
+  readonly atMs: number;
+}
+
+export const isOffloadId = (text: string): boolean => /^[\da-f]{32}$/.test(text);
+
+const fileOf = (id: string): SmallFile<DeletionMark | undefined> =>
+  new SmallFile<DeletionMark | undefined>({
+    name: id,
+    ifMissing: undefined,
+    ifDamaged: undefined,
+    decode: (json) =>
+      json.id === id
+        ? {
+            id,
+            account: textOf(json.account),
+            stream: textOf(json.stream),
+            atMs: countOf(json.atMs),
+          }
+        : undefined,
+  });
+
+interface MarksHost {
+  readonly disk: Disk;
+  readonly clock: Clock;
+}
+
+export class DeletionMarks {
+  onAdded: () => void = () => {};
+  private readonly host: MarksHost;
+  private readonly directory: string;
+
+  constructor(host: MarksHost, storeDir: string) {
+    this.host = host;
+    this.directory = `${storeDir}/.tnatsd.offload`;
+  }
+
+  /** Writes a mark, and runs the change. On a full disk the change comes first, because it may be what makes room. */
+  async around(of: Omit<DeletionMark, 'atMs'>, change: () => Promise<void>): Promise<void> {
+    const { disk, clock } = this.host;
+    const write = async (): Promise<boolean> => {
+      await makeDirectory(disk, this.directory, directoryPermissions);
+      await fileOf(of.id).replace(disk, this.directory, { ...of, atMs: Math.ceil(clock.nowMs()) });
+      return true;
+    };
+    const isWritten = await write().catch((error: unknown) =>
+      isOutOfSpace(error) ? false : Promise.reject(error),
+    );
+    await change();
+    if (!isWritten) await write();
+    this.onAdded();
+  }
+
+  /** Reads each mark when its turn has come. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<DeletionMark> {
+    const { disk } = this.host;
+    for (const id of (await namesIn(disk, this.directory)).filter(isOffloadId)) {
+      const mark = await fileOf(id).read(disk, this.directory);
+      if (mark !== undefined) yield mark;
+    }
+  }
+
+  remove(id: string): Promise<void> {
+    return removeIfThere(this.host.disk, `${this.directory}/${id}`);
+  }
+}

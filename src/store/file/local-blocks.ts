@@ -1,0 +1,55 @@
+/** Which blocks of a stream are offloaded, and how much of the stream is on disk. This needs no bucket. */
+import { isOffloadedBlock, magicBytes } from '../format/block-compression.ts';
+import type { Block } from './block.ts';
+import type { Loader } from './loader.ts';
+import type { Remover } from './remover.ts';
+import type { StoreCore } from './store-core.ts';
+
+export class LocalBlocks {
+  private readonly core: StoreCore;
+  private readonly loader: Loader;
+  private readonly remover: Pick<Remover, 'isDrained'>;
+  /** The size of all files but the last, and the state of the blocks for which it was added up. */
+  private known = { bytes: 0, count: 0, highest: 0, rewrites: 0 };
+
+  constructor(core: StoreCore, loader: Loader, remover: Pick<Remover, 'isDrained'>) {
+    this.core = core;
+    this.loader = loader;
+    this.remover = remover;
+  }
+
+  /** Hot. The size of the blocks' files, but no more than the stream would count without offloading. */
+  get localBytes(): number {
+    const { blocks, highestBlock: highest, rewrites } = this.core;
+    const { known } = this;
+    if (known.count !== blocks.length || known.highest !== highest || known.rewrites !== rewrites) {
+      const bytes = blocks.slice(0, -1).reduce((sum, block) => sum + block.fileBytes, 0);
+      this.known = { bytes, count: blocks.length, highest, rewrites };
+    }
+    return Math.min(this.core.bytes, this.known.bytes + (blocks.at(-1)?.appliedSize ?? 0));
+  }
+
+  /** The size of the messages in offloaded blocks. It is complete after `classify`. */
+  get offloadedBytes(): number {
+    return this.core.blocks.reduce((sum, block) => sum + (block.isOffloaded ? block.bytes : 0), 0);
+  }
+
+  /** No file has a stub, not even of a removed message, and a crash cannot bring such a file back. */
+  get isWhole(): boolean {
+    const isWhole = (block: Block): boolean =>
+      block.isOffloaded === false && block.swapping === undefined && !block.unsettled;
+    return this.remover.isDrained && this.core.blocks.every(isWhole);
+  }
+
+  /** Sets `isOffloaded` of the blocks of an earlier run. Rejects with the error of the disk. */
+  async classify(): Promise<void> {
+    for (const block of this.core.blocks.filter((one) => one.isOffloaded === undefined)) {
+      if (block.removed || this.core.isClosing) continue;
+      const hasShortRecords = block.fileSize >= 0 && block.size < block.bytes;
+      const isOffloaded =
+        hasShortRecords ||
+        isOffloadedBlock(await this.loader.read(block, 0, Math.min(magicBytes, block.appliedSize)));
+      block.isOffloaded ??= isOffloaded;
+    }
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * A stub stands for a message whose payload is in a bucket (store/offload/). It is an ordinary record with the message's sequence,
+ * time, subject and header, so limits, purges, searches and recovery treat it like the message. In place of the payload it has the
+ * length of the whole record, and the CRC-32C of that record from its subject to the end of its payload.
+ */
+import { crc32c } from '../../codec/crc32c.ts';
+import type { StoredMsg } from '../stored-msg.ts';
+import {
+  checksumBytes,
+  type RecordMemory,
+  sizeAt,
+  stubBit,
+  stubPayloadBytes,
+  subjectOffset,
+  timeHiAt,
+  timeLoAt,
+} from './record.ts';
+
+/** What identifies the message of a stub. */
+export interface Stub {
+  readonly sequence: number;
+  readonly timeHi: number;
+  readonly timeLo: number;
+  readonly size: number;
+  readonly crc: number;
+}
+
+export function stubOf({ buffer, payloadEnd, sequence, timeHi, timeLo }: StoredMsg): Stub {
+  const at = payloadEnd - stubPayloadBytes;
+  return {
+    sequence,
+    timeHi,
+    timeLo,
+    size: buffer.readUInt32LE(at),
+    crc: buffer.readUInt32LE(at + 4),
+  };
+}
+
+/** Whether the whole record at `at`, which has the stub's sequence, is its message. */
+export function isMessageOf(stub: Stub, { buffer, view }: RecordMemory, at: number): boolean {
+  return (
+    sizeAt(view, at) === stub.size &&
+    timeHiAt(view, at) === stub.timeHi &&
+    timeLoAt(view, at) === stub.timeLo &&
+    crc32c(buffer.subarray(at + subjectOffset, at + stub.size - checksumBytes)) === stub.crc
+  );
+}
+
+/** Where the record of a message from a file store begins. */
+export const recordStart = (msg: StoredMsg): number => msg.subjectStart - subjectOffset;
+
+export const recordLength = (msg: StoredMsg): number =>
+  msg.payloadEnd + checksumBytes - recordStart(msg);
+
+export const stubLength = (msg: StoredMsg): number =>
+  recordLength(msg) - msg.payloadSize + stubPayloadBytes;
+
+/** Writes the stub of a whole message, without the record's checksum. */
+export function encodeStub(msg: StoredMsg, { buffer, view }: RecordMemory, at: number): void {
+  const end = at + msg.buffer.copy(buffer, at, recordStart(msg), msg.payloadStart);
+  view.setUint32(at, view.getUint32(at, true) - msg.payloadSize + stubPayloadBytes, true);
+  view.setUint32(at + 8, view.getUint32(at + 8, true) | stubBit, true);
+  view.setUint32(end, recordLength(msg), true);
+  view.setUint32(end + 4, crc32c(msg.buffer.subarray(msg.subjectStart, msg.payloadEnd)), true);
+}

@@ -1,0 +1,13 @@
+import { BucketError } from '../../s3/bucket-error.ts';
+
+/** An object is not what it should be. The message continues a sentence that begins with its name. */
+export class BadObjectError extends Error {}
+
+/** Says what is wrong with the object. Undefined: the error tells nothing about the object, as in an outage. */
+export function describeFault(key: string, error: unknown): string | undefined {
+  if (error instanceof BadObjectError) return `the object ${key} ${error.message}`;
+  if (!(error instanceof BucketError)) return undefined;
+  if (error.kind === 'missing') return `the object ${key} is missing`;
+  const isShort = error.status === 416 || (error.kind === 'invalid' && !error.isTransient);
+  return isShort ? `the object ${key} is truncated` : undefined;
+}

@@ -1,0 +1,38 @@
+import type { Range } from '../file/damage.ts';
+import { checksumBytes } from '../file/record.ts';
+import { recordLength, recordStart } from '../file/stub.ts';
+import { StoredMsg } from '../stored-msg.ts';
+import { ChunkWriter } from './chunk-writer.ts';
+import type { OffloadContext } from './offload-context.ts';
+import { PieceMeter } from './piece-meter.ts';
+import { RecordRun } from './record-run.ts';
+
+/** Copies the whole messages that a range of the stream has, in runs of at least `runBytes`. Rejects if one cannot be read. */
+export async function copyMessages(
+  { store, signal }: OffloadContext,
+  { first, last }: Range,
+  runBytes: number,
+  onRun: (run: RecordRun) => void,
+): Promise<void> {
+  const { core, whole, loader } = store;
+  const writer = new ChunkWriter(runBytes, (chunk) => onRun(new RecordRun(chunk)));
+  const meter = new PieceMeter();
+  const msg = new StoredMsg();
+  for (let next = core.nextLive(first); next > 0 && next <= last; next = core.nextLive(next)) {
+    const result = whole.read(next, msg);
+    if (result === 'cold') {
+      signal.throwIfAborted();
+      const block = core.blockOf(next)!;
+      await loader.loadRun(block, block.segmentOf(next));
+      await whole.warm(next);
+      continue;
+    }
+    if (result !== 'ok') throw new Error(`message ${next} is damaged on disk`);
+    const length = recordLength(msg);
+    const at = writer.copy(msg.buffer, recordStart(msg), length);
+    writer.view.setFloat64(at + length - checksumBytes, 0);
+    next++;
+    if (meter.add(length)) await core.turns.next();
+  }
+  writer.flush();
+}

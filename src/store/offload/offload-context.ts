@@ -1,0 +1,64 @@
+/** What the parts of one stream's offloading share. */
+import type { FewAtATime } from '../../base/few-at-a-time.ts';
+import type { Clock, Random, Timers } from '../../platform/clock.ts';
+import type { Bucket } from '../../s3/bucket.ts';
+import type { OffloadParts } from '../file/assemble-store.ts';
+import type { ObjectCache } from './object-cache.ts';
+import type { ObjectList } from './object-list.ts';
+import type { Trails } from './trails.ts';
+
+export interface OffloadRules {
+  /** Encrypts new objects, unless it is empty. */
+  readonly key: string;
+  readonly oldKeys: readonly string[];
+  readonly uploadAfterMs: number;
+  readonly sweepIntervalMs: number;
+}
+
+export interface OffloadHost {
+  readonly bucket: Bucket;
+  readonly rules: OffloadRules;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** A reader has waited this long for the bucket. */
+  onRead(ms: number): void;
+}
+
+/** Each kind of work has its own limit for the whole server, so a read never waits behind an upload. */
+export interface SharedLimits {
+  readonly cache: ObjectCache;
+  readonly trails: Trails;
+  readonly reads: FewAtATime;
+  readonly uploads: FewAtATime;
+  readonly conversions: FewAtATime;
+  readonly listings: FewAtATime;
+}
+
+/** The stream, as its offloading sees it. */
+export interface OffloadOwner {
+  /** The folder of its objects. */
+  readonly id: string;
+  /** Where its messages move to. With `nowhere`, they stay where they are. */
+  readonly direction: 'bucket' | 'disk' | 'nowhere';
+  /** So many bytes of the newest messages stay whole. */
+  readonly keptBytes: number;
+  /** It may have lost messages of which the bucket has the last copy. */
+  readonly isDamaged: boolean;
+  /** The description that ends each object. */
+  describe(): Buffer;
+  /** Whether the server's limit allows so many more bytes on disk. */
+  hasCapacity(bytes: number): boolean;
+  onConverted(): void;
+  warn(text: string): void;
+}
+
+export interface OffloadContext {
+  readonly host: OffloadHost;
+  readonly shared: SharedLimits;
+  readonly owner: OffloadOwner;
+  readonly store: OffloadParts;
+  readonly objects: ObjectList;
+  /** It is aborted when the offloading stops. */
+  readonly signal: AbortSignal;
+}

@@ -1,0 +1,162 @@
+/**
+ * Uploads the messages that no object covers: when they fill an object, when they have waited for `upload_after`, or when their
+ * block is due to leave the disk. What to upload follows from the blocks and the listing alone, so a crash or a purge confuses nothing.
+ */
+import { secondsOf } from '../../base/nanos.ts';
+import { nextBackoffMs } from '../../platform/backoff.ts';
+import { inTurns } from '../../platform/work-turns.ts';
+import type { Block } from '../file/block.ts';
+import type { Range } from '../file/damage.ts';
+import { storeSizes } from '../sizes.ts';
+import { StoredMsg } from '../stored-msg.ts';
+import { dueBlocks } from './block-moves.ts';
+import { copyMessages } from './copy-messages.ts';
+import { ObjectWriter, segmentsMax } from './object-format.ts';
+import { firstUncovered, isAccepted, newObjectKey } from './object-list.ts';
+import type { OffloadContext } from './offload-context.ts';
+
+interface Batch extends Range {
+  /** An estimate, and the most that it can be. */
+  bytes: number;
+  bytesMax: number;
+}
+
+const bytesFrom = (block: Block, first: number): number =>
+  Math.round((block.bytes * block.countFrom(first)) / block.msgs);
+
+export class Uploads {
+  private readonly context: OffloadContext;
+  private readonly underWay = new Set<Range>();
+  /** Since when messages wait. Undefined before the first look, and Infinity while none do. */
+  private waitingSinceMs: number | undefined;
+  /** A failed upload may have arrived all the same. */
+  private mustList = false;
+  private pause = { ms: 0, untilMs: 0 };
+
+  constructor(context: OffloadContext) {
+    this.context = context;
+  }
+
+  /** The size of the messages that are only on disk. */
+  get waitingBytes(): number {
+    let bytes = 0;
+    for (const block of this.context.store.core.blocks) {
+      const first = this.firstWaiting(block, []);
+      if (first > 0) bytes += bytesFrom(block, first);
+    }
+    return bytes;
+  }
+
+  /** A bucket that spoils what it gets must not be filled with more and more copies. */
+  onCompared(isEqual: boolean): void {
+    const { clock, rules } = this.context.host;
+    const nowMs = clock.monotonicMs();
+    if (!isEqual && nowMs < this.pause.untilMs) return;
+    const ms = isEqual
+      ? 0
+      : nextBackoffMs({ first: 500, most: rules.sweepIntervalMs }, this.pause.ms);
+    this.pause = { ms, untilMs: nowMs + ms };
+  }
+
+  /** Uploads one object if one is due, and resolves with the time until the next. Several calls may run at once. */
+  async run(): Promise<number> {
+    const { owner, objects, store, shared } = this.context;
+    if (owner.direction !== 'bucket') return Number.POSITIVE_INFINITY;
+    await store.local.classify();
+    if (!objects.isKnown || this.mustList) await objects.refresh();
+    this.mustList = false;
+    this.waitingSinceMs ??= await this.findWaitingSince();
+    const batch = this.nextBatch();
+    const waitMs = this.waitMsOf(batch);
+    if (batch === undefined || waitMs > 0) return waitMs;
+    const sinceMs = this.waitingSinceMs;
+    this.underWay.add(batch);
+    if (this.nextBatch() === undefined) this.waitingSinceMs = Number.POSITIVE_INFINITY;
+    try {
+      await shared.uploads.run(() => this.upload(batch), this.context.signal);
+    } catch (error) {
+      this.mustList = true;
+      this.waitingSinceMs = sinceMs;
+      throw error;
+    } finally {
+      this.underWay.delete(batch);
+    }
+    return 0;
+  }
+
+  /** Only a start goes by the time of the message. In a mirror that lags, all messages would be overdue as they arrive. */
+  private async findWaitingSince(): Promise<number> {
+    const { store, host } = this.context;
+    const first = this.nextBatch()?.first ?? 0;
+    const msg = new StoredMsg();
+    await store.heads.warm(first);
+    if (store.heads.read(first, msg) !== 'ok') return Number.POSITIVE_INFINITY;
+    return (
+      host.clock.monotonicMs() -
+      (host.clock.nowMs() - 1000 * (secondsOf(msg.timeHi, msg.timeLo) + 1))
+    );
+  }
+
+  private waitMsOf(batch: Batch | undefined): number {
+    const { clock, rules } = this.context.host;
+    const nowMs = clock.monotonicMs();
+    if (batch === undefined) return (this.waitingSinceMs = Number.POSITIVE_INFINITY);
+    this.waitingSinceMs = Math.min(this.waitingSinceMs ?? nowMs, nowMs);
+    const isDue =
+      batch.bytes >= storeSizes.objectBytes ||
+      batch.first <= (dueBlocks(this.context).at(-1)?.lastSequence ?? 0);
+    return Math.max(
+      this.pause.untilMs - nowMs,
+      isDue ? 0 : this.waitingSinceMs + rules.uploadAfterMs - nowMs,
+    );
+  }
+
+  private firstWaiting(block: Block, claimed: readonly Range[]): number {
+    if (block.isOffloaded !== false) return 0;
+    return firstUncovered(
+      block,
+      (sequence) =>
+        this.context.objects.covering(sequence).find(isAccepted) ??
+        claimed.find(({ first, last }) => first <= sequence && sequence <= last),
+    );
+  }
+
+  /** The oldest messages that wait, as far as they follow each other. */
+  private nextBatch(): Batch | undefined {
+    const claimed = [...this.underWay];
+    let batch: Batch | undefined;
+    for (const block of this.context.store.core.blocks) {
+      if (block.msgs === 0) continue;
+      const first = this.firstWaiting(block, claimed);
+      if (
+        batch !== undefined &&
+        (first !== block.firstSequence || batch.bytes >= storeSizes.objectBytes)
+      )
+        break;
+      if (first === 0) continue;
+      batch ??= { first, last: 0, bytes: 0, bytesMax: 0 };
+      batch.last = block.lastSequence;
+      batch.bytes += bytesFrom(block, first);
+      batch.bytesMax += block.bytes;
+    }
+    return batch;
+  }
+
+  private async upload(batch: Batch): Promise<void> {
+    const { host, owner, objects, store, signal } = this.context;
+    const { committer } = store.core.parts;
+    // After a power cut, the sequences of messages that were not synced are used again.
+    if (committer.mode === 'interval') await committer.syncAll?.();
+    const key = newObjectKey(owner.id, batch, host.random);
+    const writer = new ObjectWriter(key, host.rules.key);
+    const segmentBytes = Math.max(
+      storeSizes.objectSegmentBytes,
+      Math.ceil(batch.bytesMax / (segmentsMax - 1)),
+    );
+    await copyMessages(this.context, batch, segmentBytes, (run) => writer.add(run));
+    if (writer.isEmpty) return;
+    const body = await inTurns(store.core.turns, writer.finish(owner.describe()));
+    await host.bucket.put(key, body, signal);
+    objects.add({ key, size: body.length });
+  }
+}

@@ -1,0 +1,92 @@
+/** Offloads the store of a rig to a bucket that misbehaves, and now and then brings it back. */
+import assert from 'node:assert/strict';
+import type { SimPlatform } from '../../../platform/sim/sim.ts';
+import type { SimRandom } from '../../../platform/sim/sim-random.ts';
+import type { OffloadParts } from '../../file/assemble-store.ts';
+import { rangeOfKey } from '../../offload/object-list.ts';
+import type { OffloadHost, OffloadOwner } from '../../offload/offload-context.ts';
+import { StreamOffload, sharedLimits } from '../../offload/stream-offload.ts';
+import { SimBucket } from '../sim-bucket.ts';
+
+export class OffloadRig implements OffloadOwner {
+  readonly id = 'id';
+  readonly isDamaged = false;
+  readonly keptBytes: number;
+  direction: OffloadOwner['direction'] = 'bucket';
+  /** Blocks that were turned into stubs or back. */
+  conversions = 0;
+  private readonly platform: SimPlatform;
+  private readonly random: SimRandom;
+  private readonly bucket: SimBucket;
+  private readonly host: OffloadHost;
+  private running!: StreamOffload;
+  private store!: OffloadParts;
+  private lastWarning = '';
+
+  constructor(platform: SimPlatform, random: SimRandom) {
+    const { clock, timers } = platform;
+    const rules = {
+      key: random.pick(['', '', 'secret']),
+      oldKeys: [],
+      uploadAfterMs: random.pick([5, 10_000]),
+      sweepIntervalMs: random.pick([30, 200]),
+    };
+    this.platform = platform;
+    this.random = random;
+    this.keptBytes = random.pick([1, 1, 1500]);
+    this.bucket = new SimBucket(timers, random, rules.key);
+    this.host = { bucket: this.bucket, rules, clock, timers, random, onRead() {} };
+  }
+
+  attach(store: OffloadParts): void {
+    this.store = store;
+    this.running = new StreamOffload(this.host, sharedLimits(), store, this);
+    this.running.start();
+  }
+
+  /** Gives the background a head start, so that the operations of a round meet it at any of its steps. */
+  async beforeRound(): Promise<void> {
+    this.direction = this.random.chance(0.2) ? 'disk' : 'bucket';
+    this.running.wake();
+    await this.platform.time.run(this.random.pick([0, 15, 60, 400]));
+  }
+
+  /** In the end every message comes back, and only objects with messages are left. */
+  async finish(): Promise<void> {
+    const { local, core } = this.store;
+    const isUsed = (key: string): boolean => {
+      const { first, last } = rangeOfKey(key)!;
+      return (core.nextLive(first) || Number.POSITIVE_INFINITY) <= last;
+    };
+    this.direction = 'disk';
+    this.running.wake();
+    for (let tries = 0; !local.isWhole || ![...this.bucket.objects.keys()].every(isUsed); tries++) {
+      assert.ok(
+        tries < 3000,
+        `${local.isWhole ? 'unused objects' : 'stubs'} are left: ${this.lastWarning}`,
+      );
+      await this.platform.time.run(200);
+    }
+    this.bucket.objects.clear();
+  }
+
+  stop(): Promise<void> {
+    return this.running.stop();
+  }
+
+  describe(): Buffer {
+    return Buffer.alloc(0);
+  }
+
+  hasCapacity(): boolean {
+    return true;
+  }
+
+  onConverted(): void {
+    this.conversions++;
+  }
+
+  warn(text: string): void {
+    this.lastWarning = text;
+  }
+}

@@ -247,8 +247,8 @@ export async function simulate(seed: number, durationMs: number): Promise<Simula
   const random = new SimRandom(seed).fork('setup');
   const machine = simMachineOf(seed, random.pick(readAreas));
   const workers = workersOfSeed(seed);
-  // Small rings and windows carry few bytes in a millisecond, so a write to a healthy client takes longer.
-  const slowdown = workers.count > 0 && workers.sizes !== workerSizes ? 100n : 1n;
+  // Small rings and windows carry few bytes in a millisecond, so a write to a healthy client can take minutes.
+  const slowdown = workers.count > 0 && workers.sizes !== workerSizes ? 1000n : 1n;
   const change = (options: Options): void => {
     // Small limits, so that faults reach them.
     options.maxPayload = 100_000;

@@ -97,7 +97,12 @@ export class SimGround implements LivingGround {
   async reload(withJetStream: readonly string[]): Promise<void> {
     this.withJetStream = withJetStream;
     this.reloads++;
-    await this.server?.program.reload();
+    const program = this.server?.program;
+    await program?.reload().catch((error: Error) => {
+      // A shutdown ends a reload that is still under way.
+      if (!program.server.shuttingDown || error.message !== 'the server is shutting down')
+        throw error;
+    });
   }
 
   setDisk(mood: DiskMood): void {

@@ -22,6 +22,7 @@ export const slowTests = [
   'oidc/with-others.test.ts',
   'oidc/crowd.test.ts',
   'offload/check.test.ts',
+  'offload/small-disk.test.ts',
   'offload/overlap.test.ts',
   'offload/each-step.test.ts',
   'offload/reading.test.ts',

@@ -46,11 +46,11 @@ export class OffloadServer {
     return server;
   }
 
-  configure(endpoint: string, more: object): void {
+  configure(endpoint: string, more: object, inJetStream = ''): void {
     const times = { uploadAfter: '1s', sweepInterval: '1s', deleteAfter: '1s' };
     writeFileSync(
       join(this.folder, 'server.conf'),
-      configOf({ ...settingsFor(endpoint), ...times, ...more }),
+      configOf({ ...settingsFor(endpoint), ...times, ...more }, inJetStream),
     );
   }
 

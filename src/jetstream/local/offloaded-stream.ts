@@ -90,6 +90,11 @@ export class OffloadedStream implements OffloadOwner {
     return this.local.localBytes;
   }
 
+  /** Publishers should slow down: more of this stream waits to leave the disk than `max_file_store` has room for. */
+  get isBehind(): boolean {
+    return this.running?.isBehindBy(this.server.maxStore - this.server.usedStore) === true;
+  }
+
   status(): OffloadStatus {
     const { localBytes, offloadedBytes } = this.local;
     const { bucketBytes = 0, waitingBytes = 0, error, missing } = this.running?.status() ?? {};

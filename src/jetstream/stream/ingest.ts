@@ -89,7 +89,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.stager = new Stager(this);
     this.validator = new PublishValidator(this);
     this.deferred = new DeferredMsgs(this.validator);
-    this.pressure = new BackPressure(host.options);
+    this.pressure = new BackPressure(host.options, host.timers);
     this.deliverer = host.deliverer;
   }
 
@@ -475,7 +475,7 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   onCommitted(): void {
     this.responses.onCommitted();
-    this.pressure.release();
+    this.pressure.onCommitted(this.stream.offload?.isBehind === true);
     this.stager.onCommitted(this.responses.durableSequence);
     this.dedupe.expire(this.clock.nowMs, dedupeSweep);
     this.timers.onCommitted();

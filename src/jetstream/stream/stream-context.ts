@@ -27,6 +27,7 @@ export interface StreamContext {
   readonly createdNs: bigint;
   /** Another one when the stream joins or leaves a group: read it each time. */
   readonly store: StreamStore;
+  readonly offload?: { readonly isBehind: boolean } | undefined;
   /** What its store writes through. */
   readonly committer: Committer;
   /** While it is a member of a Raft group. */

@@ -11,6 +11,7 @@ const itemsMin = 2;
 
 export class ObjectCache {
   bytes = 0;
+  changes = 0;
   /** The value says whether the item was used since the last `sweep`. */
   private readonly items = new Map<CachedItem, boolean>();
 
@@ -18,6 +19,7 @@ export class ObjectCache {
   touch(item: CachedItem): void {
     if (!this.items.delete(item)) this.bytes += item.memoryBytes;
     this.items.set(item, true);
+    this.changes++;
   }
 
   trim(): void {
@@ -29,6 +31,7 @@ export class ObjectCache {
 
   /** Drops what was not used since the last call. */
   sweep(): void {
+    this.changes++;
     for (const [item, isUsed] of this.items) {
       if (isUsed) this.items.set(item, false);
       else this.evict(item);

@@ -39,8 +39,6 @@ export class ObjectReads implements StubSource {
   private lastMissing: MissingMessage | undefined;
   private lastError: { readonly text: string; readonly atMs: number } | undefined;
   private listed = { atMs: 0, pauseMs: 0 };
-  /** Reads of one segment touch it in the cache only now and then. */
-  private untouched = 0;
   private readonly context: OffloadContext;
   private readonly opened: OpenObjects;
   private readonly ahead: ReadAhead;
@@ -80,7 +78,7 @@ export class ObjectReads implements StubSource {
       this.onFound(stub);
       if (!segment.isRead) this.ahead.onBegun(open, index, segment.run);
       segment.isRead = true;
-      if (++this.untouched % 17 === 0) this.opened.touch(open, segment);
+      this.opened.touch(open, segment);
       return true;
     }
     return false;

@@ -18,6 +18,8 @@ export interface CachedSegment extends CachedItem {
   readonly run: RecordRun;
   /** Whether a message of it was read. */
   isRead: boolean;
+  /** `ObjectCache.changes` after it was last touched. Most reads find it still the newest. */
+  touchedAt: number;
 }
 
 /** Further reads of a stream fail at once. Consumers try again. */
@@ -39,8 +41,10 @@ export class OpenObjects {
 
   touch(open: OpenObject, segment: CachedSegment): void {
     const { cache } = this.context.shared;
+    if (segment.touchedAt === cache.changes) return;
     cache.touch(segment);
     cache.touch(open);
+    segment.touchedAt = cache.changes;
   }
 
   async open(object: StreamObject): Promise<OpenObject> {
@@ -89,6 +93,7 @@ export class OpenObjects {
     const segment = segments.get(index) ?? {
       run,
       isRead: false,
+      touchedAt: -1,
       memoryBytes: run.memoryBytes,
       onEvicted: () => segments.delete(index),
     };

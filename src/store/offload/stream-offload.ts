@@ -1,7 +1,7 @@
 /** Puts the offloading of one stream together. README.md in this folder describes the parts. */
 import { FewAtATime } from '../../base/few-at-a-time.ts';
 import type { OffloadParts } from '../file/assemble-store.ts';
-import { BlockMoves } from './block-moves.ts';
+import { BlockMoves, dueBlocks } from './block-moves.ts';
 import { Chore } from './chore.ts';
 import { ObjectCache } from './object-cache.ts';
 import { ObjectList } from './object-list.ts';
@@ -78,6 +78,16 @@ export class StreamOffload {
   /** Hot. The messages or the settings of the stream have changed. */
   wake(): void {
     for (const chore of this.moving) chore.wake();
+  }
+
+  /** Whether more than so many bytes wait to leave the disk. False in an outage, when it would not help to wait for them. */
+  isBehindBy(bytes: number): boolean {
+    const { store, owner } = this.context;
+    if (store.local.localBytes <= bytes || owner.direction !== 'bucket') return false;
+    if ([...this.moving, this.moves].some(({ error }) => error !== undefined)) return false;
+    return (
+      dueBlocks(this.context).reduce((sum, block) => sum + block.bytes, 0) > Math.max(0, bytes)
+    );
   }
 
   status(): BucketStatus {

@@ -32,6 +32,8 @@ export class Shares {
   ackWaitMs = Number.POSITIVE_INFINITY;
   private readonly js: JsClient;
   private readonly requests: ConsumerRequests;
+  /** By sid: resolves when the calls of `deleteIfUnused` that this server has begun so far have ended. */
+  private readonly deletions = new Map<string, Promise<unknown>>();
 
   constructor(js: JsClient, requests: ConsumerRequests) {
     this.js = js;
@@ -63,15 +65,26 @@ export class Shares {
       const isFull = error instanceof JsError && error.isLimit;
       if (!isFull || (await js.loadLast(streams.sessions, mark)) === undefined) throw error;
     });
+    // A deletion that began before the mark was stored would take this member's first messages with the consumer.
+    await this.deletions.get(part.sid);
     await this.ensure(part);
   }
 
   async leave(part: FilterPart, hash: string): Promise<void> {
-    const { js } = this;
-    const hasMembers = async (): Promise<boolean> =>
-      (await js.loadNext(streams.sessions, this.markOf(part, '*'))) !== undefined;
+    const { js, deletions } = this;
     await js.purge(streams.sessions, this.markOf(part, `${hash}.>`));
     await js.purge(streams.sessions, this.markOf(part, hash));
+    const deletion = this.deleteIfUnused(part);
+    const all = Promise.allSettled([deletions.get(part.sid), deletion]).then(() => {
+      if (deletions.get(part.sid) === all) deletions.delete(part.sid);
+    });
+    deletions.set(part.sid, all);
+    await deletion;
+  }
+
+  private async deleteIfUnused(part: FilterPart): Promise<void> {
+    const hasMembers = async (): Promise<boolean> =>
+      (await this.js.loadNext(streams.sessions, this.markOf(part, '*'))) !== undefined;
     if (await hasMembers()) return;
     await this.requests.delete(this.configOf(part));
     if (await hasMembers()) await this.ensure(part);

@@ -8,8 +8,8 @@ import { startNode, until } from './leaf-servers.ts';
 /** Passes everything on after `delayMs`, which may change. */
 async function slowWay(t: TestContext, target: number): Promise<{ port: number; delayMs: number }> {
   const way = { port: 0, delayMs: 0 };
-  const server = createServer((near) => {
-    const far = connect(target, '127.0.0.1');
+  const server = createServer({ noDelay: true }, (near) => {
+    const far = connect({ port: target, host: '127.0.0.1', noDelay: true });
     for (const [from, to] of [
       [near, far],
       [far, near],
@@ -32,22 +32,26 @@ async function slowWay(t: TestContext, target: number): Promise<{ port: number; 
   return way;
 }
 
-const thresholds = 'mode: s2_auto, rtt_thresholds: ["20ms", "60ms", "120ms"]';
+/**
+ * A busy machine only ever adds to a round trip, at times more than 100 ms. So the steps are wide, and each delay puts the
+ * round trip just above a threshold. The ping interval must be longer than the longest round trip.
+ */
+const thresholds = 'mode: s2_auto, rtt_thresholds: ["200ms", "400ms", "600ms"]';
 const kinds = {
   route: {
     listens: (port: number) => `cluster { name: C, listen: "127.0.0.1:${port}", pool_size: -1
-      ping_interval: "200ms", compression: { ${thresholds} } }`,
+      ping_interval: "1s", compression: { ${thresholds} } }`,
     dials: (
       port: number,
     ) => `cluster { name: C, listen: "127.0.0.1:-1", pool_size: -1, no_advertise: true
-      ping_interval: "200ms", compression: { ${thresholds} }, routes: ["nats://127.0.0.1:${port}"] }`,
+      ping_interval: "1s", compression: { ${thresholds} }, routes: ["nats://127.0.0.1:${port}"] }`,
     page: '/routez',
   },
   leafnode: {
     listens: (port: number) =>
-      `ping_interval: "200ms"\nleafnodes { listen: "127.0.0.1:${port}", no_advertise: true, compression: { ${thresholds} } }`,
+      `ping_interval: "1s"\nleafnodes { listen: "127.0.0.1:${port}", no_advertise: true, compression: { ${thresholds} } }`,
     dials: (port: number) =>
-      `ping_interval: "200ms"\nleafnodes { remotes: [ { url: "nats-leaf://127.0.0.1:${port}", compression: { ${thresholds} } } ] }`,
+      `ping_interval: "1s"\nleafnodes { remotes: [ { url: "nats-leaf://127.0.0.1:${port}", compression: { ${thresholds} } } ] }`,
     page: '/leafz',
   },
 };
@@ -69,10 +73,10 @@ export async function checkAutomaticLevels(
   await startNode(t, two, `server_name: two\n${http(1)}\n${dials(way.port)}`);
   for (const [delayMs, level] of [
     [0, 's2_uncompressed'],
-    [20, 's2_fast'],
-    [45, 's2_better'],
-    [75, 's2_best'],
-    [20, 's2_fast'],
+    [105, 's2_fast'],
+    [205, 's2_better'],
+    [305, 's2_best'],
+    [105, 's2_fast'],
   ] as const) {
     way.delayMs = delayMs;
     for (const monitor of kind === 'leafnode' ? monitors.slice(1) : monitors) {

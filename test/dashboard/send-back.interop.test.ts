@@ -122,7 +122,14 @@ test('letters that fail again at once are sent back only once', async (t) => {
   t.after(() => consuming.close());
   const tab = await shop.open(t, 'data?stream=DLQ');
   await tab.press('Send all back');
-  await tab.answer('Send back');
+  await tab.press('Send back', tab.page.locator('dialog'));
+  // Each letter takes four requests from the browser, so each has its own time limit.
+  for (let sent = 1; sent <= 30; sent++)
+    await until(
+      () => shop.messagesIn('POISON'),
+      (count) => count >= 30 + sent,
+    );
+  await tab.sees(/^$/, 'dialog[open]');
   await until(
     () => shop.messagesIn('DLQ'),
     (count) => count === 30,

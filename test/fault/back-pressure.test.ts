@@ -9,7 +9,7 @@ import { eventually, hello, pause, RawClient, withCore } from './raw-client.ts';
  * who does not read is closed, and publishers that wait are never forgotten.
  */
 
-test('4 publishers, 100 subscribers, one stalled: bounded, and only that one is closed', async () => {
+test('4 publishers, 100 subscribers, one stalled: bounded, and only that one is closed', async (t) => {
   await withCore('max_pending: 2MB', async ({ port, server, log }) => {
     const subscribers = await Promise.all(
       Array.from({ length: 100 }, () => RawClient.open(port, `${hello}SUB load 1\r\nPING\r\n`)),
@@ -37,12 +37,20 @@ test('4 publishers, 100 subscribers, one stalled: bounded, and only that one is 
       for (const one of server.clients.values()) sum += one.outbound.pendingBytes;
       most = Math.max(most, sum);
     }, 10);
+    t.after(() => clearInterval(watch));
+    const received = () => [...bytes.values()].reduce((sum, one) => sum + one, 0);
     // Until the kernel's buffers of the stalled one are full too.
     for (let round = 0; server.counters.slowConsumers === 0 && round < 20; round++) {
       for (const one of publishers) {
         one.send(`PUB load ${size}\r\n${'x'.repeat(size)}\r\n`.repeat(count));
+        one.send('PING\r\n');
       }
-      await Promise.all(publishers.map((one) => one.flush(20_000)));
+      const isDone = () => publishers.every((one) => one.text.split('PONG').length > round + 1);
+      // The first round delivers 650 MB. How long that takes depends on the machine, but it must never stand still.
+      while (!isDone()) {
+        const soFar = received();
+        await eventually('PONG, or more messages', () => isDone() || received() > soFar + 1e6);
+      }
     }
     clearInterval(watch);
     await eventually('the stalled one is closed', () => server.clients.size === 103);

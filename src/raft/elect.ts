@@ -131,8 +131,17 @@ export function processVoteResponse(state: RaftState, vote: VoteResponse): void 
   votes.set(vote.voter, vote.empty && !trustsEmptyLogs(state));
   const grantedWithLog = [...votes.values()].filter((isEmpty) => !isEmpty).length;
   // A voter with an empty log may have lost committed entries: it counts only in a unanimous vote.
-  const isUnanimous = votes.size === members.current.size;
+  const isUnanimous = votes.size >= unanimousCount(state);
   if (grantedWithLog >= members.quorum || isUnanimous) becomeLeader(state);
+}
+
+/**
+ * Before its first entry, an open group knows its size only from the configuration. As many new servers as that may join a
+ * running cluster at once, and they must not elect one of them. So all servers that are there have to agree.
+ */
+function unanimousCount({ members, rules, log }: RaftState): number {
+  const present = log.lastIndex === 0 ? (rules.presentCount?.() ?? 0) : 0;
+  return Math.max(members.current.size, present);
 }
 
 /**

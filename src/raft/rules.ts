@@ -48,4 +48,6 @@ export interface RaftRules {
    * takes in everybody whom its leader hears.
    */
   readonly isManaged: boolean;
+  /** Of an open group: how many servers are known to be there, including this one. */
+  readonly presentCount?: () => number;
 }

@@ -109,3 +109,21 @@ test('in a rescue the vote of a server with an empty disk counts for one that ha
   await cluster.until('a leader', () => metaOf(n1).leads, 20_000);
   await cluster.until('the assignment', () => metaOf(n2).applied.stream('A', 'S'));
 });
+
+test('as many new servers as the cluster has join it at once, and do not elect one of them', async () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const cluster = await SimJsCluster.start({ seed });
+    while (cluster.nodes.length < 6) cluster.add();
+    await cluster.startAll();
+    await assertLed(cluster, cluster.nodes);
+  }
+});
+
+test('a new cluster that lists only some of its servers elects one leader', async () => {
+  for (let seed = 1; seed <= 3; seed++) {
+    const cluster = new SimJsCluster({ seed });
+    while (cluster.nodes.length < 9) cluster.add();
+    await cluster.startAll();
+    await assertLed(cluster, cluster.nodes);
+  }
+});

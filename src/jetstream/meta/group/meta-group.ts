@@ -25,6 +25,7 @@ import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import { metaGroupName, type RaftGroups } from '../../replication/driver/raft-groups.ts';
 import type { StateMachine } from '../../replication/driver/state-machine.ts';
 import { type MetaPosition, noPosition } from '../../replication/replica.ts';
+import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { ClusterPart } from '../cluster-part.ts';
 import type { Questions } from '../questions.ts';
 import { createdNsOf } from './asset-id.ts';
@@ -43,6 +44,7 @@ import { TombstoneKeeper } from './tombstone-keeper.ts';
 
 export interface MetaGroupParts {
   readonly js: Pick<JetStream, 'host' | 'committer' | 'storeDir'>;
+  readonly host: Pick<JetStreamClusterHost, 'routedServers'>;
   readonly self: PeerId;
   readonly system: InternalClient;
   readonly questions: Questions;
@@ -104,6 +106,8 @@ export class MetaGroup implements StateMachine {
         isManaged: false,
         isNew: false,
         peers,
+        presentCount: () =>
+          1 + this.cluster.host.routedServers().filter((one) => one.hasJetStream).length,
         mayLead: (peer) => this.cluster.peers.table.isInside(peer),
       },
       this,

@@ -7,6 +7,8 @@ import type { RaftTransport } from './raft-transport.ts';
 export interface RaftGroupRules {
   readonly name: string;
   readonly isManaged: boolean;
+  /** See `RaftRules`. */
+  readonly presentCount?: () => number;
   /**
    * The group was just created, and no server has any data of it. Never true for a group found by a start or a catch-up.
    */

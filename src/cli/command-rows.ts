@@ -27,7 +27,7 @@ export const commandRows = [
   {
     name: 'can-stop',
     synopsis: '<url>',
-    words: ['-c', '--wait', '--json'],
+    words: ['-c', '--machine', '--wait', '--json'],
     doc: 'Check that every stream and consumer keeps its majority if this server stops',
   },
   {

@@ -142,3 +142,34 @@ test('a check does not wait for a look that would come too late', async () => {
   await cluster.time.drive(inquiry.askLeaders([unknown]));
   assert.ok(context.clock.monotonicMs() - beganMs < 500);
 });
+
+test('the check of a machine covers the groups of all its servers, and counts none of these', async () => {
+  const own = (index: number) => `server_tags: [n${index + 1}, "machine:${index % 3}"]`;
+  const cluster = new SimJsCluster({ servers: 6, own, jetstream: 'unique_tag: "machine:"' });
+  await cluster.form();
+  const client = cluster.client();
+  const add = (name: string, num_replicas: number, ...tags: string[]) =>
+    client.api(`STREAM.CREATE.${name}`, { name, num_replicas, placement: { tags } });
+  const check = (isOfMachine = true) =>
+    cluster.time.drive(
+      new StopCheck(cluster.node('n1').program!['context'], isOfMachine).verdict(),
+    );
+  const risks = async () =>
+    (await check()).at_risk.map(
+      ({ stream = 'meta', not_ready }) =>
+        `${stream} ${not_ready.map(({ server }) => server).join()}`,
+    );
+  await add('APART', 3, '!n1', '!n2', '!n3');
+  await add('PAIR', 2, 'machine:0');
+  const { safe, servers, unavailable } = await check();
+  assert.deepEqual(
+    [safe, servers, unavailable.map(({ stream }) => stream)],
+    [true, ['n1', 'n4'], ['PAIR']],
+  );
+  await add('TOGETHER', 3, '!machine:1', '!n3');
+  assert.deepEqual(await risks(), ['TOGETHER n1,n4']);
+  await cluster.node('n5').stop();
+  await cluster.sleep(5000);
+  assert.deepEqual(await risks(), ['meta n1,n4,n5', 'APART n5', 'TOGETHER n1,n4']);
+  assert.equal((await check(false)).safe, true);
+});

@@ -2,6 +2,7 @@
 import { errorText } from '../../base/error-text.ts';
 import {
   countOf,
+  isTexts,
   type Json,
   listOf,
   objectOf,
@@ -32,6 +33,20 @@ export async function fetchVerdict(client: HttpClient, base: string): Promise<Re
     throw new Error(`${new URL(base).host} did not return monitoring pages: ${question}`);
   const server = textOf(varz.server_name);
   return { ...stopVerdict(server, groupsOfJsz(server, jsz, routez)), limited: true };
+}
+
+/** The same for all servers on the machine of this one. */
+export async function fetchMachineVerdict(
+  client: HttpClient,
+  base: string,
+): Promise<ReportedVerdict> {
+  const stopz = await fetchPage(client, `${base}/stopz?scope=machine`);
+  // An older tnatsd ignores the scope, and responds for itself alone.
+  if (isTexts(stopz?.servers)) return { ...decodeVerdict(stopz), servers: stopz.servers };
+  throw new Error(
+    textOf(stopz?.error) ||
+      `${new URL(base).host} cannot check a machine: that needs a newer tnatsd`,
+  );
 }
 
 /** Undefined: the server has no such page. */

@@ -6,13 +6,17 @@ import type { ReportedVerdict } from './fetch-verdict.ts';
 const shownMax = 20;
 
 export function verdictLines(verdict: ReportedVerdict): string[] {
-  const { server, safe, at_risk, at_risk_count, unavailable, unavailable_count } = verdict;
+  const { servers, safe, at_risk, at_risk_count, unavailable, unavailable_count } = verdict;
+  const server = servers ? `the machine of ${servers.join(', ')}` : verdict.server;
   const lines = safe
     ? [`It is safe to stop ${server}.`]
     : [
         `Do not stop ${server} now. These would be left without a majority:`,
         ...listLines(at_risk.map(riskText), at_risk_count),
         'Start or repair the other servers, and wait until their /healthz is ok.',
+        ...(servers
+          ? ['If a majority is on this machine, move replicas or add servers elsewhere.']
+          : []),
       ];
   if (unavailable_count > 0) {
     lines.push(

@@ -1,11 +1,20 @@
 /**
  * /stopz: would a group lose its majority if this server stopped now? Another member counts if the leader says that it confirms
  * entries, and its server says that it is healthy and can write. Each check asks anew, and uses no earlier response.
+ *
+ * The check of a machine asks the same for all servers that have this server's value of `unique_tag`.
  */
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { type Assignment, accountOf } from '../../jetstream/meta/group/assignment.ts';
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
-import { holdersOf, without } from '../../jetstream/meta/place/peer-sets.ts';
+import {
+  among,
+  holdersOf,
+  type Peers,
+  union,
+  without,
+} from '../../jetstream/meta/place/peer-sets.ts';
+import type { Options } from '../../options/types.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { MonitorContext } from '../context.ts';
 import { inTurns } from '../survey/in-turns.ts';
@@ -14,7 +23,7 @@ import { Confirmations } from './confirmations.ts';
 import { PeerInquiry } from './peer-inquiry.ts';
 import { type GroupName, type OwnGroup, type StopVerdict, stopVerdict } from './stop-verdict.ts';
 
-/** A group of which this server is a member. */
+/** A group with a member that would stop. */
 interface Membership {
   readonly name: GroupName;
   readonly quorum: number;
@@ -30,11 +39,13 @@ const restMs = 250;
 
 export class StopCheck {
   private readonly context: MonitorContext;
+  private readonly isOfMachine: boolean;
   private running: Promise<StopVerdict> | undefined;
   private dueMs = 0;
 
-  constructor(context: MonitorContext) {
+  constructor(context: MonitorContext, isOfMachine = false) {
     this.context = context;
+    this.isOfMachine = isOfMachine;
   }
 
   /** Requests that arrive during a check share it. */
@@ -47,43 +58,70 @@ export class StopCheck {
 
   private async check(): Promise<StopVerdict> {
     const { context } = this;
-    const server = context.info().server_name;
     const cluster = clusterOf(context.jetstream?.());
-    if (cluster === undefined) return stopVerdict(server, []);
+    if (cluster === undefined) return this.verdictOf([], [context.info().server_name]);
     await sleep(context.timers, Math.max(0, this.dueMs - context.clock.monotonicMs()));
     const inquiry = new PeerInquiry(context, cluster);
-    const memberships = metaMembership(cluster);
+    const stopping = this.isOfMachine ? machinePeers(cluster) : [cluster.self];
+    const memberships = metaMembership(cluster, stopping);
     await inTurns(context.scheduler, cluster.meta.applied.all(), (assignment) => {
-      memberships.push(...assetMembership(cluster, assignment));
+      memberships.push(...assetMembership(cluster, assignment, stopping));
     });
     await inquiry.askLeaders(memberships.flatMap(({ confirmations }) => confirmations ?? []));
     // This comes last, so that it notices a server that has begun to stop meanwhile.
     await inquiry.askServers();
     const groups: OwnGroup[] = [];
     await inTurns(context.scheduler, memberships, (one) => {
-      if (!isDeleted(cluster, one.name)) groups.push(ownGroup(cluster, one, inquiry));
+      if (!isDeleted(cluster, one.name)) groups.push(ownGroup(cluster, one, inquiry, stopping));
     });
-    return stopVerdict(server, groups);
+    return this.verdictOf(
+      groups,
+      stopping.map((peer) => serverName(cluster, peer)),
+    );
+  }
+
+  private verdictOf(groups: readonly OwnGroup[], servers: readonly string[]): StopVerdict {
+    const verdict = stopVerdict(this.context.info().server_name, groups);
+    return this.isOfMachine ? { ...verdict, servers: servers.toSorted() } : verdict;
   }
 }
 
-/** Empty if this server is not a member. */
-function metaMembership({ meta, self, system }: JetStreamCluster): Membership[] {
+/** The tag that `unique_tag` selects. Undefined: there is none. */
+export function machineTagOf({ tags, jetstream: { uniqueTag } }: Options): string | undefined {
+  return uniqueTag === '' ? undefined : tags.find((tag) => tag.startsWith(uniqueTag));
+}
+
+/** A member that was never heard has no known tags, but it does not count as ready either. */
+function machinePeers({ js, meta, peers, self }: JetStreamCluster): Peers {
+  const tag = machineTagOf(js.host.options) ?? '';
+  const members = meta.group.core.members.peers;
+  return union(
+    [self],
+    members.filter((peer) => peers.table.get(peer)?.tags.includes(tag)),
+  );
+}
+
+/** Empty if no member would stop. */
+function metaMembership({ meta, system }: JetStreamCluster, stopping: Peers): Membership[] {
   const { members, quorum, leader } = meta.group.core;
   const { peers } = members;
-  if (!peers.includes(self)) return [];
+  if (among(peers, stopping).length === 0) return [];
   const confirmations = new Confirmations(system.account.name, meta.group.name, peers, leader);
   return [{ name: { kind: 'meta' }, quorum, peers, holders: peers, confirmations }];
 }
 
-/** Empty if this server is not a member. While a group is scaled or moved, its log knows the members best. */
-function assetMembership(cluster: JetStreamCluster, one: Assignment): Membership[] {
+/** Empty if no member would stop. While a group is scaled or moved, its log knows the members best. */
+function assetMembership(
+  cluster: JetStreamCluster,
+  one: Assignment,
+  stopping: Peers,
+): Membership[] {
   const holders = holdersOf(one.group);
   const group = cluster.assets.of(one)?.replica?.group;
   const { members, leader = '' } = group?.core ?? {};
   const isGathered = members !== undefined && members.peers.length >= members.size;
   const peers = isGathered ? members.peers : holders;
-  if (!peers.includes(cluster.self)) return [];
+  if (among(peers, stopping).length === 0) return [];
   const confirmations =
     one.unsupported === undefined
       ? new Confirmations(accountOf(one), group?.name ?? one.group.name, peers, leader)
@@ -99,12 +137,17 @@ function isDeleted(
   return stream !== undefined && meta.applied.find(account, stream, consumer) === undefined;
 }
 
-function ownGroup(cluster: JetStreamCluster, one: Membership, inquiry: PeerInquiry): OwnGroup {
+function ownGroup(
+  cluster: JetStreamCluster,
+  one: Membership,
+  inquiry: PeerInquiry,
+  stopping: Peers,
+): OwnGroup {
   const { name, quorum, holders, confirmations } = one;
   const errorOf = (peer: string): string | undefined =>
     inquiry.healthOf(peer).errorOf(name) ??
     (holders.includes(peer) ? confirmations?.errorOf(peer) : 'its replica is still being created');
-  const peers = without(one.peers, [cluster.self]);
+  const peers = without(one.peers, stopping);
   const ready = peers.filter((peer) => errorOf(peer) === undefined);
   // Members that follow this server may not reach each other. The best connected one would have to lead.
   const gapsOf = (to: string): number =>
@@ -116,7 +159,8 @@ function ownGroup(cluster: JetStreamCluster, one: Membership, inquiry: PeerInqui
     server: serverName(cluster, peer),
     error: errorOf(peer) ?? routeError(peer),
   }));
-  return { name, quorum, others };
+  const names = among(one.peers, stopping).map((peer) => serverName(cluster, peer));
+  return { name, quorum, others, stopping: names.length > 1 ? names.sort() : [] };
 }
 
 function groupName(one: Assignment): GroupName {

@@ -3,13 +3,14 @@ import { jsonBody } from '../../base/json-pieces.ts';
 import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 import type { MonitorContext } from '../context.ts';
 import { joinPath } from '../paths.ts';
+import { Query } from '../query.ts';
 import { decodePath, splitTarget } from '../router.ts';
 import type { StopCheck } from './stop-check.ts';
 
 export class StopRoute {
   private readonly context: MonitorContext;
   private readonly path: string;
-  private check: StopCheck | undefined;
+  private readonly checks: { server?: StopCheck; machine?: StopCheck } = {};
 
   constructor(context: MonitorContext) {
     this.context = context;
@@ -18,17 +19,25 @@ export class StopRoute {
 
   /** Undefined: the request is for another path. */
   answer(request: HttpRequest): Promise<HttpAnswer> | undefined {
-    const path = decodePath(splitTarget(request.target).path);
-    return path === this.path ? this.answerVerdict() : undefined;
+    const { path, query } = splitTarget(request.target);
+    return decodePath(path) === this.path ? this.answerVerdict(new Query(query)) : undefined;
   }
 
-  private async answerVerdict(): Promise<HttpAnswer> {
-    const { StopCheck } = await import('./stop-check.ts');
-    const verdict = await (this.check ??= new StopCheck(this.context)).verdict();
-    return {
-      status: verdict.safe ? 200 : 503,
-      headers: [['Content-Type', 'application/json']],
-      body: jsonBody(verdict, 2),
-    };
+  private async answerVerdict(query: Query): Promise<HttpAnswer> {
+    const { StopCheck, machineTagOf } = await import('./stop-check.ts');
+    const scope = query.text('scope') || 'server';
+    if (scope !== 'server' && scope !== 'machine')
+      return answerOf(400, { error: 'scope takes "server" or "machine"' });
+    if (scope === 'machine' && machineTagOf(this.context.options) === undefined)
+      return answerOf(400, {
+        error: 'the check of a machine needs unique_tag, and a matching tag in server_tags',
+      });
+    const check = (this.checks[scope] ??= new StopCheck(this.context, scope === 'machine'));
+    const verdict = await check.verdict();
+    return answerOf(verdict.safe ? 200 : 503, verdict);
   }
+}
+
+function answerOf(status: number, document: object): HttpAnswer {
+  return { status, headers: [['Content-Type', 'application/json']], body: jsonBody(document, 2) };
 }

@@ -18,7 +18,10 @@ export interface OtherMember {
 export interface OwnGroup {
   readonly name: GroupName;
   readonly quorum: number;
+  /** The members that keep running. */
   readonly others: readonly OtherMember[];
+  /** The names of the members that would stop, if these are several. */
+  readonly stopping?: readonly string[];
 }
 
 export interface GroupAtRisk extends GroupName {
@@ -28,6 +31,8 @@ export interface GroupAtRisk extends GroupName {
 /** The document of /stopz. Its lists are cut at `listedMax`, and its counts are not. */
 export interface StopVerdict {
   readonly server: string;
+  /** Only in the check of a machine: all its servers. */
+  readonly servers?: readonly string[];
   readonly safe: boolean;
   /** These would lose their majority. */
   readonly at_risk: GroupAtRisk[];
@@ -42,13 +47,16 @@ export const listedMax = 1000;
 export function stopVerdict(server: string, groups: readonly OwnGroup[]): StopVerdict {
   const atRisk: GroupAtRisk[] = [];
   const unavailable: GroupName[] = [];
-  for (const { name, quorum, others } of groups) {
+  for (const { name, quorum, others, stopping = [] } of groups) {
     const notReady = others.filter(({ error }) => error !== undefined);
     // For a group that needs all its members, the best moment is one at which all of them are
     // ready.
     const needed = Math.min(quorum, others.length);
-    if (others.length - notReady.length < needed) atRisk.push({ ...name, not_ready: notReady });
-    else if (needed < quorum) unavailable.push(name);
+    const losesSeveral = stopping.length > 1 && others.length + stopping.length > 2;
+    if (others.length - notReady.length < (losesSeveral ? quorum : needed)) {
+      const together = stopping.map((one) => ({ server: one, error: 'it is on this machine' }));
+      atRisk.push({ ...name, not_ready: [...together, ...notReady] });
+    } else if (needed < quorum) unavailable.push(name);
   }
   return {
     server,

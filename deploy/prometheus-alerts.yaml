@@ -289,6 +289,41 @@ groups:
         annotations:
           summary: "{{ $labels.server_name }} served no client for a second or longer"
           description: "Its log names the work that took so long. Split that work into smaller parts."
+      - alert: NatsStreamSaturates
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_saturates"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} saturates the main thread of {{ $labels.server_name }}"
+          description: "Split the stream into several with a subject mapping."
+      - alert: NatsLoadUneven
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="load_uneven"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} has much more JetStream load than other servers"
+          description: "Run the commands that tnatsd doctor prints, or let the cluster balance itself."
+      - alert: NatsMoveFailed
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="move_failed"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The move of {{ $labels.account }} > {{ $labels.stream_name }} to {{ $labels.server_name }} was given up"
+          description: "Check the log, the disk and the routes of that server."
+      - alert: NatsServerDraining
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_draining"})
+        for: 60m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} is being drained, and still has streams"
+          description: "Run tnatsd doctor to see whether something is in the way."
+      - alert: NatsServerDrained
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="server_drained"})
+        for: 60m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} is drained"
+          description: "Remove it from the cluster, and then stop it."
   - name: tnatsd-scrapes
     rules:
       # A single server has nobody who could report it. The alert ends an hour after the last good scrape.

@@ -32,6 +32,8 @@ const features = [
   'clock_check',
   /** The meta group records whether a restore has finished. */
   'atomic_restore',
+  /** Members report their load to the balancer. */
+  'balance',
 ] as const;
 
 export type Feature = (typeof features)[number];

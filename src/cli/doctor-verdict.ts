@@ -1,5 +1,13 @@
 /** What the doctor makes of the documents of /findings. They come from the network, and have names that users chose. */
-import { countOf, isObject, listOf, parseObject, textOf } from '../base/foreign-json.ts';
+import {
+  countOf,
+  isObject,
+  isTexts,
+  type Json,
+  listOf,
+  parseObject,
+  textOf,
+} from '../base/foreign-json.ts';
 
 const statuses = ['ok', 'warning', 'critical'] as const;
 type Status = (typeof statuses)[number];
@@ -14,7 +22,7 @@ const findingFields = [
   'cause',
   'remedy',
 ] as const;
-type ToldFinding = Record<(typeof findingFields)[number], string>;
+type ToldFinding = Record<(typeof findingFields)[number], string> & { commands?: string[] };
 
 export interface Verdict {
   status: Status;
@@ -40,18 +48,23 @@ export function decodeCheckup(json: string): Checkup | undefined {
   const servers = listOf(document.servers).filter(isObject);
   const named = (wanted: string): string[] =>
     servers.filter(({ state }) => state === wanted).map(({ name }) => textOf(name));
-  const findings = document.findings
-    .filter(isObject)
-    .map((one) => Object.fromEntries(findingFields.map((name) => [name, textOf(one[name])])));
+  const findings = document.findings.filter(isObject).map(decodeFinding);
   return {
     status,
     examined: named('examined'),
     unasked: named('unasked'),
-    findings: findings as ToldFinding[],
+    findings,
     unlisted: Math.max(0, countOf(document.total) - findings.length),
     nowMs: Date.parse(textOf(document.now)),
     suspectedSinceMs: Date.parse(textOf(document.suspected_since)),
   };
+}
+
+function decodeFinding(sent: Json): ToldFinding {
+  const texts = findingFields.map((name) => [name, textOf(sent[name])]);
+  const found = Object.fromEntries(texts) as ToldFinding;
+  if (isTexts(sent.commands)) found.commands = sent.commands;
+  return found;
 }
 
 /** What several servers have found is told once. Their sentences differ in their numbers, which move. */
@@ -83,9 +96,10 @@ export function printable(text: string): string {
 }
 
 export function verdictText({ examined, unasked, findings, unlisted }: Verdict): string {
-  const lines = findings.flatMap(({ severity, cause, remedy }) => [
+  const lines = findings.flatMap(({ severity, cause, remedy, commands = [] }) => [
     `${severity.toUpperCase().padEnd(9)} ${cause}`,
     `${' '.repeat(9)} ${remedy}`,
+    ...commands.map((command) => `${' '.repeat(11)} ${command}`),
   ]);
   if (unlisted > 0) lines.push(`${unlisted} more findings are not listed.`);
   const total = findings.length + unlisted;

@@ -153,7 +153,10 @@ export function isAlone({ cluster, gateway, leafNode }: Options): boolean {
   );
 }
 
-function setJetStream({ jetstream }: Options): void {
+function setJetStream({ jetstream, serverName, tags }: Options): void {
+  // Every kind of meta leader knows this tag, and places nothing on its server.
+  if (jetstream.drain?.includes(serverName) && !tags.includes('!jetstream'))
+    tags.push('!jetstream');
   if (jetstream.maxMemory === 0n && !jetstream.maxMemorySet) jetstream.maxMemory = -1n;
   if (jetstream.maxStore === 0n && !jetstream.maxStoreSet) jetstream.maxStore = -1n;
   if (jetstream.syncIntervalNs === 0n && !jetstream.syncSet) {

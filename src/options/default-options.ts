@@ -212,6 +212,8 @@ export function emptyJetStream(): JetStreamOptions {
     syncAlways: false,
     syncSet: false,
     durability: 'synced',
+    balance: 'manual',
+    drain: [],
     offload: undefined,
   };
 }

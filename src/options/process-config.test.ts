@@ -56,6 +56,7 @@ test('a value of the wrong kind is described by what the option takes, without s
       'jetstream { durability: true }',
       '1:12: "durability" takes "synced" or "replicated", not true or false',
     ],
+    ['jetstream { balance: true }', '1:12: "balance" takes "manual" or "auto", not true or false'],
     ['port: "4222"', '1:0: "port" takes a whole number, not a string: write it without quotes'],
     ['debug: "yes"', '1:0: "debug" takes true or false, not a string: write it without quotes'],
     [

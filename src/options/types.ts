@@ -338,6 +338,10 @@ export interface JetStreamOptions {
    * written.
    */
   durability?: 'synced' | 'replicated';
+  /** Our addition: whether the meta leader spreads the load by itself. */
+  balance?: 'manual' | 'auto';
+  /** Our addition: the names of servers that give their streams away. Each server looks only for its own name. */
+  drain?: string[];
   /** Our addition: the S3 bucket for old messages. */
   offload?: S3Settings | undefined;
 }

@@ -74,6 +74,8 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
     prevKey: 'j',
     cipher: 'aes',
     uniqueTag: 'az:',
+    balance: 'auto',
+    drain: ['old'],
     limits: { maxAckPending: 5, duplicateWindow: '1m', batch: { maxMsgs: 3, timeout: '2s' } },
     maxBufferedMsgs: 6,
     maxBufferedSize: '1MB',

@@ -39,6 +39,11 @@ export function FindingList({ rows }: { rows: readonly Finding[] }) {
           <span class="remedy">
             {one.remedy} {href && href !== location.hash && <a href={href}>{label}</a>}
           </span>
+          {one.commands?.map((command) => (
+            <code key={command}>
+              <Text of={command} whole />
+            </code>
+          ))}
         </p>
       </li>
     );

@@ -6,6 +6,7 @@ import { ServerList } from '../parts/server-list.tsx';
 import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
 import type { ViewProps } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
+import { BalancePlan } from './balance-plan.tsx';
 import { ClusterServers } from './cluster-servers.tsx';
 import { ServerMap } from './server-map.tsx';
 
@@ -34,6 +35,7 @@ export function Servers({ status }: ViewProps) {
   return (
     <>
       {status.cluster && <ClusterServers status={status} />}
+      {status.cluster && <BalancePlan />}
       <Card title="Map" tools={meta}>
         {links && <ServerMap status={status} links={links} />}
       </Card>

@@ -10,6 +10,8 @@ export interface JetStreamClusterHost {
   readonly clusterName: string;
   /** See `Machine.bootId`. */
   readonly bootId?: string | undefined;
+  /** How long the main thread has been busy since it started. It is 0 where that is not measured. */
+  busyMs(): number;
   /** The servers that routes lead to, each once. */
   routedServers(): { readonly name: string; readonly hasJetStream: boolean }[];
   /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */

@@ -28,6 +28,8 @@ export interface ClusterPart {
   onMetaPeer?(change: 'add' | 'remove', peer: string, isNews: boolean): void;
   /** A server with JetStream is there that was unknown, offline, or another process. */
   onPeerArrived?(): void;
+  /** On the meta leader: an operator has asked to move everything off this server. */
+  onEvacuate?(peer: string): void;
   /** A connection to a hub works, in the system account. */
   onHubConnected?(): void;
   /** Of a remote with `jetstream_cluster_migrate`. */

@@ -9,6 +9,7 @@ import { hasJustStarted, isStarting } from '../survey/own-server.ts';
 import { peerName } from '../survey/roll-call.ts';
 import type { AssetRow, ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Survey, streamKey } from '../survey/survey.ts';
+import { balanceFindings } from './balance-findings.ts';
 import { consumerFinding } from './consumer-findings.ts';
 import {
   noLeader,
@@ -89,8 +90,10 @@ function* ofServers(from: Examined): Generator<Finding> {
     const mayPass = isYoung && reason === unreachableReason;
     if (!mayPass || lasting.hasSettled(`report ${name}`)) yield reportMissing(name, reason);
   }
-  for (const [name, facts] of survey.serverFacts)
+  for (const [name, facts] of survey.serverFacts) {
     yield* serverFindings(name, facts, lasting, afterMs);
+    yield* balanceFindings(name, facts);
+  }
   yield* declaredMissing(survey.serverFacts, lasting);
   yield* nearLimits(survey.serverFacts);
   yield* nearEnds(survey.serverFacts);

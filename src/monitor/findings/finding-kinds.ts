@@ -482,4 +482,58 @@ export const findingKinds = {
       description: 'Its log names the work that took so long. Split that work into smaller parts.',
     },
   },
+  stream_saturates: {
+    severity: 'warning',
+    title: 'saturates a thread',
+    about: 'streams',
+    when: 'In a cluster, a main thread is 90 % busy, and [one stream](BALANCE.md#one-stream-is-too-much) causes 80 % of its JetStream load',
+    alert: {
+      minutes: 10,
+      summary: `${stream} saturates the main thread of ${server}`,
+      description: 'Split the stream into several with a subject mapping.',
+    },
+  },
+  load_uneven: {
+    severity: 'warning',
+    title: 'uneven load',
+    about: 'servers',
+    when: 'A server is at least half busy with over 1.25 times the average load, and [a plan](BALANCE.md#the-plan) would help',
+    alert: {
+      minutes: 10,
+      summary: `${server} has much more JetStream load than other servers`,
+      description: 'Run the commands that tnatsd doctor prints, or let the cluster balance itself.',
+    },
+  },
+  move_failed: {
+    severity: 'warning',
+    title: 'move given up',
+    about: 'streams',
+    when: 'Within ten minutes, [a move](BALANCE.md#automatic-balancing) was given up',
+    alert: {
+      summary: `The move of ${stream} to ${server} was given up`,
+      description: 'Check the log, the disk and the routes of that server.',
+    },
+  },
+  server_draining: {
+    severity: 'warning',
+    title: 'draining',
+    about: 'servers',
+    when: 'A server is [being emptied](BALANCE.md#emptying-a-server), and still has streams',
+    alert: {
+      minutes: 60,
+      summary: `${server} is being drained, and still has streams`,
+      description: 'Run tnatsd doctor to see whether something is in the way.',
+    },
+  },
+  server_drained: {
+    severity: 'warning',
+    title: 'drained',
+    about: 'servers',
+    when: 'That server is empty',
+    alert: {
+      minutes: 60,
+      summary: `${server} is drained`,
+      description: 'Remove it from the cluster, and then stop it.',
+    },
+  },
 } satisfies Record<string, KindRow>;

@@ -19,6 +19,8 @@ export interface Finding extends Place {
   severity: Severity;
   cause: string;
   remedy: string;
+  /** Lines for a shell that carry out the remedy. */
+  commands?: string[];
 }
 
 export function finding(kind: FindingKind, place: Place, cause: string, remedy: string): Finding {

@@ -5,12 +5,14 @@
 import { isObject, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { amountOf } from './bare-facts.ts';
 import {
+  type BalanceFacts,
   type ConsumerFacts,
   type EndFacts,
   type Group,
   inboxesMax,
   type LimitFacts,
   listedMax,
+  type PlannedStep,
   type ReplicaFacts,
   type ServerFacts,
   type SlowClient,
@@ -140,6 +142,23 @@ function healthError(value: unknown): ServerFacts['errors'][number] {
   return { ...error, mayPass: flag(mayPass) };
 }
 
+const plannedStep = record<PlannedStep>({
+  isMove: flag,
+  account: text,
+  stream: text,
+  consumer: text,
+  from: text,
+  to: text,
+  percent: amount,
+});
+
+const balance = record<BalanceFacts>({
+  pause: text,
+  plans: list(list(plannedStep)),
+  failures: list(record({ account: text, stream: text, to: text })),
+  saturated: list(record({ account: text, stream: text, server: text })),
+});
+
 export const decodeServer = record<ServerFacts>({
   nowMs: amount,
   startMs: amount,
@@ -163,4 +182,6 @@ export const decodeServer = record<ServerFacts>({
   ends: list(record<EndFacts>({ kind: text, name: text, issuedMs: amount, endMs: amount })),
   slowClients: list(record<SlowClient>({ name: text, account: text, atMs: amount })),
   stall: optional(record({ atMs: amount, ms: amount, work: text })),
+  balance: optional(balance),
+  drain: optional(record({ streams: amount, error: text })),
 });

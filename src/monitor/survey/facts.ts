@@ -172,6 +172,29 @@ export interface SlowClient {
   atMs: number;
 }
 
+/** A change of leader, or the move of a replica. */
+export interface PlannedStep {
+  isMove: boolean;
+  account: string;
+  stream: string;
+  /** Empty: the step is about the stream. */
+  consumer: string;
+  from: string;
+  to: string;
+  /** The load of `from`, where 100 is the average. */
+  percent: number;
+}
+
+export interface BalanceFacts {
+  /** Why the balancer would move no data now. Empty: it would. */
+  pause: string;
+  /** One for each cluster with an imbalance that matters. */
+  plans: PlannedStep[][];
+  /** Moves that were given up lately. */
+  failures: { account: string; stream: string; to: string }[];
+  saturated: { account: string; stream: string; server: string }[];
+}
+
 export interface ServerFacts {
   nowMs: number;
   startMs: number;
@@ -211,6 +234,10 @@ export interface ServerFacts {
   slowClients: SlowClient[];
   /** The last time that it served no client for a second or longer. */
   stall: { atMs: number; ms: number; work: string } | undefined;
+  /** Only the server that runs the balancer has these. */
+  balance: BalanceFacts | undefined;
+  /** While it is being drained: the streams that it still has, and what is in the way. */
+  drain: { streams: number; error: string } | undefined;
 }
 
 export interface Report {

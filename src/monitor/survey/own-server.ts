@@ -7,6 +7,7 @@ import type { MonitorContext } from '../context.ts';
 import { healthFindings, wholeHealth } from '../healthz.ts';
 import { confirmsEarly } from '../jetstream-numbers.ts';
 import { listedMax, type ServerFacts, type SlowClient } from './facts.ts';
+import { balanceFacts } from './own-balance.ts';
 import { missingDeclared } from './own-declared.ts';
 import { endsOf } from './own-ends.ts';
 import { limitsOf } from './own-limits.ts';
@@ -38,6 +39,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
   const js = context.jetstream?.();
   const clockWatch = clusterOf(js)?.clockWatch;
   const quarantined = (await unlessDiskHangs(context, () => quarantinedStreams(js))) ?? [];
+  const peers = clusterOf(js)?.peers;
   const errors = healthFindings(context, wholeHealth);
   return {
     nowMs: context.clock.nowMs(),
@@ -68,6 +70,8 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     ends: endsOf(context),
     slowClients: slowClientsOf(context).slice(0, listedMax),
     stall: context.process.stalls?.()?.lastReported,
+    balance: peers && balanceFacts(peers),
+    drain: peers?.balanceMember.drain.state,
   };
 }
 

@@ -240,6 +240,8 @@ const reloadableJetStream: string[] = [
   'metaCompactSync',
   'syncSet',
   'durability',
+  'balance',
+  'drain',
 ];
 
 /** Fields that nats-server's options name otherwise. */

@@ -4,7 +4,7 @@ import { emptyJetStream } from '../default-options.ts';
 import { minute } from '../duration.ts';
 import { goStringValue, goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-context.ts';
-import { asBool, asString, readDuration } from '../read/readers.ts';
+import { asBool, asString, readDuration, readStrings } from '../read/readers.ts';
 import { readStorageSize } from '../read/storage-size.ts';
 import type { JetStreamOptions, Options } from '../types.ts';
 import { declaredRows } from './declared-rows.ts';
@@ -262,6 +262,16 @@ function readDurability(_context: ParseContext, node: ConfNode, { jetstream }: O
   jetstream.durability = value;
 }
 
+function readBalance(_context: ParseContext, node: ConfNode, { jetstream }: Options): void {
+  const value = asString(node).toLowerCase();
+  if (value !== 'manual' && value !== 'auto')
+    throw new ConfigError(
+      node,
+      `balance takes "manual" or "auto", not ${JSON.stringify(node.value)}`,
+    );
+  jetstream.balance = value;
+}
+
 /** The folder may stand in the block or at the top level, but once. */
 export function readStoreDir(_context: ParseContext, node: ConfNode, options: Options): void {
   if (options.storeDir !== '') throw new ConfigError(node, "Duplicate 'store_dir' configuration");
@@ -353,6 +363,27 @@ export const jetstreamRows: Row[] = [
       byDefault: 'synced',
     }),
     read: readDurability,
+  },
+  {
+    keys: ['balance'],
+    shape: { values: ['manual', 'auto'] },
+    ...factsOf({
+      shownBy: 'test/replication/balance.test.ts: by default no data moves',
+      doc: 'With `auto`, the meta leader moves leaders and replicas to [spread the load](BALANCE.md). With `manual`, a finding shows the plan. Only tnatsd has this option.',
+      byDefault: 'manual',
+    }),
+    read: readBalance,
+  },
+  {
+    keys: ['drain'],
+    shape: 'strings',
+    ...factsOf({
+      shownBy: 'test/replication/drain.test.ts: a drained server',
+      doc: 'Names of servers. A server that finds its own name here [gives all its streams to other servers](BALANCE.md#emptying-a-server). Only tnatsd has this option.',
+    }),
+    read(context, node, { jetstream }) {
+      jetstream.drain = readStrings(context, node, 'drain') ?? [];
+    },
   },
   size(
     ['max_memory_store', 'max_mem_store', 'max_mem'],

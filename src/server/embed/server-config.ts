@@ -197,6 +197,10 @@ export interface JetStreamConfig {
   syncInterval?: string;
   /** In a cluster, `replicated` also acknowledges what all replicas have written and not yet synced. By default `synced`. */
   durability?: 'synced' | 'replicated';
+  /** In a cluster, `auto` moves leaders and replicas to spread the load. By default `manual`. */
+  balance?: 'manual' | 'auto';
+  /** In a cluster, a server that finds its own name here gives all its streams to other servers. */
+  drain?: string[];
   domain?: string;
   /** Refuse API requests with unknown fields: the default. */
   strict?: boolean;

@@ -359,6 +359,7 @@ export class ServerJetStream {
     return {
       clock,
       bootId: this.platform.machine.bootId?.(),
+      busyMs: () => this.platform.processStats.busyMs?.() ?? 0,
       get clusterName() {
         return server.clusterName;
       },

@@ -4,6 +4,7 @@ import { generate, type Packet } from 'mqtt-packet';
 import { publicKeyOf } from '../../conformance/keys.ts';
 import { findingsOf } from '../../dashboard/sim-findings.ts';
 import { decodePacket, firstPacket } from '../../mqtt/harness/packets.ts';
+import { setOption } from '../../replication/balance-world.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
@@ -516,6 +517,18 @@ async function resolvers(cluster: SimJsCluster): Promise<void> {
   }
 }
 
+/** A restart makes the balancer transfer leaders, and a drain makes it plan. */
+async function balance(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const visitor = new Visitor(cluster, answers);
+  for (const name of ['S', 'T', 'U', 'V']) await visitor.stream(name);
+  const n3 = cluster.node('n3');
+  await n3.stop();
+  await n3.start();
+  await setOption(cluster.nodes, 'drain', 'n2');
+  await cluster.sleep(80_000);
+  answers.push(JSON.stringify(await findingsOf(cluster, n3)));
+}
+
 const callout = `accounts { A { users: [{ user: a, password: a }] }, B {} }
 authorization { auth_callout { issuer: ${publicKeyOf('account-issuer')}, account: A, auth_users: [a] } }`;
 
@@ -527,6 +540,13 @@ export const tours = {
   cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
   raft: { accounts: ['SYS'], oneIn: 1, start: three, play: jetStream },
   restores: { accounts: [], oneIn: 1, only: /\.ASSIGNMENT\./, start: three, play: restores },
+  balance: {
+    accounts: ['SYS'],
+    oneIn: 1,
+    only: /^\$JSC\.(R|TNATSD\.L[EO]AD)\./,
+    start: three,
+    play: balance,
+  },
   origins: { accounts: [], oneIn: 1, start: alone(`${accounts}\n${leafListener}`), play: origins },
   features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },
   replicatedFeatures: { accounts: ['A'], oneIn: 3, start: three, play: features },

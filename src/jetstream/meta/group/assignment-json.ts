@@ -65,6 +65,7 @@ const desiredType = pointerTo(
   ...fieldsOf('bool', 'scale_down', 'move', 'cancel_move'),
   field('term', 'int'),
   field('origin', originType),
+  field('tnatsd_to', peerIdType),
 );
 
 const groupType = pointerTo(
@@ -273,5 +274,6 @@ function orderedDesired(desired: DesiredGroup): DesiredGroup {
       placement: origin.placement,
       retention: origin.retention,
     },
+    tnatsd_to: desired.tnatsd_to,
   };
 }

@@ -38,6 +38,8 @@ export interface DesiredGroup {
   /** Those that are known to hold the data. */
   readonly members?: readonly string[] | undefined;
   readonly origin?: GroupOrigin | undefined;
+  /** Of a stream: the server that gets one replica. The old replica stays until this one has everything. */
+  readonly tnatsd_to?: string | undefined;
 }
 
 export interface AssignedGroup {

@@ -1,13 +1,14 @@
 /** Which servers there are, and which of them run what: placement, its changes, and what is told of it. */
 
 import type { ApiHandler } from '../../api/api-handler.ts';
+import { BalanceMember } from '../balance/balance-member.ts';
+import { Balancer } from '../balance/balancer.ts';
 import type { ClusterContext, PeerDirectory } from '../cluster-context.ts';
 import type { Assignment } from '../group/assignment.ts';
 import { PeerTable } from '../place/peer-table.ts';
 import { ClusterAdvisories } from '../status/cluster-advisories.ts';
 import { type ClusterInfo, ClusterInfos } from '../status/cluster-info.ts';
 import { ClusterStatus } from '../status/cluster-status.ts';
-import { LeaderBalance } from './leader-balance.ts';
 import { LeaderMigration } from './leader-migration.ts';
 import { LeaderlessWatch } from './leaderless-watch.ts';
 import { MetaPlanner } from './meta-planner.ts';
@@ -23,6 +24,8 @@ export class ClusterPeers implements PeerDirectory {
   readonly planner: MetaPlanner;
   readonly infos: ClusterInfos;
   readonly status: ClusterStatus;
+  readonly balancer: Balancer;
+  readonly balanceMember: BalanceMember;
   /** They take the place of those with which a single server refuses. */
   readonly handlers: readonly ApiHandler[];
   private readonly cluster: ClusterContext;
@@ -34,17 +37,18 @@ export class ClusterPeers implements PeerDirectory {
     const parts = { cluster, table, planner };
     const reassignments = cluster.add(new Reassignments(cluster, planner));
     const removal = cluster.add(new ServerRemoval(cluster, planner, reassignments));
-    const balance = cluster.add(new LeaderBalance(cluster, table));
     this.cluster = cluster;
     this.table = table;
     this.planner = planner;
     this.infos = new ClusterInfos(cluster, table);
     this.status = new ClusterStatus(cluster, table, this.infos);
+    this.balancer = cluster.add(new Balancer(cluster, planner));
+    this.balanceMember = new BalanceMember(cluster, this.status);
     this.handlers = peerApis(parts);
     this.migrations = cluster.add(new Migrations(cluster, table));
     table.onArrived = (peer, isRestart) => {
       reassignments.healSoon();
-      if (isRestart) balance.onRestarted(peer);
+      if (isRestart) this.balanceMember.onRestarted(peer);
       cluster.notify((part) => part.onPeerArrived?.());
     };
     cluster.add(new LeaderMigration(cluster));

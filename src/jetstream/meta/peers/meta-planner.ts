@@ -3,6 +3,7 @@
 import { timeText } from '../../../base/go-time.ts';
 import { Nuid } from '../../../base/nuid.ts';
 import type { Random } from '../../../platform/clock.ts';
+import type { Pieces } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
@@ -65,6 +66,12 @@ export class MetaPlanner implements Planner, ClusterPart {
   loadOf(id: PeerId): Load {
     this.loads ??= new PeerLoads(this.cluster.meta.proposed);
     return this.loads.of(id);
+  }
+
+  /** Does in pieces what the next `loadOf` would do at once. */
+  countLoads(): Pieces<void> {
+    this.loads ??= new PeerLoads(this.cluster.meta.proposed);
+    return this.loads.countChanged();
   }
 
   consumersOf(stream: StreamAssignment): ConsumerAssignment[] {

@@ -103,6 +103,7 @@ export class Migration {
       live,
       caughtUp,
       term: core.term,
+      heir: stream.group.desired?.tnatsd_to,
       canChangeMembers: core.canChangeMembers,
       needsSnapshot: !this.hasSnapshot,
       servers: meta.group.core.members.peers,

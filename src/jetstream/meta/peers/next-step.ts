@@ -42,6 +42,8 @@ export interface Standing {
   readonly complete: Peers;
   /** A desired peer is fetching messages, and getting on with it. */
   readonly isFetching: boolean;
+  /** The server to which a replica of the stream moves. It must have everything before a member goes, and succeeds a leader that goes. */
+  readonly heir: PeerId | undefined;
   nameOf(peer: PeerId): string;
 }
 
@@ -133,7 +135,7 @@ function addLearner(now: Standing, desired: DesiredGroup): Step | undefined {
   const [peer] = bestFirst(now, learners);
   if (peer === undefined) return undefined;
   if (!now.caughtUp.includes(peer)) {
-    if (now.live.includes(peer))
+    if (peer === now.heir || now.live.includes(peer))
       return wait('catchup', 'for peer to catch up before adding it', 'heartbeat');
     const canDoWithout = among(now.members, now.live).length >= majorityOf(now.members.length + 1);
     // One that is asked to shrink need not wait for who is not there.
@@ -175,11 +177,12 @@ function shrink(now: Standing, desired: DesiredGroup): Step | undefined {
     if (!desired.peers.includes(host))
       return { ...report(`waiting for consumer '${name}' to migrate`), type: 'blocked' };
   }
-  if (isEarly) return catchingUp;
+  const heir = desired.peers.find((id) => id === now.heir);
+  if (isEarly || (heir !== undefined && !ready.includes(heir))) return catchingUp;
   const rest = without(members, [peer]);
   if (among(rest, now.caughtUp).length < majorityOf(rest.length))
     return wait('quorum', 'for quorum to remove peer');
   return desired.peers.includes(self)
     ? change(now, 'remove', peer, 'removing peer')
-    : change(now, 'handOver', ready[0]!, 'stepping down to');
+    : change(now, 'handOver', heir ?? ready[0]!, 'stepping down to');
 }

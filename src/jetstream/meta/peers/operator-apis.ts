@@ -13,7 +13,7 @@ import { adviseSystem } from '../status/cluster-advisories.ts';
 import { withGroup } from './desired-group.ts';
 import { assignedStream, type PeerParts, proposeCancel } from './peer-apis.ts';
 import type { Reassignments } from './reassignments.ts';
-import { moveOff } from './regroup.ts';
+import { moveOff, moveTo } from './regroup.ts';
 import type { ServerRemoval } from './server-removal.ts';
 import { stepDown } from './step-down.ts';
 
@@ -36,7 +36,10 @@ const shapes = {
   rescue: { name: 'JSApiMetaRescueRequest', fields: [field('quorum_needed', 'int')] },
   move: {
     name: 'JSApiMetaServerStreamMoveRequest',
-    fields: [...texts('server', 'cluster', 'domain'), field('tags', { list: 'string' })],
+    fields: [
+      ...texts('server', 'cluster', 'domain', 'tnatsd_to'),
+      field('tags', { list: 'string' }),
+    ],
   },
 } satisfies Record<string, GoShape>;
 
@@ -45,6 +48,8 @@ interface MoveRequest {
   readonly cluster?: string;
   readonly domain?: string;
   readonly tags?: string[];
+  /** Our addition: the name of the server that gets the replica. */
+  readonly tnatsd_to?: string;
 }
 
 export function operatorApis(
@@ -154,7 +159,10 @@ function proposeMove(parts: PeerParts, call: ApiCall): undefined {
   const from = request.server ? serverToLeave(parts, request) : peers[0]!;
   if (!peers.includes(from)) throw apiError('JSClusterPeerNotMember');
   if (!stream.group.peers.some((id) => table.isOnline(id))) throw apiError('JSStreamOffline');
-  const group = moveOff(planner, stream, from, request.tags ?? []);
+  if (request.tnatsd_to && request.tags?.length) throw apiError('JSBadRequest');
+  const group = request.tnatsd_to
+    ? moveTo(planner, stream, from, checkMember(parts, nameHash(request.tnatsd_to)))
+    : moveOff(planner, stream, from, request.tags ?? []);
   const names = (ids: Peers) => `[${ids.map((id) => table.nameOf(id) || id).join(' ')}]`;
   cluster.js.host.logger.notice(
     `Requested move for stream '${labelOf(stream)}' R=${stream.config.num_replicas} from ${names(peers)} to ${names(targetPeers(group))}`,

@@ -13,7 +13,7 @@ import { decodeReport, reportSubjects } from './progress-report.ts';
 import { recordConsumerProgress, recordStreamProgress } from './record-progress.ts';
 import { healStream, isStranded, replaceInStream, withConsumers } from './replace-peers.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta' | 'notify'>;
 
 /** Servers that come together are heard before one of them gets everything. */
 const healAfterMs = 250;
@@ -89,6 +89,7 @@ export class Reassignments implements ClusterPart {
 
   /** Begins to move them off the server, as far as they have anywhere to go. */
   evacuate(peer: PeerId, streams: readonly StreamAssignment[]): void {
+    this.cluster.notify((part) => part.onEvacuate?.(peer));
     for (const stream of streams) {
       const next = replaceInStream(this.planner, stream, peer, 'evacuate');
       if (next !== undefined) this.propose(withConsumers(this.planner, next));

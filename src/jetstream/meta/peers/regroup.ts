@@ -11,7 +11,7 @@ import {
   isReplicated,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import { choosePeers, type PeerRequirements } from '../place/choose-peers.ts';
+import { choosePeers, mayJoin, type PeerRequirements } from '../place/choose-peers.ts';
 import { neededFeatures } from '../place/needed-features.ts';
 import { loadsOfStream } from '../place/peer-loads.ts';
 import {
@@ -81,7 +81,7 @@ function checkMovable({ group: { desired } }: StreamAssignment): void {
 function moved(
   planner: Planner,
   old: StreamAssignment,
-  to: { cluster: string; peers: Peers },
+  to: { cluster: string; peers: Peers; tnatsd_to?: PeerId },
 ): AssignedGroup {
   return withOrigin(aimAt(planner, old.group, { ...to, move: true }), old);
 }
@@ -179,6 +179,27 @@ export function moveOff(
   const clusters = new Set(planner.members.map((id) => planner.peer(id)?.cluster || cluster));
   clusters.delete(cluster);
   return moved(planner, old, chooseCluster(planner, [...clusters], request, refusals));
+}
+
+/** Moves one replica to a named server of the same cluster. */
+export function moveTo(
+  planner: Planner,
+  old: StreamAssignment,
+  from: PeerId,
+  to: PeerId,
+): AssignedGroup {
+  checkMovable(old);
+  const { peers } = old.group;
+  const cluster = old.group.cluster || (planner.peer(from)?.cluster ?? '');
+  if (peers.includes(to)) throw apiError('JSClusterNoPeers', 'that server already has a replica');
+  const existing = without(peers, [from]);
+  const request = requirementsOf(planner, old, old.config);
+  // Only such a server reports how far the move has come.
+  const features = [...request.features, 'balance' as const];
+  const refusals = new Refusals();
+  if (!mayJoin(planner, to, { ...request, features, cluster, existing }, refusals))
+    throw refusals.error();
+  return moved(planner, old, { cluster, peers: [...existing, to], tnatsd_to: to });
 }
 
 /** Back to where, and to what, it was before it began to change. */

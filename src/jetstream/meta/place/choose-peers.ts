@@ -6,7 +6,7 @@ import type { PeerId } from '../../../raft/words.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { lackOf } from './needed-features.ts';
 import { hasTag, type Peer } from './peer.ts';
-import type { Refusals } from './refusals.ts';
+import { Refusals } from './refusals.ts';
 
 /** What is assigned to a server. */
 export interface Load {
@@ -88,6 +88,20 @@ export function choosePeers(
     return undefined;
   }
   return [...existing, ...found].slice(0, count);
+}
+
+/** Whether one server may be added to the existing ones. If not, `refusals` has the reason. */
+export function mayJoin(
+  topology: Topology,
+  id: PeerId,
+  requirements: PeerRequirements,
+  refusals = new Refusals(),
+): boolean {
+  if (!topology.isOnline(id)) return refusals.add('peer offline');
+  return (
+    fits(topology, requirements, id, refusals) &&
+    withUniqueTags(topology, requirements, [id], refusals).length > 0
+  );
 }
 
 function fits(

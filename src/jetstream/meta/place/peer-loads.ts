@@ -1,4 +1,5 @@
 /** How much is assigned to each server. A stream is counted again when it has changed and somebody asks. */
+import { atOnce, eachInPieces, type Pieces } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import {
   type Assignment,
@@ -59,9 +60,15 @@ export class PeerLoads {
   }
 
   of(id: PeerId): Load {
-    for (const [key, one] of this.changed) this.count(key, accountOf(one), one.stream);
-    this.changed.clear();
+    if (this.changed.size > 0) atOnce(this.countChanged());
     return this.total.of(id);
+  }
+
+  countChanged(): Pieces<void> {
+    return eachInPieces(this.changed, 128, ([key, one]) => {
+      this.changed.delete(key);
+      this.count(key, accountOf(one), one.stream);
+    });
   }
 
   private count(key: string, account: string, name: string): void {

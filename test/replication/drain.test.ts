@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  busyCluster,
+  found,
+  grow,
+  logged,
+  plainStreams,
+  setOption,
+  steadyLoad,
+  untilFound,
+} from './balance-world.ts';
+import { assertWhole, errorOf, tagged } from './peers-world.ts';
+
+test('a drained server gives all its streams away, gets no new ones, and says when it is empty', async () => {
+  const single = { num_replicas: 1, placement: { tags: ['even'] } };
+  const streams = [single, { storage: 'memory' }, ...plainStreams(5)];
+  const { cluster, client, names } = await busyCluster(streams, tagged, 0);
+  const endLoad = steadyLoad(cluster, names);
+  await setOption(cluster.nodes, 'drain', '[n2, typo]');
+  await untilFound(
+    cluster,
+    'server_draining',
+    /n2 .* has 7 streams left, but stream 'A > S\d' cannot move: no other server can take it/,
+  );
+  await assertWhole(cluster, 'S2', ['n1', 'n2', 'n3']);
+  assert.equal(
+    logged(cluster, /"drain" names servers that are not in the cluster: typo$/).length,
+    3,
+  );
+  const pinned = { name: 'NEW', placement: { tags: ['n2'] } };
+  assert.match(await errorOf(client, 'STREAM.CREATE.NEW', pinned), /exclude tag set/);
+
+  await cluster.client(undefined, 'SYS').api('META.LEADER.STEPDOWN');
+  await grow(cluster, 4);
+  assert.equal((await untilFound(cluster, 'server_drained')).server, 'n2');
+  for (const name of names)
+    await assertWhole(cluster, name, name === 'S0' ? ['n4'] : ['n1', 'n3', 'n4']);
+  assert.ok((await endLoad()) < 2000);
+  await cluster.sleep(20_000);
+  assert.equal(logged(cluster, /from n2 to n4, because n2 is being drained/).length, 7);
+  assert.equal(logged(cluster, /JetStream is drained/).length, 1);
+
+  await setOption(cluster.nodes, 'drain', '[]');
+  await cluster.sleep(11_000);
+  await client.api('STREAM.CREATE.NEW', pinned);
+  assert.equal(await found(cluster, 'server_draining'), undefined);
+});
+
+test('a stream does not move while its account has no room for another replica', async () => {
+  const accounts = `accounts {
+    A { jetstream { max_file: 350000 }, users: [{ user: a, password: a }] }
+    SYS { users: [{ user: sys, password: sys }] }
+  }
+  system_account: SYS`;
+  const { cluster, client } = await busyCluster(plainStreams(1), { accounts }, 0);
+  const seq = await client.store('S0', Buffer.alloc(100_000));
+  await grow(cluster, 4);
+  await setOption([cluster.node('n2')], 'drain', 'n2');
+  await untilFound(cluster, 'server_draining', /the limit of its account has no room/);
+  await client.api('STREAM.MSG.DELETE.S0', { seq });
+  await untilFound(cluster, 'server_drained');
+});

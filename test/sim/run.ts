@@ -50,6 +50,7 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
     cluster: () => simulateCluster(seed, clusterRounds, topology!, onLine),
     replication: () => simulateReplication(seed, onLine),
     durability: () => simulateReplication(seed, onLine, 'replicated'),
+    balance: () => simulateReplication(seed, onLine, 'balanced'),
   };
   return players[kind]().finally(() => log?.end());
 }
@@ -67,6 +68,7 @@ function again(
     raft: '',
     replication: '',
     durability: '',
+    balance: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

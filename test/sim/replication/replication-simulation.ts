@@ -1,11 +1,13 @@
 /**
  * `node scripts/sim.mjs --only replication`: a trial drawn from the seed. Each has a few of the workloads and of the
  * families of faults, so that those meet often, and a failure has a short story. Faults strike within milliseconds of a
- * burst, while its messages are on their way. `--only durability` plays the same with `durability: replicated`.
+ * burst, while its messages are on their way. `--only durability` plays the same with `durability: replicated`, and
+ * `--only balance` with a balancer that keeps moving streams.
  */
 
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { type Absence, playAbsence } from './absence.ts';
+import { eagerRules, endMoves, provokeMove } from './balancing.ts';
 import { playDoubleFault } from './double-fault.ts';
 import { durabilityFaults, type FaultFamily, faults, type Scene } from './faults.ts';
 import { featureWorkloads } from './feature-workloads.ts';
@@ -19,6 +21,7 @@ interface Plan extends TrialSetup {
   readonly families: readonly FaultFamily[];
   /** The servers begin with `durability: replicated`. */
   readonly isReplicated?: boolean;
+  readonly isBalanced?: boolean;
 }
 
 const faultsPerRound = 5;
@@ -97,12 +100,16 @@ function sceneOf(trial: Trial, random: SimRandom, plan: Plan): Scene {
   return { ...scene, unpowered: [victim, random.pick(trial.cluster.others(victim))] };
 }
 
-async function playRound(scene: Scene, { families, isReplicated }: Plan): Promise<void> {
+async function playRound(
+  scene: Scene,
+  { families, isReplicated, isBalanced }: Plan,
+): Promise<void> {
   const { trial, random } = scene;
   const { cluster } = trial;
   const possible = families.flatMap((family) => [...faults[family]]);
   if (isReplicated) possible.push(...durabilityFaults);
   for (let i = 0; i < faultsPerRound && !trial.hasFailed; i++) {
+    if (isBalanced) await provokeMove(scene);
     // The first entries after a pause are synced.
     await trial.work(random.below(3) + (isReplicated ? 3 : 0));
     trial.burst();
@@ -117,12 +124,13 @@ async function playRound(scene: Scene, { families, isReplicated }: Plan): Promis
     await trial.endFaults();
     await cluster.sleep(random.pick(waitsMs));
   }
+  if (isBalanced) await endMoves(trial);
 }
 
 export function simulateReplication(
   seed: number,
   onLine?: TrialSetup['onLine'],
-  durability: 'synced' | 'replicated' = 'synced',
+  variant: 'synced' | 'replicated' | 'balanced' = 'synced',
 ): Promise<TrialResult> {
   const random = new SimRandom(seed).fork('plan');
   const late = new SimRandom(seed).fork('time');
@@ -131,7 +139,12 @@ export function simulateReplication(
   const plan = {
     ...withPromises(drawn, new SimRandom(seed).fork('promises')),
     costs: costsOf(late),
-    ...(durability === 'replicated' && {
+    ...(variant === 'balanced' && {
+      isBalanced: true,
+      servers: Math.max(drawn.stream.num_replicas + 1, 4 + (seed % 2)),
+      balanceRules: eagerRules,
+    }),
+    ...(variant === 'replicated' && {
       isReplicated: true,
       jetstream: `${drawn.jetstream}\ndurability: replicated`,
     }),
@@ -143,6 +156,8 @@ export function simulateReplication(
       await trial.settle();
       await playRound(sceneOf(trial, random, plan), plan);
     }
+    // The remaining scenes expect the streams on all servers.
+    if (plan.isBalanced) return trial.settle().then(() => trial.awaitChecks());
     // With fewer replicas nothing may be acknowledged meanwhile.
     if (late.chance(0.3) && !plan.families.includes('members'))
       await playAbsence(trial, absenceOf(trial, late));

@@ -3,6 +3,7 @@
  * and what goes wrong; `settle` ends all faults, waits for the cluster to heal, and judges.
  */
 
+import { balanceRules } from '../../../src/jetstream/meta/balance/balance-rules.ts';
 import { snapshotLimits } from '../../../src/jetstream/replication/driver/group-snapshots.ts';
 import { sharedHeartbeatLimits } from '../../../src/jetstream/replication/driver/shared-heartbeats.ts';
 import {
@@ -27,6 +28,8 @@ export interface TrialSetup extends SimJsClusterOptions {
   readonly snapshotEntries?: number;
   /** As with hundreds of groups. */
   readonly sharesHeartbeats?: boolean;
+  /** Replaces numbers of the balancer. */
+  readonly balanceRules?: Partial<typeof balanceRules>;
   /** Of the servers' clocks, in their order. */
   readonly drifts?: readonly number[];
   /** Of every machine. */
@@ -45,6 +48,8 @@ export interface TrialResult {
   readonly elections: number;
   /** Steps of members that went to the early log. */
   readonly earlyWrites: number;
+  /** Moves of replicas that the balancer has begun. */
+  readonly moves: number;
   readonly simulatedMs: number;
   readonly hash: string;
 }
@@ -88,6 +93,7 @@ export class Trial {
     patches.assign(sharedHeartbeatLimits, {
       groupsMin: setup.sharesHeartbeats ? 0 : sharedHeartbeatLimits.groupsMin,
     });
+    patches.assign(balanceRules, setup.balanceRules ?? {});
     process.on('unhandledRejection', crash);
     try {
       await trial.begin(setup);
@@ -108,6 +114,9 @@ export class Trial {
       acknowledged: users.acknowledged,
       elections: watch.elections,
       earlyWrites: watch.earlyWrites,
+      moves: cluster.nodes
+        .flatMap(({ log }) => log)
+        .filter((line) => line.includes('Balancer moves a replica')).length,
       simulatedMs: Math.round(cluster.time.nowMs()),
       hash: cluster.platform.trace.hash,
     };

@@ -128,10 +128,11 @@ export class LoadHistory {
     const peers = targetPeers(one.group);
     const isSettled = stream.group.desired === undefined && one.group.desired === undefined;
     // The followers of a new group are always behind for a moment.
-    if (isSettled && this.former.has(keyOf(one)))
-      for (const peer of among(peers, behind)) look.behind.add(peer);
+    const isNew = this.former.size > 0 && !this.former.has(keyOf(one));
+    if (isSettled && !isNew) for (const peer of among(peers, behind)) look.behind.add(peer);
     const mayChange =
       isSettled && look.reports.has(leader) && remembered.leaderRestsUntilMs <= look.nowMs;
+    const lackMessages = leaderReport(look, stream)?.behind ?? [];
     const leaderLoad = remembered.rate.perSecond * (1 + msgBytes / balanceRules.doubleBytes);
     const group: LoadedGroup = {
       account: accountOf(one),
@@ -141,7 +142,7 @@ export class LoadHistory {
       leader: peers.includes(leader) ? leader : (stream.group.desired?.tnatsd_to ?? ''),
       leaderLoad,
       followerLoad: leaderLoad * balanceRules.followerShare[one.kind],
-      successors: mayChange ? without(peers, [leader, ...behind]) : [],
+      successors: mayChange ? without(peers, [leader, ...behind, ...lackMessages]) : [],
     };
     this.ofGroups.set(group, remembered);
     return group;

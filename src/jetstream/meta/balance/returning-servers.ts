@@ -4,13 +4,15 @@
  *
  * The server may decline. So no group is offered twice, and the offers end if it keeps none of the first few.
  */
-import { eachInPieces, type Pieces } from '../../../platform/work-turns.ts';
+import type { Pieces } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { Topology } from '../place/choose-peers.ts';
 import { balanceRules } from './balance-rules.ts';
 import type { Look } from './load-history.ts';
 import { planBalance } from './plan-balance.ts';
 import { type BalanceStep, type LoadedStream, nameOfGroup } from './plan-types.ts';
+
+const pieceGroups = 256;
 
 export class ReturningServers {
   /** These have their share. The next request for reports tells all servers. */
@@ -75,8 +77,10 @@ function* classesOf(look: Look, peer: PeerId, offered: ReadonlySet<string>) {
   ];
   const servers = new Set<PeerId>();
   let hasKept = false;
-  yield* eachInPieces(look.streams, 64, (stream) => {
+  let count = 0;
+  for (const stream of look.streams) {
     for (const group of stream.groups) {
+      if (++count % pieceGroups === 0) yield;
       const isShared = group.peers.length > 1 && group.peers.includes(peer);
       const wasOffered = isShared && offered.has(nameOfGroup(group));
       const successors = wasOffered ? [] : group.successors;
@@ -89,6 +93,6 @@ function* classesOf(look: Look, peer: PeerId, offered: ReadonlySet<string>) {
         (group.consumer === undefined ? streams : consumers).push({ ...stream, groups: [counted] });
       }
     }
-  });
+  }
   return { classes: [loaded, streams, consumers], servers: [...servers], hasKept };
 }

@@ -1,5 +1,5 @@
 /** How much is assigned to each server. A stream is counted again when it has changed and somebody asks. */
-import { atOnce, eachInPieces, type Pieces } from '../../../platform/work-turns.ts';
+import { atOnce, type Pieces } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import {
   type Assignment,
@@ -43,6 +43,8 @@ export function loadsOfStream(
   return loads;
 }
 
+const pieceAssets = 256;
+
 export class PeerLoads {
   private readonly assignments: Assignments;
   private readonly total = new Loads();
@@ -52,7 +54,7 @@ export class PeerLoads {
 
   constructor(assignments: Assignments) {
     this.assignments = assignments;
-    for (const one of assignments.all()) this.onChange(one);
+    for (const one of assignments.all()) if (one.kind === 'stream') this.onChange(one);
   }
 
   onChange(assignment: Assignment): void {
@@ -64,11 +66,16 @@ export class PeerLoads {
     return this.total.of(id);
   }
 
-  countChanged(): Pieces<void> {
-    return eachInPieces(this.changed, 128, ([key, one]) => {
+  *countChanged(): Pieces<void> {
+    let assets = 0;
+    for (const [key, one] of this.changed) {
       this.changed.delete(key);
       this.count(key, accountOf(one), one.stream);
-    });
+      assets += 1 + this.assignments.consumerCount(accountOf(one), one.stream);
+      if (assets < pieceAssets) continue;
+      assets = 0;
+      yield;
+    }
   }
 
   private count(key: string, account: string, name: string): void {

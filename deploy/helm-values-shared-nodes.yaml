@@ -16,6 +16,5 @@ config:
       # No two replicas of a stream are placed on the same node.
       unique_tag: "machine:"
   cluster:
-    enabled: true
-    # Four pods on each of three nodes.
+    # Four pods on each of three nodes. Enable the cluster together with its password, as docs/CONTAINERS.md shows.
     replicas: 12

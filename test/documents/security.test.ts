@@ -123,8 +123,14 @@ test('no configuration of the manual or of deploy/ opens a port for servers with
     ...manual.flatMap((page) => blocksOf(page, 'conf')),
     ...deployed.filter(({ place }) => place.endsWith('.conf')),
   ];
+  // The template unit sets the variables of deploy/instances.conf.
+  const settings = read('deploy/tnatsd@.service').matchAll(/^Environment='?(\w+)=(.*?)'?$/gm);
+  const variables = new Map(
+    [...settings].map(([, name, value = '']) => [`$${name}`, value.replace('%i', '1')]),
+  );
   const open = files.flatMap(({ place, text }) => {
-    const { cluster, gateway, leafNode } = optionsOf(withCertificates(text)).options;
+    const filled = text.replace(/\$\w+/g, (name) => variables.get(name) ?? name);
+    const { cluster, gateway, leafNode } = optionsOf(withCertificates(filled)).options;
     return [cluster, gateway, leafNode]
       .filter(({ port }) => port !== 0)
       .map((one) => ({ place, ...one }));
@@ -145,4 +151,8 @@ test('nor does a command, a program or the Helm chart', () => {
   }
   const { enabled, routeURLs } = parse(read('deploy/helm-values.yaml')).config.cluster;
   assert.deepEqual([enabled, routeURLs], [undefined, { user: 'route' }]);
+  assert.equal(
+    parse(read('deploy/helm-values-shared-nodes.yaml')).config.cluster.enabled,
+    undefined,
+  );
 });

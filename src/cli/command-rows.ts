@@ -3,7 +3,15 @@ export const commandRows = [
   {
     name: 'demo',
     synopsis: '[options]',
-    words: ['--port', '--http_port', '--cluster_port', '--restart_after', '--control', '--servers'],
+    words: [
+      '--port',
+      '--http_port',
+      '--cluster_port',
+      '--restart_after',
+      '--control',
+      '--servers',
+      '--config',
+    ],
     doc: 'Start a cluster of three servers on this machine, to try it out',
   },
   {

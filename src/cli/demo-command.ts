@@ -29,12 +29,14 @@ faults. It prints the addresses as one line of JSON, and ends when its standard 
 
     --control                Start servers for a test
     --servers <count>        How many, from 1 to 9 (3)
+    -c, --config <file>      Their configuration. Its store, ports and peers are not used
 `;
 
 interface Settings extends DemoPorts {
   readonly restartMs: number;
   /** With `--control`, the number of servers. */
   readonly controlled: number | undefined;
+  readonly configFile: string | undefined;
 }
 
 /** Throws an error that can be shown. Undefined: the user has asked for help. */
@@ -46,6 +48,7 @@ function settingsOf(args: readonly string[]): Settings | undefined {
     options: {
       help: { type: 'boolean', short: 'h' },
       control: { type: 'boolean' },
+      config: { type: 'string', short: 'c' },
       servers: text('3'),
       port: text('4222'),
       http_port: text('8222'),
@@ -54,7 +57,7 @@ function settingsOf(args: readonly string[]): Settings | undefined {
     },
   });
   const number = (
-    name: Exclude<keyof typeof values, 'help' | 'control'>,
+    name: Exclude<keyof typeof values, 'help' | 'control' | 'config'>,
     most = 65_533,
   ): number => {
     const value = Number(values[name]);
@@ -64,15 +67,16 @@ function settingsOf(args: readonly string[]): Settings | undefined {
   if (values.help === true) return undefined;
   for (const token of tokens) {
     if (token.kind !== 'option' || token.name === 'control') continue;
-    if (values.control === true && token.name !== 'servers')
+    const isForTests = token.name === 'servers' || token.name === 'config';
+    if (values.control === true && !isForTests)
       throw new Error(
         `--${token.name} cannot be used with --control, which chooses free ports and restarts no server by itself`,
       );
-    if (values.control !== true && token.name === 'servers')
-      throw new Error('--servers needs --control');
+    if (values.control !== true && isForTests) throw new Error(`--${token.name} needs --control`);
   }
   return {
     controlled: values.control === true ? number('servers', 9) : undefined,
+    configFile: values.config,
     client: number('port'),
     http: number('http_port'),
     cluster: number('cluster_port'),
@@ -202,7 +206,13 @@ export async function demoCommand(args: readonly string[], program: string): Pro
   if (settings === undefined) print(1, usageOf(program));
   if (settings?.controlled !== undefined) {
     const { runControlled } = await import('./demo-control.ts');
-    return process.exit(await runControlled(settings.controlled));
+    const code = await runControlled(settings.controlled, settings.configFile).catch(
+      (error: unknown) => {
+        print(2, `${program}: ${errorText(error).trimEnd()}\n`);
+        return 1;
+      },
+    );
+    return process.exit(code);
   }
   // Timers for restarts may still be running.
   return settings === undefined ? 0 : process.exit(await new DemoCluster(settings).run());

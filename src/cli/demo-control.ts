@@ -13,7 +13,10 @@ const bodyBytesMax = 64 << 10;
 type Answer = readonly [status: number, body: object];
 
 /** Resolves with the exit code. */
-export async function runControlled(count: number): Promise<number> {
+export async function runControlled(
+  count: number,
+  configFile: string | undefined,
+): Promise<number> {
   const ended = new Promise((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, resolve);
     process.stdin.on('end', resolve).on('error', resolve).resume();
@@ -21,6 +24,7 @@ export async function runControlled(count: number): Promise<number> {
   const rig = await startRig(count, {
     jetstream: true,
     ioWorkers: 0,
+    ...(configFile !== undefined && { configFile }),
     ...(count === 1 && { serverName: 'n1' }),
   });
   const calls = controlCalls(rig);

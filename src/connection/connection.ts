@@ -21,7 +21,7 @@ import { LargeMap } from '../base/large-map.ts';
 import type { RecentMap } from '../base/recent-map.ts';
 import { withoutJwts } from '../base/without-jwts.ts';
 import { formatDuration } from '../options/duration.ts';
-import type { Timer } from '../platform/clock.ts';
+import type { Timer, TimerKind } from '../platform/clock.ts';
 import type { Stream } from '../platform/network.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { CertificateIdentities } from '../transport/tls/certificate-identities.ts';
@@ -185,14 +185,18 @@ export class Connection {
   // ---- exceptions ----
 
   /** A timer of this connection. */
-  after(delayMs: number, callback: () => void): Timer {
-    return this.host.timers.after(delayMs, () => {
-      try {
-        callback();
-      } catch (error) {
-        this.abort(error);
-      }
-    });
+  after(delayMs: number, callback: () => void, kind?: TimerKind): Timer {
+    return this.host.timers.after(
+      delayMs,
+      () => {
+        try {
+          callback();
+        } catch (error) {
+          this.abort(error);
+        }
+      },
+      kind,
+    );
   }
 
   /** `work` is done for this connection, and nobody else waits for it. Resolves when it has ended, in whatever way. */
@@ -327,12 +331,16 @@ export class Connection {
   /** More subscriptions than it may have: told, and closed a moment later, as in nats-server. */
   private leaveForLimit(): void {
     const { text } = protocolErrors.maxSubscriptions;
-    this.after(0, () => {
-      if (this.closed) return;
-      this.logError(text);
-      this.sendErr(text);
-      this.after(limitGraceMs, () => this.close(closeReasons.maxSubscriptionsExceeded));
-    });
+    this.after(
+      0,
+      () => {
+        if (this.closed) return;
+        this.logError(text);
+        this.sendErr(text);
+        this.after(limitGraceMs, () => this.close(closeReasons.maxSubscriptionsExceeded));
+      },
+      'pacing',
+    );
   }
 
   // ---- logging ----
@@ -487,7 +495,7 @@ export class Connection {
   private doom(reason: CloseReason): void {
     this.doomed = true;
     this.outbound.close();
-    this.after(0, () => this.close(reason));
+    this.after(0, () => this.close(reason), 'pacing');
   }
 
   /** Sends -ERR and closes. */

@@ -43,7 +43,7 @@ export class ProducerStall {
   yieldTo(receiver: Connection): void {
     if (this.receiver !== null) return;
     this.begin(receiver);
-    this.timer = this.connection.after(yieldMs, () => this.end());
+    this.timer = this.connection.after(yieldMs, () => this.end(), 'pacing');
   }
 
   private begin(receiver: Connection): void {

@@ -189,6 +189,11 @@ export class Deliverer implements Courier {
     return !matched.isEmpty || this.beyond !== null;
   }
 
+  /** A test looks at the traffic, so events are built even if nobody has subscribed. */
+  get isTapped(): boolean {
+    return false;
+  }
+
   /**
    * Whether anybody else would receive a message from this server on `subject`. For messages that are expensive to build.
    */

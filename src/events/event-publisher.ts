@@ -45,7 +45,7 @@ export class EventPublisher {
     account: Account = this.host.systemAccount,
     header?: Buffer,
   ): void {
-    if (!this.hasInterest(subject, account)) return;
+    if (!this.hasInterest(subject, account) && !this.deliverer.isTapped) return;
     const payload = Buffer.from(goJson(build(this.blocks.next())), 'utf8');
     this.publishBytes(subject, payload, header, account);
   }

@@ -13,6 +13,8 @@ export interface Clock {
   readonly doubtMs?: number;
   /** The sum of the steps by which a cluster has put this clock back. */
   readonly setBackMs?: number;
+  /** Only a test server has it. A deadline was rounded, and a jump that reaches `exactMs` has to reach `roundedMs` too. */
+  onRounded?(exactMs: number, roundedMs: number): void;
 }
 
 /** The latest time that has certainly been reached. All deletions by age use it. */
@@ -26,14 +28,28 @@ export interface Timer {
 }
 
 /**
+ * Tells a test server what a timer is for. One without a kind keeps real time, and nobody waits for it.
+ * - `pacing`: a short pause in work that is under way. The controls wait for it.
+ * - `deferred`: work that was put off to save effort, and may be done at any time. The controls have it done at once.
+ */
+export type TimerKind = 'pacing' | 'deferred';
+
+/** A test has moved the wall clock of JetStream ahead. */
+export interface Jump {
+  readonly ms: number;
+  /** When the test last cut off clients or leaders, on that clock. Clients need real time to recover from that. */
+  readonly lastFaultMs: number;
+}
+
+/**
  * Timers. Callbacks run on the owner loop, never synchronously inside `after`/`every`.
  * A timer does not keep the process alive unless `ref` says so (default: it does).
  */
 export interface Timers {
-  after(delayMs: number, callback: () => void): Timer;
+  after(delayMs: number, callback: () => void, kind?: TimerKind): Timer;
   every(intervalMs: number, callback: () => void): Timer;
   /** Only a test server has it: see `afterWallTime`. */
-  onWallClock?(delayMs: number, callback: () => void, isOverdue: boolean): Timer;
+  onWallClock?(delayMs: number, callback: (jump?: Jump) => void, isOverdue: boolean): Timer;
 }
 
 /**
@@ -43,7 +59,7 @@ export interface Timers {
 export function afterWallTime(
   timers: Timers,
   delayMs: number,
-  callback: () => void,
+  callback: (jump?: Jump) => void,
   isOverdue = false,
 ): Timer {
   return timers.onWallClock?.(delayMs, callback, isOverdue) ?? timers.after(delayMs, callback);

@@ -41,7 +41,7 @@ async function startOurs(text: string): Promise<Node> {
   const write = (next: string): void =>
     writeFileSync(configFile, next.replaceAll('@DIR@', directory));
   write(text);
-  const test = await startTestServer({ configFile, debug: true });
+  const test = await startTestServer({ configFile, confineFile: false, debug: true });
   return {
     kind: 'tnatsd',
     port: test.port,

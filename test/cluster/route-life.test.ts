@@ -26,7 +26,7 @@ async function member(t: TestContext, lines: string, more = ''): Promise<Member>
     writeFileSync(configFile, `http: "127.0.0.1:${http}"\n${more}\ncluster { ${text} }`);
   };
   write(lines);
-  const server = await startTestServer({ configFile, debug: true });
+  const server = await startTestServer({ configFile, confineFile: false, debug: true });
   t.after(async () => {
     await server.close();
     removeTempDirectory(dir);

@@ -19,7 +19,7 @@ async function withFile(
   const write = (content: string) =>
     writeFileSync(configFile, content.replaceAll('@STORE@', `${folder}/store`));
   write(text);
-  const server = await startTestServer({ configFile, http: -1 });
+  const server = await startTestServer({ configFile, confineFile: false, http: -1 });
   try {
     await run(server, async (content) => {
       write(content);

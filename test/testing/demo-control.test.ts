@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -83,4 +83,26 @@ test('flags that do not go together are refused', () => {
     assert.match(stderr, error);
     assert.equal(status, 1);
   }
+});
+
+test('the servers take a configuration file, and show their log and listeners', async (t) => {
+  const home = mkdtempSync(join(tmpdir(), 'tnatsd-control-'));
+  t.after(() => rmSync(home, { recursive: true, force: true }));
+  const args = [...demo, '--control', '--servers', '1', '-c', join(home, 'n.conf')];
+  const missing = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  assert.equal(missing.status, 1);
+  assert.match(missing.stderr, /^tnatsd: .*n\.conf.*\n$/);
+  writeFileSync(
+    join(home, 'n.conf'),
+    `http: -1, jetstream { store_dir: "${home}/real", streams: [{ name: S }] }`,
+  );
+  const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  t.after(() => child.kill());
+  const { control } = JSON.parse((await once(createInterface(child.stdout), 'line'))[0]);
+  const post = async (path: string, body = {}) =>
+    (await fetch(`${control}/${path}`, { method: 'POST', body: JSON.stringify(body) })).text();
+  assert.match(await post('log'), /Server is ready/);
+  assert.match(await post('listeners'), /"monitoringUrl":"http:/);
+  assert.match(await post('pulling', { stream: 'S', consumer: 'c', timeout: 10 }), /no consumer c/);
+  assert.deepEqual(readdirSync(home), ['n.conf']);
 });

@@ -26,9 +26,8 @@ const recipes = blocksOf('docs/TESTING.md', 'ts').map(({ text }) => text);
 const nodeTest = "import { test } from 'node:test';";
 
 function write(name: string, source: string): string {
-  const format = name.endsWith('.cjs') ? 'cjs' : 'esm';
   mkdirSync(join(user.directory, name, '..'), { recursive: true });
-  user.write(name, transformSync(source, { loader: 'ts', format }).code);
+  user.write(name, name.endsWith('.cjs') ? transformSync(source, { format: 'cjs' }).code : source);
   return name;
 }
 
@@ -147,6 +146,65 @@ test('Bun and Deno run a retry and a failover', () => {
     passes(binaryOf('@oven', 'bin/bun'), [file], /^passed/m, { DO_NOT_TRACK: '1' });
     const env = { DENO_DIR: join(user.directory, 'deno'), DENO_NO_UPDATE_CHECK: '1' };
     passes(binaryOf('@deno', 'deno'), ['run', '--allow-all', file], /^passed/m, env);
+  }
+});
+
+test("Bun's fake timers neither stop a cluster nor move its clock", () => {
+  const fakes = [
+    [4, 'jest.useFakeTimers()'],
+    [3, 'setSystemTime(new Date(2020, 0))'],
+  ] as const;
+  for (const [index, call] of fakes) {
+    const text = recipes[index]!.replace(
+      nodeTest,
+      `import { jest, setSystemTime, test } from 'bun:test'; ${call};`,
+    );
+    const check =
+      "test('time', async () => (await import('tnatsd/testing')).natsTest(({ clock }) => assert.ok(clock.now().getFullYear() > 2020))());";
+    const args = [
+      'test',
+      '--timeout',
+      '60000',
+      `./${write(`bun/${index}.test.mjs`, `${text}\n${check}`)}`,
+    ];
+    passes(binaryOf('@oven', 'bin/bun'), args, /2 pass/, { DO_NOT_TRACK: '1' });
+  }
+});
+
+test('a test that times out ends under each runner, and leaves no store', () => {
+  const common = `import { natsTest } from 'tnatsd/testing';
+    const hangs = natsTest(() => new Promise(() => {}), { jetstream: true });
+    const shows = natsTest((_, given) => console.log('given', given.name));`;
+  const likeJest = `${common} test('hangs', hangs, 1000); test.each([{ name: 'row' }])('shows', shows, 60000);`;
+  write('late-vitest/a.test.mjs', `import { test } from 'vitest'; ${likeJest}`);
+  write('late-jest/a.test.cjs', likeJest);
+  const jest = JSON.stringify({
+    roots: ['late-jest'],
+    testRegex: 'test.cjs$',
+    cacheDirectory: 'cache',
+  });
+  const TMPDIR = join(user.directory, 'late-tmp');
+  mkdirSync(TMPDIR);
+  for (const args of [
+    [
+      write(
+        'late.mjs',
+        `${nodeTest} ${common} test('hangs', { timeout: 1000 }, hangs); test('row', shows);`,
+      ),
+    ],
+    [
+      join(runners, 'vitest/vitest.mjs'),
+      'run',
+      '--dir',
+      'late-vitest',
+      '--disableConsoleIntercept',
+    ],
+    [join(runners, 'jest/bin/jest.js'), '--runInBand', '--config', jest],
+  ]) {
+    const { status, output } = run(process.execPath, args, { TMPDIR });
+    assert.equal(status, 1, output);
+    assert.match(output, /given row/);
+    assert.doesNotMatch(readdirSync(TMPDIR).join(), /tnatsd/);
   }
 });
 

@@ -123,7 +123,9 @@ export class ConsumerEvents {
     const { account } = this.consumer;
     const { host } = account.js;
     const hasInterest =
-      account.client.hasInterest(subject) || host.deliverer.beyond?.wants(account.account, subject);
+      host.deliverer.isTapped ||
+      account.client.hasInterest(subject) ||
+      host.deliverer.beyond?.wants(account.account, subject);
     if (!this.consumer.isLeader || !hasInterest) return;
     const timestamp = rfc3339(host.clock.nowNs());
     const document = { type, id: account.ids.next(), timestamp, ...build() };

@@ -8,6 +8,7 @@
 
 import { nameHash } from '../../base/name-hash.ts';
 import { runAll } from '../../base/run-all.ts';
+import { timersOfKind } from '../../platform/timer-kinds.ts';
 import { eachInPieces, inTurns, type Pieces, turnsOfAccount } from '../../platform/work-turns.ts';
 import { openConsumerStore } from '../../store/consumer/file-consumer-store.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
@@ -227,11 +228,16 @@ export class StreamConsumers implements StreamPart {
     if (config.mem_storage === true || stream.storage === 'memory') {
       return new MemoryConsumerStore(js.committer);
     }
-    return openConsumerStore(account.storeParts(stream.name), {
-      consumer: name,
-      definition: recovering === true ? undefined : definitionJson(name, createdNs, config),
-      onDamage: (report) => this.stream.onDamage(report),
-    });
+    const parts = account.storeParts(stream.name);
+    // The store's only timer puts off writing the state.
+    return openConsumerStore(
+      { ...parts, timers: timersOfKind(parts.timers, 'deferred') },
+      {
+        consumer: name,
+        definition: recovering === true ? undefined : definitionJson(name, createdNs, config),
+        onDamage: (report) => this.stream.onDamage(report),
+      },
+    );
   }
 
   private async prepare(consumer: Consumer, options: ConsumerOptions): Promise<void> {

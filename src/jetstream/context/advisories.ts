@@ -33,7 +33,7 @@ export class Advisories {
   /** `members` stand behind type, id and timestamp; the domain comes last. */
   publish(subject: string, type: string, members: () => object): void {
     const wire = wireSubject(subject);
-    if (!this.client.hasInterest(wire)) return;
+    if (!this.client.hasInterest(wire) && !this.js.host.deliverer.isTapped) return;
     const { domain } = this.js;
     const event = {
       ...this.js.typed(type),

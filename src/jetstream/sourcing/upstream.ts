@@ -17,6 +17,7 @@ import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { headerValue } from '../../deliver/message-header.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { afterDuration } from '../../platform/timer-kinds.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import { isClosedSubject } from '../../subject/find-internal.ts';
 import type { Subscription } from '../../subject/subscription.ts';
@@ -223,7 +224,7 @@ export class Upstream {
   private again(): void {
     this.cancel();
     this.state = 'waiting';
-    this.timer = this.host.timers.after(this.pace.delayMs(), () => {
+    this.timer = afterDuration(this.host, this.pace.delayMs(), () => {
       const { timer } = this;
       const begin = (): void => {
         // Something else may have begun meanwhile.

@@ -1,10 +1,13 @@
 /** The message that a due schedule produces, from the message that is the schedule. */
+
 import { rfc3339Of } from '../../base/rfc3339.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { parseMessageTtl } from '../../store/message-ttl.ts';
 import { nextSchedule } from '../../store/schedule-time.ts';
 import { findZone, type Zone } from '../../store/time-zone.ts';
 import { withHeaderAdded, withoutHeader, withoutHeaderPrefix } from './header-edit.ts';
 import { HeaderScan, headers } from './header-scan.ts';
+import { reportRounding } from './schedule-rounding.ts';
 
 export interface Produced {
   readonly subject: string;
@@ -26,7 +29,11 @@ export interface ScheduleSpec {
 const scan = new HeaderScan();
 
 /** Undefined: the message is no schedule any more. */
-export function readSchedule(header: Buffer | undefined, nowNs: bigint): ScheduleSpec | undefined {
+export function readSchedule(
+  header: Buffer | undefined,
+  nowNs: bigint,
+  clock: Clock,
+): ScheduleSpec | undefined {
   if (header === undefined) return undefined;
   scan.scan(header, 0, header.length);
   const zone = scan.has(headers.scheduleTimeZone)
@@ -37,6 +44,7 @@ export function readSchedule(header: Buffer | undefined, nowNs: bigint): Schedul
   const ttl = scan.text(headers.scheduleTtl);
   const target = scan.text(headers.scheduleTarget);
   if (!time || target === '' || parseMessageTtl(ttl) === undefined) return undefined;
+  reportRounding(clock, scan.text(headers.schedule), nowNs, time.atNs);
   return {
     target,
     source: scan.text(headers.scheduleSource),

@@ -19,6 +19,7 @@ import type { IngestContext } from './ingest-context.ts';
 import { type IngestRules, transformed } from './ingest-rules.ts';
 import { ColdRead, type LastMessage, scheduleOf } from './publish-checks.ts';
 import { replyKinds } from './reply-queue.ts';
+import { reportRounding } from './schedule-rounding.ts';
 
 type IngestView = Pick<IngestContext, 'stream' | 'rules' | 'responses' | 'clock' | 'noteMsgId'>;
 
@@ -56,11 +57,13 @@ export class StagedMsg implements NewMsg {
   }
 
   /** When it expires, and when it is due as a schedule. */
-  setTimes(ttl: number, scan: HeaderScan, { rules, clock }: IngestView): void {
+  setTimes(ttl: number, scan: HeaderScan, { rules, clock, stream }: IngestView): void {
     this.expiresSeconds = expiryOf(ttl, this.timeHi, this.timeLo);
     if (!rules.allowSchedules || !scan.has(headers.schedule)) return;
-    const next = scheduleOf(scan, nanosToBigInt(this.timeHi, this.timeLo), clock.nowNs());
+    const storedNs = nanosToBigInt(this.timeHi, this.timeLo);
+    const next = scheduleOf(scan, storedNs, clock.nowNs());
     if (next === undefined) return;
+    reportRounding(stream.host.clock, scan.text(headers.schedule), storedNs, next);
     setNanosFromBigInt(scheduleHalves, next);
     this.scheduleHi = scheduleHalves.hi;
     this.scheduleLo = scheduleHalves.lo;

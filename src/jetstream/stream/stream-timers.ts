@@ -254,7 +254,7 @@ export class StreamTimers implements StreamPart {
     const { stream, read } = this;
     const found = await this.load(() => stream.store.read(sequence, read), sequence);
     if (!found || stream.closed) return;
-    const spec = readSchedule(read.header(), this.readTime());
+    const spec = readSchedule(read.header(), this.readTime(), stream.host.clock);
     if (spec === undefined) return;
     let content = copyOf(read);
     if (spec.source !== '') {

@@ -3,8 +3,10 @@
  * goes at the pace of the client, one SUBSCRIBE after the other.
  */
 
+import { timersOfKind } from '../../platform/timer-kinds.ts';
+import { sleep } from '../../platform/waits.ts';
 import { workTurns } from '../../platform/work-turns.ts';
-import { pause, within } from '../mqtt-host.ts';
+import { within } from '../mqtt-host.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
 import type { BrokerTopics } from './broker-topics.ts';
@@ -62,7 +64,7 @@ export class Replay {
     for await (const { message } of this.retained.matching(subscription.part.subject, wants)) {
       while (receiver.window.isBusy && !connection.closed && !subscription.closed) {
         onWaiting();
-        await pause(host, lookAgainMs);
+        await sleep(timersOfKind(host.timers, 'pacing'), lookAgainMs);
       }
       if (connection.closed || subscription.closed) return;
       const qos = Math.min(message.qos, subscription.filter.qos);

@@ -124,6 +124,7 @@ export class Sweeper {
         store.js.host.timers,
         Math.min(Math.max(0, Math.ceil(delayMs)), sleepMaxMs),
         look,
+        delayMs <= 0,
       ),
     );
   }

@@ -8,6 +8,7 @@ import type {
   LossOptions,
   RecordedMessage,
   Recorder,
+  RecordOptions,
   TestServer,
 } from './test-api.ts';
 import { indexOfServer, testClusterOf } from './test-handles.ts';
@@ -15,7 +16,7 @@ import { indexOfServer, testClusterOf } from './test-handles.ts';
 export type ControlCall = (args: unknown) => Promise<object>;
 
 /** All that any call takes. */
-interface Arguments extends Required<LossOptions & ClientFilter> {
+interface Arguments extends Required<LossOptions & ClientFilter & RecordOptions> {
   by: Duration;
   subject: string;
   stream: string;
@@ -97,7 +98,16 @@ export function controlCalls(rig: Rig): Map<string, ControlCall> {
       ['stream', 'consumer', 'account', 'timeout'],
       ({ stream, consumer, ...options }) => cluster.drained(stream, consumer, options),
     ),
-    record: call(['subject', 'account'], ({ subject, ...options }) =>
+    pulling: call(
+      ['stream', 'consumer', 'account', 'timeout'],
+      ({ stream, consumer, ...options }) => cluster.pulling(stream, consumer, options),
+    ),
+    listeners: call(['server'], ({ server }) => {
+      const { url, websocketUrl, mqttUrl, httpApiUrl, monitoringUrl } = serverOf(server);
+      return { url, websocketUrl, mqttUrl, httpApiUrl, monitoringUrl };
+    }),
+    log: call(['server'], ({ server }) => ({ lines: serverOf(server).log })),
+    record: call(['subject', 'account', 'from'], ({ subject, ...options }) =>
       recorders.add(() => cluster.record(subject, options)),
     ),
     'record/messages': call(['id'], ({ id }) => messagesOf(recorders.get(id).messages)),

@@ -14,14 +14,20 @@ const clock = new NodeClock();
 /** Makes the deadline of one call. `what` is the call, as the test has written it. */
 export type StartDeadline = (what: string, timeout: unknown, usualMs?: number) => Deadline;
 
+export interface WaitedFor {
+  readonly isClosed: boolean;
+  /** What the test has done to the servers, which may be why a wait fails. */
+  readonly faults: readonly string[];
+}
+
 export class Deadline {
   private readonly what: string;
   private readonly limitMs: number;
   private readonly beganMs = clock.monotonicMs();
-  private readonly isClosed: () => boolean;
+  private readonly servers: WaitedFor;
 
-  constructor(isClosed: () => boolean, what: string, timeout: unknown, usualMs = defaultMs) {
-    this.isClosed = isClosed;
+  constructor(servers: WaitedFor, what: string, timeout: unknown, usualMs = defaultMs) {
+    this.servers = servers;
     this.what = what;
     this.limitMs = durationMs('the timeout', timeout ?? usualMs);
   }
@@ -32,10 +38,12 @@ export class Deadline {
 
   /** Throws if the time is over, or the servers are closed. */
   check(seen: string): void {
-    if (this.isClosed())
+    if (this.servers.isClosed)
       throw new Error(`${this.what} was still waiting when the servers were closed`);
     if (this.elapsedMs > this.limitMs)
-      throw new Error(`${this.what} timed out after ${this.limitMs / 1000} s: ${seen}`);
+      throw new Error(
+        `${this.what} timed out after ${this.limitMs / 1000} s: ${[seen, ...this.servers.faults].join('. ')}`,
+      );
   }
 
   /** `look` says what it sees instead of what is wanted, or returns undefined. */

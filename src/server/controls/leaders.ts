@@ -17,12 +17,25 @@ export interface Asset {
 export interface Leader {
   readonly member: Member;
   /** Undefined with one replica. */
-  readonly group: Pick<GroupView, 'stepDown' | 'core'> | undefined;
+  readonly group: Pick<GroupView, 'name' | 'stepDown' | 'core'> | undefined;
   readonly consumer?: Consumer;
 }
 
 /** Returns a text that says what there is instead. Throws if several accounts have such a stream. */
 export function findLeader(rig: Rig, asset: Asset): Leader | string {
+  const leader = findClaimant(rig, asset);
+  if (typeof leader === 'string' || leader.group === undefined) return leader;
+  const { name, core } = leader.group;
+  const isDeposed = rig.connected.some(
+    ({ server }) => (server.jetstream?.cluster?.groups.all.get(name)?.core.term ?? 0) > core.term,
+  );
+  return isDeposed
+    ? `${leader.member.server.serverName} has not heard of a later election`
+    : leader;
+}
+
+/** The first server that believes it leads. */
+function findClaimant(rig: Rig, asset: Asset): Leader | string {
   const { connected } = rig;
   if (connected.length === 0) return 'no server is running and connected';
   if (!connected.some(({ server }) => server.options.jetstream.enabled))

@@ -1,9 +1,11 @@
 /** Rules that lose acknowledgements and replies. */
+
 import type { Account } from '../../account/account.ts';
 import { ackVerbOf, ackVerbs } from '../../jetstream/consumer/leader/ack-verb.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { StartDeadline } from './deadline.ts';
+import { NearMisses } from './near-misses.ts';
 import { textOfSubject } from './recorder.ts';
 import type { Loss } from './test-api.ts';
 import type { Sighting, Traffic, TrafficRule } from './traffic.ts';
@@ -20,7 +22,13 @@ export interface LossParts {
 const readsOfStreams = /^\$JS\.(?:[^.]+\.)?API\.(?:DIRECT\.GET|CONSUMER\.MSG\.NEXT)\./;
 const rememberedMax = 10_000;
 
-export function loseAcks(parts: LossParts, stream: string, consumer: string): Loss {
+/** `explain` says why the consumer may get no acknowledgements. */
+export function loseAcks(
+  parts: LossParts,
+  stream: string,
+  consumer: string,
+  explain: () => string,
+): Loss {
   const names = wireSubject(`${stream}.${consumer}`);
   const patterns = [`$JS.ACK.${names}.*.*.*.*.*`, `$JS.ACK.*.*.${names}.*.*.*.*.>`];
   let lost = 0;
@@ -38,7 +46,7 @@ export function loseAcks(parts: LossParts, stream: string, consumer: string): Lo
   return startLoss(parts, rule, {
     call: `loseAcks('${stream}', '${consumer}')`,
     lost: () => lost,
-    seen: () => `${lost} of ${parts.count} acknowledgements were sent`,
+    seen: () => `${lost} of ${parts.count} acknowledgements were sent; ${explain()}`,
   });
 }
 
@@ -51,11 +59,13 @@ export function loseReplies(parts: LossParts, pattern: string): Loss {
   /** By account and reply subject: whether a reply was lost. Later replies to the same request are lost too. */
   const requests = new Map<string, boolean>();
   const keyOf = ({ account }: Sighting, subject: string): string => `${account.name} ${subject}`;
+  const misses = new NearMisses();
   let chosen = 0;
   let lost = 0;
   const rule: TrafficRule = {
     see(sighting) {
       const { account, msg, isFromClient } = sighting;
+      if (isFromClient) noteMiss(misses, pattern, sighting, parts.isWanted(account));
       if (!isFromClient || !msg.hasReply || !parts.isWanted(account)) return;
       const key = keyOf(sighting, msg.reply());
       // A retry may have the same reply subject.
@@ -70,7 +80,10 @@ export function loseReplies(parts: LossParts, pattern: string): Loss {
     },
     onUnheard(sighting) {
       const key = keyOf(sighting, sighting.msg.reply());
-      if (sighting.isFromClient && requests.get(key) === false && requests.delete(key)) chosen--;
+      if (!sighting.isFromClient || requests.get(key) !== false) return;
+      requests.delete(key);
+      chosen--;
+      misses.explain('A request had no responders');
     },
     drops(sighting) {
       const key = keyOf(sighting, sighting.msg.destination());
@@ -84,8 +97,21 @@ export function loseReplies(parts: LossParts, pattern: string): Loss {
     call,
     lost: () => lost,
     seen: () =>
-      `${chosen} of ${parts.count} requests have reached a receiver, and ${lost} were answered`,
+      `${chosen} of ${parts.count} requests have reached a receiver, and ${lost} were answered. ${misses.describe('clients have')}`,
   });
+}
+
+function noteMiss(
+  misses: NearMisses,
+  pattern: string,
+  { account, msg }: Sighting,
+  isInAccount: boolean,
+): void {
+  if (!matchesSubject(pattern, msg.subject())) {
+    if (isInAccount) misses.addSubject(textOfSubject(msg.subject()));
+  } else if (!isInAccount)
+    misses.explain(`There was such a message in the account ${account.name}`);
+  else if (!msg.hasReply) misses.explain('A message had no reply subject, so it was not a request');
 }
 
 interface Progress {
@@ -102,6 +128,14 @@ function startLoss(
   let done: Promise<void> | undefined;
   const isDone = (): boolean =>
     progress.lost() >= count || (count === Number.POSITIVE_INFINITY && !traffic.rules.has(rule));
+  const seen = (): string => {
+    if (!traffic.rules.has(rule)) return `it was stopped after ${progress.lost()} of ${count}`;
+    return Number.isFinite(count)
+      ? progress.seen()
+      : 'with an infinite count, it ends only at stop()';
+  };
+  rule.fault = () =>
+    progress.lost() > 0 ? `${progress.call} has lost ${progress.lost()}` : undefined;
   traffic.rules.add(rule);
   return {
     get count() {
@@ -110,7 +144,7 @@ function startLoss(
     // It is made when it is read, so that a test that does not wait for it has no timer and no unhandled rejection.
     get done() {
       done ??= deadline(`${progress.call}.done`, timeoutMs).until(() =>
-        isDone() ? undefined : progress.seen(),
+        isDone() ? undefined : seen(),
       );
       return done;
     },

@@ -1,9 +1,12 @@
 /** One server of a test, through all its runs. */
-import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
-import type { CreateServerOptions, ServerLogger } from '../embed/create-server-options.ts';
+
+import { TestDirectory } from '../../platform/files/test-directory.ts';
+import type { ServerLogger } from '../embed/create-server-options.ts';
 import { NatsServer } from '../embed/nats-server.ts';
 import type { Server } from '../server.ts';
+import { wrongArgument } from './arguments.ts';
 import { type RunParts, ServerRun } from './server-run.ts';
+import type { TestServerOptions } from './test-api.ts';
 
 type SharedParts = Pick<RunParts, 'offset' | 'traffic' | 'dialRule'>;
 
@@ -13,15 +16,15 @@ export class Member {
   embedded!: NatsServer;
   run!: ServerRun;
   isClosed = false;
-  private readonly options: CreateServerOptions;
+  private readonly options: TestServerOptions;
   private readonly shared: SharedParts;
   private ports: RunParts['ports'];
-  private store: string | undefined;
+  private readonly directory = new TestDirectory();
   private isUp = false;
   /** Starts and stops run one after the other. */
   private changing: Promise<void> = Promise.resolve();
 
-  constructor(options: CreateServerOptions, shared: SharedParts) {
+  constructor(options: TestServerOptions, shared: SharedParts) {
     this.options = options;
     this.shared = shared;
   }
@@ -55,6 +58,7 @@ export class Member {
           'kill() cannot end a server that has I/O workers. Set ioWorkers to 0, or use stop()',
         );
       this.isUp = false;
+      this.shared.offset.noteFault();
       await this.run.kill();
     });
   }
@@ -64,8 +68,7 @@ export class Member {
     return this.change(async () => {
       this.isClosed = true;
       await this.stopNow();
-      if (this.store !== undefined) removeTempDirectory(this.store);
-      this.store = undefined;
+      this.directory.remove();
     });
   }
 
@@ -79,17 +82,16 @@ export class Member {
     if (!this.isUp) return;
     this.isUp = false;
     await this.embedded.close();
+    this.shared.offset.noteFault();
   }
 
   private async start(): Promise<void> {
-    const temporaryStore = (): string => (this.store ??= makeTempDirectory('tnatsd-test-'));
-    const run = new ServerRun({ ...this.shared, ports: this.ports, temporaryStore });
-    const { host = '127.0.0.1', port = -1, jetstream } = this.options;
-    const given = typeof jetstream === 'object' ? jetstream : {};
-    const store = jetstream && {
-      jetstream: { ...given, storeDir: given.storeDir ?? temporaryStore() },
-    };
-    const options = { ...this.options, host, port, ...store, logger: this.loggerOf(run) };
+    const { host = '127.0.0.1', port = -1, confineFile = true, ...given } = this.options;
+    if (typeof confineFile !== 'boolean')
+      throw wrongArgument('confineFile', 'true or false', confineFile);
+    const { ports, directory } = this;
+    const run = new ServerRun({ ...this.shared, ports, directory, confinesFile: confineFile });
+    const options = { ...given, host, port, logger: this.loggerOf(run) };
     this.embedded = await NatsServer['createWith'](options, run);
     this.run = run;
     this.ports = { ...this.embedded.ports, leafNode: this.server.options.leafNode.port };

@@ -1,14 +1,15 @@
-/** Copies the messages that clients publish on some subjects. */
+/** Copies the messages that clients or the server publish on some subjects. */
+
 import type { Account } from '../../account/account.ts';
 import { matchesSubject } from '../../subject/match.ts';
-import { checkCount, checkOptions } from './arguments.ts';
-import { namesOrNone, type StartDeadline } from './deadline.ts';
+import { checkCount, checkOptions, wrongArgument } from './arguments.ts';
+import type { StartDeadline } from './deadline.ts';
+import { NearMisses } from './near-misses.ts';
 import type { RecordedMessage, Recorder } from './test-api.ts';
 import type { Sighting, Traffic, TrafficRule } from './traffic.ts';
 
 const kept = { messagesMax: 10_000, bytesMax: 256 << 20 };
-/** The other subjects that an error message can name. */
-const othersMax = 100;
+const publishers = { clients: 'clients have', server: 'the server has', all: 'anybody has' };
 
 /** Subjects are kept with one character for each byte. */
 export const textOfSubject = (wire: string): string => Buffer.from(wire, 'latin1').toString();
@@ -17,22 +18,21 @@ export function startRecorder(
   { traffic, deadline }: { traffic: Traffic; deadline: StartDeadline },
   pattern: string,
   isWanted: (account: Account) => boolean,
+  from: keyof typeof publishers,
 ): Recorder {
+  if (!Object.hasOwn(publishers, from))
+    throw wrongArgument('from', "'clients', 'server' or 'all'", from);
   const call = `record('${textOfSubject(pattern)}')`;
   const messages: RecordedMessage[] = [];
-  const others = new Set<string>();
+  const misses = new NearMisses();
+  const isRecorded = filterOf(pattern, isWanted, from, misses);
   let bytes = 0;
   let isOverflowing = false;
   const stop = (): void => void traffic.rules.delete(rule);
   const rule: TrafficRule = {
     see(sighting) {
-      const { account, msg, isFromClient } = sighting;
-      if (!isFromClient || !isWanted(account)) return;
-      if (!matchesSubject(pattern, msg.subject())) {
-        if (others.size < othersMax) others.add(textOfSubject(msg.subject()));
-        return;
-      }
-      bytes += msg.size;
+      if (!isRecorded(sighting)) return;
+      bytes += sighting.msg.size;
       isOverflowing = messages.length === kept.messagesMax || bytes > kept.bytesMax;
       if (isOverflowing) stop();
       else messages.push(copyOf(sighting));
@@ -55,11 +55,33 @@ export function startRecorder(
       await deadline(`${call}.waitFor(${count})`, timeout).until(() =>
         recorded().length >= count
           ? undefined
-          : `it has ${messages.length} of them. Other subjects that clients have published on: ${namesOrNone(others)}`,
+          : `it has ${messages.length} of them. ${traffic.rules.has(rule) ? misses.describe(publishers[from]) : 'The recorder was stopped'}`,
       );
       return messages.slice(0, count);
     },
     stop,
+  };
+}
+
+function filterOf(
+  pattern: string,
+  isWanted: (account: Account) => boolean,
+  from: keyof typeof publishers,
+  misses: NearMisses,
+): (sighting: Sighting) => boolean {
+  return ({ account, msg, isFromClient, isFromServer }) => {
+    if (!isFromClient && !isFromServer) return false;
+    const publisher = isFromClient ? 'clients' : 'server';
+    const isFromWanted = from === 'all' || from === publisher;
+    if (!matchesSubject(pattern, msg.subject())) {
+      if (isFromWanted && isWanted(account)) misses.addSubject(textOfSubject(msg.subject()));
+      return false;
+    }
+    if (isFromWanted && isWanted(account)) return true;
+    misses.explain(
+      `There was such a message for { from: '${publisher}', account: '${account.name}' }`,
+    );
+    return false;
   };
 }
 

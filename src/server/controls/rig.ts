@@ -1,12 +1,12 @@
 /** The servers of one test, and what they share. A single server is a rig of one. */
 import type { Account } from '../../account/account.ts';
-import type { CreateServerOptions } from '../embed/create-server-options.ts';
 import { missingInCluster } from '../jetstream/cluster-readiness.ts';
 import { wrongArgument } from './arguments.ts';
 import { ClockOffset } from './clock-offset.ts';
 import { Deadline, namesOrNone, type StartDeadline } from './deadline.ts';
 import { Member } from './member.ts';
 import { Partitions } from './partitions.ts';
+import type { TestServerOptions } from './test-api.ts';
 import { Traffic } from './traffic.ts';
 
 const readyMsMax = 60_000;
@@ -16,19 +16,31 @@ export class Rig {
   readonly traffic = new Traffic();
   readonly partitions: Partitions;
   readonly members: readonly Member[];
-  readonly deadline: StartDeadline = (...args) =>
-    new Deadline(() => this.members.every(({ isClosed }) => isClosed), ...args);
+  readonly deadline: StartDeadline = (...args) => new Deadline(this, ...args);
   /** A close must not fall between the steps of a reset. */
   private resetting: Promise<void> = Promise.resolve();
 
   /** A single server has no `routePorts`. */
-  constructor(options: readonly CreateServerOptions[], routePorts: readonly number[]) {
+  constructor(options: readonly TestServerOptions[], routePorts: readonly number[]) {
     const { offset, traffic } = this;
     this.partitions = new Partitions(routePorts);
     this.members = options.map(
       (own, index) =>
         new Member(own, { offset, traffic, dialRule: this.partitions.dialRuleOf(index) }),
     );
+  }
+
+  get isClosed(): boolean {
+    return this.members.every(({ isClosed }) => isClosed);
+  }
+
+  get faults(): string[] {
+    const ofServers = this.members.flatMap(({ isRunning, server }, index) => {
+      const name = this.members.length === 1 ? 'The server' : server.serverName;
+      if (!isRunning) return `${name} is not running`;
+      return this.partitions.has(index) ? `${name} is isolated` : [];
+    });
+    return [...ofServers, ...[...this.traffic.rules].flatMap((rule) => rule.fault?.() ?? [])];
   }
 
   get running(): Member[] {
@@ -81,7 +93,8 @@ export class Rig {
     await this.closeMembers();
     this.partitions.heal();
     this.traffic.rules.clear();
-    this.offset.ms = 0;
+    this.offset.reset();
+    for (const { log } of this.members) log.length = 0;
     await this.start();
   }
 

@@ -1,9 +1,11 @@
 /** One run of a test server, from its start until it stops or is killed. It stands in for the process that a real server has. */
+
 import type { ServerNetwork } from '../../connection/server-network.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
 import type { Options } from '../../options/types.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { diskOfProcess } from '../../platform/files/disk-of-process.ts';
+import type { TestDirectory } from '../../platform/files/test-directory.ts';
 import type { Stream } from '../../platform/network.ts';
 import { nodeDisk } from '../../platform/node/node-disk.ts';
 import { nodeScheduler, nodeTimers } from '../../platform/node/node-timers.ts';
@@ -13,6 +15,7 @@ import { sleep } from '../../platform/waits.ts';
 import type { WorkerLink } from '../../platform/worker.ts';
 import type { ServerPorts } from '../embed/nats-server.ts';
 import type { ClockOffset } from './clock-offset.ts';
+import { confineFile } from './confine-file.ts';
 import type { ServerControls } from './server-controls.ts';
 import { type DialRule, ServerSockets } from './server-sockets.ts';
 import { ServerTimers } from './server-timers.ts';
@@ -24,14 +27,14 @@ export interface RunParts {
   readonly dialRule: DialRule;
   /** Those of the run before. */
   readonly ports: (ServerPorts & { leafNode: number }) | undefined;
-  readonly temporaryStore: () => string;
+  readonly directory: TestDirectory;
+  readonly confinesFile: boolean;
 }
 
 export class ServerRun implements ServerControls {
   readonly Deliverer: typeof Deliverer;
   readonly timers = new ServerTimers();
   readonly disk = diskOfProcess(nodeDisk);
-  readonly temporaryStore: () => string;
   isKilled = false;
   readonly killed: Promise<void>;
   private onKilled: () => void = () => {};
@@ -42,7 +45,6 @@ export class ServerRun implements ServerControls {
   constructor(parts: RunParts) {
     this.parts = parts;
     this.Deliverer = tappedDeliverer(parts.traffic);
-    this.temporaryStore = parts.temporaryStore;
     this.killed = new Promise((resolve) => (this.onKilled = resolve));
   }
 
@@ -75,6 +77,14 @@ export class ServerRun implements ServerControls {
 
   shift(clock: Clock): Clock {
     return this.parts.offset.addTo(clock);
+  }
+
+  temporaryStore(): string {
+    return this.parts.directory.path;
+  }
+
+  confineFile(options: Options): void {
+    if (this.parts.confinesFile) confineFile(options, this.parts.directory);
   }
 
   keepPorts(options: Options): void {

@@ -1,14 +1,11 @@
 /** The timers and the scheduler of one run of a test server. They tell whether it is busy, and they can all be ended at once. */
-import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
+import type { Jump, Scheduler, Timer, TimerKind, Timers } from '../../platform/clock.ts';
 import { nodeScheduler, nodeTimers } from '../../platform/node/node-timers.ts';
-
-/** Up to this, a timer paces work that is under way, such as the proposals that gather for a Raft entry. */
-const pacingMs = 5;
 
 interface Running {
   readonly timer: Timer;
-  readonly callback: () => void;
-  readonly kind: 'plain' | 'pacing' | 'wall' | 'overdue';
+  readonly callback: (jump?: Jump) => void;
+  readonly kind: TimerKind | 'plain' | 'wall' | 'overdue';
 }
 
 export class ServerTimers implements Timers {
@@ -23,26 +20,32 @@ export class ServerTimers implements Timers {
 
   /** Something is about to run. */
   get isBusy(): boolean {
-    return this.scheduled > 0 || this.ofKind('pacing').length > 0;
+    return this.scheduled > 0 || this.ofKind('pacing', 'deferred').length > 0;
   }
 
   get hasOverdue(): boolean {
     return this.ofKind('overdue').length > 0;
   }
 
-  readonly after = (delayMs: number, callback: () => void): Timer =>
-    this.once(delayMs, callback, delayMs <= pacingMs ? 'pacing' : 'plain');
+  readonly after = (delayMs: number, callback: () => void, kind?: TimerKind): Timer =>
+    this.once(delayMs, callback, kind ?? 'plain');
 
-  readonly onWallClock = (delayMs: number, callback: () => void, isOverdue: boolean): Timer =>
-    this.once(delayMs, callback, isOverdue ? 'overdue' : 'wall');
+  readonly onWallClock = (
+    delayMs: number,
+    callback: Running['callback'],
+    isOverdue: boolean,
+  ): Timer => this.once(delayMs, callback, isOverdue ? 'overdue' : 'wall');
 
   readonly every = (intervalMs: number, callback: () => void): Timer =>
     this.add({ timer: nodeTimers.every(intervalMs, callback), callback, kind: 'plain' });
 
-  /** Fires the timers of the wall clock now: all of them, or those whose time has come. */
-  fireWallTimers(which: 'all' | 'overdue'): void {
-    const due = [...this.ofKind('overdue'), ...(which === 'all' ? this.ofKind('wall') : [])];
-    for (const one of due) this.fire(one);
+  /** Fires all timers of the wall clock. Each finds out for itself whether its time has come. */
+  onJump(jump: Jump): void {
+    for (const one of this.ofKind('overdue', 'wall')) this.fire(one, jump);
+  }
+
+  fireAll(kind: 'overdue' | 'deferred'): void {
+    for (const one of this.ofKind(kind)) this.fire(one);
   }
 
   end(): void {
@@ -51,19 +54,19 @@ export class ServerTimers implements Timers {
     this.running.clear();
   }
 
-  private ofKind(kind: Running['kind']): Running[] {
-    return [...this.running].filter((one) => one.kind === kind);
+  private ofKind(...kinds: Running['kind'][]): Running[] {
+    return [...this.running].filter((one) => kinds.includes(one.kind));
   }
 
-  private once(delayMs: number, callback: () => void, kind: Running['kind']): Timer {
+  private once(delayMs: number, callback: Running['callback'], kind: Running['kind']): Timer {
     const one: Running = { timer: nodeTimers.after(delayMs, () => this.fire(one)), callback, kind };
     return this.add(one);
   }
 
   /** An earlier callback may have cleared it. */
-  private fire(one: Running): void {
+  private fire(one: Running, jump?: Jump): void {
     one.timer.clear();
-    if (this.running.delete(one)) one.callback();
+    if (this.running.delete(one)) one.callback(jump);
   }
 
   private add(one: Running): Timer {

@@ -70,7 +70,10 @@ export class Settler {
   /** Gives up after a moment, so that `settle` can look at its limits. */
   private async untilIdle(): Promise<void> {
     await nextTurn();
-    for (let looks = 0; looks < 20 && this.isBusy; looks++) await sleep(nodeTimers, 1);
+    for (let looks = 0; looks < 20 && this.isBusy; looks++) {
+      for (const { run } of this.rig.running) run.timers.fireAll('deferred');
+      await sleep(nodeTimers, 1);
+    }
   }
 
   private async roundTrips(): Promise<void> {

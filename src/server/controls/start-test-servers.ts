@@ -1,14 +1,13 @@
 /** Starts test servers and test clusters. Only `tnatsd/testing` and `tnatsd demo --control` load this directory. */
 import { join } from 'node:path';
 import { freePorts } from '../../platform/sockets/free-ports.ts';
-import type { CreateServerOptions } from '../embed/create-server-options.ts';
 import { Rig } from './rig.ts';
-import type { TestCluster, TestClusterOptions, TestServer } from './test-api.ts';
+import type { TestCluster, TestClusterOptions, TestServer, TestServerOptions } from './test-api.ts';
 import { testClusterOf, testServerOf } from './test-handles.ts';
 
 const clusterTriesMax = 3;
 
-export async function startTestServer(options: CreateServerOptions): Promise<TestServer> {
+export async function startTestServer(options: TestServerOptions): Promise<TestServer> {
   const rig = await startRig(1, options);
   return testServerOf(rig, rig.members[0]!);
 }
@@ -22,7 +21,7 @@ export async function startTestCluster({
   return testClusterOf(await startRig(servers, options));
 }
 
-export async function startRig(count: number, options: CreateServerOptions): Promise<Rig> {
+export async function startRig(count: number, options: TestServerOptions): Promise<Rig> {
   for (let tries = 1; ; tries++) {
     const routePorts = count === 1 ? [] : await freePorts(count);
     const own = routePorts.map((_, index) => memberOptions(options, routePorts, index));
@@ -39,10 +38,10 @@ export async function startRig(count: number, options: CreateServerOptions): Pro
 }
 
 function memberOptions(
-  options: CreateServerOptions,
+  options: TestServerOptions,
   routePorts: readonly number[],
   index: number,
-): CreateServerOptions {
+): TestServerOptions {
   const { jetstream, config = '' } = options;
   const serverName = `n${index + 1}`;
   const routes = JSON.stringify(routePorts.map((port) => `nats://127.0.0.1:${port}`));

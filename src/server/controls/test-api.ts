@@ -15,6 +15,16 @@ export interface AccountOption {
   account?: string;
 }
 
+export interface TestServerOptions extends CreateServerOptions {
+  /** By default, the store, ports, peers and other outside places that `configFile` names are not used. With false they are. */
+  confineFile?: boolean;
+}
+
+export interface RecordOptions extends AccountOption {
+  /** Whose messages: those of `clients` by default. The `server` publishes advisories, responses and republished messages. */
+  from?: 'clients' | 'server' | 'all';
+}
+
 export interface LossOptions extends AccountOption, WaitOptions {
   /** How many are lost: 1 by default. With `Infinity`, all of them until `stop()`. */
   count?: number;
@@ -69,7 +79,9 @@ export interface TestControls {
   /** Resolves when a message on this subject would reach the subscription of a client, from every server. */
   subscribed(subject: string, options?: AccountOption & WaitOptions): Promise<void>;
   /** Keeps what clients publish from now on. It is not a subscription, so requests still find no responders. */
-  record(subject: string, options?: AccountOption): Recorder;
+  record(subject: string, options?: RecordOptions): Recorder;
+  /** Resolves when a worker's pull request is waiting at the consumer. */
+  pulling(stream: string, consumer: string, options?: AccountOption & WaitOptions): Promise<void>;
   /** Resolves when the consumer has nothing left to deliver, and waits for no acknowledgement. */
   drained(stream: string, consumer: string, options?: AccountOption & WaitOptions): Promise<void>;
   /** The server does not hear the next acknowledgements for this consumer. */
@@ -108,7 +120,7 @@ export interface TestServer extends TestControls, AsyncDisposable {
 
 /** Those of `createServer`, for each server. With `jetstream.storeDir` each gets a folder below it. */
 export interface TestClusterOptions
-  extends Omit<CreateServerOptions, 'port' | 'serverName' | 'autoListen'> {
+  extends Omit<TestServerOptions, 'port' | 'serverName' | 'autoListen'> {
   /** How many: at least 2, by default 3. */
   servers?: number;
 }

@@ -1,5 +1,4 @@
 /** Moves the wall clock of JetStream, and has the servers do what has become due. */
-import { wallClockMs } from '../../platform/node/real-time.ts';
 import { checkOptions, durationMs } from './arguments.ts';
 import type { Deadline } from './deadline.ts';
 import type { Rig } from './rig.ts';
@@ -10,7 +9,7 @@ import type { TestClock } from './test-api.ts';
 const latestMs = Date.UTC(2200, 0);
 
 export function testClockOf(rig: Rig): TestClock {
-  const nowMs = (): number => wallClockMs() + rig.offset.ms;
+  const nowMs = (): number => rig.offset.nowMs;
   return {
     now: () => new Date(nowMs()),
     async advance(by, options = {}) {
@@ -25,8 +24,8 @@ export function testClockOf(rig: Rig): TestClock {
       const settler = new Settler(rig, call, timeout);
       // An acknowledgement that is on its way still counts.
       await settler.recover();
-      rig.offset.ms += ms;
-      for (const { run } of rig.running) run.timers.fireWallTimers('all');
+      const jump = rig.offset.jump(ms);
+      for (const { run } of rig.running) run.timers.onJump(jump);
       await settler.settle();
       await finishOverdue(rig, settler, rig.deadline(call, timeout));
     },
@@ -39,7 +38,7 @@ async function finishOverdue(rig: Rig, settler: Settler, deadline: Deadline): Pr
     const late = rig.connected.filter(({ run }) => run.timers.hasOverdue);
     if (late.length === 0 || rig.missing !== undefined) return;
     deadline.check(`${late[0]?.server.serverName} has not done all that is due. See its log`);
-    for (const { run } of late) run.timers.fireWallTimers('overdue');
+    for (const { run } of late) run.timers.fireAll('overdue');
     await settler.settle();
   }
 }

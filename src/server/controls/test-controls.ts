@@ -2,14 +2,14 @@
 import { closeReasons } from '../../connection/close-reason.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import { checkCount, checkName, checkOptions, checkSubject, durationMs } from './arguments.ts';
-import { electionMs, namesOrNone } from './deadline.ts';
+import { untilDrained, untilPulling, whyNoAcks } from './consumer-waits.ts';
+import { namesOrNone } from './deadline.ts';
 import { missingInterest } from './interest.ts';
-import { type Asset, findLeader, type Leader, untilLeader } from './leaders.ts';
+import type { Asset } from './leaders.ts';
 import { type LossParts, loseAcks, loseReplies } from './losses.ts';
 import type { Member } from './member.ts';
 import { startRecorder } from './recorder.ts';
 import type { Rig } from './rig.ts';
-import { Settler } from './settle.ts';
 import type { ClientFilter, LossOptions, TestControls } from './test-api.ts';
 import { testClockOf } from './test-clock.ts';
 
@@ -30,50 +30,37 @@ export function testControlsOf(rig: Rig, members: readonly Member[]): TestContro
       );
     },
     record(subject, options = {}) {
-      const { account } = checkOptions(options, 'account');
-      return startRecorder(rig, checkSubject(subject), rig.accountFilter(account));
+      const { account, from = 'clients' } = checkOptions(options, 'account', 'from');
+      return startRecorder(rig, checkSubject(subject), rig.accountFilter(account), from);
     },
     async drained(stream, consumer, options = {}) {
       const { account, timeout } = checkOptions(options, 'account', 'timeout');
-      const names = {
-        stream: checkName('stream', stream),
-        consumer: checkName('consumer', consumer),
-      };
-      const asset = { ...names, isWanted: rig.accountFilter(account) };
+      const asset = consumerOf(rig, stream, consumer, account);
       await untilDrained(rig, asset, `drained('${stream}', '${consumer}')`, timeout);
     },
-    loseAcks: (stream, consumer, options = {}) =>
-      loseAcks(
-        lossPartsOf(rig, options),
-        checkName('stream', stream),
-        checkName('consumer', consumer),
-      ),
+    async pulling(stream, consumer, options = {}) {
+      const { account, timeout } = checkOptions(options, 'account', 'timeout');
+      const asset = consumerOf(rig, stream, consumer, account);
+      await untilPulling(rig, asset, `pulling('${stream}', '${consumer}')`, timeout);
+    },
+    loseAcks(stream, consumer, options = {}) {
+      const parts = lossPartsOf(rig, options);
+      const asset = consumerOf(rig, stream, consumer, options.account);
+      return loseAcks(parts, stream, consumer, () => whyNoAcks(rig, asset));
+    },
     loseReplies: (subject, options = {}) =>
       loseReplies(lossPartsOf(rig, options), checkSubject(subject)),
     disconnect: (filter = {}) =>
-      disconnect(members, checkOptions(filter, 'name', 'user', 'account')),
+      disconnect(rig, members, checkOptions(filter, 'name', 'user', 'account')),
   };
 }
 
-async function untilDrained(rig: Rig, asset: Asset, call: string, timeout: unknown): Promise<void> {
-  const settler = new Settler(rig, call, timeout);
-  const deadline = rig.deadline(call, timeout, electionMs);
-  for (;;) {
-    const usualMs = rig.missing === undefined ? undefined : electionMs;
-    await untilLeader(rig, asset, rig.deadline(call, timeout, usualMs), workOf);
-    // A message may be on its way to the stream, or to the replica that leads the consumer.
-    await settler.recover();
-    const leader = findLeader(rig, asset);
-    if (typeof leader !== 'string' && workOf(leader) === undefined) return;
-    deadline.check('new messages keep arriving');
-  }
-}
-
-function workOf({ consumer }: Leader): string | undefined {
-  const { num_pending, num_ack_pending, num_waiting, push_bound } = consumer!.info();
-  if (num_pending + num_ack_pending === 0) return undefined;
-  const idle = num_waiting > 0 || push_bound ? '' : '. No client is waiting for messages';
-  return `messages not delivered yet: ${num_pending}; delivered and not acknowledged: ${num_ack_pending}${idle}`;
+function consumerOf(rig: Rig, stream: string, consumer: string, account: unknown): Asset {
+  return {
+    stream: checkName('stream', stream),
+    consumer: checkName('consumer', consumer),
+    isWanted: rig.accountFilter(account),
+  };
 }
 
 function lossPartsOf(rig: Rig, options: LossOptions): LossParts {
@@ -87,7 +74,7 @@ function lossPartsOf(rig: Rig, options: LossOptions): LossParts {
   };
 }
 
-function disconnect(members: readonly Member[], filter: ClientFilter): number {
+function disconnect(rig: Rig, members: readonly Member[], filter: ClientFilter): number {
   const clients = members
     .flatMap(({ isRunning, server }) => (isRunning ? [...server.clients.values()] : []))
     .filter(({ kind }) => kind === connectionKinds.client);
@@ -103,6 +90,7 @@ function disconnect(members: readonly Member[], filter: ClientFilter): number {
   }
   // With this reason, the socket is destroyed and nothing more is sent.
   for (const client of chosen) client.close(closeReasons.readError);
+  rig.offset.noteFault();
   return chosen.length;
 }
 

@@ -48,13 +48,16 @@ export function testClusterOf(rig: Rig): TestCluster {
       return handleOf((await untilLeader(rig, asset, deadline)).member);
     },
     async stepDown(...args) {
-      const { asset, deadline } = readAsset(rig, 'stepDown', args);
-      return handleOf(await stepDown(rig, asset, deadline));
+      const { asset, deadline, election } = readAsset(rig, 'stepDown', args);
+      await untilLeader(rig, asset, deadline);
+      rig.offset.noteFault();
+      return handleOf(await stepDown(rig, asset, election));
     },
     isolate(server, options = {}) {
       const { silent = false } = checkOptions(options, 'silent');
       if (typeof silent !== 'boolean') throw wrongArgument('silent', 'true or false', silent);
       rig.partitions.isolate(indexOfServer(servers, server), silent);
+      rig.offset.noteFault();
     },
     heal() {
       rig.partitions.heal();
@@ -75,16 +78,18 @@ function readAsset(
   rig: Rig,
   method: string,
   [stream, consumer, options = {}]: Parameters<TestCluster['leaderOf']>,
-): { asset: Asset; deadline: Deadline } {
+): { asset: Asset; deadline: Deadline; election: Deadline } {
   const { account, timeout } = checkOptions(options, 'account', 'timeout');
   if (stream !== undefined || consumer !== undefined) checkName('stream', stream);
   if (consumer !== undefined) checkName('consumer', consumer);
   const names = [stream, consumer].flatMap((name) => (name === undefined ? [] : `'${name}'`));
   // Where no election is under way, a wrong name is reported before the test runner gives up.
-  const usualMs = method === 'leaderOf' && rig.missing === undefined ? undefined : electionMs;
+  const usualMs = rig.missing === undefined ? undefined : electionMs;
+  const call = `${method}(${names.join(', ')})`;
   return {
     asset: { stream, consumer, isWanted: rig.accountFilter(account) },
-    deadline: rig.deadline(`${method}(${names.join(', ')})`, timeout, usualMs),
+    deadline: rig.deadline(call, timeout, usualMs),
+    election: rig.deadline(call, timeout, electionMs),
   };
 }
 

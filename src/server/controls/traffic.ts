@@ -11,6 +11,8 @@ export interface Sighting {
   readonly msg: InboundMsg;
   /** A client has published it, here or behind a leaf node. */
   readonly isFromClient: boolean;
+  /** This server has made it, and it is not the delivery of a consumer. */
+  readonly isFromServer: boolean;
   /** A rule is going to lose the reply to it, so other rules take another request. */
   isChosen?: boolean;
 }
@@ -20,6 +22,8 @@ export interface TrafficRule {
   see?(sighting: Sighting): void;
   /** True: the message is lost. */
   drops?(sighting: Sighting): boolean;
+  /** Says what the rule has lost, if anything. */
+  fault?(): string | undefined;
   /** The message has reached nobody. */
   onUnheard?(sighting: Sighting): void;
 }
@@ -44,6 +48,10 @@ export class Traffic {
 /** A subclass, so that the publish path of a production server has no test for rules. */
 export function tappedDeliverer(traffic: Traffic): typeof Deliverer {
   return class extends Deliverer {
+    override get isTapped(): boolean {
+      return traffic.rules.size > 0;
+    }
+
     override reaches(matched: MatchResult): boolean {
       return traffic.rules.size > 0 || super.reaches(matched);
     }
@@ -59,7 +67,12 @@ export function tappedDeliverer(traffic: Traffic): typeof Deliverer {
       if (isFromClient) traffic.published++;
       if (traffic.rules.size === 0) return super.deliver(from, account, matched, msg);
       // A request to an imported service passes twice, and only the first time is it the client's own.
-      const sighting = { account, msg, isFromClient: isFromClient && from.account === account };
+      const sighting = {
+        account,
+        msg,
+        isFromClient: isFromClient && from.account === account,
+        isFromServer: from === null && msg.destination() === msg.subject(),
+      };
       return traffic.pass(sighting, () => super.deliver(from, account, matched, msg));
     }
   };

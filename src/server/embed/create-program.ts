@@ -1,4 +1,5 @@
 /** Makes the server of the library from the options of `createServer`. */
+
 import { withIoWorkers } from '../../io/late-workers.ts';
 import { defaultOptions } from '../../options/default-options.ts';
 import {
@@ -22,10 +23,15 @@ import { checkEmbedOptions } from './check-embed-options.ts';
 import { ConfigText, typedOptionNames } from './config-text.ts';
 import type { CreateServerOptions, ServerLogger } from './create-server-options.ts';
 import { inheritHost } from './listener-hosts.ts';
+import { dropReplacedUsers, overriding } from './overrides.ts';
 import type { ServerConfig } from './server-config.ts';
 
 /** File, text and typed options, in this order, over nats-server's defaults. */
-function* readOptions(given: CreateServerOptions, warn: (line: string) => void): Pieces<Options> {
+function* readOptions(
+  given: CreateServerOptions,
+  warn: (line: string) => void,
+  controls: ServerControls | undefined,
+): Pieces<Options> {
   checkEmbedOptions(given);
   const { configFile, config, logger: _logger, autoListen: _autoListen, ...typed } = given;
   const options = defaultOptions();
@@ -34,16 +40,21 @@ function* readOptions(given: CreateServerOptions, warn: (line: string) => void):
   const report = ({ warnings }: ConfigResult) => {
     for (const { line } of warnings) warn(line);
   };
-  if (configFile !== undefined)
+  if (configFile !== undefined) {
     report(yield* processConfigFileInPieces(configFile, nodeConfigFiles, options));
+    controls?.confineFile(options);
+  }
   if (config !== undefined)
-    report(yield* processConfigStringInPieces(config, nodeConfigFiles, options));
+    report(
+      yield* overriding(options, processConfigStringInPieces(config, nodeConfigFiles, options)),
+    );
   const explicit = configFile !== undefined || config !== undefined;
   // Without a file an embedded server is a private one: loopback, on a free port.
   const { host = '127.0.0.1', port = -1 } = typed;
   const defaults: ServerConfig = explicit ? {} : { host, port };
   const withDefaults = { ...typed, ...defaults };
-  report(yield* readTyped(withDefaults, options));
+  dropReplacedUsers(options, typed);
+  report(yield* overriding(options, readTyped(withDefaults, options)));
   inheritHost(options, withDefaults);
   return options;
 }
@@ -96,7 +107,7 @@ export function createProgram(
   const logger = levelled(given.logger ?? {});
   const warn = (line: string) => logger.warn(line);
   function* read(): Pieces<Options> {
-    const fresh = yield* readOptions(given, warn);
+    const fresh = yield* readOptions(given, warn, controls);
     controls?.keepPorts(fresh);
     return fresh;
   }

@@ -29,7 +29,11 @@ function missingInJetStream(members: readonly JetStreamCluster[]): string | unde
       // It cannot have a leader before more of its servers are back.
       const present = members.filter((member) => core.members.peers.includes(member.self));
       if (present.length > 0 && present.length < core.quorum) continue;
-      const isLed = members.some((member) => member.groups.all.get(name)?.leads);
+      const leading = members
+        .map((member) => member.groups.all.get(name))
+        .find((group) => group?.leads);
+      // A deposed leader and its followers feel current until they hear of the new term.
+      const isLed = leading?.core.term === core.term;
       if (!isLed || !isCurrent) return `${serverName} is waiting for a leader of ${name}`;
     }
   }

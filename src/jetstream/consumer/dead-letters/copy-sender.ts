@@ -7,6 +7,7 @@
 import { errorText } from '../../../base/error-text.ts';
 import { nextBackoffMs } from '../../../platform/backoff.ts';
 import type { Timer } from '../../../platform/clock.ts';
+import { afterDuration } from '../../../platform/timer-kinds.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { deadLetterPrefix } from '../../config/feature-keys.ts';
 import type { LetterCopy } from '../../context/letter-targets.ts';
@@ -252,7 +253,7 @@ export class CopySender {
     this.withdraw(copy);
     copy.isOmitted = false;
     copy.restMs = nextBackoffMs(restMs, copy.restMs);
-    copy.timer = this.consumer.host.timers.after(copy.restMs, () => this.enqueue(copy));
+    copy.timer = afterDuration(this.consumer.host, copy.restMs, () => this.enqueue(copy));
     this.listener.onFailed(copy.sequence, error);
   }
 }

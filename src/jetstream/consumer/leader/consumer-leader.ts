@@ -13,6 +13,7 @@
  */
 
 import type { Timer } from '../../../platform/clock.ts';
+import { afterDuration } from '../../../platform/timer-kinds.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { ConsumerSettings } from '../../config/consumer-settings.ts';
 import type { CommitLog } from '../commit-log.ts';
@@ -185,15 +186,28 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     if (maxAckPending > 0 && this.log.state.pending.count >= maxAckPending - 1) this.signal();
   }
 
-  signalAfter(ms: number): void {
+  signalAfter(ms: number, kind?: 'pacing'): void {
     const untilMs = this.consumer.steadyMs + ms;
     if (!this.isServing || (this.waitTimer !== null && this.waitUntilMs <= untilMs + 1)) return;
     this.waitTimer?.clear();
     this.waitUntilMs = untilMs;
-    this.waitTimer = this.consumer.host.timers.after(ms, () => {
+    const { host } = this.consumer;
+    const ring = (): void => {
       this.waitTimer = null;
       this.signal();
-    });
+    };
+    this.waitTimer =
+      kind === undefined
+        ? afterDuration(host, ms, ring, (jump) => this.skipReplay(jump.ms))
+        : host.timers.after(ms, ring, kind);
+  }
+
+  /** Returns how much a jump of the clock shortens the wait. */
+  private skipReplay(ms: number): number {
+    if (!this.isPacing) return 0;
+    this.replay?.skip(ms, this.consumer.steadyMs);
+    this.waitUntilMs -= ms;
+    return ms;
   }
 
   takeTurn(messages: number): boolean {

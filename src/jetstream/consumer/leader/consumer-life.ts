@@ -6,7 +6,8 @@
  */
 
 import { nextBackoffMs } from '../../../platform/backoff.ts';
-import { afterWallTime, type Timer } from '../../../platform/clock.ts';
+import { afterWallTime, type Jump, type Timer } from '../../../platform/clock.ts';
+import { afterDuration } from '../../../platform/timer-kinds.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { Target } from './deliveries.ts';
@@ -16,6 +17,7 @@ type ConsumerView = Pick<
   ConsumerContext,
   | 'host'
   | 'config'
+  | 'createdNs'
   | 'settings'
   | 'state'
   | 'events'
@@ -43,6 +45,8 @@ export class ConsumerLife {
   private readonly target: Target;
   /** 0: for ever. */
   private thresholdMs = 0;
+  /** The random part of it. */
+  private jitterMs = 0;
   private askAgainMs = askAgainMs.first;
   private timer: Timer | null = null;
   private pauseTimer: Timer | null = null;
@@ -85,7 +89,8 @@ export class ConsumerLife {
     // nats-server adds jitter to its own default too, but still reports it as five seconds.
     const spreads =
       this.target.pull !== null || (threshold === ephemeralMs && !consumer.config.durable_name);
-    this.thresholdMs = threshold > 0 ? threshold + (spreads ? spread : 0) : 0;
+    this.jitterMs = threshold > 0 && spreads ? spread : 0;
+    this.thresholdMs = Math.max(0, threshold) + this.jitterMs;
   }
 
   // ---- pause ----
@@ -128,10 +133,29 @@ export class ConsumerLife {
     this.timer?.clear();
     this.timer = null;
     if (ms <= 0 || this.consumer.closed) return;
-    this.timer = this.consumer.host.timers.after(ms, () => {
-      this.timer = null;
-      this.check();
-    });
+    this.timer = afterDuration(
+      this.consumer.host,
+      ms,
+      () => {
+        this.timer = null;
+        this.check();
+      },
+      (jump) => this.skip(jump),
+    );
+  }
+
+  /**
+   * How much of a test's jump counts as idle time. A worker that waits would have kept pulling, and one that was cut off would
+   * have come back. The jitter is dropped, so that the same jump always has the same result.
+   */
+  private skip({ ms, lastFaultMs }: Jump): number {
+    const { pull } = this.target;
+    if (Number(this.consumer.createdNs) / 1e6 <= lastFaultMs || pull?.hasWaiting()) return 0;
+    if (pull !== null) pull.lastActivityMs -= ms;
+    const { jitterMs } = this;
+    this.thresholdMs -= jitterMs;
+    this.jitterMs = 0;
+    return ms + jitterMs;
   }
 
   private check(): void {

@@ -51,7 +51,7 @@ export interface LeaderContext {
   /** A place became free under max_ack_pending. */
   signalIfCapacity(): void;
   /** Tries again in a while. */
-  signalAfter(ms: number): void;
+  signalAfter(ms: number, kind?: 'pacing'): void;
   /** Sends a status, in its place among the messages. */
   sendStatus(to: string, header: Buffer): void;
   /** `+NXT`: an acknowledgement that asks for more. */

@@ -4,7 +4,8 @@
  * stays away for the priority timeout, or by order of an administrator. ADR-42.
  */
 
-import type { Timer } from '../../../platform/clock.ts';
+import type { Jump, Timer } from '../../../platform/clock.ts';
+import { afterDuration } from '../../../platform/timer-kinds.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext } from './leader-context.ts';
 import type { PullBody, Status } from './pull-request.ts';
@@ -19,13 +20,15 @@ export type PinVerdict = 'yes' | 'new' | 'other' | 'wrong';
 export class PinnedClient {
   private readonly consumer: ConsumerView;
   private readonly leader: LeaderView;
+  private readonly isWaiting: (id: string) => boolean;
   /** '' while nobody is pinned. */
   id = '';
   /** Nanoseconds since 1970; 0 while nobody is pinned. */
   sinceNs = 0n;
   private timer: Timer | null = null;
 
-  constructor(consumer: ConsumerView, leader: LeaderView) {
+  constructor(consumer: ConsumerView, leader: LeaderView, isWaiting: (id: string) => boolean) {
+    this.isWaiting = isWaiting;
     this.consumer = consumer;
     this.leader = leader;
   }
@@ -61,11 +64,18 @@ export class PinnedClient {
 
   private armTimer(group: string): void {
     this.timer?.clear();
-    const { timers } = this.consumer.host;
-    this.timer = timers.after(this.consumer.settings.pinnedMs, () => {
-      this.timer = null;
-      if (this.id !== '') this.unpin(group, 'timeout');
-    });
+    // During a test's jump, a client that waits would have renewed its pin, and so would one that is reconnecting.
+    const skippedMs = ({ ms, lastFaultMs }: Jump): number =>
+      this.isWaiting(this.id) || Number(this.sinceNs) / 1e6 <= lastFaultMs ? 0 : ms;
+    this.timer = afterDuration(
+      this.consumer.host,
+      this.consumer.settings.pinnedMs,
+      () => {
+        this.timer = null;
+        if (this.id !== '') this.unpin(group, 'timeout');
+      },
+      skippedMs,
+    );
   }
 
   /** The next request is pinned instead. */

@@ -79,7 +79,7 @@ export class PullTarget {
       Number(consumer.config.max_waiting ?? defaultMaxWaiting),
       (reply, by) => leader.log.onWaiting(reply, by),
     );
-    this.pin = new PinnedClient(consumer, leader);
+    this.pin = new PinnedClient(consumer, leader, (id) => this.hasWaiting(id));
     this.lastActivityMs = consumer.steadyMs;
   }
 
@@ -231,7 +231,7 @@ export class PullTarget {
         continue;
       }
       if (pin === 'other' || !this.overflows(request) || request.backPressureUntilMs > nowMs) {
-        if (request.backPressureUntilMs > nowMs) this.leader.signalAfter(backPressureMs);
+        if (request.backPressureUntilMs > nowMs) this.leader.signalAfter(backPressureMs, 'pacing');
         waiting.cycle();
         if (++passed >= waiting.size) return null;
         continue;
@@ -326,6 +326,15 @@ export class PullTarget {
     if (dueAtMs < Number.POSITIVE_INFINITY) this.armTimer(dueAtMs, nowMs);
     this.leader.log.onIdle();
     return wanted;
+  }
+
+  /** Whether a client that is still there waits for messages. With `pinId`, only the pinned client counts. */
+  hasWaiting(pinId?: string): boolean {
+    for (let request = this.waiting.head; request !== null; request = request.next) {
+      if (pinId !== undefined && request.pinId !== pinId) continue;
+      if (hasReplyInterest(this.consumer.account, request.reply)) return true;
+    }
+    return false;
   }
 
   private ends(request: WaitingRequest, atEnd: boolean, nowMs: number): boolean {

@@ -217,7 +217,7 @@ export class PushTarget {
     }
     this.hasBackPressure = outlet.hasBackPressure;
     this.lastSentMs = nowMs;
-    if (this.hasBackPressure) this.leader.signalAfter(backPressureMs);
+    if (this.hasBackPressure) this.leader.signalAfter(backPressureMs, 'pacing');
     if (this.window > 0) {
       // nats-server counts the deliver subject, not the stored one.
       const subject = msg.subjectEnd - msg.subjectStart;

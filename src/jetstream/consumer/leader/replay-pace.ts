@@ -13,9 +13,18 @@ export class ReplayPace {
   private sequence = Number.POSITIVE_INFINITY;
   private storedMs = 0;
   private dueMs = 0;
+  /** What is left of a test's jump for the next messages. */
+  private skippedMs = 0;
 
   constructor(through: number) {
     this.through = through;
+  }
+
+  /** A test has moved the clock while a message was waiting. */
+  skip(ms: number, nowMs: number): void {
+    const usedMs = Math.min(this.skippedMs + ms, Math.max(0, this.dueMs - nowMs));
+    this.skippedMs += ms - usedMs;
+    this.dueMs = usedMs < this.dueMs - nowMs ? this.dueMs - usedMs : nowMs;
   }
 
   /** How much longer this message has to wait. It is due if the result is not positive. */
@@ -28,6 +37,7 @@ export class ReplayPace {
       const isCutShort = this.dueMs > nowMs && sequence > this.through;
       if (sequence < this.sequence || isCutShort) this.dueMs = nowMs;
       else if (gapMs > 1) this.dueMs = Math.max(this.dueMs, nowMs) + gapMs;
+      if (this.skippedMs > 0) this.skip(0, nowMs);
       this.sequence = sequence;
       this.storedMs = storedMs;
     }

@@ -124,10 +124,14 @@ export class RaftCommitLog implements CommitLog, Proposer {
     latest.delivery = delivery;
     latest.sequence = sequence;
     latest.nowMs = nowMs;
-    this.latestTimer ??= this.consumer.account.host.timers.after(latestMs, () => {
-      this.latestTimer = undefined;
-      this.proposeLatest();
-    });
+    this.latestTimer ??= this.consumer.account.host.timers.after(
+      latestMs,
+      () => {
+        this.latestTimer = undefined;
+        this.proposeLatest();
+      },
+      'pacing',
+    );
   }
 
   private proposeLatest(): void {

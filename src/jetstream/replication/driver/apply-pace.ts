@@ -42,7 +42,7 @@ export class ApplyPace {
     this.bytes += entries.end - entries.start;
     if (this.bytes >= bytesMax) this.flush();
     else if (this.ops >= enoughOps) this.flushInNextTurn();
-    else this.timer ??= this.time.timers.after(delayMsMax, this.flush);
+    else this.timer ??= this.time.timers.after(delayMsMax, this.flush, 'pacing');
   }
 
   /** The confirmation is written at the end of this turn. */

@@ -83,10 +83,14 @@ export class CommitPace {
   }
 
   private gather(ms: number): void {
-    this.gathering ??= this.time.timers.after(ms, () => {
-      this.gathering = undefined;
-      this.group.flush();
-    });
+    this.gathering ??= this.time.timers.after(
+      ms,
+      () => {
+        this.gathering = undefined;
+        this.group.flush();
+      },
+      'pacing',
+    );
   }
 
   private stopGathering(): void {
@@ -118,13 +122,17 @@ export class CommitPace {
 
   private wait(): void {
     this.isWaiting = true;
-    this.time.timers.after(waitMs, () => {
-      this.isWaiting = false;
-      // What has gathered leaves in a moment, and tells of the commit.
-      const isLeaving = this.awaited > 0 && this.group.proposed.bytes > 0;
-      if (this.commitMs === undefined || isLeaving) return;
-      if (this.time.clock.monotonicMs() - this.commitMs < this.soonMs) this.wait();
-      else this.group.notify();
-    });
+    this.time.timers.after(
+      waitMs,
+      () => {
+        this.isWaiting = false;
+        // What has gathered leaves in a moment, and tells of the commit.
+        const isLeaving = this.awaited > 0 && this.group.proposed.bytes > 0;
+        if (this.commitMs === undefined || isLeaving) return;
+        if (this.time.clock.monotonicMs() - this.commitMs < this.soonMs) this.wait();
+        else this.group.notify();
+      },
+      'pacing',
+    );
   }
 }

@@ -48,8 +48,10 @@ export class EarlyPace {
       return;
     }
     // Timers come before the sockets, which may have the missing confirmation.
-    const timer = timers.after(patienceMs, () =>
-      scheduler.endOfTurn(() => this.timer === timer && this.decide()),
+    const timer = timers.after(
+      patienceMs,
+      () => scheduler.endOfTurn(() => this.timer === timer && this.decide()),
+      'pacing',
     );
     this.timer = timer;
   }

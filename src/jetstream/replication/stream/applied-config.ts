@@ -130,7 +130,7 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
     const { timers, clock, scheduler } = stream.host;
     // The timer may be due before the sockets are looked at again.
     await new Promise<void>((resolve) =>
-      timers.after(readRoutesMs, () => scheduler.yieldThen(resolve)),
+      timers.after(readRoutesMs, () => scheduler.yieldThen(resolve), 'pacing'),
     );
     if (this.waitsForMeta) await source.catchUp(metaWaitMs);
     this.waitsForMeta = !source.isBehind();

@@ -250,7 +250,8 @@ export class AtomicBatches {
     const subject = `${advisorySubject}.${wireSubject(name)}`;
     // A message may be in the middle of its delivery, where nothing may be published.
     host.deliverer.afterwards(() => {
-      if (account.client.hasInterest(subject)) account.publishJson(subject, build({}));
+      if (account.client.hasInterest(subject) || host.deliverer.isTapped)
+        account.publishJson(subject, build({}));
       host.publishSystem(subject, () => build({ account: account.name }));
     });
   }

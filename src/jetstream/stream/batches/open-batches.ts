@@ -1,6 +1,6 @@
 /** What the batches of all streams of a server share: how many may be open, and what they hold in memory. */
 
-import type { Timer } from '../../../platform/clock.ts';
+import { afterWallTime, type Jump, type Timer } from '../../../platform/clock.ts';
 import type { JetStreamContext } from '../../context/jetstream-context.ts';
 
 export interface OpenBatches {
@@ -41,14 +41,15 @@ export class IdleTimer {
   restart(idleMs: number): void {
     const { clock, timers } = this.js.host;
     this.dueMs = clock.monotonicMs() + idleMs;
-    this.timer ??= timers.after(idleMs, () => this.poll());
+    this.timer ??= afterWallTime(timers, idleMs, (jump) => this.poll(jump));
   }
 
-  private poll(): void {
+  private poll(jump: Jump | undefined): void {
     const { clock, timers } = this.js.host;
     this.timer = undefined;
+    this.dueMs -= jump?.ms ?? 0;
     const left = this.dueMs - clock.monotonicMs();
-    if (left > 0) this.timer = timers.after(Math.ceil(left), () => this.poll());
+    if (left > 0) this.timer = afterWallTime(timers, Math.ceil(left), (next) => this.poll(next));
     else this.onIdle();
   }
 

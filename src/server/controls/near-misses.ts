@@ -1,0 +1,23 @@
+/** What a recorder or a loss has seen instead of the messages that it waits for. */
+import { namesOrNone } from './deadline.ts';
+
+const subjectsMax = 100;
+
+export class NearMisses {
+  private readonly subjects = new Set<string>();
+  private hint = '';
+
+  addSubject(subject: string): void {
+    if (this.subjects.size < subjectsMax) this.subjects.add(subject);
+  }
+
+  /** A message had the right subject, and this sentence says why it did not count. */
+  explain(hint: string): void {
+    this.hint = `${hint}. `;
+  }
+
+  /** `who` has published the other messages, as in "clients have". */
+  describe(who: string): string {
+    return `${this.hint}Other subjects that ${who} published on: ${namesOrNone(this.subjects)}`;
+  }
+}

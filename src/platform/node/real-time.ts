@@ -12,11 +12,11 @@ const isBun = 'bun' in process.versions;
 /**
  * Jest can install its fakes before anything is loaded, and marks them. Bun's fakes change what the same functions return. A new
  * context has a `Date` of its own, but costs a millisecond. Another replacement of `Date.now` from before the start, such as a
- * preloaded clock that is ahead, is used as it is.
+ * preloaded clock that is ahead, is used as it is. The call has to be inside that context, or Bun's optimizer uses the fake.
  */
 export const wallClockMs: () => number =
   isBun || 'isFake' in Date
-    ? (process.getBuiltinModule('node:vm').runInNewContext('Date.now') as () => number)
+    ? (process.getBuiltinModule('node:vm').runInNewContext('() => Date.now()') as () => number)
     : Date.now;
 
 type Performance = Pick<typeof hooks.performance, 'now' | 'timeOrigin'> &

@@ -150,6 +150,7 @@ export const slowTests = [
   'test/testing/config-file.test.ts',
   'test/testing/deadlines.test.ts',
   'test/testing/waits.test.ts',
+  'test/replication/snapshot-request.test.ts',
   'test/testing/faults.test.ts',
   'test/testing/demo-control.test.ts',
   'test/mqtt/domains.test.ts',

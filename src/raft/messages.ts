@@ -126,6 +126,25 @@ export function decodeAppendEntryResponse(from: Buffer): AppendEntryResponse {
   return from[24] === outcomes.early ? { ...response, success: true, isEarly: true } : response;
 }
 
+/** A nats-server that has paused applying asks its leader for a snapshot beyond `index`, so that it can shorten its log. */
+export interface SnapshotRequest {
+  readonly kind: 'snapshotRequest';
+  readonly term: number;
+  readonly index: number;
+}
+
+/** It is a response to an append entry without the last byte. */
+export const snapshotRequestBytes = appendEntryResponseBytes - 1;
+
+export function decodeSnapshotRequest(from: Buffer): SnapshotRequest {
+  checkLength(from, snapshotRequestBytes, 'a request for a snapshot');
+  return {
+    kind: 'snapshotRequest',
+    term: readCount(from, 0, 'the term'),
+    index: readCount(from, 8, 'the index'),
+  };
+}
+
 /** For entries about a peer, and to ask the leader to remove one. */
 export function encodePeer(peer: PeerId): Buffer {
   const to = Buffer.allocUnsafe(peerIdBytes);

@@ -1,5 +1,8 @@
 /** Both sides of a group's catch-ups, as far as they need the disk, memory or the log: raft/catch-up.ts has the rules. */
+
 import type { CatchUpWork, Incoming } from '../../../raft/effects.ts';
+import type { SnapshotRequest } from '../../../raft/messages.ts';
+import { snapshotEntry } from '../../../raft/snapshot-file.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { type CatchUpParts, CatchUpSender } from './catch-up-sender.ts';
 import type { GroupBudgets } from './group-budgets.ts';
@@ -20,6 +23,8 @@ export class CatchUps {
   private readonly missed: MissedEntries;
   /** While this follower is behind. */
   private notePosition: ((position: number) => void) | undefined;
+  private isReadingSnapshot = false;
+  private isClosed = false;
 
   constructor(parts: CatchUpsParts) {
     this.parts = parts;
@@ -39,6 +44,19 @@ export class CatchUps {
       senders.set(peer, sender);
       sender.follow();
     }
+  }
+
+  /** Serves one request at a time. A follower that gets no response asks again after two seconds. */
+  async sendSnapshot({ term, index }: SnapshotRequest, to: string): Promise<void> {
+    const { core, files } = this.parts;
+    const leads = (): boolean => !this.isClosed && core.role === 'leader' && core.term === term;
+    if (this.isReadingSnapshot || to === '' || !leads() || core.baseIndex <= index) return;
+    this.isReadingSnapshot = true;
+    const snapshot = await files.readSnapshotFile().catch(() => undefined);
+    this.isReadingSnapshot = false;
+    if (snapshot === undefined || !leads()) return;
+    const message = snapshotEntry(snapshot, { id: core.leader, term, commit: core.commitIndex });
+    this.parts.send({ to, message, inbox: 0 });
   }
 
   /** After the core has heard an append entry. Returns those that it is to hear once more. */
@@ -67,6 +85,7 @@ export class CatchUps {
   }
 
   close(): void {
+    this.isClosed = true;
     for (const sender of this.senders.values()) sender.close();
     this.missed.clear();
   }

@@ -152,6 +152,7 @@ export class RaftGroup implements Sleeper {
     if (this.isClosed) return;
     this.link = (rules.transport ?? host.transport).join(rules.name, {
       receive: (incoming) => this.receive(incoming),
+      onSnapshotRequest: (request, reply) => void this.catchUps.sendSnapshot(request, reply),
       onForwarded: (op) => machine.onForwarded?.(op),
     });
     // The first step carries out what the core was restored with.

@@ -27,11 +27,14 @@ import {
 } from '../../../raft/effects.ts';
 import {
   decodeAppendEntryResponse,
+  decodeSnapshotRequest,
   decodeVoteRequest,
   decodeVoteResponse,
   encodeAppendEntryResponse,
   encodeVoteRequest,
   encodeVoteResponse,
+  type SnapshotRequest,
+  snapshotRequestBytes,
 } from '../../../raft/messages.ts';
 import { RaftFormatError } from '../../../raft/words.ts';
 import { type Subscription, scopes } from '../../../subject/subscription.ts';
@@ -50,6 +53,7 @@ export interface GroupLink {
 
 export interface GroupListener {
   readonly receive: (incoming: Incoming) => void;
+  readonly onSnapshotRequest?: (request: SnapshotRequest, reply: string) => void;
   readonly onForwarded: (op: Buffer) => void;
 }
 
@@ -58,7 +62,7 @@ export interface RaftTransport {
   join(group: string, listener: GroupListener): GroupLink;
 }
 
-type Receive = (incoming: Incoming) => void;
+type Decode = (bytes: Buffer) => RaftMessage | SnapshotRequest;
 
 /** An answer to a request for votes is shorter than all others. */
 const voteResponseBytes = 17;
@@ -96,7 +100,7 @@ function addressOf(subject: string): Address {
 export class SubjectTransport implements RaftTransport {
   private readonly client: InternalClient;
   private readonly inbox: string;
-  private readonly groups = new Map<string, Receive>();
+  private readonly groups = new Map<string, GroupListener>();
   private readonly awaited: AwaitedSubscribers;
   private joined = 0;
 
@@ -104,48 +108,45 @@ export class SubjectTransport implements RaftTransport {
     this.client = client;
     this.awaited = new AwaitedSubscribers(client.account.sublist);
     this.inbox = random.bytes(6).toString('base64url');
-    this.on(`$NRG.R.${this.inbox}.*`, (bytes) =>
-      bytes.length === voteResponseBytes
-        ? decodeVoteResponse(bytes)
-        : decodeAppendEntryResponse(bytes),
-    );
+    this.on(`$NRG.R.${this.inbox}.*`, decodeResponse);
     this.on(`$NRG.CR.${this.inbox}.*.*`, decodeAppendEntry);
     this.on(`$NRG.CP.${this.inbox}.*.*`, decodeAppendEntryResponse);
   }
 
-  private on(subject: string, decode: (bytes: Buffer) => RaftMessage): void {
+  private on(subject: string, decode: Decode): void {
     // The responses of a busy group come in a row.
     let last = addressOf('');
     this.subscribe(subject, decode, (heard) => {
       if (heard !== last.subject) last = addressOf(heard);
-      return { receive: this.groups.get(last.group), inbox: last.inbox, round: last.round };
+      return { listener: this.groups.get(last.group), inbox: last.inbox, round: last.round };
     });
   }
 
   private subscribe(
     subject: string,
-    decode: (bytes: Buffer) => RaftMessage,
+    decode: Decode,
     receiverOf: (
       heard: string,
-    ) => { receive: Receive | undefined } & Pick<Incoming, 'inbox' | 'round'>,
+    ) => { listener: GroupListener | undefined } & Pick<Incoming, 'inbox' | 'round'>,
   ): Subscription {
     return this.client.subscribe(
       subject,
       (heard, reply, _header, bytes) => {
-        const { receive, inbox, round } = receiverOf(heard);
-        const message = receive && decodeIfPossible(bytes, decode);
-        if (message !== undefined) receive?.({ message, reply, inbox, round });
+        const { listener, inbox, round } = receiverOf(heard);
+        const message = listener && decodeIfPossible(bytes, decode);
+        if (message?.kind === 'snapshotRequest') listener?.onSnapshotRequest?.(message, reply);
+        else if (message !== undefined) listener?.receive({ message, reply, inbox, round });
       },
       '',
       scopes.others,
     );
   }
 
-  join(group: string, { receive, onForwarded }: GroupListener): GroupLink {
+  join(group: string, listener: GroupListener): GroupLink {
     const { client, groups } = this;
     const number = String(++this.joined);
-    groups.set(number, receive);
-    const here = { receive, inbox: 0 };
+    groups.set(number, listener);
+    const here = { listener, inbox: 0 };
     const subs = [
       this.subscribe(`$NRG.V.${group}`, decodeVoteRequest, () => here),
       this.subscribe(`$NRG.AE.${group}`, decodeAppendEntry, () => here),
@@ -154,7 +155,9 @@ export class SubjectTransport implements RaftTransport {
     const lead = (leads: boolean): void => {
       if (forwarded !== undefined) client.unsubscribe(forwarded);
       forwarded = leads
-        ? client.subscribe(`$NRG.P.${group}`, (_subject, _reply, _header, op) => onForwarded(op))
+        ? client.subscribe(`$NRG.P.${group}`, (_subject, _reply, _header, op) =>
+            listener.onForwarded(op),
+          )
         : undefined;
     };
     return {
@@ -189,11 +192,15 @@ export class SubjectTransport implements RaftTransport {
   }
 }
 
+const decodeResponse: Decode = (bytes) => {
+  if (bytes.length === voteResponseBytes) return decodeVoteResponse(bytes);
+  return bytes.length === snapshotRequestBytes
+    ? decodeSnapshotRequest(bytes)
+    : decodeAppendEntryResponse(bytes);
+};
+
 /** Messages that cannot be decoded are dropped, as in nats-server. */
-function decodeIfPossible(
-  bytes: Buffer,
-  decode: (bytes: Buffer) => RaftMessage,
-): RaftMessage | undefined {
+function decodeIfPossible(bytes: Buffer, decode: Decode): ReturnType<Decode> | undefined {
   try {
     return decode(bytes);
   } catch (error) {

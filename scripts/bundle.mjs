@@ -100,7 +100,8 @@ const nothingLate = {
           modules.push(`import * as late${modules.length} from ${from};`);
           return `Promise.resolve(late${modules.length - 1})`;
         });
-        return { contents: `${modules.join(' ')} ${text}`, loader: 'ts' };
+        const loaded = text.replace(/\b__loadNow\(Promise\.resolve/g, '(');
+        return { contents: `${modules.join(' ')} ${loaded}`, loader: 'ts' };
       },
     );
   },
@@ -118,7 +119,7 @@ function writeWhole(path, contents) {
 /** A start reads all of a file that it needs something of: what many starts do without lies in others than the first. */
 const lateFiles = {
   'tnatsd-config.cjs':
-    /process-config|json-schema|tls-context|tls-upgrade|start-monitoring|websocket-listener|leaf-nodes/,
+    /process-config|json-schema|tls-context|tls-upgrade|start-monitoring|websocket-listener|leaf-nodes|operator-mode|jwt-users/,
   'tnatsd-jetstream.cjs': /server-jetstream/,
   'tnatsd-more.cjs': /./,
 };

@@ -16,6 +16,7 @@ import { root, run } from './project.mjs';
 const buildPackages = [
   '@nats-io/nats-core',
   '@noble/ciphers',
+  '@noble/post-quantum',
   '@rgrove/parse-xml',
   'aws4',
   'bcryptjs',

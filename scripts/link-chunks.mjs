@@ -33,6 +33,7 @@ function asMethod(name, text, names) {
       result = `return {${members(some, (a, b) => `${b}: ${a}`)}};`;
       return '';
     })
+    .replace(/\b__loadNow\(\s*import\(("[^"]+")\)\s*\)/g, '__load($1)')
     .replace(/\bimport\("([^"]+)"\)/g, (_, from) =>
       names.has(from) ? `__later("${from}")` : `Promise.resolve().then(() => require("${from}"))`,
     );

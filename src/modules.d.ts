@@ -33,3 +33,5 @@ declare namespace WebAssembly {
     readonly buffer: ArrayBuffer;
   }
 }
+/** Loads a part at once, as in `__loadNow(import('./part.ts'))`. The bundler replaces it, and only in files named `late-….ts`. */
+declare function __loadNow<Module>(module: Promise<Module>): Module;

@@ -14,8 +14,8 @@ import { activationOf } from '../auth/jwt/activation.ts';
 import { permissionsOfClaims } from '../auth/jwt/claim-permissions.ts';
 import type { ExportClaims, ExportType } from '../auth/jwt/export-claims.ts';
 import { type ImportClaims, importShape } from '../auth/jwt/import-claims.ts';
-import { tryDecodeActivation } from '../auth/jwt/token.ts';
-import { type Signers, signersOf } from '../auth/jwt/trust.ts';
+import { previewActivation } from '../auth/jwt/token.ts';
+import { keyOfAccount, type Signers, signersOf } from '../auth/jwt/trust.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { mappingWithHashes, resolveAccountHashes } from '../options/rows/account-hashes.ts';
 import type { AccountJetStreamOptions, AccountLimits } from '../options/types.ts';
@@ -36,6 +36,7 @@ export interface ClaimsContext {
   nowMs(): number;
   /** The operator is strict: users need a signing key. */
   readonly strict: boolean;
+  allowsAlgorithmOf?(token: string): boolean;
   /** Gets what is wrong with mappings, which are then left out: an error to log. */
   onProblem?(text: string): void;
 }
@@ -85,7 +86,7 @@ function exportsOf(
       subject: one.subject,
       accounts: undefined,
       accountTokenPosition: one.account_token_position,
-      ...(one.token_req ? { activated: activationCheck(claims.sub, signers, one, context) } : {}),
+      ...(one.token_req ? { activated: activationCheck(claims, signers, one, context) } : {}),
     };
     if (one.type === 'stream') streamExports.push(spec);
     if (one.type === 'service') serviceExports.push({ ...spec, ...serviceOf(one) });
@@ -95,15 +96,19 @@ function exportsOf(
 
 /** The importer's claims were judged with his JWT; this judges the token against the exporter's. */
 function activationCheck(
-  name: string,
+  claims: AccountClaims,
   signers: Signers,
   { type, revocations }: { type: ExportType; revocations: Map<string, number> },
   context: ClaimsContext,
 ): ActivationCheck {
   return (importer, token, subject) => {
-    const claim = { ...importShape.zero(), subject, account: name, token, type };
+    const claim = { ...importShape.zero(), subject, account: claims.sub, token, type };
     const nowSeconds = Math.floor(context.nowMs() / 1000);
-    return activationOf(claim, importer, { name, signers }, nowSeconds, revocations) !== undefined;
+    const exporter = { name: claims.sub, signers, keyOf: keyOfAccount(claims) };
+    return (
+      activationOf(claim, importer, exporter, nowSeconds, revocations) !== undefined &&
+      context.allowsAlgorithmOf?.(claim.token) !== false
+    );
   };
 }
 
@@ -145,7 +150,7 @@ function serviceImportOf(one: ImportClaims): ServiceImportSpec {
 
 function activationExpiries(imports: AccountBody['imports']): number[] {
   const tokens = imports.flatMap((one) => (one?.token ? [one.token] : []));
-  const ends = tokens.map((token) => tryDecodeActivation(token)?.exp ?? 0);
+  const ends = tokens.map((token) => previewActivation(token)?.exp ?? 0);
   const times = ends.filter((seconds) => seconds !== 0).map((seconds) => seconds * 1000);
   return times.toSorted((a, b) => a - b);
 }

@@ -7,7 +7,7 @@
  * written is removed when the folder is opened.
  */
 import { dirname, join } from 'node:path';
-import { isAnyPublicNkey } from '../auth/nkeys.ts';
+import { isNkeyId } from '../auth/nkeys.ts';
 import type { Disk } from '../platform/disk.ts';
 import { goFileError } from '../platform/files/go-file-error.ts';
 import { makeDirectory, replaceFile, unfinishedSuffix } from '../platform/files/replace-file.ts';
@@ -49,7 +49,7 @@ export class JwtFolder {
 
   /** Throws for what is no public nkey. */
   pathOf(key: string): string {
-    if (!isAnyPublicNkey(key)) throw new JwtStoreError('KEY_INVALID', 'invalid public key');
+    if (!isNkeyId(key)) throw new JwtStoreError('KEY_INVALID', 'invalid public key');
     const name = key + extension;
     return this.shard ? join(this.directory, key.slice(-2), name) : join(this.directory, name);
   }
@@ -106,7 +106,7 @@ export class JwtFolder {
     for await (const path of this.paths()) {
       if (!path.endsWith(end)) continue;
       const key = path.slice(dirname(path).length + 1, -end.length);
-      if (isAnyPublicNkey(key)) yield { key, path };
+      if (isNkeyId(key)) yield { key, path };
     }
   }
 

@@ -6,7 +6,7 @@
  * nothing. Only JWTs whose subject is the key are stored under it: both come from peers. A JWT
  * never takes the place of a trusted one that was issued later, nor brings back an account that was deleted since.
  */
-import { isPublicNkey } from '../auth/nkeys.ts';
+import { isNkeyId } from '../auth/nkeys.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
 import { JwtStoreError } from './resolver-errors.ts';
@@ -176,7 +176,7 @@ export class JwtStore {
       if (key === undefined || jwt === undefined || more.length > 0) {
         throw new JwtStoreError('JWT_INVALID', "line in package didn't contain 2 entries");
       }
-      if (!isPublicNkey(key, 'account')) {
+      if (!isNkeyId(key, 'account')) {
         throw new JwtStoreError('KEY_INVALID', 'key to merge is not a valid public account key');
       }
       if (!isDeletion) await this.saveIfNewer(key, jwt);
@@ -191,7 +191,7 @@ export class JwtStore {
     jwt: string,
     work: (facts: JwtFacts) => Promise<boolean>,
   ): Promise<void> {
-    if (!isPublicNkey(key, 'account')) throw new JwtStoreError('KEY_INVALID', 'invalid public key');
+    if (!isNkeyId(key, 'account')) throw new JwtStoreError('KEY_INVALID', 'invalid public key');
     if (jwt === '' || jwt.length > jwtBytesMax) {
       throw new JwtStoreError('JWT_INVALID', 'invalid JWT');
     }

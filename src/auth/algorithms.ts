@@ -1,14 +1,40 @@
-/** The algorithms of keys and JWTs that nats-server knows. tnatsd has Ed25519, and recognises the post-quantum ones to say so. */
+/** The algorithms of keys and JWTs, and what `allowed_algorithms` says of them. */
 import { Buffer } from 'node:buffer';
 
 /** `ed25519` is that of JWTs of version 1. */
 const classical = ['ed25519', 'ed25519-nkey'];
-const postQuantum = ['ML-DSA-44', 'ML-DSA-65', 'ML-DSA-87'];
+export const postQuantum = ['ML-DSA-44', 'ML-DSA-65', 'ML-DSA-87'] as const;
+
+export type MlDsa = (typeof postQuantum)[number];
+/** A classical curve key also counts as `ed25519-nkey`. */
+export type KeyAlgorithm = 'ed25519-nkey' | MlDsa | 'X-Wing';
+
+const byLetter: Readonly<Record<string, KeyAlgorithm>> = {
+  2: 'ML-DSA-44',
+  3: 'ML-DSA-65',
+  5: 'ML-DSA-87',
+  W: 'X-Wing',
+};
+
+/** Of a key, its id or its seed, by its first letters alone. */
+export function keyAlgorithmOf(text: string): KeyAlgorithm {
+  return byLetter[/^S?[AOUNCX]PQ([235W])/.exec(text)?.[1] ?? ''] ?? 'ed25519-nkey';
+}
+
+/** `configured` is `allowed_algorithms`, which allows all if it is empty. */
+export function allowsAlgorithm(configured: readonly string[], algorithm: string): boolean {
+  return configured.length === 0 || effectiveAlgorithms(configured).includes(algorithm);
+}
+
+export function allowsKey(configured: readonly string[], key: string): boolean {
+  return allowsAlgorithm(configured, keyAlgorithmOf(key));
+}
 
 export const noPostQuantum =
   'tnatsd does not support post-quantum keys (ML-DSA, X-Wing): use Ed25519 and X25519';
 
-export const isPostQuantumAlgorithm = (name: string): boolean => postQuantum.includes(name);
+export const isPostQuantumAlgorithm = (name: string): name is MlDsa =>
+  postQuantum.includes(name as MlDsa);
 
 export function isKnownAlgorithm(name: string): boolean {
   return classical.includes(name.toLowerCase()) || isPostQuantumAlgorithm(name);

@@ -53,6 +53,7 @@ interface ListenerInput {
 }
 
 export interface AuthOptions {
+  readonly allowedAlgorithms?: readonly string[];
   readonly users: readonly UserInput[];
   readonly nkeys: readonly UserInput[];
   readonly username: string;

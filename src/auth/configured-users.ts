@@ -2,6 +2,7 @@
  * The users of the configuration: which of them a client is by what it sent, and whether it proved it.
  * What holds for which way in: auth-options.ts; the rules in words: users.ts.
  */
+import { allowsKey } from './algorithms.ts';
 import {
   type AuthOptions,
   admitsEverybodyElse,
@@ -94,7 +95,10 @@ export class ConfiguredUsers {
     const adopt = guest ? { nkey } : {};
     if (!known.allows(request.connectionType)) return refuse('authorization', nkey, adopt);
     if (known.proxyRequired && !trusted) return refuse('proxyRequired', nkey, adopt);
-    const proven = nkey === rules.noAuthUser || signedNonce(nkey, request.nonce, request.sig);
+    const proven =
+      nkey === rules.noAuthUser ||
+      (allowsKey(this.options.allowedAlgorithms ?? [], nkey) &&
+        signedNonce(nkey, request.nonce, request.sig, request.connectionType));
     return proven ? admit(known.user, nkey, adopt) : refuse('authorization', nkey, adopt);
   }
 

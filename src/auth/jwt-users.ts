@@ -6,8 +6,9 @@
  *
  * A text that is refused says nothing of the JWT but its keys.
  */
+
 import { AccountFetches, type AccountSource, type FoundAccount } from './account-fetches.ts';
-import { hasPostQuantumHeader, noPostQuantum } from './algorithms.ts';
+import { isPostQuantumKey } from './algorithms.ts';
 import type { AuthFailure, AuthRequest } from './auth-user.ts';
 import {
   allowsConnection,
@@ -23,11 +24,12 @@ import {
   type JwtJudge,
   type Pending,
 } from './delegation.ts';
+import { ownKeyOf } from './jwt/key-bindings.ts';
 import { isRevoked } from './jwt/revocations.ts';
 import { JwtError } from './jwt/shape.ts';
 import { isFromSource } from './jwt/source-networks.ts';
-import { decodeUserClaims } from './jwt/token.ts';
-import { accountOf, scopedClaims, signersOf, type TrustedKeys } from './jwt/trust.ts';
+import { decodeUserClaims, previewUserClaims } from './jwt/token.ts';
+import { accountOf, keyOfAccount, scopedClaims, signersOf, type TrustedKeys } from './jwt/trust.ts';
 import { type UserClaims, validateUserClaims } from './jwt/user-claims.ts';
 import { InvalidPermission } from './permissions.ts';
 import { signedNonce } from './signatures.ts';
@@ -69,8 +71,6 @@ export class JwtUsers implements JwtJudge {
     const adopt = shown === undefined && jwt !== '' ? { jwt } : {};
     const refused = (error: unknown): Judgement => ({ result: { ...refusal(error), adopt } });
     try {
-      if (shown === undefined && hasPostQuantumHeader(request.jwt))
-        throw new Refused(`User JWT not valid: ${noPostQuantum}`, { loud: true });
       const claims = shown ?? this.sentinel(jwt);
       if (!this.parts.trusted.allowsAlgorithmOf(jwt))
         throw new Refused('User JWT uses a disallowed algorithm');
@@ -78,7 +78,7 @@ export class JwtUsers implements JwtJudge {
       const account = this.fetches.lookup(accountOf(claims), request.host, isGone);
       return andThen(account, (found) => {
         try {
-          const judged = this.judgeMember(claims, found, request, trustedProxy);
+          const judged = this.judgeMember(claims, found, { ...request, jwt }, trustedProxy);
           return { ...judged, result: { ...judged.result, adopt } };
         } catch (error) {
           return refused(error);
@@ -125,6 +125,8 @@ export class JwtUsers implements JwtJudge {
     const { jwt } = account.spec ?? {};
     if (jwt !== undefined && !trusted.allowsAlgorithmOf(jwt))
       throw new Refused('Account JWT uses a disallowed algorithm');
+    // Only now is the issuer's key known. So a stranger cannot have a key of their own choice verified.
+    if (isPostQuantumKey(shown.iss)) decodeUserClaims(request.jwt, keyOfAccount(owner));
     const signers = signersOf(owner, trusted.isStrict(owner.iss));
     const claims = scopedClaims(shown, { name: owner.name, tags: owner.nats.tags, signers });
     checkProxy(claims, trustedProxy);
@@ -145,7 +147,12 @@ export class JwtUsers implements JwtJudge {
     if (!allowsConnection(claims, request.connectionType)) {
       throw new Refused('Connection type not allowed');
     }
-    if (!claims.nats.bearer_token && !signedNonce(claims.sub, request.nonce, request.sig)) {
+    if (!claims.nats.bearer_token && !this.parts.trusted.allowsKey(claims.sub))
+      throw new Refused('User nkey algorithm not allowed');
+    if (
+      !claims.nats.bearer_token &&
+      !signedNonce(ownKeyOf(claims), request.nonce, request.sig, request.connectionType)
+    ) {
       throw new Refused(request.sig === '' ? 'Signature missing' : 'Signature not verified');
     }
     if (isRevoked(account.claims!.nats.revocations, claims.sub, claims.iat)) {
@@ -166,7 +173,7 @@ function checkProxy({ nats }: UserClaims, trustedProxy: boolean): void {
 function decoded(jwt: string): UserClaims | undefined {
   if (jwt === '') return undefined;
   try {
-    return decodeUserClaims(jwt);
+    return previewUserClaims(jwt);
   } catch (error) {
     if (error instanceof JwtError) return undefined;
     throw error;

@@ -3,6 +3,7 @@
  * nkey, or users bound to accounts, whose certificates may name them. Without it a leaf node logs in as a client
  * does; where nobody has to, it belongs to the account of the block. nats-server's isLeafNodeAuthorized.
  */
+import { allowsKey } from './algorithms.ts';
 import type { AuthOptions, LeafAuthInput, UserInput } from './auth-options.ts';
 import { type AuthRequest, type AuthResult, plainUser } from './auth-user.ts';
 import type { PasswordChecker } from './bcrypt-checker.ts';
@@ -17,11 +18,13 @@ type LeafUser = Pick<UserInput, 'username' | 'password' | 'account' | 'proxyRequ
 
 export class LeafUsers {
   private readonly rules: LeafAuthInput;
+  private readonly algorithms: readonly string[];
   private readonly clients: Authenticator;
   private readonly passwords: PasswordChecker;
 
   constructor(options: AuthOptions, clients: Authenticator, passwords: PasswordChecker) {
     this.rules = options.leafNode;
+    this.algorithms = options.allowedAlgorithms ?? [];
     this.clients = clients;
     this.passwords = passwords;
   }
@@ -60,7 +63,9 @@ export class LeafUsers {
     if (rules.nkey !== '') {
       if (rules.proxyRequired && !trusted) return { ok: false, reason: 'proxyRequired' };
       const proven =
-        request.nkey === rules.nkey && signedNonce(rules.nkey, request.nonce, request.sig);
+        request.nkey === rules.nkey &&
+        allowsKey(this.algorithms, rules.nkey) &&
+        signedNonce(rules.nkey, request.nonce, request.sig, request.connectionType);
       return proven ? this.admit(rules.nkey, rules.account) : refused;
     }
     const name =

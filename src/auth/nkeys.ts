@@ -4,9 +4,16 @@
  * else is given as a key, a signature or a seed is refused with `false` or `undefined`, never with
  * an exception: these texts come from peers.
  *
+ * Post-quantum keys have another form (post-quantum/key-format.ts), and an id that differs from the key.
+ *
  * Nothing random here: a pair is made of seed bytes that the caller has.
  */
+
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import { isPostQuantumAlgorithm, type KeyAlgorithm } from './algorithms.ts';
+import { decodeBase32, decodeChecked, encodeBase32, encodeChecked } from './key-text.ts';
+import { decodePostQuantum, digestOf, encodePostQuantum } from './post-quantum/key-format.ts';
+import { loadMlDsa } from './post-quantum/late-ml-dsa.ts';
 
 const prefixes = { account: 0, cluster: 16, operator: 112, server: 104, user: 160, curve: 184 };
 
@@ -17,24 +24,39 @@ const kindOf = new Map(
 );
 /** First five bits of every seed. */
 const seedPrefix = 144;
-const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 const keyBytes = 32;
 const publicChars = 56;
 const seedChars = 58;
 const signatureBytes = 64;
 
 /** Whatever looks like a seed, letter case and blanks aside. */
-const seedPattern = /^\s*S[A-Z2-7]{57}\s*$/i;
+const seedPattern = /^\s*S(?:[A-Z]PQ)?[A-Z2-7]{57}\s*$/i;
 
 /** A key that somebody sent or configured, as it may be shown: some give their seed instead. */
 export function shownNkey(text: string): string {
   return seedPattern.test(text) ? '[REDACTED]' : text;
 }
 
-/** The kind of a public nkey; undefined for anything else. */
-export function nkeyKind(text: string): NkeyKind | undefined {
+const kindOfLetter = (letter: string): NkeyKind => kindOf.get(decodeBase32(`${letter}A`)![0]!)!;
+
+/** The kind of a public nkey, or of an id; undefined for anything else. */
+export function nkeyKind(text: string, form: 'key' | 'id' = 'key'): NkeyKind | undefined {
+  const long = decodePostQuantum(form, text);
+  if (long !== undefined) return kindOfLetter(long.letter);
   const bytes = text.length === publicChars ? decodeChecked(text) : undefined;
   return bytes && kindOf.get(bytes[0]!);
+}
+
+/** True for the id of a key of one of the kinds, or of any kind if none is given. */
+export function isNkeyId(text: string, ...kinds: NkeyKind[]): boolean {
+  const kind = nkeyKind(text, 'id');
+  return kind !== undefined && (kinds.length === 0 || kinds.includes(kind));
+}
+
+/** The id of a public key. Any other text is returned as it is. */
+export function nkeyId(text: string): string {
+  const key = decodePostQuantum('key', text);
+  return key === undefined ? text : encodePostQuantum('id', { ...key, bytes: digestOf(key) });
 }
 
 /** True for a public nkey of one of the kinds. */
@@ -48,9 +70,9 @@ export function isAnyPublicNkey(text: string): boolean {
   return nkeyKind(text) !== undefined;
 }
 
-/** The 32 bytes of a public nkey of any kind; undefined for anything else. */
+/** The 32 bytes of a classical public nkey of any kind; undefined for anything else. */
 export function publicKeyBytes(text: string): Uint8Array | undefined {
-  if (nkeyKind(text) === undefined) return undefined;
+  if (text.length !== publicChars || nkeyKind(text) === undefined) return undefined;
   return decodeChecked(text)!.subarray(1);
 }
 
@@ -61,6 +83,8 @@ export function isUserSeed(text: string): boolean {
 
 /** Kind and 32 bytes of a seed; undefined for anything else. */
 export function decodeSeed(text: string): { kind: NkeyKind; bytes: Uint8Array } | undefined {
+  const long = decodePostQuantum('seed', text);
+  if (long !== undefined) return { kind: kindOfLetter(long.letter), bytes: long.bytes };
   const bytes = text.length === seedChars ? decodeChecked(text) : undefined;
   if (bytes === undefined) return undefined;
   const [first = 0, second = 0] = bytes;
@@ -72,9 +96,7 @@ export function decodeSeed(text: string): { kind: NkeyKind; bytes: Uint8Array } 
 /** `key` has 32 bytes. */
 export function encodePublicKey(kind: NkeyKind, key: Uint8Array): string {
   if (key.length !== keyBytes) throw new RangeError('a key has 32 bytes');
-  const body = Buffer.concat([Buffer.from([prefixes[kind]]), key]);
-  const crc = crc16(body);
-  return encodeBase32(Buffer.concat([body, Buffer.from([crc & 0xff, crc >> 8])]));
+  return encodeChecked(Buffer.of(prefixes[kind]), key);
 }
 
 /** DER in front of the 32 bytes of a key. */
@@ -103,7 +125,11 @@ export function verifySignature(
   publicKey: string,
   data: Uint8Array,
   signature: Uint8Array,
+  context = '',
 ): boolean {
+  const long = decodePostQuantum('key', publicKey);
+  if (long !== undefined && long.algorithm !== 'X-Wing')
+    return loadMlDsa().verifyMlDsa(long.algorithm, long.bytes, data, signature, context);
   const key = publicKeyBytes(publicKey);
   if (key === undefined || isPublicNkey(publicKey, 'curve')) return false;
   if (signature.length !== signatureBytes) return false;
@@ -124,79 +150,32 @@ export function verifySignature(
 /** A signing pair; a pair of curve keys has only its public half here, and cannot sign. */
 export class KeyPair {
   readonly publicKey: string;
-  private readonly key: KeyObject;
+  /** Only a post-quantum signature depends on `context`. */
+  readonly sign: (data: Uint8Array, context?: string) => Buffer;
 
-  private constructor(publicKey: string, key: KeyObject) {
+  private constructor(publicKey: string, signer: KeyPair['sign']) {
     this.publicKey = publicKey;
-    this.key = key;
+    this.sign = signer;
   }
 
-  static fromSeedBytes(kind: NkeyKind, seed: Uint8Array): KeyPair {
+  static fromSeedBytes(
+    kind: NkeyKind,
+    seed: Uint8Array,
+    algorithm: KeyAlgorithm = 'ed25519-nkey',
+  ): KeyPair {
     if (seed.length !== keyBytes) throw new RangeError('a seed has 32 bytes');
+    if (isPostQuantumAlgorithm(algorithm)) {
+      const pair = loadMlDsa().mlDsaPairOf(algorithm, seed);
+      const letter = encodeBase32(Buffer.of(prefixes[kind])).charAt(0);
+      return new KeyPair(
+        encodePostQuantum('key', { letter, algorithm, bytes: pair.bytes }),
+        pair.sign,
+      );
+    }
     const key = privateKeyOf(kind === 'curve' ? 'X25519' : 'Ed25519', seed);
     const { x = '' } = createPublicKey(key).export({ format: 'jwk' });
-    return new KeyPair(encodePublicKey(kind, Buffer.from(x, 'base64url')), key);
+    return new KeyPair(encodePublicKey(kind, Buffer.from(x, 'base64url')), (data) =>
+      sign(null, data, key),
+    );
   }
-
-  /** 64 bytes. */
-  sign(data: Uint8Array): Buffer {
-    return sign(null, data, this.key);
-  }
-}
-
-/** The bytes before the checksum, which must fit them. */
-function decodeChecked(text: string): Uint8Array | undefined {
-  const bytes = decodeBase32(text);
-  if (bytes === undefined) return undefined;
-  const end = bytes.length - 2;
-  const checksum = bytes[end]! | (bytes[end + 1]! << 8);
-  return crc16(bytes.subarray(0, end)) === checksum ? bytes.subarray(0, end) : undefined;
-}
-
-/** Bits behind the last whole byte do not count. */
-function decodeBase32(text: string): Uint8Array | undefined {
-  const bytes = new Uint8Array(Math.floor((text.length * 5) / 8));
-  let bits = 0;
-  let held = 0;
-  let at = 0;
-  for (const char of text) {
-    const value = alphabet.indexOf(char);
-    if (value < 0) return undefined;
-    held = (held << 5) | value;
-    bits += 5;
-    if (bits < 8) continue;
-    bits -= 8;
-    bytes[at++] = (held >> bits) & 0xff;
-    held &= (1 << bits) - 1;
-  }
-  return bytes;
-}
-
-/** Without padding. */
-export function encodeBase32(bytes: Uint8Array): string {
-  let text = '';
-  let bits = 0;
-  let held = 0;
-  for (const byte of bytes) {
-    held = (held << 8) | byte;
-    bits += 8;
-    while (bits >= 5) {
-      bits -= 5;
-      text += alphabet[(held >> bits) & 31]!;
-    }
-    held &= (1 << bits) - 1;
-  }
-  return bits > 0 ? text + alphabet[(held << (5 - bits)) & 31]! : text;
-}
-
-/** CRC-16 of XMODEM: polynomial 0x1021, starting at zero. */
-function crc16(bytes: Uint8Array): number {
-  let crc = 0;
-  for (const byte of bytes) {
-    crc ^= byte << 8;
-    for (let bit = 0; bit < 8; bit++) {
-      crc = crc & 0x8000 ? ((crc << 1) ^ 0x1021) & 0xffff : (crc << 1) & 0xffff;
-    }
-  }
-  return crc;
 }

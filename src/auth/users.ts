@@ -82,7 +82,10 @@ export class Authenticator {
     const { passwords, guestName = 'nats-guest' } = surroundings;
     const { operatorMode } = this;
     this.users = new ConfiguredUsers(options, passwords, { operatorMode, guestName });
-    this.proxies = new TrustedProxies(options.proxies?.trusted.map(({ key }) => key) ?? []);
+    this.proxies = new TrustedProxies(
+      options.proxies?.trusted.map(({ key }) => key) ?? [],
+      options.allowedAlgorithms,
+    );
     this.terms = options.authCallout && configuredTerms(options.authCallout);
     this.hasOidc = options.oidc.length > 0;
     this.required = operatorMode || this.users.any || this.terms !== undefined || this.hasOidc;

@@ -3,10 +3,12 @@
  * change or expire: too many go, the latest first; limits, default permissions and revocations hold at once;
  * who was let in by a signing key that is gone or says something else has to come again.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Account } from '../account/account.ts';
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
 import { isRevoked } from '../auth/jwt/revocations.ts';
+import { signersOf } from '../auth/jwt/trust.ts';
 import { PermissionSet } from '../auth/permissions.ts';
 import { ResponsePermits } from '../auth/response-permits.ts';
 import { excessLeafNodes } from '../connection/account-members.ts';
@@ -106,7 +108,7 @@ function checkCredentials(
     const { text } = protocolErrors.userAuthenticationRevoked;
     connection.logDebug(text);
     connection.fail(text, closeReasons.revocation);
-  } else if (altered.has(user.issuerKey)) {
+  } else if (altered.has(user.issuerKey || claims.sub)) {
     connection.close(closeReasons.authenticationViolation);
   }
 }
@@ -114,8 +116,8 @@ function checkCredentials(
 /** Signing keys that are gone or give another role. */
 function alteredKeys(claims: AccountClaims, before: AccountClaims | undefined): Set<string> {
   const altered = new Set<string>();
-  const now = claims.nats.signing_keys;
-  for (const [key, scope] of before?.nats.signing_keys ?? []) {
+  const now = signersOf(claims, false);
+  for (const [key, scope] of before ? signersOf(before, false) : []) {
     if (!now.has(key) || !isDeepStrictEqual(now.get(key), scope)) altered.add(key);
   }
   return altered;

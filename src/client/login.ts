@@ -6,9 +6,11 @@
  * side, as a script does, has not left: it is closed behind what it said. Official clients
  * send a PING with CONNECT, so one that said no more than that and ends its side later has given up.
  */
+
 import { globalAccountName } from '../account/account.ts';
 import type { AuthResult, AuthUser } from '../auth/auth-user.ts';
 import { loginTurns } from '../auth/login-turns.ts';
+import { isHeavyLogin } from '../auth/signatures.ts';
 import type { Authenticator } from '../auth/users.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { isProgramFault } from '../base/program-fault.ts';
@@ -165,7 +167,7 @@ export class Login {
     const isCostly = this.context.authenticator.usesSignatures || connection.tls !== undefined;
     if (!isCostly) return this.identify();
     const turns = loginTurns(connection.host.flushQueue.scheduler);
-    if (turns.startsNow()) return this.identify();
+    if (!isHeavyLogin(authRequest(connection)) && turns.startsNow()) return this.identify();
     return turns
       .wait(connection.remoteHost, () => connection.closed)
       .then((isAdmitted) => (isAdmitted ? this.identify() : { ok: false, reason: 'busy' }));

@@ -1,12 +1,18 @@
 import type { JwtStore } from '../account/resolver-store.ts';
-import { decodeGenericClaims, type GenericClaims, memberOf } from '../auth/jwt/token.ts';
-import { isPublicNkey } from '../auth/nkeys.ts';
+import {
+  decodeGenericClaims,
+  type GenericClaims,
+  type KeyOf,
+  memberOf,
+} from '../auth/jwt/token.ts';
+import { isNkeyId, nkeyId } from '../auth/nkeys.ts';
 import { errorText } from '../base/error-text.ts';
 import type { Outcome } from './claims-update.ts';
 
 export interface DeleteContext {
   readonly jwts: JwtStore;
   readonly trusts: (issuer: string) => boolean;
+  readonly keyOf: KeyOf;
   readonly nowSeconds: number;
   /** Cannot be deleted. */
   readonly systemAccount: string;
@@ -17,7 +23,7 @@ export async function deleteClaims(jwt: string, context: DeleteContext): Promise
   let subject = '';
   let accounts: string[];
   try {
-    const claims = decodeGenericClaims(jwt);
+    const claims = decodeGenericClaims(jwt, context.keyOf);
     if (!isOtherType(claims) || !context.trusts(claims.iss)) subject = claims.sub;
     accounts = accountsToDelete(claims, context);
     if (claims.exp > 0 && context.nowSeconds >= claims.exp)
@@ -43,7 +49,7 @@ export async function deleteClaims(jwt: string, context: DeleteContext): Promise
 /** Of a request that another server has kept: it counts also when it has expired since. */
 export function isDeletion(key: string, jwt: string, context: DeleteContext): boolean {
   try {
-    return accountsToDelete(decodeGenericClaims(jwt), context).includes(key);
+    return accountsToDelete(decodeGenericClaims(jwt, context.keyOf), context).includes(key);
   } catch {
     return false;
   }
@@ -62,12 +68,12 @@ function accountsToDelete(
 ): string[] {
   if (!trusts(claims.iss)) throw new Error('not trusted');
   if (isOtherType(claims)) throw new Error('malformed request');
-  if (claims.sub !== claims.iss) throw new Error('not self signed');
+  if (nkeyId(claims.sub) !== claims.iss) throw new Error('not self signed');
   if (claims.nbf > nowSeconds) throw new Error('delete claim is not yet valid');
   const list = memberOf(claims.nats, 'accounts');
   if (!Array.isArray(list)) throw new Error('malformed request');
   return list.map((key) => {
-    if (typeof key !== 'string' || !isPublicNkey(key, 'account')) {
+    if (typeof key !== 'string' || !isNkeyId(key, 'account')) {
       throw new Error('malformed request');
     }
     if (key === systemAccount) throw new Error('not allowed to delete system account');

@@ -14,7 +14,7 @@
 
 import type { KnownAccounts } from '../account/resolver.ts';
 import type { DirectoryResolver } from '../account/resolver-directory.ts';
-import { decodeAccountClaims } from '../auth/jwt/token.ts';
+import { decodeAccountClaims, type KeyOf } from '../auth/jwt/token.ts';
 import { errorText } from '../base/error-text.ts';
 import { goQuote } from '../base/go-quote.ts';
 import type { InternalClient } from '../deliver/internal-client.ts';
@@ -28,6 +28,7 @@ import { RequestLine } from './request-line.ts';
 export interface ClaimsParts {
   /** The key signs for an operator now. */
   readonly trusts: (issuer: string) => boolean;
+  readonly keyOf: KeyOf;
   readonly publisher: EventPublisher;
   /** In the system account, and for this only. */
   readonly client: InternalClient;
@@ -54,7 +55,7 @@ export class ClaimsRequests {
   }
 
   private startFolder(resolver: DirectoryResolver): void {
-    const { client, publisher, trusts } = this.parts;
+    const { client, publisher, trusts, keyOf } = this.parts;
     const { jwts, kind } = resolver;
     const { host } = publisher;
     jwts.events = {
@@ -64,11 +65,12 @@ export class ClaimsRequests {
     const deleting = (): DeleteContext => ({
       jwts,
       trusts,
+      keyOf,
       nowSeconds: this.nowSeconds,
       systemAccount: host.systemAccount.name,
     });
     jwts.trust = {
-      isTrusted: (jwt) => trusts(issuerOf(jwt)),
+      isTrusted: (jwt) => trusts(issuerOf(jwt, keyOf)),
       isDeletion: (key, jwt) => isDeletion(key, jwt, deleting()),
     };
     this.subscribeUpdate('$SYS.REQ.CLAIMS.UPDATE', undefined);
@@ -125,12 +127,13 @@ export class ClaimsRequests {
   }
 
   private update(jwt: string, named: string | undefined): Promise<Outcome> {
-    const { accounts, trusts } = this.parts;
+    const { accounts, trusts, keyOf } = this.parts;
     const { resolver } = this;
     return updateClaims(jwt, named, {
       kind: resolver?.kind ?? 'none',
       accounts,
       trusts,
+      keyOf,
       nowSeconds: this.nowSeconds,
       save: async (key) => {
         if (resolver === undefined) await accounts.updateClaims(key, jwt);
@@ -181,9 +184,9 @@ export class ClaimsRequests {
 }
 
 /** Empty: it is no JWT of an account. */
-function issuerOf(jwt: string): string {
+function issuerOf(jwt: string, keyOf: KeyOf): string {
   try {
-    return decodeAccountClaims(jwt).iss;
+    return decodeAccountClaims(jwt, keyOf).iss;
   } catch {
     return '';
   }

@@ -8,7 +8,7 @@ import type { KnownAccounts } from '../account/resolver.ts';
 import { untrustedText } from '../account/resolver-store.ts';
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
 import { validateAccountClaims } from '../auth/jwt/account-validation.ts';
-import { decodeAccountClaims } from '../auth/jwt/token.ts';
+import { decodeAccountClaims, type KeyOf } from '../auth/jwt/token.ts';
 import { accountValidationText } from '../auth/jwt/trust.ts';
 import { errorText } from '../base/error-text.ts';
 
@@ -24,6 +24,7 @@ export interface UpdateContext {
   readonly kind: 'full' | 'cache' | 'none';
   readonly accounts: KnownAccounts;
   readonly trusts: (issuer: string) => boolean;
+  readonly keyOf: KeyOf;
   readonly nowSeconds: number;
   /** Takes the JWT in. */
   save(key: string, jwt: string): Promise<void>;
@@ -101,7 +102,7 @@ export async function updateClaims(
   if (kind === 'none' && jwt === '') {
     return { account: named ?? '', message: 'jwt update error', error: 'request body is empty' };
   }
-  const decoded = decode(jwt, named, kind);
+  const decoded = decode(jwt, named, context);
   if ('error' in decoded) return decoded;
   const update: Update = { claims: decoded.claims, named, context };
   for (const check of checks[kind][named === undefined ? 'unnamed' : 'named']) {
@@ -119,10 +120,10 @@ export async function updateClaims(
 function decode(
   jwt: string,
   named: string | undefined,
-  kind: UpdateContext['kind'],
+  { kind, keyOf }: UpdateContext,
 ): { claims: AccountClaims } | (Outcome & { error: string }) {
   try {
-    return { claims: decodeAccountClaims(jwt) };
+    return { claims: decodeAccountClaims(jwt, keyOf) };
   } catch (error) {
     const message = `${words[kind].failed} resulted in error`;
     const account = kind === 'full' || named === undefined ? 'n/a' : named;

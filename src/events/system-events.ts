@@ -190,7 +190,13 @@ export class SystemEvents {
     const { publisher, client, host } = this;
     const { claimless: accounts } = host;
     if (accounts !== undefined)
-      new ClaimsRequests({ publisher, client, accounts, trusts: () => false }).start();
+      new ClaimsRequests({
+        publisher,
+        client,
+        accounts,
+        trusts: () => false,
+        keyOf: () => undefined,
+      }).start();
   }
 
   private subscribeServerRequests(): void {
@@ -211,8 +217,16 @@ export class SystemEvents {
     this.subscribe('$SYS.REQ.ACCOUNT.PING.STATZ', (request) => requests.processPingStatz(request));
   }
 
-  private subscribeCommands(): void {
-    const prefix = `$SYS.REQ.SERVER.${this.host.info().server_id}`;
+  /** An authorization service may know this server by the id of another key, and sends its requests there. */
+  addServerId(id: string): void {
+    const requests = new ServerRequests(this.publisher, this.responder, this.statsz);
+    for (const [name, handle] of requests.handlers())
+      this.subscribe(`$SYS.REQ.SERVER.${id}.${name}`, handle);
+    this.subscribeCommands(id);
+  }
+
+  private subscribeCommands(id = this.host.info().server_id): void {
+    const prefix = `$SYS.REQ.SERVER.${id}`;
     const commands = new Commands(this.publisher, this.responder);
     this.subscribe(`${prefix}.RELOAD`, (request) => commands.processReload(request));
     this.subscribe(`${prefix}.KICK`, (request) => commands.processKick(request));

@@ -1,6 +1,6 @@
 /** From CONNECT to CONNACK: who the client is, and which session it gets. It ends that session with the connection. */
 
-import { decodeUserClaims } from '../auth/jwt/token.ts';
+import { previewUserClaims } from '../auth/jwt/token.ts';
 import { parseObject, textOf } from '../base/foreign-json.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { nameHash } from '../base/name-hash.ts';
@@ -226,7 +226,7 @@ export class Handshake implements Tenant {
 
 function isUserJwt(text: string): boolean {
   try {
-    return text.startsWith('ey') && decodeUserClaims(text) !== undefined;
+    return text.startsWith('ey') && previewUserClaims(text) !== undefined;
   } catch {
     return false;
   }

@@ -1,10 +1,11 @@
 /**
- * The server's keys: an Ed25519 pair whose public half is `server_id`, and an X25519 pair whose
+ * The server's keys: a signing pair whose id is `server_id`, and an X25519 pair whose
  * public half is `xkey`, both as nkeys. Derived from 32 random bytes each, so that a simulation
  * repeats them.
  */
 
-import { KeyPair } from '../auth/nkeys.ts';
+import type { KeyAlgorithm } from '../auth/algorithms.ts';
+import { KeyPair, nkeyId } from '../auth/nkeys.ts';
 import type { Random } from '../platform/clock.ts';
 
 export interface ServerIdentity {
@@ -18,9 +19,9 @@ export interface ServerIdentity {
   readonly xkeySeed: Uint8Array;
 }
 
-export function createIdentity(random: Random): ServerIdentity {
-  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32));
+export function createIdentity(random: Random, algorithm?: KeyAlgorithm): ServerIdentity {
+  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), algorithm);
   const xkeySeed = random.bytes(32);
   const xkey = KeyPair.fromSeedBytes('curve', xkeySeed).publicKey;
-  return { serverId: keyPair.publicKey, xkey, keyPair, xkeySeed };
+  return { serverId: nkeyId(keyPair.publicKey), xkey, keyPair, xkeySeed };
 }

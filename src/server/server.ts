@@ -79,7 +79,9 @@ import {
 } from './logins/account-rules.ts';
 import { Authentication } from './logins/authentication.ts';
 import { LateOidc } from './logins/late-oidc.ts';
-import { isOperatorMode, OperatorMode } from './logins/operator-mode.ts';
+import { isOperatorMode, loadOperatorMode } from './logins/late-operator.ts';
+import type { OperatorMode } from './logins/operator-mode.ts';
+import { serverAlgorithmOf } from './logins/trusted-keys.ts';
 import { SaidLines } from './said-lines.ts';
 import { buildServerInfo } from './server-info.ts';
 import { ServerLinks } from './server-links.ts';
@@ -192,7 +194,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.flushQueue = new FlushQueue(platform.scheduler);
     this.startMs = this.clock.nowMs();
     this.configLoadMs = this.startMs;
-    this.identity = createIdentity(platform.random);
+    this.identity = createIdentity(platform.random, serverAlgorithmOf(options));
     this.serverName = options.serverName === '' ? this.identity.serverId : options.serverName;
     this.serverHash = nameHash(this.serverName);
     this.accounts = new Accounts({
@@ -257,7 +259,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   private createOperatorMode(options: Options): OperatorMode | undefined {
     if (!isOperatorMode(options)) return undefined;
     const { accounts, deliverer, logger, network, platform } = this;
-    return new OperatorMode({
+    return new (loadOperatorMode().OperatorMode)({
       options,
       platform,
       logger,

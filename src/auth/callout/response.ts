@@ -3,15 +3,24 @@
  * one server that were in the request, with the JWT of a user or an error. Everything else is refused,
  * with a text for the log.
  */
+
+import { allowsAlgorithm, isPostQuantumKey } from '../algorithms.ts';
 import type { CalloutTerms } from '../delegation.ts';
 import {
   type AuthorizationResponseClaims,
   validateAuthorizationResponse,
 } from '../jwt/authorization-claims.ts';
 import { JwtError } from '../jwt/shape.ts';
-import { decodeAuthorizationResponse, decodeUserClaims } from '../jwt/token.ts';
+import {
+  algorithmOf,
+  decodeAuthorizationResponse,
+  decodeUserClaims,
+  type KeyOf,
+  previewUserClaims,
+} from '../jwt/token.ts';
 import { type UserClaims, validateUserClaims } from '../jwt/user-claims.ts';
-import type { XKey } from './xkeys.ts';
+import { nkeyId } from '../nkeys.ts';
+import type { BoxKey } from './xkeys.ts';
 
 /** How every JWT begins. */
 const jwtPrefix = 'eyJ';
@@ -24,23 +33,42 @@ export interface ExpectedAnswer {
   readonly userNkey: string;
   readonly serverId: string;
   /** Undefined when the request was not encrypted. */
-  readonly xkey: XKey | undefined;
+  readonly xkey: BoxKey | undefined;
+  /** Of the keys that may sign the response. */
+  readonly keyOf: KeyOf;
+  readonly allowedAlgorithms: readonly string[];
   readonly nowSeconds: number;
   /** Does the account that asks for users sign with this key, which has no scope? Operator mode only. */
   isSigner(key: string): boolean;
 }
 
+export interface AnsweredUser {
+  readonly claims: UserClaims;
+  /** Has to be called with the keys of the account that `claims` name, before they count. Throws JwtError. */
+  verify(keyOf: KeyOf): void;
+}
+
 /** The user that the service lets in. Throws CalloutRefused. */
-export function answeredUser(payload: Buffer, expected: ExpectedAnswer): UserClaims {
+export function answeredUser(payload: Buffer, expected: ExpectedAnswer): AnsweredUser {
   try {
-    const answer = decodeAuthorizationResponse(openAnswer(payload, expected));
+    const opened = openAnswer(payload, expected);
+    const answer = decodeAuthorizationResponse(opened, expected.keyOf);
     checkAnswer(answer, expected);
     checkSigner(answer, expected);
     const { error, jwt } = answer.nats;
     if (error !== '') refuse(`Auth callout service returned an error: ${printable(error)}`);
-    const user = decodeUserClaims(jwt);
+    const user = previewUserClaims(jwt);
+    for (const algorithm of [opened, jwt].map(algorithmOf)) {
+      if (!allowsAlgorithm(expected.allowedAlgorithms, algorithm))
+        refuse(`Jwt: algorithm not allowed: "${algorithm}"`);
+    }
     checkUser(user, expected);
-    return user;
+    return {
+      claims: user,
+      verify(keyOf) {
+        if (isPostQuantumKey(user.iss)) decodeUserClaims(jwt, keyOf);
+      },
+    };
   } catch (error) {
     if (error instanceof JwtError) throw new CalloutRefused(titleCase(error.message));
     throw error;
@@ -79,7 +107,19 @@ function checkSigner(answer: AuthorizationResponseClaims, expected: ExpectedAnsw
   if (terms.operatorMode && account !== '' && account !== terms.account) {
     refuse(`Auth callout response issuer account "${account}" is not the callout account`);
   }
-  const signer = terms.operatorMode ? expected.isSigner(answer.iss) : answer.iss === terms.issuer;
+  if (
+    terms.operatorMode &&
+    account === '' &&
+    answer.iss !== terms.account &&
+    isPostQuantumKey(answer.iss)
+  ) {
+    refuse(
+      `Auth callout response signed by "${answer.iss}" must set issuer_account to the callout account "${terms.account}"`,
+    );
+  }
+  const signer = terms.operatorMode
+    ? expected.isSigner(answer.iss)
+    : answer.iss === nkeyId(terms.issuer);
   if (!signer) refuse('Auth callout signing key is unknown');
 }
 
@@ -98,7 +138,8 @@ function checkUser(user: UserClaims, { userNkey, nowSeconds, terms }: ExpectedAn
  */
 export function placementOf(user: UserClaims, terms: CalloutTerms): string {
   const { issuer_account: account } = user.nats;
-  const { issuer, operatorMode } = terms;
+  const { operatorMode } = terms;
+  const issuer = nkeyId(terms.issuer);
   if (account !== '' && !operatorMode) {
     refuse(`Error non operator mode account "${terms.account}": attempted to use issuer_account`);
   }

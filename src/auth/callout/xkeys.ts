@@ -11,7 +11,12 @@ const version = Buffer.from('xkv1');
 const publicHeader = Buffer.from('302a300506032b656e032100', 'hex');
 const sigma = Uint32Array.from([0x61707865, 0x3320646e, 0x79622d32, 0x6b206574]);
 
+/** What classical and post-quantum xkeys have in common. */
+export type BoxKey = Pick<XKey, 'publicKey' | 'randomBytes' | 'seal' | 'open'>;
+
 export class XKey {
+  /** How many `seal` needs. */
+  readonly randomBytes: number = nonceBytes;
   readonly publicKey: string;
   private readonly key: KeyObject;
 

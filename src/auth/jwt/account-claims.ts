@@ -2,6 +2,7 @@
 
 import { goQuote } from '../../base/go-quote.ts';
 import { JsonObject } from '../../base/json-tree.ts';
+import { isPostQuantumKey } from '../algorithms.ts';
 import {
   type ClaimsData,
   claimsDataMembers,
@@ -101,11 +102,15 @@ export interface ExternalAuthorization {
 }
 
 export interface AccountBody extends ClaimInfo, GenericFields {
+  /** The account's own post-quantum key. It may be another than the subject, whose key then signs nothing. */
+  public_key: string;
   imports: (ImportClaims | undefined)[];
   exports: (ExportClaims | undefined)[];
   limits: OperatorLimits;
   /** Scopes by key; undefined for a key without scope. */
   signing_keys: Map<string, UserScope | undefined>;
+  /** The account's own key signs no user. */
+  strict_signing_key_usage: boolean;
   /** Of user JWTs. */
   revocations: RevocationList;
   default_permissions: ClaimPermissions;
@@ -174,12 +179,17 @@ const signingKeys: Shape<Map<string, UserScope | undefined>> = {
     if (tree === null) return current;
     if (!Array.isArray(tree)) throw mismatch(tree, spot, '[]interface {}');
     const keys = new Map(current);
+    const add = (key: string, scope: UserScope | undefined): void => {
+      if (keys.has(key) && isPostQuantumKey(key))
+        throw new JwtError(`duplicate signing key ${goQuote(key)}`);
+      keys.set(key, scope);
+    };
     for (const one of tree) {
-      if (typeof one === 'string') keys.set(one, undefined);
+      if (typeof one === 'string') add(one, undefined);
       if (!(one instanceof JsonObject)) continue;
       checkScopeKind(one);
       const scope = userScope.read(one, userScope.zero(), { ...spot, outer: spot.struct });
-      keys.set(scope.key, scope);
+      add(scope.key, scope);
     }
     return keys;
   },
@@ -209,10 +219,12 @@ const imports = list(optional(importShape), 'jwt.Imports');
 const exports = list(optional(exportShape), 'jwt.Exports');
 
 const accountBody = struct<AccountBody>('jwt.Account', {
+  public_key: member(text),
   imports: member(imports),
   exports: member(exports),
   limits: member(operatorLimits),
   signing_keys: member(signingKeys),
+  strict_signing_key_usage: member(flag),
   revocations: member(revocationList),
   default_permissions: member(permissionsShape),
   mappings: member(mapOf(list(weightedMapping, '[]jwt.WeightedMapping'), 'jwt.Mapping')),

@@ -2,8 +2,10 @@
  * Is an account's JWT sound? The rules and words of the official library; nats-server takes no
  * account whose claims have a blocking issue.
  */
+
 import { goQuote } from '../../base/go-quote.ts';
-import { isPublicNkey } from '../nkeys.ts';
+import { isPostQuantumKey } from '../algorithms.ts';
+import { isNkeyId, isPublicNkey } from '../nkeys.ts';
 import {
   type AccountBody,
   type AccountClaims,
@@ -16,7 +18,7 @@ import { hasWildcards, validateSubject } from './claim-subject.ts';
 import { validateTimeFrame } from './claims-data.ts';
 import { validateExports, validateInfo } from './export-claims.ts';
 import { validateImports } from './import-claims.ts';
-import { tryDecodeActivation } from './token.ts';
+import { previewActivation } from './token.ts';
 import { validatePermissions } from './user-claims.ts';
 import { Issues } from './validation.ts';
 
@@ -24,7 +26,7 @@ export function validateAccountClaims(claims: AccountClaims, nowSeconds: number)
   const issues = new Issues();
   const { nats } = claims;
   validateTimeFrame(claims, nowSeconds, issues);
-  validateImports(nats.imports, claims.sub, tryDecodeActivation, issues);
+  validateImports(nats.imports, claims.sub, previewActivation, issues);
   validateExports(nats.exports, issues);
   validateTiers(nats.limits, issues);
   validatePermissions(nats.default_permissions, issues);
@@ -33,11 +35,12 @@ export function validateAccountClaims(claims: AccountClaims, nowSeconds: number)
   validateTrace(nats, issues);
   validateCounts(nats, issues);
   validateSigningKeys(nats, issues);
+  validatePostQuantum(claims, issues);
   validateInfo(nats, issues);
   if (!['', 'system', 'owner'].includes(nats.cluster_traffic)) {
     issues.error(`unknown cluster traffic option: ${goQuote(nats.cluster_traffic)}`);
   }
-  if (isPublicNkey(claims.iss, 'account') && !isEmpty(nats.limits)) {
+  if (isNkeyId(claims.iss, 'account') && !isEmpty(nats.limits)) {
     issues.warning("self-signed account JWTs shouldn't contain operator limits");
   }
   return issues;
@@ -94,13 +97,13 @@ function validateExternalAuthorization(
     issues.error('External authorization cannot have accounts without users specified');
   }
   for (const user of users) {
-    if (isPublicNkey(user, 'user')) continue;
+    if (isNkeyId(user, 'user')) continue;
     issues.error(`AuthUser ${goQuote(user)} is not a valid user public key`);
   }
   for (const account of accounts) {
     if (account === '*' && accounts.length > 1) {
       issues.error('AllowedAccounts can only be a list of accounts or "*"');
-    } else if (account !== '*' && !isPublicNkey(account, 'account')) {
+    } else if (account !== '*' && !isNkeyId(account, 'account')) {
       issues.error(`Account ${goQuote(account)} is not a valid account public key`);
     }
   }
@@ -144,7 +147,33 @@ function validateCounts({ limits, imports, exports }: AccountBody, issues: Issue
   }
 }
 
-function validateSigningKeys({ signing_keys: keys }: AccountBody, issues: Issues): void {
+/** A whole key in the place of an id would match nothing, so a revocation would have no effect. */
+function validatePostQuantum({ iss, nats }: AccountClaims, issues: Issues): void {
+  const checkRevoked = (keys: Iterable<string>, kind: 'user' | 'account'): void => {
+    for (const key of keys) {
+      if (key !== '*' && (isPostQuantumKey(iss) || isPostQuantumKey(key)) && !isNkeyId(key, kind))
+        issues.error(`revocation ${goQuote(key)} is not a valid ${kind} ID`);
+    }
+  };
+  checkRevoked(nats.revocations.keys(), 'user');
+  for (const one of nats.exports) checkRevoked(one?.revocations.keys() ?? [], 'account');
+  for (const one of nats.imports) {
+    if (one !== undefined && isPostQuantumKey(one.account) && !isNkeyId(one.account, 'account'))
+      issues.error(
+        `import account ${goQuote(one.account)} must be a canonical account ID, not a full public key`,
+      );
+  }
+  const { xkey, auth_users: users } = nats.authorization;
+  if (isPostQuantumKey(xkey) && users.length > 0 && !users.some(isPostQuantumKey))
+    issues.error('X-Wing XKey cannot be used when all AuthUsers are classical Ed25519');
+}
+
+function validateSigningKeys(
+  { signing_keys: keys, strict_signing_key_usage: isStrict }: AccountBody,
+  issues: Issues,
+): void {
+  if (isStrict && keys.size === 0)
+    issues.error('strict signing key usage requires at least one signing key');
   for (const [key, scope] of keys) {
     if (isPublicNkey(key, 'account')) continue;
     issues.error(

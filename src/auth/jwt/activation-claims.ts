@@ -1,4 +1,4 @@
-import { isPublicNkey } from '../nkeys.ts';
+import { isNkeyId } from '../nkeys.ts';
 import { validateSubject } from './claim-subject.ts';
 import {
   type ClaimsData,
@@ -84,7 +84,7 @@ export function validateActivation(claims: ActivationClaims, issues: Issues): vo
   const { kind, subject: imported, issuer_account: account } = claims.nats;
   if (kind === '') issues.error('invalid import type: "unknown"');
   validateSubject(imported, issues);
-  if (account !== '' && !isPublicNkey(account, 'account')) {
+  if (account !== '' && !isNkeyId(account, 'account')) {
     issues.error('account_id is not an account public key');
   }
 }

@@ -4,14 +4,16 @@ import { validateTimeFrame } from './claims-data.ts';
 import type { RevocationList } from './export-claims.ts';
 import { type ImportClaims, validateImport } from './import-claims.ts';
 import { isRevoked } from './revocations.ts';
-import { tryDecodeActivation } from './token.ts';
+import { type KeyOf, tryDecodeActivation } from './token.ts';
+import type { Signers } from './trust.ts';
 import { Issues } from './validation.ts';
 
 /** Who exports, as far as activation tokens are judged by it. */
 export interface Exporter {
   readonly name: string;
   /** Keys that sign for it: see `signersOf`. */
-  readonly signers: { has(key: string): boolean };
+  readonly signers: Signers;
+  readonly keyOf?: KeyOf;
 }
 
 /**
@@ -28,9 +30,9 @@ export function activationOf(
 ): ActivationClaims | undefined {
   if (claim.token === '') return undefined;
   const issues = new Issues();
-  validateImport(claim, importer, tryDecodeActivation, issues);
+  const token = tryDecodeActivation(claim.token, exporter.keyOf);
+  validateImport(claim, importer, () => token, issues);
   if (issues.blocks(true)) return undefined;
-  const token = tryDecodeActivation(claim.token);
   if (token === undefined || !isTrusted(token, exporter) || !covers(token, claim)) return undefined;
   validateTimeFrame(token, nowSeconds, issues);
   validateActivation(token, issues);
@@ -39,11 +41,13 @@ export function activationOf(
   return revoked ? undefined : token;
 }
 
-/** Without `issuer_account` the issuer is the account itself. */
+/** Without `issuer_account` the issuer is the account itself. A key with a scope signs only users. */
 function isTrusted(token: ActivationClaims, exporter: Exporter): boolean {
-  const { issuer_account: account } = token.nats;
-  if (account === '') return token.iss === exporter.name;
-  return account === exporter.name && exporter.signers.has(token.iss);
+  const { name, signers } = exporter;
+  const { iss, nats } = token;
+  return (
+    (nats.issuer_account || iss) === name && signers.has(iss) && signers.get(iss) === undefined
+  );
 }
 
 /** nats-server takes `foo.>` for a part of `foo.*` here. */

@@ -1,6 +1,6 @@
 /** Claims of authorization callouts: the server asks, a service of an account answers. */
 import { goQuote } from '../../base/go-quote.ts';
-import { isPublicNkey } from '../nkeys.ts';
+import { isNkeyId, isPublicNkey } from '../nkeys.ts';
 import {
   type ClaimsData,
   claimsDataMembers,
@@ -17,6 +17,8 @@ export interface AuthorizationServer {
   name: string;
   host: string;
   id: string;
+  /** The whole key, if it is a post-quantum one. */
+  public_key: string;
   version: string;
   cluster: string;
   tags: string[];
@@ -83,6 +85,7 @@ const server = struct<AuthorizationServer>('jwt.ServerID', {
   name: always(text),
   host: always(text),
   id: always(text),
+  public_key: member(text),
   version: member(text),
   cluster: member(text),
   tags: member(tagList),
@@ -176,11 +179,11 @@ export function validateAuthorizationResponse(
 ): Issues {
   const issues = new Issues();
   const { jwt, error, issuer_account: account } = claims.nats;
-  if (!isPublicNkey(claims.sub, 'user')) issues.error('Subject must be a user public key');
-  if (!isPublicNkey(claims.aud, 'server')) issues.error('Audience must be a server public key');
+  if (!isNkeyId(claims.sub, 'user')) issues.error('Subject must be a user public key');
+  if (!isNkeyId(claims.aud, 'server')) issues.error('Audience must be a server public key');
   if (error === '' && jwt === '') issues.error('Error or Jwt is required');
   if (error !== '' && jwt !== '') issues.error('Only Error or Jwt can be set');
-  if (account !== '' && !isPublicNkey(account, 'account')) {
+  if (account !== '' && !isNkeyId(account, 'account')) {
     issues.error('issuer_account is not an account public key');
   }
   validateTimeFrame(claims, nowSeconds, issues);

@@ -1,6 +1,6 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { type GoUrl, parseGoUrl, UrlError } from '../../base/go-url.ts';
-import { isPublicNkey } from '../nkeys.ts';
+import { isNkeyId, isPublicNkey } from '../nkeys.ts';
 import {
   type ClaimsData,
   claimsDataMembers,
@@ -15,6 +15,8 @@ import { flag, member, type Shape, struct, text } from './shape.ts';
 import { Issues } from './validation.ts';
 
 export interface OperatorBody extends GenericFields {
+  /** The whole key, if the subject is the id of a post-quantum one. */
+  public_key: string;
   /** Other operator keys that sign for the operator. */
   signing_keys: string[];
   account_server_url: string;
@@ -41,6 +43,7 @@ export const operatorShape = struct<OperatorClaims>('jwt.OperatorClaims', {
   ...claimsDataMembers,
   nats: member(
     struct<OperatorBody>('jwt.Operator', {
+      public_key: member(text),
       ...commonMembers,
       assert_server_version: member(text),
       strict_signing_key_usage: member(flag),
@@ -66,7 +69,10 @@ export const v1OperatorShape: Pick<Shape<OperatorClaims>, 'zero' | 'read'> = {
     const old = v1Shape.read(tree, v1Shape.zero(), spot);
     const { tags, type } = old;
     const later = { assert_server_version: '', strict_signing_key_usage: false };
-    return { ...claimsDataOf(old), nats: { ...old.nats, ...later, tags, type, version: 1 } };
+    return {
+      ...claimsDataOf(old),
+      nats: { ...old.nats, ...later, tags, type, version: 1, public_key: '' },
+    };
   },
 };
 
@@ -81,7 +87,7 @@ export function validateOperatorClaims(claims: OperatorClaims, nowSeconds: numbe
     if (!isPublicNkey(key, 'operator')) issues.error(`${key} is not an operator public key`);
   }
   const { system_account: system } = nats;
-  if (system !== '' && !isPublicNkey(system, 'account')) {
+  if (system !== '' && !isNkeyId(system, 'account')) {
     issues.error(`${system} is not an account public key`);
   }
   const wanted = parseVersion(nats.assert_server_version);

@@ -1,8 +1,11 @@
 /**
  * The JWT itself: three pieces of base64url with dots between, header, claims and signature. Decoding
- * checks the form, the algorithm (Ed25519 only), the signature against the issuer that the claims
+ * checks the form, the algorithm, the signature against the issuer that the claims
  * name, and that this issuer is of a kind that may issue such claims. Whether the issuer is trusted
  * and the claims are still valid is for others to say (trust.ts, the validate functions).
+ *
+ * A post-quantum JWT names only the id of its issuer, so the caller has to find the key. The `preview` functions leave such a
+ * signature unchecked: nothing may be granted on their word.
  *
  * Nothing but JwtError is ever thrown, whatever the text. Version 1 signed the claims alone, version 2
  * header and claims.
@@ -12,14 +15,9 @@ import { createHash } from 'node:crypto';
 import { goJson } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { JsonObject, type JsonTree, JsonTreeError, parseJsonTree } from '../../base/json-tree.ts';
-import { isPostQuantumAlgorithm, noPostQuantum } from '../algorithms.ts';
-import {
-  encodeBase32,
-  isPublicNkey,
-  type KeyPair,
-  type NkeyKind,
-  verifySignature,
-} from '../nkeys.ts';
+import { isPostQuantumAlgorithm, keyAlgorithmOf } from '../algorithms.ts';
+import { encodeBase32 } from '../key-text.ts';
+import { isNkeyId, type KeyPair, type NkeyKind, nkeyId, verifySignature } from '../nkeys.ts';
 import { type AccountClaims, accountShape, v1AccountShape } from './account-claims.ts';
 import { type ActivationClaims, activationShape, v1ActivationShape } from './activation-claims.ts';
 import {
@@ -34,9 +32,11 @@ import {
   type GenericFields,
   plainGenericMembers,
 } from './claims-data.ts';
+import { algorithmMismatch, checkKeyBindings, ownKeyOf } from './key-bindings.ts';
 import { type OperatorClaims, operatorShape, v1OperatorShape } from './operator-claims.ts';
 import { JwtError, member, type Shape, struct, text, textShape, topSpot } from './shape.ts';
 import { type UserClaims, userShape, v1UserShape } from './user-claims.ts';
+import { verifyOnce } from './verified-tokens.ts';
 
 /** Longest JWT that is looked at, in bytes. */
 export const tokenBytesMax = 1024 * 1024;
@@ -119,13 +119,25 @@ const rules: { readonly [K in ClaimsType]: ClaimsRule<ClaimsOfType[K]> } = {
   },
 };
 
-/** Decodes a JWT of any type and verifies its signature. Throws JwtError. */
-export function decodeJwt(token: string): DecodedJwt {
-  const [header, payload, signature] = splitToken(token);
-  checkHeader(header);
-  const { version, decoded } = loadClaims(parseTree(decodeBase64(payload)));
-  checkSignature(decoded.claims.iss, version <= 1 ? 1 : 2, [header, payload, signature]);
-  if (decoded.type !== 'generic') checkIssuer(rules[decoded.type].issuers, decoded.claims.iss);
+/** Finds the whole key of an issuer by its id. */
+export type KeyOf = (id: string) => string | undefined;
+type KeySource = KeyOf | 'preview';
+
+const noKeys: KeyOf = () => undefined;
+
+/** Decodes a JWT of any type and verifies its signature. An operator's JWT has its own key. Throws JwtError. */
+export function decodeJwt(token: string, keyOf?: KeySource): DecodedJwt {
+  const chunks = splitToken(token);
+  const algorithm = checkHeader(chunks[0]);
+  const tree = parseTree(decodeBase64(chunks[1]));
+  const { version, decoded } = loadClaims(tree);
+  const { type, claims } = decoded;
+  const ownKey = type === 'operator' ? () => ownKeyOf(claims) : noKeys;
+  if (isPostQuantumAlgorithm(algorithm))
+    checkPostQuantum(chunks, tree, claims.iss, keyOf ?? ownKey);
+  else checkSignature(claims.iss, version <= 1 ? 1 : 2, chunks);
+  if (type !== 'generic') checkIssuer(rules[type].issuers, claims.iss);
+  if (type === 'operator' || type === 'account' || type === 'user') checkKeyBindings(type, claims);
   return decoded;
 }
 
@@ -133,12 +145,14 @@ export function decodeJwt(token: string): DecodedJwt {
  * Decodes what the JWTs of all types have in common, whatever type and issuer, and verifies the
  * signature. Here the algorithm tells what was signed, as in the official library. Throws JwtError.
  */
-export function decodeGenericClaims(token: string): GenericClaims {
+export function decodeGenericClaims(token: string, keyOf: KeySource = noKeys): GenericClaims {
   const [header, payload, signature] = splitToken(token);
   const algorithm = checkHeader(header);
   const tree = parseTree(decodeBase64(payload));
   const data = genericShape.read(tree, genericShape.zero(), topSpot);
-  checkSignature(data.iss, algorithm === 'ed25519' ? 1 : 2, [header, payload, signature]);
+  const chunks = [header, payload, signature] as const;
+  if (isPostQuantumAlgorithm(algorithm)) checkPostQuantum(chunks, tree, data.iss, keyOf);
+  else checkSignature(data.iss, algorithm === 'ed25519' ? 1 : 2, chunks);
   return { ...data, nats: memberOf(tree, 'nats') };
 }
 
@@ -164,8 +178,27 @@ function checkSignature(
   [header, payload, signature]: Chunks,
 ): void {
   const signed = version === 1 ? payload : `${header}.${payload}`;
-  if (verifySignature(issuer, Buffer.from(signed), decodeBase64(signature))) return;
+  if (isNkeyId(issuer) && verifySignature(issuer, Buffer.from(signed), decodeBase64(signature)))
+    return;
   throw new JwtError(`claim failed V${version} signature verification`);
+}
+
+function checkPostQuantum(chunks: Chunks, tree: JsonTree, issuer: string, keyOf: KeySource): void {
+  const [header, payload, signature] = chunks;
+  const { type, nats } = identifier.read(tree, identifier.zero(), topSpot);
+  if (type !== '' || nats.version !== claimsVersion)
+    throw new JwtError(`post-quantum JWT requires version ${claimsVersion}`);
+  if (chunks.some((chunk) => decodeBase64(chunk).toString('base64url') !== chunk))
+    throw new JwtError('jwt: non-canonical encoding');
+  if (keyAlgorithmOf(issuer) !== checkHeader(header)) throw new JwtError(algorithmMismatch);
+  if (keyOf === 'preview') return;
+  const key = keyOf(issuer);
+  if (key === undefined || nkeyId(key) !== issuer)
+    throw new JwtError('jwt: unknown issuer: jwt: issuer public key required');
+  const verify = () =>
+    verifySignature(key, Buffer.from(`${header}.${payload}`), decodeBase64(signature));
+  if (!verifyOnce(chunks.join('.'), verify))
+    throw new JwtError('claim failed V2 signature verification');
 }
 
 /** Of several members of that name the last counts. */
@@ -174,29 +207,41 @@ export function memberOf(tree: JsonTree, name: string): JsonTree {
   return tree.members.findLast(([known]) => known === name)?.[1] ?? null;
 }
 
-function decodeAs<K extends ClaimsType>(type: K, token: string): ClaimsOfType[K] {
-  const decoded = decodeJwt(token);
+function decodeAs<K extends ClaimsType>(
+  type: K,
+  token: string,
+  keyOf?: KeySource,
+): ClaimsOfType[K] {
+  const decoded = decodeJwt(token, keyOf);
   if (decoded.type === type) return decoded.claims as ClaimsOfType[K];
   throw new JwtError(rules[type].otherwise);
 }
 
 /** Each throws JwtError for what is no such JWT, or not signed by the issuer that it names. */
 export const decodeOperatorClaims = (token: string) => decodeAs('operator', token);
-export const decodeAccountClaims = (token: string) => decodeAs('account', token);
-export const decodeUserClaims = (token: string) => decodeAs('user', token);
+export const decodeAccountClaims = (token: string, keyOf?: KeyOf) =>
+  decodeAs('account', token, keyOf);
+export const decodeUserClaims = (token: string, keyOf?: KeyOf) => decodeAs('user', token, keyOf);
 export const decodeActivationClaims = (token: string) => decodeAs('activation', token);
-export const decodeAuthorizationResponse = (token: string) =>
-  decodeAs('authorization_response', token);
+export const decodeAuthorizationResponse = (token: string, keyOf?: KeyOf) =>
+  decodeAs('authorization_response', token, keyOf);
 
 /** The claims of an activation token; undefined when it is none. */
-export function tryDecodeActivation(token: string): ActivationClaims | undefined {
+export function tryDecodeActivation(
+  token: string,
+  keyOf?: KeySource,
+): ActivationClaims | undefined {
   try {
-    return decodeActivationClaims(token);
+    return decodeAs('activation', token, keyOf);
   } catch (error) {
     if (error instanceof JwtError) return undefined;
     throw error;
   }
 }
+
+export const previewAccountClaims = (token: string) => decodeAs('account', token, 'preview');
+export const previewUserClaims = (token: string) => decodeAs('user', token, 'preview');
+export const previewActivation = (token: string) => tryDecodeActivation(token, 'preview');
 
 const decorated = /\s*(?:-{3,}.*-{3,}\r?\n)([\w\-.=]+)(?:\r?\n-{3,}.*-{3,}(?:\r?\n|$))/;
 
@@ -210,20 +255,24 @@ const headerShape = struct<{ typ: string; alg: string }>('jwt.Header', {
   alg: member(text),
 });
 
-/** In small letters. Throws JwtError. */
+/** As `effectiveAlgorithms` spells it. Throws JwtError. */
 export function algorithmOf(token: string): string {
   return checkHeader(splitToken(token)[0]);
 }
 
-/** Returns the algorithm in small letters. */
+/** Returns the algorithm, a classical one in small letters. */
 function checkHeader(chunk: string): string {
   const tree = parseTree(decodeBase64(chunk));
   const { typ, alg } = headerShape.read(tree, headerShape.zero(), topSpot);
   if (typ.toUpperCase() !== 'JWT') throw new JwtError(`not supported type ${goQuote(typ)}`);
   const algorithm = alg.toLowerCase();
   if (['ed25519', 'ed25519-nkey'].includes(algorithm)) return algorithm;
-  if (isPostQuantumAlgorithm(alg))
-    throw new JwtError(`the JWT is signed with ${alg}, and ${noPostQuantum}`);
+  if (isPostQuantumAlgorithm(alg)) {
+    const names = (tree as JsonObject).members.map(([name]) => name);
+    if (names.includes('crit') || (names.includes('b64') && memberOf(tree, 'b64') !== true))
+      throw new JwtError('jwt: the header has a parameter that is not supported');
+    return alg;
+  }
   throw new JwtError(`unexpected ${goQuote(alg)} algorithm`);
 }
 
@@ -264,7 +313,7 @@ function readClaims<T>(rule: ClaimsRule<T>, tree: JsonTree, version: number): T 
 }
 
 function checkIssuer(kinds: readonly NkeyKind[], issuer: string): void {
-  if (isPublicNkey(issuer, ...kinds)) return;
+  if (isNkeyId(issuer, ...kinds)) return;
   throw new JwtError(`unable to validate expected prefixes - [${kinds.join(' ')}]`);
 }
 
@@ -300,14 +349,15 @@ export function encodeJwt<K extends ClaimsType>(
 ): string {
   const rule = rules[type] as ClaimsRule<ClaimsData>;
   if (claims.sub === '') throw new JwtError('subject is not set');
-  if (rule.subject !== undefined && !isPublicNkey(claims.sub, rule.subject)) {
+  if (rule.subject !== undefined && !isNkeyId(claims.sub, rule.subject)) {
     throw new JwtError(`expected subject to be ${rule.subject} public key`);
   }
-  checkIssuer(rule.issuers, pair.publicKey);
+  const iss = nkeyId(pair.publicKey);
+  checkIssuer(rule.issuers, iss);
   const nats = { ...claims.nats, type, version: claimsVersion };
-  const signed = { ...claims, iss: pair.publicKey, iat: nowSeconds, jti: '', nats };
+  const signed = { ...claims, iss, iat: nowSeconds, jti: '', nats };
   signed.jti = hashOf(signed);
-  return signPayload(goJson(rule.shape.write(signed)), pair);
+  return signPayload(goJson(rule.shape.write(signed)), pair, keyAlgorithmOf(iss));
 }
 
 /** Of the claims without `nats`, as the official library makes it. */
@@ -317,8 +367,12 @@ function hashOf(claims: ClaimsData): string {
 }
 
 /** Header, payload and signature. */
-export function signPayload(payload: string, pair: Pick<KeyPair, 'sign'>): string {
-  const header = base64url('{"typ":"JWT","alg":"ed25519-nkey"}');
+export function signPayload(
+  payload: string,
+  pair: Pick<KeyPair, 'sign'>,
+  algorithm = 'ed25519-nkey',
+): string {
+  const header = base64url(`{"typ":"JWT","alg":"${algorithm}"}`);
   const signed = `${header}.${base64url(payload)}`;
   return `${signed}.${pair.sign(Buffer.from(signed)).toString('base64url')}`;
 }

@@ -4,20 +4,22 @@
  */
 
 import { goQuote } from '../../base/go-quote.ts';
-import { effectiveAlgorithms } from '../algorithms.ts';
-import { isPublicNkey } from '../nkeys.ts';
+import { allowsKey, effectiveAlgorithms } from '../algorithms.ts';
+import { isPublicNkey, nkeyId } from '../nkeys.ts';
 import type { AccountClaims, UserScope } from './account-claims.ts';
 import { validateAccountClaims } from './account-validation.ts';
+import { ownKeyOf } from './key-bindings.ts';
 import type { OperatorClaims } from './operator-claims.ts';
 import { JwtError } from './shape.ts';
 import { expandTemplates, type TemplateSubject } from './templates.ts';
-import { algorithmOf, decodeAccountClaims, decodeOperatorClaims } from './token.ts';
+import { algorithmOf, decodeAccountClaims, decodeOperatorClaims, type KeyOf } from './token.ts';
 import type { UserClaims, UserPermissionLimits } from './user-claims.ts';
 
 /** Keys that sign accounts, from `trusted_keys` and operators. */
 export class TrustedKeys {
   /** With the operators that they sign for; none for a configured one. */
   private readonly keys = new Map<string, OperatorClaims[]>();
+  private readonly wholeKeys = new Map<string, string>();
   private readonly strict: ReadonlySet<string>;
   private readonly algorithms: readonly string[];
 
@@ -27,13 +29,25 @@ export class TrustedKeys {
     configured: readonly string[] = [],
     algorithms: readonly string[] = [],
   ) {
-    for (const key of configured) this.keys.set(key, []);
-    for (const operator of operators)
-      for (const key of operatorKeys([operator]))
-        this.keys.set(key, [...(this.keys.get(key) ?? []), operator]);
-    const strict = operators.filter((one) => one.nats.strict_signing_key_usage);
-    this.strict = new Set(strict.flatMap((one) => one.nats.signing_keys));
     this.algorithms = effectiveAlgorithms(algorithms);
+    for (const key of configured) this.add(key, []);
+    for (const operator of operators)
+      for (const key of operatorKeys([operator])) this.add(key, [operator]);
+    const strict = operators.filter((one) => one.nats.strict_signing_key_usage);
+    this.strict = new Set(strict.flatMap((one) => one.nats.signing_keys.map(nkeyId)));
+  }
+
+  private add(key: string, operators: OperatorClaims[]): void {
+    if (!this.allowsKey(key)) return;
+    const id = nkeyId(key);
+    this.keys.set(id, [...(this.keys.get(id) ?? []), ...operators]);
+    this.wholeKeys.set(id, key);
+  }
+
+  readonly keyOf: KeyOf = (id) => this.wholeKeys.get(id);
+
+  allowsKey(key: string): boolean {
+    return allowsKey(this.algorithms, key);
   }
 
   get size(): number {
@@ -81,10 +95,11 @@ export function checkOperatorTimes(jwts: readonly string[], nowMs: number): void
 
 /** Keys that sign for the operators; the own one of a strict operator does not. */
 export function operatorKeys(operators: readonly OperatorClaims[]): string[] {
-  return operators.flatMap(({ sub, nats }) => [
-    ...(nats.strict_signing_key_usage ? [] : [sub]),
-    ...nats.signing_keys.filter((key) => !nats.strict_signing_key_usage || key !== sub),
-  ]);
+  return operators.flatMap((operator) => {
+    const own = ownKeyOf(operator);
+    const { signing_keys: keys, strict_signing_key_usage: isStrict } = operator.nats;
+    return isStrict ? keys.filter((key) => key !== own) : [own, ...keys];
+  });
 }
 
 /** A key that should be one of an operator and is not. */
@@ -105,10 +120,10 @@ export const accountValidationText = 'account validation failed';
 export function verifyAccountJwt(
   token: string,
   name: string,
-  trusted: Pick<TrustedKeys, 'has' | 'allowsAlgorithmOf'>,
+  trusted: Pick<TrustedKeys, 'has' | 'keyOf' | 'allowsAlgorithmOf'>,
   nowSeconds: number,
 ): AccountClaims {
-  const claims = decodeAccountClaims(token);
+  const claims = decodeAccountClaims(token, trusted.keyOf);
   const valid =
     trusted.has(claims.iss, nowSeconds) &&
     trusted.allowsAlgorithmOf(token) &&
@@ -121,11 +136,31 @@ export function verifyAccountJwt(
 /** Keys that sign users of an account, with their scopes. */
 export type Signers = ReadonlyMap<string, UserScope | undefined>;
 
-/** The account's own key is one of them, unless its operator is strict. */
+/** Every login needs the ids, and each is a hash of kilobytes. */
+const keysOfAccounts = new WeakMap<AccountClaims, ReadonlyMap<string, string>>();
+
+/** The whole keys of an account by their ids: its own, and its signing keys. */
+function keysOf(claims: AccountClaims): ReadonlyMap<string, string> {
+  const keys =
+    keysOfAccounts.get(claims) ??
+    new Map(
+      [...claims.nats.signing_keys.keys(), ownKeyOf(claims)].map((key) => [nkeyId(key), key]),
+    );
+  keysOfAccounts.set(claims, keys);
+  return keys;
+}
+
+export function keyOfAccount(claims: AccountClaims | undefined): KeyOf {
+  return (id) => claims && keysOf(claims).get(id);
+}
+
+/** By their ids. The account's own key is one of them, unless it or its operator is strict. */
 export function signersOf(claims: AccountClaims, strict: boolean): Signers {
-  const signers = new Map(claims.nats.signing_keys);
-  if (strict) signers.delete(claims.sub);
-  else signers.set(claims.sub, undefined);
+  const signers = new Map<string, UserScope | undefined>();
+  for (const [id, key] of keysOf(claims)) {
+    if (key !== ownKeyOf(claims)) signers.set(id, claims.nats.signing_keys.get(key));
+    else if (!strict && !claims.nats.strict_signing_key_usage) signers.set(id, undefined);
+  }
   return signers;
 }
 

@@ -3,7 +3,7 @@
  * The object has the names of the JSON; what is missing there is empty, zero or false here.
  */
 import { goQuote } from '../../base/go-quote.ts';
-import { isPublicNkey } from '../nkeys.ts';
+import { isNkeyId } from '../nkeys.ts';
 import { validateSubject } from './claim-subject.ts';
 import {
   type ClaimsData,
@@ -75,6 +75,8 @@ export interface UserPermissionLimits extends ClaimPermissions, UserLimits, Nats
 }
 
 export interface UserBody extends UserPermissionLimits, GenericFields {
+  /** The whole key, if the subject is the id of a post-quantum one. */
+  public_key: string;
   /** The account, when a signing key of it issued the claims. */
   issuer_account: string;
 }
@@ -156,6 +158,7 @@ export const userShape = struct<UserClaims>('jwt.UserClaims', {
   ...claimsDataMembers,
   nats: member(
     struct<UserBody>('jwt.User', {
+      public_key: member(text),
       ...embed('UserPermissionLimits', userLimitMembers),
       issuer_account: member(text),
       ...genericMembers,
@@ -194,7 +197,7 @@ export const v1UserShape: Pick<Shape<UserClaims>, 'zero' | 'read'> = {
     const { max: _dropped, ...limits } = old.nats;
     const { tags, type, issuer_account } = old;
     const none = { proxy_required: false, allowed_connection_types: [] };
-    const nats = { ...limits, ...none, tags, type, issuer_account, version: 1 };
+    const nats = { ...limits, ...none, tags, type, issuer_account, version: 1, public_key: '' };
     return { ...claimsDataOf(old), nats };
   },
 };
@@ -215,7 +218,7 @@ export function validateUserClaims(claims: UserClaims, nowSeconds: number): Issu
   validatePermissions(claims.nats, issues);
   validateUserLimits(claims.nats, issues);
   const { issuer_account: account } = claims.nats;
-  if (account !== '' && !isPublicNkey(account, 'account')) {
+  if (account !== '' && !isNkeyId(account, 'account')) {
     issues.error('account_id is not an account public key');
   }
   return issues;

@@ -10,6 +10,8 @@
  */
 
 import type { AuthResult } from '../../auth/auth-user.ts';
+import { loginTurns } from '../../auth/login-turns.ts';
+import { isHeavyLogin } from '../../auth/signatures.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { isProgramFault } from '../../base/program-fault.ts';
 import { tracingProtocol } from '../../base/version.ts';
@@ -143,7 +145,13 @@ export class AcceptedLeaf extends LeafNode {
     connection.echo = false;
     this.link.traces = connect.protocol >= tracingProtocol;
     if (!host.leafUsers.operatorMode) connection.options.jwt = '';
-    const result = this.identify();
+    const result = isHeavyLogin(authRequest(connection))
+      ? loginTurns(connection.host.flushQueue.scheduler)
+          .wait(connection.remoteHost, () => connection.closed)
+          .then<AuthResult>((isAdmitted) =>
+            isAdmitted ? this.identify() : { ok: false, reason: 'busy' },
+          )
+      : this.identify();
     if (!(result instanceof Promise)) {
       this.admit(result, connect);
       return;

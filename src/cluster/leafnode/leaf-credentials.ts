@@ -1,5 +1,8 @@
 /** How this server proves who it is to a hub: by a credentials file or an nkey, it signs the hub's nonce. */
+
+import { keyAlgorithmOf } from '../../auth/algorithms.ts';
 import { decodeSeed, KeyPair } from '../../auth/nkeys.ts';
+import { nonceContext } from '../../auth/signatures.ts';
 import type { LeafConnect } from './leaf-connect.ts';
 
 /** Text between two lines of dashes, as `nsc` writes it: a JWT first, then a seed. */
@@ -30,9 +33,9 @@ export function credentialsOfSeed(seed: string): Credentials {
 
 function pairOf(seed: string): KeyPair | undefined {
   const decoded = decodeSeed(seed);
-  return decoded && KeyPair.fromSeedBytes(decoded.kind, decoded.bytes);
+  return decoded && KeyPair.fromSeedBytes(decoded.kind, decoded.bytes, keyAlgorithmOf(seed));
 }
 
 function signature(pair: KeyPair, nonce: string): string {
-  return pair.sign(Buffer.from(nonce, 'utf8')).toString('base64url');
+  return pair.sign(Buffer.from(nonce, 'utf8'), nonceContext('leaf')).toString('base64url');
 }

@@ -34,7 +34,7 @@ import type { StoreLock } from '../../store/lock/store-lock.ts';
 import { doubtAllGroups } from '../../store/raft/doubt-all-groups.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isOneOfMany, mayExtendHub, sharesJetStream } from '../logins/account-rules.ts';
-import { isOperatorMode } from '../logins/operator-mode.ts';
+import { isOperatorMode } from '../logins/late-operator.ts';
 import type { Server } from '../server.ts';
 import { JetStreamAccounts } from './jetstream-accounts.ts';
 import { hasJetStream } from './jetstream-domains.ts';

@@ -12,12 +12,12 @@ import type { Accounts } from '../../account/accounts.ts';
 import type { AuthResult, AuthUser } from '../../auth/auth-user.ts';
 import { requestClaims } from '../../auth/callout/request.ts';
 import {
+  type AnsweredUser,
   answeredUser,
   CalloutRefused,
   type ExpectedAnswer,
   placementOf,
 } from '../../auth/callout/response.ts';
-import { nonceBytes, XKey } from '../../auth/callout/xkeys.ts';
 import {
   allowsConnection,
   claimedUser,
@@ -29,10 +29,10 @@ import type { CalloutQuestion, CalloutService, CalloutTerms } from '../../auth/d
 import type { AuthorizationServer } from '../../auth/jwt/authorization-claims.ts';
 import { JwtError } from '../../auth/jwt/shape.ts';
 import { isFromSource } from '../../auth/jwt/source-networks.ts';
-import { encodeJwt } from '../../auth/jwt/token.ts';
-import { scopedClaims, signersOf, type TrustedKeys } from '../../auth/jwt/trust.ts';
+import { encodeJwt, type KeyOf } from '../../auth/jwt/token.ts';
+import { keyOfAccount, scopedClaims, signersOf, type TrustedKeys } from '../../auth/jwt/trust.ts';
 import type { UserClaims } from '../../auth/jwt/user-claims.ts';
-import { KeyPair } from '../../auth/nkeys.ts';
+import { KeyPair, nkeyId } from '../../auth/nkeys.ts';
 import { InvalidPermission } from '../../auth/permissions.ts';
 import { calloutSubject } from '../../auth/user-table.ts';
 import { base62Digits as digits } from '../../base/base62.ts';
@@ -44,9 +44,10 @@ import type { Logger } from '../../platform/logger.ts';
 import { type Turns, workTurns } from '../../platform/work-turns.ts';
 import type { ServerInfo } from '../../wire/info.ts';
 import type { ServerIdentity } from '../identity.ts';
+import { CalloutKeys, type CalloutKeysHost, type OwnKeys } from './callout-keys.ts';
 import { CalloutWindow } from './callout-window.ts';
 
-export interface AuthCalloutsHost {
+export interface AuthCalloutsHost extends CalloutKeysHost {
   readonly options: Options;
   readonly accounts: Accounts;
   readonly deliverer: Deliverer;
@@ -71,7 +72,7 @@ export class AuthCallouts implements CalloutService {
   private readonly host: AuthCalloutsHost;
   private readonly trustedKeys: () => TrustedKeys | undefined;
   private readonly inboxPrefix: string;
-  private readonly xkey: XKey;
+  private readonly keys: CalloutKeys;
   private readonly window: CalloutWindow;
   /** Requests are signed and responses verified as long work: hundreds may come in one turn. */
   private readonly turns: Turns;
@@ -83,7 +84,7 @@ export class AuthCallouts implements CalloutService {
     this.inboxPrefix = `$SYS._INBOX.${letters(host.random)}.`;
     this.window = new CalloutWindow(host.clock);
     this.turns = workTurns(host.scheduler).of(Symbol('callouts'));
-    this.xkey = new XKey(host.identity.xkeySeed);
+    this.keys = new CalloutKeys(host);
   }
 
   async ask(question: CalloutQuestion): Promise<AuthResult> {
@@ -110,12 +111,13 @@ export class AuthCallouts implements CalloutService {
         `No valid account "${terms.account}" for auth callout request: account missing`,
       );
     }
+    const own = await this.keys.of(terms);
     await this.turns.next();
     if (question.isGone()) return refused;
     const pair = KeyPair.fromSeedBytes('user', this.host.random.bytes(32));
     const { window } = this;
     const askedMs = this.host.clock.monotonicMs();
-    const response = await this.exchange(account, question, pair.publicKey);
+    const response = await this.exchange(account, question, pair.publicKey, own);
     const timeoutMs = this.host.options.authTimeoutSeconds * 1000;
     if (response === undefined) window.onSilence(askedMs, timeoutMs);
     else window.onResult(askedMs, timeoutMs);
@@ -128,7 +130,7 @@ export class AuthCallouts implements CalloutService {
     }
     await this.turns.next();
     if (question.isGone()) return refused;
-    const user = answeredUser(response, this.expected(question, account, pair.publicKey));
+    const user = answeredUser(response, this.expected(question, account, pair.publicKey, own));
     return this.admit(question, user);
   }
 
@@ -137,10 +139,11 @@ export class AuthCallouts implements CalloutService {
     account: Account,
     question: CalloutQuestion,
     userNkey: string,
+    own: OwnKeys,
   ): Promise<Buffer | undefined> {
     const { clock, timers, options, deliverer } = this.host;
     const askedMs = clock.monotonicMs();
-    const { payload, header } = this.encode(question, userNkey);
+    const { payload, header } = this.encode(question, userNkey, own);
     const client = new InternalClient(deliverer, account);
     return new Promise((resolve) => {
       const done = (response: Buffer | undefined): void => {
@@ -159,47 +162,60 @@ export class AuthCallouts implements CalloutService {
     });
   }
 
-  private encode({ terms, request, sentinel }: CalloutQuestion, userNkey: string) {
-    const { identity, clock, options, random } = this.host;
+  private encode({ terms, request, sentinel }: CalloutQuestion, userNkey: string, own: OwnKeys) {
+    const { clock, options, random } = this.host;
     const nowSeconds = Math.floor(clock.nowMs() / 1000);
     const claims = requestClaims({
-      issuer: terms.issuer,
+      issuer: nkeyId(terms.issuer),
       userNkey,
-      server: this.serverBlock(terms),
+      server: this.serverBlock(own),
       expiresSeconds: Math.floor(clock.nowMs() / 1000 + options.authTimeoutSeconds),
       request,
       sentinel,
     });
-    const jwt = encodeJwt('authorization_request', claims, identity.keyPair, nowSeconds);
+    const jwt = encodeJwt('authorization_request', claims, own.keyPair, nowSeconds);
     const plain = Buffer.from(jwt);
-    if (terms.xkey === '') return { payload: plain, header: {} };
-    const payload = this.xkey.seal(plain, terms.xkey, random.bytes(nonceBytes));
+    const { xkey } = own;
+    if (xkey === undefined) return { payload: plain, header: {} };
+    const payload = xkey.seal(plain, terms.xkey, random.bytes(xkey.randomBytes));
     if (payload === undefined) {
       throw new CalloutRefused(`Error encrypting auth request claim on account "${terms.account}"`);
     }
-    const header = Buffer.from(`NATS/1.0\r\nNats-Server-Xkey: ${identity.xkey}\r\n\r\n`);
+    const header = Buffer.from(`NATS/1.0\r\nNats-Server-Xkey: ${xkey.publicKey}\r\n\r\n`);
     return { payload, header: { header } };
   }
 
-  private serverBlock({ xkey }: CalloutTerms): AuthorizationServer {
-    const { identity, options, clusterName } = this.host;
-    const { server_name: name, host, server_id: id, version } = this.host.copyInfo();
-    const key = xkey === '' ? '' : identity.xkey;
-    return { name, host, id, version, cluster: clusterName, tags: [...options.tags], xkey: key };
+  private serverBlock({ xkey, serverId: id, keyPair }: OwnKeys): AuthorizationServer {
+    const { options, clusterName } = this.host;
+    const { server_name: name, host, version } = this.host.copyInfo();
+    const public_key = keyPair.publicKey === id ? '' : keyPair.publicKey;
+    return {
+      name,
+      host,
+      id,
+      public_key,
+      version,
+      cluster: clusterName,
+      tags: [...options.tags],
+      xkey: xkey?.publicKey ?? '',
+    };
   }
 
   private expected(
     { terms }: CalloutQuestion,
     account: UserAccount,
     userNkey: string,
+    { serverId, xkey }: OwnKeys,
   ): ExpectedAnswer {
-    const { identity, clock } = this.host;
+    const { options, clock } = this.host;
     const signers = this.signers(account);
     return {
       terms,
       userNkey,
-      serverId: identity.serverId,
-      xkey: terms.xkey === '' ? undefined : this.xkey,
+      serverId,
+      xkey,
+      keyOf: issuerKeys(terms, account),
+      allowedAlgorithms: options.allowedAlgorithms,
       nowSeconds: Math.floor(clock.nowMs() / 1000),
       isSigner: (key) => signers.has(key) && signers.get(key) === undefined,
     };
@@ -210,7 +226,8 @@ export class AuthCallouts implements CalloutService {
     return signersOf(claims, this.trustedKeys()?.isStrict(claims.iss) ?? false);
   }
 
-  private async admit(question: CalloutQuestion, issued: UserClaims): Promise<AuthResult> {
+  private async admit(question: CalloutQuestion, user: AnsweredUser): Promise<AuthResult> {
+    const issued = user.claims;
     const { terms, request, trustedProxy } = question;
     checkProxy(issued, trustedProxy);
     const placement = placementOf(issued, terms);
@@ -223,6 +240,7 @@ export class AuthCallouts implements CalloutService {
         `No valid account "${placement}" for auth callout response on account "${terms.account}": account missing`,
       );
     }
+    user.verify(issuerKeys(terms, target));
     const claims = terms.operatorMode ? this.scoped(issued, target) : issued;
     checkProxy(claims, trustedProxy);
     if (!isFromSource(claims.nats.src, request.host)) {
@@ -263,6 +281,10 @@ export class AuthCallouts implements CalloutService {
  */
 function letters(random: Random): string {
   return Array.from({ length: 8 }, () => digits[random.below(digits.length)]).join('');
+}
+
+function issuerKeys(terms: CalloutTerms, account: UserAccount): KeyOf {
+  return terms.operatorMode ? keyOfAccount(account.claims) : () => terms.issuer;
 }
 
 class ProxyRequired extends CalloutRefused {}

@@ -2,14 +2,14 @@
 import type { PasswordChecker } from '../../auth/bcrypt-checker.ts';
 import type { TokenJudge } from '../../auth/delegation.ts';
 import type { TrustedKeys } from '../../auth/jwt/trust.ts';
-import { JwtUsers } from '../../auth/jwt-users.ts';
+import type { JwtUsers } from '../../auth/jwt-users.ts';
 import { LeafUsers } from '../../auth/leaf-users.ts';
 import { Authenticator } from '../../auth/users.ts';
 import type { ServerCounters } from '../../connection/connection-host.ts';
 import type { Options } from '../../options/types.ts';
 import type { AuthCalloutsHost } from './auth-callouts.ts';
 import { LateCallouts } from './late-callouts.ts';
-import { isOperatorMode } from './operator-mode.ts';
+import { isOperatorMode, loadJwtUsers } from './late-operator.ts';
 import { trustedKeysOf } from './trusted-keys.ts';
 
 export interface AuthenticationHost extends AuthCalloutsHost {
@@ -50,7 +50,7 @@ export class Authentication {
   private jwtUsers(options: Options, trusted: TrustedKeys): JwtUsers {
     const { accounts, clock, counters, systemAccount } = this.host;
     const { resolverPinnedAccounts: pinned, defaultSentinel } = options;
-    return new JwtUsers({
+    return new (loadJwtUsers().JwtUsers)({
       trusted,
       accounts,
       defaultSentinel,

@@ -9,6 +9,7 @@ import { accountSpecFromClaims } from '../../account/account-claims.ts';
 import type { Accounts } from '../../account/accounts.ts';
 import { ClaimAccounts } from '../../account/claim-accounts.ts';
 import type { KnownAccounts } from '../../account/resolver.ts';
+import { isPostQuantumKey } from '../../auth/algorithms.ts';
 import { decodeOperatorClaims } from '../../auth/jwt/token.ts';
 import { checkOperatorTimes, type TrustedKeys, verifyAccountJwt } from '../../auth/jwt/trust.ts';
 import { goQuote } from '../../base/go-quote.ts';
@@ -42,11 +43,6 @@ export interface OperatorModeParts {
 /** A JWT that has changed costs two signatures. */
 const accountsReadPerPiece = 8;
 
-/** Do operators decide who is who? */
-export function isOperatorMode({ operatorJwts, trustedKeys }: Options): boolean {
-  return operatorJwts.length > 0 || trustedKeys.length > 0;
-}
-
 export class OperatorMode implements KnownAccounts {
   private readonly parts: OperatorModeParts;
   private trusted: TrustedKeys;
@@ -77,6 +73,7 @@ export class OperatorMode implements KnownAccounts {
         accountSpecFromClaims(found, {
           nowMs: () => platform.clock.nowMs(),
           strict: this.trusted.isStrict(found.iss),
+          allowsAlgorithmOf: (token) => this.trusted.allowsAlgorithmOf(token),
           onProblem: (text) => logger.error(text),
         }),
       onUpdated: (account, before) =>
@@ -100,9 +97,9 @@ export class OperatorMode implements KnownAccounts {
     if (this.resolvers.kind === 'memory' || this.resolvers.kind === undefined) {
       throw new Error('error resolving system account: account missing');
     }
-    // Somebody has to log in to push the JWT.
+    // Somebody has to log in to push the JWT. Under a post-quantum operator, the key in the account's name may have been replaced.
     const [operator, ...others] = this.parts.options.operatorJwts.map(decodeOperatorClaims);
-    if (operator !== undefined && others.length === 0)
+    if (operator !== undefined && others.length === 0 && !isPostQuantumKey(operator.sub))
       this.claims.standIn(systemAccount, operator.iss);
     this.resolvers.awaitSystemAccount(systemAccount, async (jwt) => {
       await this.claims.update(systemAccount, jwt);

@@ -17,10 +17,15 @@ import { AccountFetchError } from '../../account/resolver-errors.ts';
 import { MemoryResolver } from '../../account/resolver-memory.ts';
 import type { JwtFacts } from '../../account/resolver-store.ts';
 import { UrlResolver } from '../../account/resolver-url.ts';
+import { hasPostQuantumHeader } from '../../auth/algorithms.ts';
 import { validateAccountClaims } from '../../auth/jwt/account-validation.ts';
-import { decodeAccountClaims, decodeGenericClaims } from '../../auth/jwt/token.ts';
+import {
+  decodeAccountClaims,
+  decodeGenericClaims,
+  previewAccountClaims,
+} from '../../auth/jwt/token.ts';
 import type { TrustedKeys } from '../../auth/jwt/trust.ts';
-import { isPublicNkey } from '../../auth/nkeys.ts';
+import { isNkeyId, nkeyId } from '../../auth/nkeys.ts';
 import { errorText } from '../../base/error-text.ts';
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import { ClaimsRequests } from '../../events/claims-requests.ts';
@@ -104,10 +109,27 @@ export class Resolvers {
       const writeable = 'writeable resolver types MEM/DIR/CACHE_DIR';
       throw new Error(`resolver preloads only available for ${writeable}`);
     }
+    const trusted = trustedKeysOf(options);
     for (const [key, jwt] of preloads) {
-      await resolver.store(key, jwt).catch((error: unknown) => {
+      if (hasPostQuantumHeader(jwt) && !this.checkPreload(key, jwt, trusted)) continue;
+      await resolver.store(nkeyId(key), jwt).catch((error: unknown) => {
         this.parts.logger.error(`Preloaded account [${key}] not stored: ${errorText(error)}`);
       });
+    }
+  }
+
+  /** Verifies what the reader of the configuration had no key for. False: it is left out. Throws for a wrong signature. */
+  private checkPreload(key: string, jwt: string, trusted: TrustedKeys): boolean {
+    const { iss } = previewAccountClaims(jwt);
+    if (!trusted.has(iss)) {
+      this.parts.logger.warn(`Skipping preloaded account [${key}]: issuer "${iss}" is not trusted`);
+      return false;
+    }
+    try {
+      decodeAccountClaims(jwt, trusted.keyOf);
+      return true;
+    } catch (error) {
+      throw new Error(`preload account error for "${key}": ${errorText(error)}`);
     }
   }
 
@@ -117,7 +139,7 @@ export class Resolvers {
     if (this.options.operatorJwts.length === 0) return;
     for (const [key, jwt] of Object.entries(this.options.resolverPreloads)) {
       const nowSeconds = Math.floor(platform.clock.nowMs() / 1000);
-      const issues = validateAccountClaims(decodeAccountClaims(jwt), nowSeconds);
+      const issues = validateAccountClaims(previewAccountClaims(jwt), nowSeconds);
       if (!issues.blocks(true)) continue;
       logger.warn(`Account [${key}] has validation issues:`);
       for (const { text } of issues.list) logger.warn(`  - ${text}`);
@@ -139,7 +161,8 @@ export class Resolvers {
       throw new Error('Could not start resolver: no operator key found');
     const trusts = (issuer: string): boolean =>
       this.trustedKeys.has(issuer, this.parts.platform.clock.nowMs() / 1000);
-    const parts = { ...system, trusts, client: system.openClient() };
+    const keyOf = (id: string) => this.trustedKeys.keyOf(id);
+    const parts = { ...system, trusts, keyOf, client: system.openClient() };
     this.requests = new ClaimsRequests(parts, hasFolder ? resolver : undefined);
     this.requests.start();
   }
@@ -196,7 +219,7 @@ export class Resolvers {
       throw new AccountFetchError('RESOLVER_FAILED', 'account resolver missing');
     }
     // Before anything is made of the key: it is what a client sent.
-    if (!isPublicNkey(key, 'account')) {
+    if (!isNkeyId(key, 'account')) {
       throw new AccountFetchError('ACCOUNT_INVALID', 'will only fetch valid account keys');
     }
     const jwt = await resolver.fetch(key);
@@ -263,6 +286,6 @@ function directoryOptions(
 }
 
 function factsOf(jwt: string): JwtFacts {
-  const { sub, iat, exp } = decodeGenericClaims(jwt);
+  const { sub, iat, exp } = decodeGenericClaims(jwt, 'preview');
   return { subject: sub, issuedAt: iat, expires: exp };
 }

@@ -1,0 +1,122 @@
+/**
+ * Post-quantum xkeys. A box is `xkv2`, the X-Wing encapsulation, and then by HPKE an ML-DSA-44 signature of the sender with the data.
+ * A public key is that of X-Wing followed by that of ML-DSA-44.
+ */
+import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
+import { ml_kem768_x25519 as xWing } from '@noble/post-quantum/hybrid.js';
+import { type HpkeContext, hpkeContextOf } from './hpke.ts';
+import {
+  decodePostQuantum,
+  digestOf,
+  encodePostQuantum,
+  type PostQuantumKey,
+} from './key-format.ts';
+import { type MlDsaPair, mlDsaPairOf, verifyMlDsa } from './ml-dsa.ts';
+
+const version = Buffer.from('xkv2');
+const sizes = { kemKey: 1216, head: version.length + 1120, signature: 2420, tag: 16 };
+const senderContext = 'NATS nkeys xkv2 sender';
+
+export class XWingKey {
+  readonly publicKey: string;
+  readonly randomBytes = 64;
+  private readonly own: PostQuantumKey;
+  private readonly secretKey: Uint8Array;
+  private readonly signer: MlDsaPair;
+
+  /** Each seed is 32 random bytes. */
+  constructor(kemSeed: Uint8Array, signingSeed: Uint8Array) {
+    const { publicKey, secretKey } = xWing.keygen(kemSeed);
+    this.secretKey = secretKey;
+    this.signer = mlDsaPairOf('ML-DSA-44', signingSeed);
+    this.own = {
+      letter: 'X',
+      algorithm: 'X-Wing',
+      bytes: Buffer.concat([publicKey, this.signer.bytes]),
+    };
+    this.publicKey = encodePostQuantum('key', this.own);
+  }
+
+  /** Undefined if nothing can be sealed to `recipient`. */
+  seal(data: Uint8Array, recipient: string, random: Uint8Array): Buffer | undefined {
+    return withKey(recipient, (other) => {
+      const { cipherText, sharedSecret } = xWing.encapsulate(
+        other.bytes.subarray(0, sizes.kemKey),
+        random,
+      );
+      const context = contextOf(sharedSecret, this.own, other);
+      const head = Buffer.concat([version, cipherText]);
+      const cipher = createCipheriv('aes-256-gcm', context.key, context.nonce).setAAD(head);
+      const signature = this.signer.sign(signedPart(context, data), senderContext);
+      return Buffer.concat([
+        head,
+        cipher.update(signature),
+        cipher.update(data),
+        cipher.final(),
+        cipher.getAuthTag(),
+      ]);
+    });
+  }
+
+  /** Undefined for what `sender` did not seal to this key. */
+  open(sealed: Uint8Array, sender: string): Buffer | undefined {
+    if (
+      sealed.length < sizes.head + sizes.signature + sizes.tag ||
+      !version.equals(sealed.subarray(0, version.length))
+    )
+      return undefined;
+    return withKey(sender, (other) => {
+      const head = sealed.subarray(0, sizes.head);
+      const context = contextOf(
+        xWing.decapsulate(head.subarray(version.length), this.secretKey),
+        other,
+        this.own,
+      );
+      const cipher = createDecipheriv('aes-256-gcm', context.key, context.nonce);
+      cipher.setAAD(head).setAuthTag(sealed.subarray(-sizes.tag));
+      const inner = Buffer.concat([
+        cipher.update(sealed.subarray(sizes.head, -sizes.tag)),
+        cipher.final(),
+      ]);
+      const [signature, data] = [
+        inner.subarray(0, sizes.signature),
+        inner.subarray(sizes.signature),
+      ];
+      const key = other.bytes.subarray(sizes.kemKey);
+      return verifyMlDsa('ML-DSA-44', key, signedPart(context, data), signature, senderContext)
+        ? data
+        : undefined;
+    });
+  }
+}
+
+function withKey(
+  text: string,
+  use: (key: PostQuantumKey) => Buffer | undefined,
+): Buffer | undefined {
+  const key = decodePostQuantum('key', text);
+  try {
+    return key?.algorithm === 'X-Wing' ? use(key) : undefined;
+  } catch {
+    // The key's numbers are out of range, or the box was changed.
+    return undefined;
+  }
+}
+
+function contextOf(
+  shared: Uint8Array,
+  sender: PostQuantumKey,
+  recipient: PostQuantumKey,
+): HpkeContext {
+  return hpkeContextOf(
+    shared,
+    Buffer.concat([Buffer.from('NATS nkeys xkv2 hpke v1'), digestOf(sender), digestOf(recipient)]),
+  );
+}
+
+function signedPart(context: HpkeContext, data: Uint8Array): Buffer {
+  return Buffer.concat([
+    context.exportSecret('NATS nkeys xkv2 auth v1'),
+    createHash('sha256').update(data).digest(),
+  ]);
+}

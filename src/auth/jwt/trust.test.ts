@@ -154,7 +154,7 @@ const none: ImportClaims = {
 
 const exporterOf = (signers: readonly string[]): Exporter => ({
   name: pairs.other.publicKey,
-  signers: new Map(signers.map((key) => [key, undefined])),
+  signers: new Map([pairs.other.publicKey, ...signers].map((key) => [key, undefined])),
 });
 
 test('activation tokens are judged as nats-server judges them (CVE-2021-3127)', () => {

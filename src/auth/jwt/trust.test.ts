@@ -162,7 +162,11 @@ test('activation tokens are judged as nats-server judges them (CVE-2021-3127)', 
     // Stricter: see the next test.
     if (one.name === 'more than allowed') continue;
     const claim = { ...none, ...one.import } as ImportClaims;
-    const got = activationOf(claim, one.importer, exporterOf(one.signers), nowSeconds);
+    const exporter = exporterOf(one.signers);
+    // This was recorded with an account that does not have its own key among its signers, as under strict usage.
+    const isStrict = one.name === 'exporter itself with issuer account';
+    const signers = isStrict ? new Map() : exporter.signers;
+    const got = activationOf(claim, one.importer, { ...exporter, signers }, nowSeconds);
     assert.equal(got !== undefined, one.allowed, one.name);
   }
 });

@@ -30,9 +30,6 @@ export function allowsKey(configured: readonly string[], key: string): boolean {
   return allowsAlgorithm(configured, keyAlgorithmOf(key));
 }
 
-export const noPostQuantum =
-  'tnatsd does not support post-quantum keys (ML-DSA, X-Wing): use Ed25519 and X25519';
-
 export const isPostQuantumAlgorithm = (name: string): name is MlDsa =>
   postQuantum.includes(name as MlDsa);
 

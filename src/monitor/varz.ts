@@ -10,6 +10,7 @@ import type { Options, TlsOptions } from '../options/types.ts';
 import type { ServerInfo } from '../wire/info.ts';
 import type { MonitorContext } from './context.ts';
 import { buildJetStreamVarz, type JetStreamVarz } from './jetstream-numbers.ts';
+import { keyAlgorithms } from './key-algorithms.ts';
 import { timeText, uptimeText } from './time-text.ts';
 import * as sections from './varz-sections.ts';
 
@@ -273,7 +274,7 @@ function configuration(context: MonitorContext) {
       options.operatorJwts.map((jwt) => shownClaims(jwt)).filter((claims) => claims !== undefined),
     ),
     allowed_algorithms: omitEmpty(effectiveAlgorithms(options.allowedAlgorithms)),
-    key_algorithms: ['ed25519'],
+    key_algorithms: keyAlgorithms(context),
     system_account: context.systemAccount?.name,
     pinned_account_fails: omitEmpty(context.counters.pinnedAccountFails),
     ocsp_peer_cache: ocspCache(context),

@@ -1,4 +1,4 @@
-import { isPostQuantumAlgorithm } from '../auth/algorithms.ts';
+import { isPostQuantumAlgorithm, isPostQuantumKey } from '../auth/algorithms.ts';
 import { second } from './duration.ts';
 import { joinHostPort, parseGoUrl } from './read/go-url.ts';
 import type { CompressionOptions, Options, OptionUrl, TlsOptions } from './types.ts';
@@ -50,7 +50,7 @@ function setClientDefaults(options: Options): void {
   options.reconnectErrorReports ||= 1;
 }
 
-/** JWTs can be long. Who has lowered `max_control_line` means CONNECT, too. */
+/** JWTs and post-quantum keys can be long. Who has lowered `max_control_line` means CONNECT, too. */
 function connectLineOf({
   maxControlLine,
   operatorJwts,
@@ -58,14 +58,19 @@ function connectLineOf({
   authCallout,
   oidc,
   allowedAlgorithms,
+  nkeys,
+  leafNode,
+  proxies,
 }: Options): number {
-  const hasJwts =
+  const isLong =
     operatorJwts.length > 0 ||
     trustedKeys.length > 0 ||
     authCallout !== undefined ||
     oidc.length > 0 ||
+    [...nkeys, leafNode].some(({ nkey }) => isPostQuantumKey(nkey)) ||
+    proxies?.trusted.some(({ key }) => isPostQuantumKey(key)) ||
     allowedAlgorithms.some(isPostQuantumAlgorithm);
-  return hasJwts && maxControlLine >= 4096 ? Math.max(64 * 1024, maxControlLine) : maxControlLine;
+  return isLong && maxControlLine >= 4096 ? Math.max(64 * 1024, maxControlLine) : maxControlLine;
 }
 
 /** Two seconds, or one more than the handshake may take. */

@@ -17,7 +17,6 @@ import {
 } from './read/config-problem.ts';
 import { BlockLost, type ConfigError, ParseContext } from './read/parse-context.ts';
 import { notePortOrigins } from './read/port-origins.ts';
-import { refusePostQuantum } from './read/post-quantum.ts';
 import { asChildren, type OptionRow, readEntriesInPieces } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
 import type { Options, WrittenOption } from './types.ts';
@@ -142,7 +141,6 @@ function* processRoot(
   if (root.entries.size === 0) {
     context.warn(undefined, `${file}: config has no values or is empty`);
   }
-  for (const entry of root.entries.values()) yield* refusePostQuantum(context, entry);
   readSystemAccount(context, options);
   yield* readEntriesInPieces(context, root, optionRows, options);
   for (const read of context.deferred) context.guard(read);

@@ -14,10 +14,13 @@ import {
   loginsPerTurn,
   loginTurns,
 } from '../../src/auth/login-turns.ts';
+import { KeyPair } from '../../src/auth/nkeys.ts';
 import type { Scheduler } from '../../src/platform/clock.ts';
 import { nodeScheduler } from '../../src/platform/node/node-timers.ts';
+import { startTestServer } from '../../src/testing.ts';
 import { awaitHandshakeTurn } from '../../src/transport/tls/handshake-turn.ts';
 import { eventually, RawClient, withCore } from '../fault/raw-client.ts';
+import { freePort } from '../free-port.ts';
 
 const crowdSize = 100;
 const fixtures = 'test/fixtures/tls';
@@ -61,6 +64,35 @@ test('of many signed logins only a few are checked in one turn', async (t) => {
     assert.ok(most <= 2 * loginsPerTurn, `${most} in one turn`);
     for (const client of crowd) client.end();
   });
+});
+
+test('post-quantum logins of clients and leaf nodes never go beyond the budget of a turn', async (t) => {
+  // Each piece fills a turn.
+  let nowMs = 0;
+  t.mock.method(nodeScheduler as Required<Scheduler>, 'fineMs', () => (nowMs += 10));
+  const pair = KeyPair.fromSeedBytes('user', Buffer.alloc(32), 'ML-DSA-44');
+  const login = {
+    nkey: pair.publicKey,
+    sig: pair.sign(Buffer.from('another nonce')).toString('base64url'),
+  };
+  const leafPort = await freePort();
+  const server = await startTestServer({
+    ioWorkers: 0,
+    config: `authorization { timeout: 60, users: [{ nkey: ${login.nkey} }] }
+    leafnodes { port: ${leafPort}, compression: off, authorization { timeout: 60, nkey: ${login.nkey} } }`,
+  });
+  t.after(() => server.close());
+  for (const port of [server.port, leafPort]) {
+    const crowd = await openCrowd(port);
+    const waits = t.mock.method(LoginTurns.prototype, 'wait');
+    for (const client of crowd) client.send(`CONNECT ${JSON.stringify(login)}\r\n`);
+    const most = await mostInOneTurn(
+      () => crowd.filter(({ text }) => text.includes('Authorization Violation')).length,
+    );
+    assert.ok(most <= 2, `${most} in one turn`);
+    assert.equal(waits.mock.callCount(), crowdSize);
+    waits.mock.restore();
+  }
 });
 
 test('of many TLS handshakes only a few are answered in one turn', async (t) => {

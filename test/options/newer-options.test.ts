@@ -177,20 +177,6 @@ test('allowed_algorithms refuses JWTs of version 1', async (t) => {
   await assert.rejects(logIn(Algorithms.v1), /Authorization Violation/);
 });
 
-test('post-quantum keys are refused, by name', ours, (t) => {
-  const key = `UPQ2${'A'.repeat(2100)}`;
-  const header = Buffer.from('{"typ":"JWT","alg":"ML-DSA-44"}').toString('base64url');
-  for (const text of [
-    'allowed_algorithms: ["ML-DSA-44"]',
-    `authorization { users: [{ nkey: ${key} }] }`,
-    `operator: "${header}.e30.AA"`,
-  ]) {
-    const { status, stderr } = check(t, { file: text }, '-t', '-c', 'file');
-    assert.equal(status, 1);
-    assert.match(stderr, /tnatsd does not support post-quantum keys/);
-  }
-});
-
 test('a reload renews an operator, and takes no other', async (t) => {
   const { server, trust, config, logIn, renewed } = await operatorWorld(t);
   const nc = await logIn();

@@ -1,6 +1,6 @@
 import { isKnownAlgorithm } from '../../auth/algorithms.ts';
 import type { OperatorClaims } from '../../auth/jwt/operator-claims.ts';
-import { decodeAccountClaims, decodeOperatorClaims, undecorateJwt } from '../../auth/jwt/token.ts';
+import { decodeOperatorClaims, previewAccountClaims, undecorateJwt } from '../../auth/jwt/token.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { textFileBytes } from '../../base/text-file.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
@@ -120,7 +120,7 @@ function readPreload(entry: ConfNode): string {
     throw new ConfigError(entry, 'preload map value should be a string JWT');
   }
   try {
-    decodeAccountClaims(entry.value);
+    previewAccountClaims(entry.value);
   } catch {
     throw new ConfigError(entry, 'invalid account JWT');
   }
@@ -152,7 +152,7 @@ export const operatorRows: OptionRow<Options>[] = [
     keys: ['allowed_algorithms'],
     shape: 'strings',
     ...factsOf({
-      doc: 'Algorithms that JWTs may have: `ed25519-nkey`, or `ed25519` for version 1 as well. ML-DSA algorithms may be listed, but ML-DSA keys are not accepted.',
+      doc: 'Algorithms that keys and JWTs may have: `ML-DSA-44`, `ML-DSA-65`, `ML-DSA-87`, `ed25519-nkey`, or `ed25519` for version 1 as well.',
       byDefault: 'all',
       reload: 'hot',
       fields: ['allowedAlgorithms'],

@@ -1,4 +1,4 @@
-import { isPublicNkey } from '../../auth/nkeys.ts';
+import { isNkeyId } from '../../auth/nkeys.ts';
 import { errorText } from '../../base/error-text.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { withAccountHashes } from '../../subject/account-hash.ts';
@@ -96,14 +96,14 @@ function operatorAccountsProblem({ leafNode }: Options): string | undefined {
   if (leafNode.users.length > 0) {
     return 'operator mode does not allow specifying users in leafnode config';
   }
-  if (leafNode.remotes.some((remote) => !isPublicNkey(remote.localAccount, 'account'))) {
+  if (leafNode.remotes.some((remote) => !isNkeyId(remote.localAccount, 'account'))) {
     return (
       'operator mode requires account nkeys in remotes. ' +
       'Please add an `account` key to each remote in your `leafnodes` section, to assign it to an account. ' +
       "Each account value should be a 56 character public key, starting with the letter 'A'"
     );
   }
-  const foreign = leafNode.account !== '' && !isPublicNkey(leafNode.account, 'account');
+  const foreign = leafNode.account !== '' && !isNkeyId(leafNode.account, 'account');
   return leafNode.port !== 0 && foreign
     ? 'operator mode and non account nkeys are incompatible'
     : undefined;

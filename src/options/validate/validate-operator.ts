@@ -1,6 +1,6 @@
 import { assertedVersionProblem, type OperatorClaims } from '../../auth/jwt/operator-claims.ts';
 import { JwtError } from '../../auth/jwt/shape.ts';
-import { algorithmOf, decodeOperatorClaims, decodeUserClaims } from '../../auth/jwt/token.ts';
+import { algorithmOf, decodeOperatorClaims, previewUserClaims } from '../../auth/jwt/token.ts';
 import {
   hasEmptyPermissions,
   operatorKeys,
@@ -8,7 +8,7 @@ import {
   trustedKeyProblem,
 } from '../../auth/jwt/trust.ts';
 import type { UserClaims } from '../../auth/jwt/user-claims.ts';
-import { isPublicNkey } from '../../auth/nkeys.ts';
+import { isNkeyId } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { natsVersion } from '../../base/version.ts';
 import type { Options } from '../types.ts';
@@ -58,7 +58,7 @@ function sentinelProblem(jwt: string): string | undefined {
 
 function sentinelClaims(jwt: string): UserClaims | undefined {
   try {
-    return decodeUserClaims(jwt);
+    return previewUserClaims(jwt);
   } catch (error) {
     if (error instanceof JwtError) return undefined;
     throw error;
@@ -96,7 +96,7 @@ function systemAccountProblem(
   const { systemAccount } = options;
   const [named, ...others] = new Set(operators.flatMap(({ nats }) => nats.system_account || []));
   if (others.length > 0) return 'system_account in operator JWTs must be identical';
-  if (systemAccount !== '' && !isPublicNkey(systemAccount, 'account'))
+  if (systemAccount !== '' && !isNkeyId(systemAccount, 'account'))
     return `system_account ${goQuote(systemAccount)} is not a valid account ID`;
   if (systemAccount !== '') {
     return named === undefined || named === systemAccount
@@ -116,6 +116,6 @@ function keysProblem(options: Options, operators: readonly OperatorClaims[]): st
   if (keys.length === 0) return 'trusted operators produced no usable signing keys';
   const bad = trustedKeyProblem(keys);
   if (bad !== undefined) return bad;
-  const pinned = options.resolverPinnedAccounts?.find((key) => !isPublicNkey(key, 'account'));
+  const pinned = options.resolverPinnedAccounts?.find((key) => !isNkeyId(key, 'account'));
   return pinned && `pinned account key ${goQuote(pinned)} is not a valid account ID`;
 }

@@ -1,8 +1,13 @@
-import { isPostQuantumAlgorithm, noPostQuantum } from '../../auth/algorithms.ts';
+import {
+  allowsKey,
+  isPostQuantumAlgorithm,
+  isPostQuantumKey,
+  keyAlgorithmOf,
+} from '../../auth/algorithms.ts';
 import { isConnectionType } from '../../auth/auth-user.ts';
 import { decodeOperatorClaims } from '../../auth/jwt/token.ts';
 import { operatorKeys } from '../../auth/jwt/trust.ts';
-import { isAnyPublicNkey, isPublicNkey } from '../../auth/nkeys.ts';
+import { isAnyPublicNkey, isNkeyId, isPublicNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { formatDuration } from '../duration.ts';
@@ -66,10 +71,15 @@ function senderHeaderProblem({ senderHeader, noHeaderSupport }: Options): string
   return 'sender_header needs message headers; remove it, or remove no_header_support';
 }
 
-function algorithmsProblem({ allowedAlgorithms }: Options): string | undefined {
-  const isUsable =
-    allowedAlgorithms.length === 0 || !allowedAlgorithms.every(isPostQuantumAlgorithm);
-  return isUsable ? undefined : `allowed_algorithms has no "ed25519-nkey", and ${noPostQuantum}`;
+function algorithmsProblem({ allowedAlgorithms, authCallout }: Options): string | undefined {
+  if (authCallout === undefined || allowedAlgorithms.length === 0) return undefined;
+  const { issuer, xkey } = authCallout;
+  if (!allowsKey(allowedAlgorithms, issuer)) {
+    const algorithm = isPostQuantumKey(issuer) ? keyAlgorithmOf(issuer).toLowerCase() : 'ed25519';
+    return `auth_callout issuer "${issuer}" uses disallowed algorithm "${algorithm}"`;
+  }
+  if (!isPostQuantumKey(xkey) || allowedAlgorithms.some(isPostQuantumAlgorithm)) return undefined;
+  return `auth_callout xkey "${xkey}" requires an ML-DSA algorithm in allowed_algorithms`;
 }
 
 function generalProblem(options: Options): string | undefined {
@@ -244,7 +254,7 @@ function defaultDomainsProblem(options: Options): string | undefined {
 
 function domainAccountProblem(options: Options, name: string, domain: string): string | undefined {
   if (options.operatorJwts.length > 0) {
-    if (isPublicNkey(name, 'account')) return undefined;
+    if (isNkeyId(name, 'account')) return undefined;
     return `default_js_domain contains account name ${goQuote(name)}, which is not a valid public account nkey`;
   }
   if (name === '$G') return undefined;

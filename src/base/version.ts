@@ -1,5 +1,5 @@
-/** Clients gate features on it. The behaviour is that of 2.15.4, but that version promises post-quantum keys. */
-export const natsVersion: string = '2.15.3';
+/** Clients gate features on it. */
+export const natsVersion: string = '2.15.4';
 
 /** Our own version; `package.json` says the same (a test compares them). */
 export const tnatsdVersion: string = '0.7.0';

@@ -143,7 +143,7 @@ test('an impossible command line gives the text of nats-server and exit code 1',
 
 test('version, help and schema go to standard output', () => {
   for (const args of [['-v'], ['--version'], ['version'], ['VERSION'], ['-p', '1', '-v', '-h']]) {
-    assert.equal(exitOf(...args).stdout, 'nats-server: v2.15.3\n');
+    assert.equal(exitOf(...args).stdout, 'nats-server: v2.15.4\n');
   }
   for (const args of [['-h'], ['--help'], ['help'], ['-p', '1', 'help']]) {
     assert.match(exitOf(...args).stdout, /Usage: nats-server/);
@@ -157,7 +157,7 @@ test('the program answers under the name it was started as', () => {
   assert.equal(programName('/x/bin/nats-server.cjs'), 'nats-server');
   assert.equal(programName('/x/bin/tnatsd.cjs'), 'tnatsd');
   assert.equal(programName('/usr/bin/gnatsd'), 'nats-server');
-  assert.equal(versionLine('tnatsd'), `tnatsd: v${tnatsdVersion} (nats-server v2.15.3)`);
+  assert.equal(versionLine('tnatsd'), `tnatsd: v${tnatsdVersion} (nats-server v2.15.4)`);
   const manifest = JSON.parse(fs.readFileSync(join(__PROJECT_ROOT__, 'package.json'), 'utf8'));
   assert.equal(tnatsdVersion, manifest.version);
 });

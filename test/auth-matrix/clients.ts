@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import WebSocket from 'ws';
 import { certsDir, type Ports } from '../conformance/target.ts';
-import { withOwnVersion } from '../conformance/versions.ts';
 import type { ClientKind, Credential } from './matrix.ts';
 
 const patienceMs = 15_000;
@@ -53,7 +52,7 @@ export class MatrixClient {
   }
 
   private received(chunk: Buffer): void {
-    this.text = withOwnVersion(this.text + chunk.toString('latin1'));
+    this.text += chunk.toString('latin1');
     this.onChange();
   }
 

@@ -69,7 +69,7 @@ test('INFO of a gateway, with what is advertised', () =>
       assert.match(String(server_id), /^N[A-Z2-7]{55}$/);
       assert.deepEqual(info, {
         server_name: 's',
-        version: '2.15.3',
+        version: '2.15.4',
         proto: 3,
         go: '',
         host: 'gw.example',

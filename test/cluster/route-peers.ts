@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import type { TestContext } from 'node:test';
 import type { TargetKind } from '../conformance/target.ts';
-import { withOwnVersion } from '../conformance/versions.ts';
 import { freePort } from '../free-port.ts';
 import { startNode } from './leaf-servers.ts';
 import { LineClient } from './line-client.ts';
@@ -65,7 +64,7 @@ const connectLine = (members: object): string =>
   `CONNECT ${JSON.stringify({ echo: true, verbose: false, pedantic: false, tls_required: false, headers: true, name: 'NPEER', cluster: 'C', lnoc: true, ln: true, ...members })}\r\n`;
 
 const infoLine = (members: object): string =>
-  `INFO ${JSON.stringify({ server_id: 'NPEER', server_name: 'peer', version: '2.15.3', proto: 3, go: '', host: '127.0.0.1', port: 1, headers: true, max_payload: 1048576, cluster: 'C', compression: 'off', lnoc: true, lnocu: true, ln: true, route_pool_size: 3, ...members })} \r\n`;
+  `INFO ${JSON.stringify({ server_id: 'NPEER', server_name: 'peer', version: '2.15.4', proto: 3, go: '', host: '127.0.0.1', port: 1, headers: true, max_payload: 1048576, cluster: 'C', compression: 'off', lnoc: true, lnocu: true, ln: true, route_pool_size: 3, ...members })} \r\n`;
 
 export async function checkBadPeers(t: TestContext, kind: TargetKind): Promise<void> {
   const port = await freePort();
@@ -83,7 +82,7 @@ export async function checkBadPeers(t: TestContext, kind: TargetKind): Promise<v
 
 /** Without what differs from server to server. */
 function masked(text: string): string {
-  return withOwnVersion(text)
+  return text
     .replace(/"(server_id|name)":"N\w{50,}"/g, '"$1":"ID"')
     .replace(/"nonce":"[\w-]{15}"/g, '"nonce":"NONCE"')
     .replace(/"go":"[^"]*"/g, '"go":"GO"')
@@ -92,7 +91,7 @@ function masked(text: string): string {
 }
 
 const ownInfo = (more: string): string =>
-  `INFO {"server_id":"ID","server_name":"n0","version":"2.15.3","proto":3,"go":"GO","host":"127.0.0.1","port":0,"headers":true,"max_payload":1048576,${more}} \r\n`;
+  `INFO {"server_id":"ID","server_name":"n0","version":"2.15.4","proto":3,"go":"GO","host":"127.0.0.1","port":0,"headers":true,"max_payload":1048576,${more}} \r\n`;
 
 /** What who is dialled is told, and what a server says that dials. */
 export async function checkHandshakes(t: TestContext, kind: TargetKind): Promise<void> {

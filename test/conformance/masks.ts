@@ -7,7 +7,6 @@
 import { splitFrames } from './frames.ts';
 import { maskJson } from './mask-json.ts';
 import { maskMessage } from './message-masks.ts';
-import { withOwnVersion } from './versions.ts';
 
 type Check = (value: unknown) => boolean;
 
@@ -130,9 +129,7 @@ export function maskOutput(text: string, options: MaskOptions): string {
   const kept = frames
     .filter((frame) => options.pings || frame !== 'PING\r\n')
     .map((frame) =>
-      frame.startsWith('INFO ')
-        ? maskInfo(frame)
-        : withOwnVersion(maskMessage(frame, options.unordered)),
+      frame.startsWith('INFO ') ? maskInfo(frame) : maskMessage(frame, options.unordered),
     );
   if (options.unordered) kept.sort();
   return kept.join('') + rest;

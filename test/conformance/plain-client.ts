@@ -1,7 +1,6 @@
 /** What bare clients have in common: one socket, subscriptions by number, PING and PONG. All text is latin1. */
 
 import * as net from 'node:net';
-import { withOwnVersion } from './versions.ts';
 
 export interface Delivery {
   readonly subject: string;
@@ -71,9 +70,7 @@ export class PlainClient {
   }
 
   private onData(chunk: string): void {
-    const text = this.text.slice(this.at) + chunk;
-    // What is compressed has a checksum.
-    this.text = text.includes('Content-Encoding') ? text : withOwnVersion(text);
+    this.text = this.text.slice(this.at) + chunk;
     this.at = 0;
     for (;;) {
       const end = this.text.indexOf('\r\n', this.at);

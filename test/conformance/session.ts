@@ -21,7 +21,6 @@ import { type Cut, whole } from './chunking.ts';
 import { type MaskOptions, maskOutput } from './masks.ts';
 import { fillPlaceholders } from './placeholders.ts';
 import { certsDir, type Target, type TargetConfig } from './target.ts';
-import { withOwnVersion } from './versions.ts';
 
 /** One action: `[connection, bytes]`, or a verb that begins with an exclamation mark. */
 export type Action =
@@ -133,7 +132,7 @@ export class SessionRun {
   private watch(peer: Peer, socket: Socket): void {
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => {
-      const text = withOwnVersion(chunk.toString('latin1'));
+      const text = chunk.toString('latin1');
       peer.received += peer.errorsOnly ? (text.match(/-ERR [^\n]*\n/g) ?? []).join('') : text;
       remember(peer);
       this.touched();

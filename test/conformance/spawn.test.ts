@@ -70,7 +70,7 @@ test('the log goes to standard error, standard output stays empty, lines are tho
   const stamp = String.raw`\[${server.pid}\] \d{4}/\d\d/\d\d \d\d:\d\d:\d\d\.\d{6} \[INF\] `;
   const lines = [
     'Starting nats-server',
-    '  Version:  2\\.15\\.3',
+    '  Version:  2\\.15\\.4',
     '  Git:      \\[not set\\]',
     '  Name:     N[A-Z2-7]{55}',
     '  ID:       N[A-Z2-7]{55}',
@@ -137,7 +137,7 @@ test('the first line to a client is INFO with a version that enables features', 
   const server = SpawnedServer.start(t, ['-a', '127.0.0.1', '-p', '-1']);
   const port = await server.port();
   const info = await new RawClient(t, port).info();
-  assert.equal(info.version, '2.15.3');
+  assert.equal(info.version, '2.15.4');
   assert.equal(info.headers, true);
   assert.equal(info.port, port);
   await echoes(t, port);
@@ -203,7 +203,7 @@ ports_file_dir: ${dir}
     assert.match(ports.monitoring?.[0] ?? '', /^http:\/\/127\.0\.0\.1:\d+$/);
     await echoes(t, portOf(ports.nats?.[0]));
     const varz = await getJson(`${ports.monitoring?.[0]}/varz`);
-    assert.equal(varz?.version, '2.15.3');
+    assert.equal(varz?.version, '2.15.4');
     server.signal('SIGKILL');
     assert.equal(await server.exit, 'SIGKILL');
   }
@@ -346,7 +346,7 @@ test('nats.java: --port, --config and -DV; connects within 2 seconds', async (t)
 
 test('nats.net: version on standard output, monitoring on any port', async (t) => {
   const version = await SpawnedServer.run(t, ['-v']);
-  assert.deepEqual([version.stdout, version.code], ['nats-server: v2.15.3\n', 0]);
+  assert.deepEqual([version.stdout, version.code], ['nats-server: v2.15.4\n', 0]);
   const dir = temporaryFolder(t);
   const args = ['-a', '127.0.0.1', '-p', '-1', '-m', '-1', '--ports_file_dir', dir];
   const server = SpawnedServer.start(t, args);

@@ -32,9 +32,9 @@ test('the package holds what runs, its types and documents, and nothing else', (
 test('both commands run', () => {
   assert.match(
     user.run('npx', ['--no', '--', 'tnatsd', '--version']),
-    /^tnatsd: v\d.*nats-server v2\.15\.3/,
+    /^tnatsd: v\d.*nats-server v2\.15\.4/,
   );
-  assert.match(user.run('npx', ['--no', '--', 'nats-server', '-v']), /^nats-server: v2\.15\.3$/m);
+  assert.match(user.run('npx', ['--no', '--', 'nats-server', '-v']), /^nats-server: v2\.15\.4$/m);
 });
 
 test('a server starts from the command and from both entries, and passes a message', () => {

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { createUser } from '@nats-io/nkeys';
 import { startNode, until } from '../cluster/leaf-servers.ts';
 import { findReference, type TargetKind } from '../conformance/target.ts';
-import { withOwnVersion } from '../conformance/versions.ts';
 import { RawClient } from '../fault/raw-client.ts';
 import { freePort } from '../free-port.ts';
 
@@ -14,7 +13,7 @@ const skip = findReference() === undefined && 'nats-server is not installed';
 
 /** Without ids, ports and times; interest in the order of the alphabet, for nats-server has none. */
 function masked(text: string): string[] {
-  const lines = withOwnVersion(text)
+  const lines = text
     .replaceAll(/"(server_id|nonce|go|git_commit|xkey)":"[^"]*"/g, '"$1":"?"')
     .replaceAll(/"(client_id|port)":\d+/g, '"$1":0')
     .replaceAll(/127\.0\.0\.1:\d+/g, '127.0.0.1:0')

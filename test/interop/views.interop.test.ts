@@ -10,8 +10,6 @@ import { linksOf, type Place, topologies } from '../cluster/random/places.ts';
 import { messagesIn } from '../cluster/random/received.ts';
 import { startTarget, type Target, type TargetKind } from '../conformance/target.ts';
 
-import { withOwnVersion } from '../conformance/versions.ts';
-
 const accounts = `system_account: S
   accounts {
     S { users: [ { user: sys, password: p } ] }
@@ -87,7 +85,7 @@ function shape(value: unknown, key = ''): unknown {
   if (typeof value === 'number' || /^(rtt|uptime|idle|go|git_commit|compression)$/.test(key))
     return typeof value;
   if (key === 'sid' && /^\d+$/.test(String(value))) return 'number';
-  if (typeof value === 'string') return maskText(withOwnVersion(value));
+  if (typeof value === 'string') return maskText(value);
   if (Array.isArray(value)) return sorted(value.map((one) => shape(one)));
   const members = Object.entries(value as object).filter(([name]) => name !== 'tnatsd_version');
   return Object.fromEntries(members.map(([name, one]) => [maskText(name), shape(one, name)]));

@@ -12,7 +12,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { foldStore } from '../../stores/fold.ts';
 import { startTarget, type Target, type TargetKind } from '../target.ts';
-import { withOwnVersion } from '../versions.ts';
 import { maskCluster } from './cluster/masks.ts';
 import { startCluster } from './cluster/servers.ts';
 import { JetStreamClient } from './jetstream-client.ts';
@@ -382,7 +381,7 @@ export class ScenarioRun {
 
   private async get(path: string): Promise<string> {
     const response = await fetch(`${this.targets[0]?.ports.monitoring?.[0]}${path}`);
-    return `${response.status} ${withOwnVersion(await response.text())}`;
+    return `${response.status} ${await response.text()}`;
   }
 
   private async end(signal: NodeJS.Signals): Promise<void> {

@@ -8,7 +8,6 @@ import { request as httpsRequest } from 'node:https';
 import { maskDocument } from '../masks.ts';
 import { type Action, SessionRun } from '../session.ts';
 import type { Target, TargetConfig } from '../target.ts';
-import { withOwnVersion } from '../versions.ts';
 
 /** `METHOD path`; `@CID:a@` stands for the client id of connection a. */
 export type RequestLine = string;
@@ -63,7 +62,7 @@ function fetchRaw(base: string, line: RequestLine): Promise<Answer> {
           type: header(response.headers, 'content-type') ?? '',
           ...(origin === undefined ? {} : { origin }),
           ...(location === undefined ? {} : { location }),
-          body: withOwnVersion(Buffer.concat(chunks).toString('utf8')),
+          body: Buffer.concat(chunks).toString('utf8'),
         });
       });
     });

@@ -8,7 +8,6 @@ import { gunzipSync } from 'node:zlib';
 import { decodeS2Stream } from '../../../src/codec/s2-stream.ts';
 import { fillFixtures } from '../placeholders.ts';
 import type { Target, TargetConfig } from '../target.ts';
-import { withOwnVersion } from '../versions.ts';
 import { maskMessage } from './masks.ts';
 import { type Message, SystemClient } from './system-client.ts';
 
@@ -139,6 +138,6 @@ export class ScenarioRun {
     if (encoding === 'gzip') plain = gunzipSync(payload);
     if (encoding === 'snappy') plain = decodeS2Stream(payload, answerBytesMax);
     const shownHeader = header === '' ? '' : `${JSON.stringify(header)} `;
-    return shownHeader + maskMessage(withOwnVersion(plain.toString('utf8')));
+    return shownHeader + maskMessage(plain.toString('utf8'));
   }
 }

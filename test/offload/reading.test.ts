@@ -207,3 +207,15 @@ test('a replay does not wait for each segment', () =>
     1,
     { objectBytes: 200_000 },
   ));
+
+test('a consumer of headers needs no bucket, and is told the sizes of the payloads', () =>
+  play(async (world) => {
+    await world.prepare();
+    world.service = down;
+    const headers: string[] = [];
+    world.client.subscribe('to.C', (_subject, _reply, header) => void headers.push(`${header}`));
+    const payloads = await world.consume('C', { headers_only: true });
+    await world.sleep(1000);
+    assert.deepEqual(headers, Array(50).fill('NATS/1.0\r\nNats-Msg-Size: 400\r\n\r\n'));
+    assert.equal(payloads.join(''), '');
+  }));

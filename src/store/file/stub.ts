@@ -55,6 +55,10 @@ export const recordLength = (msg: StoredMsg): number =>
 export const stubLength = (msg: StoredMsg): number =>
   recordLength(msg) - msg.payloadSize + stubPayloadBytes;
 
+/** The size of the payload, also if only its stub is here. */
+export const wholePayloadSize = (msg: StoredMsg): number =>
+  msg.payloadSize + (msg.isStub ? stubOf(msg).size - recordLength(msg) : 0);
+
 /** Writes the stub of a whole message, without the record's checksum. */
 export function encodeStub(msg: StoredMsg, { buffer, view }: RecordMemory, at: number): void {
   const end = at + msg.buffer.copy(buffer, at, recordStart(msg), msg.payloadStart);

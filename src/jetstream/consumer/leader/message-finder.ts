@@ -7,6 +7,7 @@
  */
 
 import { StoredMsg } from '../../../store/stored-msg.ts';
+import { headsOf, type MessageReads } from '../../../store/stream-store.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
 import type { LeaderContext, OrderGate } from './leader-context.ts';
@@ -68,6 +69,11 @@ export class MessageFinder {
     return order === undefined ? this.nextNew() : (this.nextReleased(order) ?? this.admit(order));
   }
 
+  private get reads(): MessageReads {
+    const { stream, settings } = this.consumer;
+    return settings.headersOnly ? headsOf(stream.store) : stream.store;
+  }
+
   private nextNew(): Found {
     return this.consumer.skipList.first === 0 ? this.nextOfStream() : this.nextOfSkipList();
   }
@@ -76,8 +82,8 @@ export class MessageFinder {
     const { consumer } = this;
     const { state, stream } = consumer;
     for (let sequence = order.firstReleased(); sequence > 0; sequence = order.firstReleased()) {
-      const read = stream.store.read(sequence, this.msg);
-      if (read === 'cold') return this.warm(stream.store.warm(sequence));
+      const read = this.reads.read(sequence, this.msg);
+      if (read === 'cold') return this.warm(this.reads.warm(sequence));
       this.isReleased = read === 'ok';
       if (this.isReleased) return 'ok';
       if (isAheadOfReplica(stream, sequence)) return 'end';
@@ -100,7 +106,6 @@ export class MessageFinder {
   private nextAgain(): Found {
     const { consumer } = this;
     const { state, settings, events, stream } = consumer;
-    const { store } = stream;
     const { order, deadLetters } = this.leader.features;
     for (let sequence = state.queue.first(); sequence > 0; sequence = state.queue.first()) {
       if (deadLetters?.takesFailed(sequence) === true || order?.defers(sequence) === true) {
@@ -114,8 +119,8 @@ export class MessageFinder {
         events.exceeded(sequence, deliveries - 1);
         continue;
       }
-      const read = store.read(sequence, this.msg);
-      if (read === 'cold') return this.warm(store.warm(sequence));
+      const read = this.reads.read(sequence, this.msg);
+      if (read === 'cold') return this.warm(this.reads.warm(sequence));
       if (read === 'ok') {
         this.again = true;
         return 'ok';
@@ -132,8 +137,8 @@ export class MessageFinder {
     const { state, stream, skipList } = this.consumer;
     for (let sequence = skipList.first; sequence > 0; sequence = skipList.first) {
       state.nextSequence = sequence;
-      const read = stream.store.read(sequence, this.msg);
-      if (read === 'cold') return this.warm(stream.store.warm(sequence));
+      const read = this.reads.read(sequence, this.msg);
+      if (read === 'cold') return this.warm(this.reads.warm(sequence));
       if (read === 'ok') return 'ok';
       if (isAheadOfReplica(stream, sequence)) return 'end';
       this.passed(sequence);
@@ -144,7 +149,7 @@ export class MessageFinder {
   private nextOfStream(): Found {
     const { state, settings, stream, count } = this.consumer;
     const { store } = stream;
-    const read = store.readNext(state.nextSequence, settings.filters, this.msg);
+    const read = this.reads.readNext(state.nextSequence, settings.filters, this.msg);
     if (read === 'ok') {
       // Skip the messages that do not match, whether or not this one can be delivered.
       state.nextSequence = this.msg.sequence;
@@ -152,7 +157,7 @@ export class MessageFinder {
     }
     if (read === 'cold') {
       const isWanted = (): boolean => !this.consumer.closed;
-      return this.warm(store.warmNext(state.nextSequence, settings.filters, isWanted));
+      return this.warm(this.reads.warmNext(state.nextSequence, settings.filters, isWanted));
     }
     const { lastSequence } = store.state();
     state.passTo(lastSequence);

@@ -1,12 +1,13 @@
 /** Header blocks that a delivery shows instead of the stored one. */
 import type { Shown } from '../../../deliver/stored-delivery.ts';
+import { wholePayloadSize } from '../../../store/file/stub.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 
 const firstLine = 'NATS/1.0\r\n';
 
 /** The message without its payload, whose size stands in `Nats-Msg-Size`. */
 export function headersOnly(msg: StoredMsg): Shown {
-  const header = withLine(msg.header(), `Nats-Msg-Size: ${msg.payloadSize}`);
+  const header = withLine(msg.header(), `Nats-Msg-Size: ${wholePayloadSize(msg)}`);
   return { header, withoutPayload: true };
 }
 

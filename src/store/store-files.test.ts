@@ -11,6 +11,7 @@ const rows: StoreFile[] = Object.values(storeFiles);
 // biome-ignore format: a table
 const paths: [path: string, kind: string | undefined][] = [
   ['A/streams/S/msgs/12.blk', 'block'],
+  ['A/offloaded.tnatsd/S/msgs/12.blk', 'block'],
   ['$SYS/_js_/S-R3F-abc/msgs/12.blk', 'Raft log'],
   ['A/streams/S/obs/C/owner.tnatsd', 'consumer owner'],
   ['A/streams/S/msgs/index.db.tmp', 'unfinished'],
@@ -41,7 +42,9 @@ function namesInSource(): Set<string> {
 }
 
 test('every name of a file in the source has a row, and every name with "tnatsd" in the table is in the source', () => {
-  const listed = rows.flatMap(({ names }) => names.map((name) => name.replace(/^msgs\//, '')));
+  const listed = rows.flatMap(({ names }) =>
+    names.map((name) => name.replace(/^(msgs|<account>)\//, '')),
+  );
   const used = new Set([
     ...namesInSource(),
     ...Object.values(storeNames).filter((name) => /^[a-z]+\.(?!msgs)/.test(name)),

@@ -42,6 +42,8 @@ export const storeFiles = {
     effect: 'The next start cannot notice a shortened journal.' },
   lock: { folder: 'store', names: ['.tnatsd.lock/<claim>', '.tnatsd.lock.<id>/<claim>'], holds: 'which server has the store', format: 'mark', hasChecksum: false,
     effect: 'A stopped server does not need it. Do not remove it while the server runs.' },
+  'offloaded streams': { folder: 'store', names: ['<account>/offloaded.tnatsd'], holds: 'the folders of [offloaded streams](OFFLOAD.md), with the same files as in `streams`', format: 'binary', hasChecksum: true,
+    effect: 'These streams are lost. Their objects stay in the bucket.' },
   'deletion mark': { folder: 'store', names: ['.tnatsd.offload/<id>'], holds: 'that a stream has given up its objects in the [bucket](OFFLOAD.md), and when', format: 'JSON', hasChecksum: true,
     effect: 'Those objects stay in the bucket until you delete them.' },
 

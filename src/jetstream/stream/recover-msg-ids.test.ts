@@ -1,7 +1,7 @@
 /** Which message ids a stream still knows after a restart, and where it has them from. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FileStreamStore } from '../../store/file/file-store.ts';
+import { BlockReads } from '../../store/file/block-reads.ts';
 import { ApiWorld } from '../test-support/api-world.ts';
 
 const file = '/store/A/streams/S/msgids.db';
@@ -52,7 +52,7 @@ test('after a crash only messages from the first one with an id on are read agai
     for (let i = 0; i < 50; i++) await world.publish('s.a', 'x', i % 2 ? 'Other: 1' : undefined);
     await world.publish('s.a', 'x', `Other: 1\r\n${one}`);
     await world.publish('s.a');
-    const reads = t.mock.method(FileStreamStore.prototype, 'readNext');
+    const reads = t.mock.method(BlockReads.prototype, 'readNext');
     await world.crash();
     assert.equal(reads.mock.callCount(), 2);
     assert.equal((await world.publish('s.a', 'x', one)).seq, 51);

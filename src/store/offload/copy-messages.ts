@@ -7,6 +7,9 @@ import type { OffloadContext } from './offload-context.ts';
 import { PieceMeter } from './piece-meter.ts';
 import { RecordRun } from './record-run.ts';
 
+/** A block takes many requests. If each failure began it anew, it might never come back from an unreliable bucket. */
+const failuresMax = 3;
+
 /** Copies the whole messages that a range of the stream has, in runs of at least `runBytes`. Rejects if one cannot be read. */
 export async function copyMessages(
   { store, signal }: OffloadContext,
@@ -18,13 +21,16 @@ export async function copyMessages(
   const writer = new ChunkWriter(runBytes, (chunk) => onRun(new RecordRun(chunk)));
   const meter = new PieceMeter();
   const msg = new StoredMsg();
+  let failures = 0;
   for (let next = core.nextLive(first); next > 0 && next <= last; next = core.nextLive(next)) {
     const result = whole.read(next, msg);
     if (result === 'cold') {
       signal.throwIfAborted();
       const block = core.blockOf(next)!;
       await loader.loadRun(block, block.segmentOf(next));
-      await whole.warm(next);
+      await whole.warm(next).catch((error: unknown) => {
+        if (++failures >= failuresMax) throw error;
+      });
       continue;
     }
     if (result !== 'ok') throw new Error(`message ${next} is damaged on disk`);
@@ -32,6 +38,7 @@ export async function copyMessages(
     const at = writer.copy(msg.buffer, recordStart(msg), length);
     writer.view.setFloat64(at + length - checksumBytes, 0);
     next++;
+    failures = 0;
     if (meter.add(length)) await core.turns.next();
   }
   writer.flush();

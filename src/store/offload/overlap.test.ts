@@ -11,3 +11,7 @@ test('an offloaded stream equals a plain one, through crashes and a bucket that 
   });
   assert.ok(conversions > 300, `only ${conversions} blocks were converted`);
 });
+
+test('a block comes back although every fifth request fails', async () => {
+  assert.ok((await playOffloadedOverlaps(8_100_514)) > 0);
+});

@@ -15,6 +15,9 @@ import type { GroupLink } from './raft-transport.ts';
 
 type Member = Pick<RaftGroup, 'core' | 'queue' | 'snapshots' | 'standing' | 'act' | 'send'>;
 
+const isConfirmation = ({ message }: Outgoing): boolean =>
+  message.kind === 'appendEntryResponse' && message.success;
+
 export class EffectWriter {
   private readonly host: RaftGroupHost;
   private readonly opened: Omit<OpenedGroup, 'found'>;
@@ -23,6 +26,7 @@ export class EffectWriter {
   private savedMembers: PeerState | undefined;
   /** Calls of `whenStored` that were not answered yet. */
   private unstored = 0;
+  private truncations = 0;
   /** The start found that it had confirmed entries before a sync, and could not get them back. */
   private lacksEarlyEntries: boolean;
 
@@ -85,6 +89,7 @@ export class EffectWriter {
       sources.note(core.leader);
     if (truncateTo >= 0) {
       invariant(truncateTo >= queue.applied || !core.applies, 'what is applied stays in the log');
+      this.truncations++;
       files.log.truncate(truncateTo);
       queue.truncate(truncateTo);
     }
@@ -117,7 +122,7 @@ export class EffectWriter {
   }
 
   private whenStored(outgoing: readonly Outgoing[]): void {
-    const { member } = this;
+    const { member, truncations } = this;
     const { lastIndex } = member.core;
     this.unstored++;
     this.host.writes.whenStored(() => {
@@ -125,7 +130,9 @@ export class EffectWriter {
       if (!member.standing.mayVote) return;
       if (member.core.role === 'leader')
         member.act((core, nowMs) => core.onStored(lastIndex, nowMs));
-      for (const one of outgoing) member.send(one);
+      // Entries that were cut off meanwhile may never have been on disk. A leader that misses a confirmation asks again.
+      for (const one of outgoing)
+        if (this.truncations === truncations || !isConfirmation(one)) member.send(one);
     });
   }
 

@@ -3,7 +3,7 @@ import type { Call } from './call.ts';
 import { HttpError, noResponders } from './http-error.ts';
 import type { Inbox } from './inbox.ts';
 import { jsonBytes } from './jetstream-api.ts';
-import type { Message } from './message.ts';
+import { fieldOf, type Message } from './message.ts';
 
 export interface Pull {
   /** `stream.consumer` */
@@ -20,10 +20,13 @@ export interface Pull {
   readonly priority?: object;
   /** The server has created the consumer for this request, so the user needs no permission to pull from it. */
   readonly isOwn?: boolean;
+  /** How long earlier pulls have waited for a message that is being loaded. */
+  readonly waitedMs?: number;
 }
 
 /** How much later than a pull's expiry JetStream's notice of it may arrive. */
 const graceMs = 2000;
+const loadingMsMax = 30_000;
 
 /** Calls `onMessage` for each message as it arrives. Resolves when the batch is complete or has expired. */
 export async function pull(
@@ -62,6 +65,13 @@ const isLeftOver = ({ status, description }: Message): boolean =>
 /** Returns a pull to try instead, or undefined if this one is simply over. Throws if it has failed. */
 function afterStatus(message: Message, request: Pull, count: number): Pull | undefined {
   const { status, description } = message;
+  const unread =
+    request.isOwn === true && count === 0 ? fieldOf(message, 'Tnatsd-Unread') : undefined;
+  if (unread !== undefined) {
+    const waitedMs = (request.waitedMs ?? 0) + request.expiresMs;
+    if (unread === 'loading' && waitedMs < loadingMsMax) return { ...request, waitedMs };
+    throw new HttpError(503, 'the next message of the stream cannot be read now');
+  }
   if (status === 404 || status === 408) return undefined;
   if (description === 'Message Size Exceeds MaxBytes') {
     if (count > 0 || request.isTopUp === true) return undefined;

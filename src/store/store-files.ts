@@ -90,6 +90,8 @@ export const storeFiles = {
     effect: 'It is rebuilt from its block.' },
   'former block index': { folder: 'stream', names: ['msgs/<n>.former.index.tnatsd', 'msgs/<n>.former.sealed.tnatsd'], holds: 'the index of a block that was rewritten or deleted since `index.db` was written', format: 'binary', hasChecksum: true,
     effect: 'The next start after a crash takes longer.' },
+  reserve: { folder: 'stream', names: ['msgs/reserve.tnatsd'], holds: 'space for offloading on a full disk, while blocks wait to leave it', format: 'mark', hasChecksum: false,
+    effect: 'The next start writes it again.' },
   'gone messages': { folder: 'stream', names: ['msgs/tnatsd-gone.db'], holds: 'which messages limits and age have removed', format: 'binary', hasChecksum: true,
     effect: 'These messages may return when the index is rebuilt. A replica is then corrected by the other two.' },
   TTLs: { folder: 'stream', names: ['msgs/thw.db'], holds: 'when messages with a TTL expire', format: 'nats-server', hasChecksum: false,

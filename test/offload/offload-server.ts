@@ -23,6 +23,7 @@ export class OffloadServer {
   folder = '';
   port = 0;
   httpPort = 0;
+  apiPort = 0;
   pid = 0;
   log = '';
   nc!: NatsConnection;
@@ -40,6 +41,7 @@ export class OffloadServer {
       folder: temporaryFolder(t),
       port: await freePort(),
       httpPort: await freePort(),
+      apiPort: await freePort(),
     });
     server.configure(endpoint, more);
     await server.run(command);
@@ -47,10 +49,11 @@ export class OffloadServer {
   }
 
   configure(endpoint: string, more: object, inJetStream = ''): void {
+    const api = `http_api { listen: "127.0.0.1:${this.apiPort}", no_tls: true }`;
     const times = { uploadAfter: '1s', sweepInterval: '1s', deleteAfter: '1s' };
     writeFileSync(
       join(this.folder, 'server.conf'),
-      configOf({ ...settingsFor(endpoint), ...times, ...more }, inJetStream),
+      configOf({ ...settingsFor(endpoint), ...times, ...more }, inJetStream) + api,
     );
   }
 

@@ -74,7 +74,7 @@ test('every kind of get fails within four seconds while the bucket hangs, and a 
     assert.ok(clock.monotonicMs() - beganMs < 4000);
   }));
 
-test('a consumer that waits for the bucket keeps its heartbeats, its info and the end of its pulls', () =>
+test('a consumer that waits for the bucket ends its pulls, and sends no heartbeat that says it is idle', () =>
   play(async (world) => {
     await world.prepare();
     world.service = () => new Promise(() => {});
@@ -102,7 +102,7 @@ test('a consumer that waits for the bucket keeps its heartbeats, its info and th
     }
     beats.length = 0;
     await world.sleep(10_000);
-    assert.ok(beats.length >= 9, `${beats.length} heartbeats`);
+    assert.deepEqual(beats, []);
   }));
 
 test('without the offload block, the stream takes messages and serves no stub', () =>

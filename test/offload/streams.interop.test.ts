@@ -37,7 +37,7 @@ test('the life of offloaded streams', async (t) => {
       ...Object.entries(metadata).map((pair) => `--metadata=${pair.join('=')}`),
     );
     await server.untilOffloaded('S', 25e6);
-    assert.ok(server.diskBytes < 4e6, `${server.diskBytes} bytes`);
+    await eventually('a small store', () => server.diskBytes < 4e6);
     await server.stop('SIGKILL');
     await server.run();
     await server.assertReplay('S', 1400);
@@ -52,8 +52,10 @@ test('the life of offloaded streams', async (t) => {
       await objects.putBlob({ name: 'o' }, contentOf(0, 10e6));
       await server.untilOffloaded('KV_K', 4e6);
       await server.untilOffloaded('OBJ_O', 8e6);
-      assert.ok(contentOf(0, 10e6).equals((await objects.getBlob('o'))!));
       proxy.faultOf = () => ({ respond: s3Error(403, 'AccessDenied') });
+      const api = (path: string) => fetch(`http://127.0.0.1:${server.apiPort}/v1/${path}`);
+      assert.equal((await api('objm/buckets/O/objects/o')).status, 503);
+      assert.match(await (await api('kvm/buckets/K/keys')).text(), /"k0".*"k29"/s);
       await assert.rejects(kv.get('k1'));
       await assert.rejects(
         nats('kv', 'get', 'K', 'k1'),
@@ -80,6 +82,7 @@ test('the life of offloaded streams', async (t) => {
       proxy.faultOf = () => undefined;
       assert.ok(proxy.closeIdleConnections('unnoticed') > 0);
       assert.ok(contentOf(1, 200_000).equals((await kv.get('k1'))!.value));
+      assert.ok(contentOf(0, 10e6).equals((await objects.getBlob('o'))!));
     },
   );
 

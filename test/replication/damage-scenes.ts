@@ -131,6 +131,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   witness: { end: 'kill' },
   lock: 'src/store/lock/store-lock.test.ts plays it.',
   'offloaded streams': 'a cluster has none',
+  reserve: 'a cluster has none',
   'deletion mark': 'a cluster has none, and test/offload/deleting.test.ts damages it',
   ledger: {},
   'early log': 'test/replication/durability.test.ts plays it.',

@@ -46,7 +46,7 @@ export type StoreAssembly = Readonly<ReturnType<typeof assembleStore>>;
 /** The parts that store/offload/ works with. */
 export type OffloadParts = Pick<
   StoreAssembly,
-  'core' | 'loader' | 'heads' | 'whole' | 'local' | 'maintenance' | 'indexer'
+  'core' | 'loader' | 'heads' | 'whole' | 'local' | 'maintenance'
 >;
 
 /** `core` has been recovered. Parts that need each other get a function, which is not called before all of them exist. */

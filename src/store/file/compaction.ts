@@ -40,7 +40,7 @@ export interface BlockRecords {
 
 /** Turns messages into stubs, or stubs into messages (offload/conversions.ts). */
 export interface Conversion {
-  convert(chunks: readonly Buffer[]): BlockRecords | Promise<BlockRecords>;
+  convert(chunks: readonly Buffer[]): Promise<BlockRecords>;
   /** It is asked until the moment in which the file is replaced. */
   isWanted(): boolean;
 }

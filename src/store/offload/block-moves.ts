@@ -9,6 +9,7 @@ import { storeSizes } from '../sizes.ts';
 import { describeFault } from './bad-object.ts';
 import { MismatchError, toMessages, toStubs } from './conversions.ts';
 import { copyMessages } from './copy-messages.ts';
+import { DiskReserve } from './disk-reserve.ts';
 import { downloadSegments, downloadTable } from './download.ts';
 import { firstUncovered, isAccepted, type StreamObject } from './object-list.ts';
 import type { OffloadContext, OffloadOwner } from './offload-context.ts';
@@ -31,12 +32,14 @@ export class BlockMoves {
   private mismatch: { readonly block: Block; readonly text: string } | undefined;
   private readonly context: OffloadContext;
   private readonly onCompared: (isEqual: boolean) => void;
+  private readonly reserve: DiskReserve;
   private readonly underWay = new Set<Block>();
   /** These have had their turn, so that one which fails does not hold up the others. */
   private tried = new WeakSet<Block>();
 
   constructor(context: OffloadContext, onCompared: (isEqual: boolean) => void) {
     this.context = context;
+    this.reserve = new DiskReserve(context.store.core.parts);
     this.onCompared = onCompared;
   }
 
@@ -54,6 +57,7 @@ export class BlockMoves {
   async run(): Promise<number> {
     const { store, owner, shared, signal } = this.context;
     await store.local.classify();
+    await this.keepReserve();
     const { direction } = owner;
     const block = this.nextBlock();
     if (block === undefined) return Number.POSITIVE_INFINITY;
@@ -128,16 +132,20 @@ export class BlockMoves {
     }
   }
 
-  /** On a full disk, the indexes of the blocks that are about to be rewritten make room for the first stubs. */
+  /** Half a block is enough for its stubs, unless they would hardly free anything. */
+  private keepReserve(): Promise<void> {
+    const due = this.context.owner.direction === 'disk' ? [] : dueBlocks(this.context);
+    // This is the usual case: one block is due, and it is uploaded already.
+    if (due.length === 1 && this.candidates().length === 1) return Promise.resolve();
+    return this.reserve.keep(due.reduce((most, block) => Math.max(most, block.fileBytes >> 1), 0));
+  }
+
   private async makeStubs(block: Block, copies: readonly RecordRun[]): Promise<boolean> {
     try {
       return await this.rewrite(block, 'bucket', copies);
     } catch (error) {
       if (!isOutOfSpace(error)) throw error;
-      const { indexer } = this.context.store;
-      for (const one of dueBlocks(this.context)) indexer.discard(one);
-      await indexer.idle();
-      return this.rewrite(block, 'bucket', copies);
+      return this.reserve.lend((free) => this.rewrite(block, 'bucket', copies, free));
     }
   }
 
@@ -166,11 +174,16 @@ export class BlockMoves {
     block: Block,
     direction: OffloadOwner['direction'],
     copies: readonly RecordRun[],
+    makeRoom?: () => Promise<void>,
   ): Promise<boolean> {
     const { store, owner, signal } = this.context;
     const convert = direction === 'bucket' ? toStubs : toMessages;
     const isDone = await store.maintenance.convert(block, {
-      convert: (chunks) => inTurns(store.core.turns, convert(block, chunks, copies)),
+      async convert(chunks) {
+        const records = await inTurns(store.core.turns, convert(block, chunks, copies));
+        await makeRoom?.();
+        return records;
+      },
       isWanted: () => owner.direction === direction && !signal.aborted,
     });
     if (isDone) owner.onConverted();

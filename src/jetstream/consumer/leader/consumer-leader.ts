@@ -210,6 +210,10 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
     return ms;
   }
 
+  get unread(): LeaderContext['unread'] {
+    return this.finder.unread;
+  }
+
   takeTurn(messages: number): boolean {
     if (!this.isServing || this.consumer.stream.closed) return false;
     const hasMore = !this.consumer.isHeld && this.deliverSome(messages);

@@ -29,6 +29,8 @@ export interface LeaderContext {
   readonly isServing: boolean;
   /** The next message is there, and waits for its time in a replay. */
   readonly isPacing: boolean;
+  /** Set while the search for the next message waits for a disk or a bucket. */
+  readonly unread: 'loading' | 'failing' | undefined;
   readonly features: {
     readonly order: OrderGate | undefined;
     readonly deadLetters: DeadLetterGate | undefined;

@@ -45,6 +45,8 @@ export class MessageFinder {
   again = false;
   /** It has its consumer sequence, and was never sent. */
   isReleased = false;
+  /** As in LeaderContext. */
+  unread: LeaderContext['unread'] = undefined;
   /** When to read again after a failure, or 0. */
   private retryAtMs = 0;
 
@@ -55,6 +57,12 @@ export class MessageFinder {
 
   next(): Found {
     if (this.retryAtMs !== 0 && this.awaitsRetry()) return 'cold';
+    const found = this.find();
+    if (found !== 'cold') this.unread = undefined;
+    return found;
+  }
+
+  private find(): Found {
     const { state, settings } = this.consumer;
     this.isReleased = false;
     if (state.queue.size > 0) {
@@ -169,7 +177,13 @@ export class MessageFinder {
   private warm(warming: Promise<void>): Found {
     const { consumer } = this;
     const release = consumer.hold();
-    warming.then(release, () => {
+    this.unread ??= 'loading';
+    const onLoaded = (): void => {
+      this.unread = 'loading';
+      release();
+    };
+    warming.then(onLoaded, () => {
+      this.unread = 'failing';
       this.retryAtMs = consumer.steadyMs + retryReadMs;
       release();
     });

@@ -32,7 +32,7 @@ import {
   statusHeader,
 } from './pull-request.ts';
 import { hasReplyInterest } from './reply-interest.ts';
-import { shownSize, withPinId } from './shown-header.ts';
+import { shownSize, withLine, withPinId } from './shown-header.ts';
 import { WaitingRequest, WaitQueue } from './wait-queue.ts';
 
 type ConsumerView = Pick<
@@ -51,7 +51,7 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'isServing' | 'isPacing' | 'features' | 'signal' | 'signalAfter' | 'sendStatus'
+  'log' | 'isServing' | 'isPacing' | 'unread' | 'features' | 'signal' | 'signalAfter' | 'sendStatus'
 >;
 
 const defaultMaxWaiting = 512;
@@ -121,7 +121,14 @@ export class PullTarget {
 
   private sendPendingStatus(request: WaitingRequest, code: number, text: string): void {
     const left = { messages: request.left, bytes: request.bytesLeft };
-    this.leader.sendStatus(request.reply, pendingStatus(code, text, left));
+    const { unread } = this.leader;
+    const status = pendingStatus(code, text, left);
+    // The HTTP API must not take this timeout for the end of the stream.
+    const isUnread = code === 408 && unread !== undefined;
+    this.leader.sendStatus(
+      request.reply,
+      isUnread ? withLine(status, `Tnatsd-Unread: ${unread}`) : status,
+    );
   }
 
   // ---- requests ----

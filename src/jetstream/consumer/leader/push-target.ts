@@ -45,7 +45,7 @@ type ConsumerView = Pick<
 >;
 type LeaderView = Pick<
   LeaderContext,
-  'log' | 'features' | 'ackWait' | 'life' | 'signal' | 'signalAfter' | 'sendStatus'
+  'log' | 'features' | 'ackWait' | 'life' | 'unread' | 'signal' | 'signalAfter' | 'sendStatus'
 >;
 
 const noPayload = Buffer.alloc(0);
@@ -329,7 +329,8 @@ export class PushTarget {
       return;
     }
     this.lastSentMs = nowMs;
-    if (this.active) {
+    // Clients take a heartbeat for the end of a list.
+    if (this.active && this.leader.unread !== 'failing') {
       const { order } = this.leader.features;
       const header = heartbeatHeader(consumer, this.asked, order?.lastDelivery);
       this.leader.sendStatus(this.subject, header);

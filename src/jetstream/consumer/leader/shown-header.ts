@@ -15,7 +15,7 @@ export function withPinId(header: Buffer | undefined, id: string): Buffer {
   return withLine(header, `Nats-Pin-Id: ${id}`);
 }
 
-function withLine(header: Buffer | undefined, line: string): Buffer {
+export function withLine(header: Buffer | undefined, line: string): Buffer {
   const kept = header === undefined ? firstLine : header.latin1Slice(0, header.length - 2);
   return Buffer.from(`${kept}${line}\r\n\r\n`, 'latin1');
 }

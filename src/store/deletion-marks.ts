@@ -62,9 +62,13 @@ export class DeletionMarks {
     const isWritten = await write().catch((error: unknown) =>
       isOutOfSpace(error) ? false : Promise.reject(error),
     );
-    await change();
-    if (!isWritten) await write();
-    this.onAdded();
+    try {
+      await change();
+      if (!isWritten) await write();
+    } finally {
+      // A change that reports an error may have taken place.
+      this.onAdded();
+    }
   }
 
   /** Reads each mark when its turn has come. */

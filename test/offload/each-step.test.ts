@@ -125,8 +125,9 @@ async function playStep(
 for (const [what, change] of Object.entries(changes)) {
   for (const [i, fault] of ['a kill', 'a power cut', 'a disk error'].entries()) {
     test(`${fault} at each step of ${what} loses nothing`, async () => {
-      // Without WHOLE=1, the three faults take turns.
-      for (let step = isWhole ? 0 : i, isReached = true; isReached; step += isWhole ? 1 : 3) {
+      // Without WHOLE=1, the three faults take turns in the long changes.
+      const isEach = isWhole || change.folder === undefined;
+      for (let step = isEach ? 0 : i, isReached = true; isReached; step += isEach ? 1 : 3) {
         isReached = await OffloadWorld.play(
           (world) => playStep(world, change, fault, step),
           firstSeed + step,

@@ -54,7 +54,7 @@ test('the life of offloaded streams', async (t) => {
       await server.untilOffloaded('OBJ_O', 8e6);
       proxy.faultOf = () => ({ respond: s3Error(403, 'AccessDenied') });
       const api = (path: string) => fetch(`http://127.0.0.1:${server.apiPort}/v1/${path}`);
-      assert.equal((await api('objm/buckets/O/objects/o')).status, 503);
+      assert.equal((await api('obj/O/o')).status, 503);
       assert.match(await (await api('kvm/buckets/K/keys')).text(), /"k0".*"k29"/s);
       await assert.rejects(kv.get('k1'));
       await assert.rejects(

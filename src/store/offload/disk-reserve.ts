@@ -25,9 +25,13 @@ export class DiskReserve {
 
   /** `work` frees the space at the last moment, and it is taken again at once, because publishers wait for it too. */
   lend<T>(work: (free: () => Promise<void>) => Promise<T>): Promise<T> {
-    return this.inOrder.run(() => {
+    return this.inOrder.run(async () => {
       const { bytes = 0 } = this;
-      return work(() => this.remove()).finally(() => this.grow(bytes));
+      try {
+        return await work(() => this.remove());
+      } finally {
+        await this.grow(bytes);
+      }
     });
   }
 

@@ -51,6 +51,7 @@ const siblings: Record<string, Entries> = {
     bucket: 'logs',
     access_key: 'a',
     secret_key: 's',
+    key: 'of-the-objects',
   },
   'accounts.jetstream': {},
   streams: { name: 'S' },
@@ -119,7 +120,8 @@ const values: Entries = {
   'remotes.nkey': Buffer.from(createUser().getSeed()).toString(),
   issuer: createAccount().getPublicKey(),
   'oidc.issuer': '"https://127.0.0.1:2"',
-  offload: '{ endpoint: "https://s3.example.com", bucket: logs, access_key: a, secret_key: s }',
+  offload:
+    '{ endpoint: "https://s3.example.com", bucket: logs, access_key: a, secret_key: s, key: k }',
   'offload.endpoint': '"https://s3.example.org"',
   'offload.bucket': 'other',
   jwks_url: '"https://127.0.0.1:2"',

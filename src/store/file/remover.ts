@@ -97,7 +97,7 @@ export class Remover {
       await committer
         .remove(paths, () => this.unlink(batch))
         .catch((error: unknown) => {
-          this.left.push(...batch);
+          this.left.push(...batch.filter((block) => !this.left.includes(block)));
           throw error;
         });
       // Later: a block that came back without its key would look damaged.
@@ -116,6 +116,7 @@ export class Remover {
   private async unlink(batch: readonly Block[]): Promise<void> {
     const { disk, directory } = this.core.parts;
     const unsynced: Block[] = [];
+    let isAnyGone = false;
     const sync = async (): Promise<void> => {
       const blocks = unsynced.splice(0);
       if (blocks.length === 0) return;
@@ -126,12 +127,17 @@ export class Remover {
       if (isNeededFor(this.left, block)) this.left.push(block);
       else {
         await removeIfThere(disk, this.core.blockPath(block)).then(
-          () => unsynced.push(block),
+          () => {
+            isAnyGone = true;
+            unsynced.push(block);
+          },
           () => this.left.push(block),
         );
       }
     }
     await sync();
+    // The journal then keeps what it has of them. Without that, a power cut would leave them looking damaged.
+    if (!isAnyGone) throw new Error('no block could be deleted');
   }
 
   private async removeKey(block: Block): Promise<void> {

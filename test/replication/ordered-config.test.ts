@@ -109,6 +109,8 @@ for (const { name, how } of sampleCombinations(
 test('a snapshot tells the configuration of its moment', async () => {
   const { cluster, client, n3 } = await withStream({ subject_transform: { dest: 'a.>' } });
   await n3.stop();
+  // It may have been the meta leader, and a request during the election gets no response.
+  await cluster.metaLeader();
   await update(client, { subject_transform: { dest: 'b.>' } });
   await fill(client, 3);
   await cluster.sleep(125_000);

@@ -96,10 +96,7 @@ export class Remover {
       const paths = batch.map(({ file }) => file.path);
       await committer
         .remove(paths, () => this.unlink(batch))
-        .catch((error: unknown) => {
-          this.left.push(...batch.filter((block) => !this.left.includes(block)));
-          throw error;
-        });
+        .catch(() => this.left.push(...batch.filter((block) => !this.left.includes(block))));
       // Later: a block that came back without its key would look damaged.
       for (const block of batch) await this.removeKey(block);
       for (const block of batch) await this.host.dropIndex(block);

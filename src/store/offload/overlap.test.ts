@@ -15,3 +15,7 @@ test('an offloaded stream equals a plain one, through crashes and a bucket that 
 test('a block comes back although every fifth request fails', async () => {
   assert.ok((await playOffloadedOverlaps(8_100_514)) > 0);
 });
+
+test('a block that comes back with the length of its stubs is readable after a crash', async () => {
+  assert.ok((await playOffloadedOverlaps(8_200_082)) > 0);
+});

@@ -27,6 +27,8 @@ export const shortTier = [
   'store/file/remains.test.ts',
   'store/file/front-cut.test.ts',
   'store/file/index-file.test.ts',
+  'offload/replicas.test.ts',
+  'offload/leases.test.ts',
 
   // Models.
   'store/file/file-store-contract.test.ts',

@@ -34,13 +34,24 @@ const features = [
   'atomic_restore',
   /** Members report their load to the balancer. */
   'balance',
+  /** Streams can be offloaded. Only a server with an `offload` block announces it. */
+  'offload',
 ] as const;
 
 export type Feature = (typeof features)[number];
 
 const headerName = 'Tnatsd-Features';
 
-export const featuresHeader = Buffer.from(`NATS/1.0\r\n${headerName}: ${features.join()}\r\n\r\n`);
+const withoutOffload = features.filter((feature) => feature !== 'offload');
+
+/** The features of this server, by the options of its JetStream. */
+export function ownFeatures({ offload }: { readonly offload?: unknown }): readonly Feature[] {
+  return offload === undefined ? withoutOffload : features;
+}
+
+export function encodeFeatures(named: readonly Feature[]): Buffer {
+  return Buffer.from(`NATS/1.0\r\n${headerName}: ${named.join()}\r\n\r\n`);
+}
 
 /** Returns the features that a header block names and that this version knows. */
 export function decodeFeatures(header: Buffer | undefined): readonly Feature[] {

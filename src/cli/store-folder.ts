@@ -3,11 +3,7 @@
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { ownerFile } from '../jetstream/context/owner-file.ts';
-import {
-  foldersIn,
-  refuseOffloadedInCluster,
-  storedStreams,
-} from '../jetstream/context/stored-streams.ts';
+import { findStreamPath, foldersIn, storedStreams } from '../jetstream/context/stored-streams.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import { orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
@@ -16,7 +12,7 @@ import { silentLogger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { lockStoreOf } from '../server/jetstream/jetstream-start.ts';
 import { journalDirectoryName } from '../store/commit/open-committer.ts';
-import { storeNames } from '../store/format/meta-files.ts';
+import { storeNames, streamFolders } from '../store/format/meta-files.ts';
 
 export interface QuarantineEntry {
   /** Its path below the quarantine. */
@@ -26,10 +22,11 @@ export interface QuarantineEntry {
   readonly bytes: number;
 }
 
+const streamPath = `[^/]+/(?:${streamFolders.join('|')})/[^/]+`;
 /** The path of an orphan in its store: account, then these. */
 const orphanPaths = [
-  ['stream', /^[^/]+\/streams\/[^/]+$/],
-  ['consumer', /^[^/]+\/streams\/[^/]+\/obs\/[^/]+$/],
+  ['stream', new RegExp(`^${streamPath}$`)],
+  ['consumer', new RegExp(`^${streamPath}/obs/[^/]+$`)],
   ['raft', /^[^/]+\/_js_\/[^/]+$/],
 ] as const;
 
@@ -106,19 +103,24 @@ export class StoreFolder {
     const home = homeOf(id);
     if (home === undefined || (kind !== 'stream' && kind !== 'consumer'))
       throw new Error('only streams and consumers can be restored');
-    const [from, to] = [`${this.quarantine}/${id}`, `${this.directory}/${home}`];
+    const [account = '', folder, stream = '', ...below] = home.split('/');
+    // The stream may have begun or ended to be offloaded since.
+    const streamHome = await findStreamPath(this.disk, this.directory, { account, stream });
+    const present = [streamHome ?? `${account}/${folder}/${stream}`, ...below].join('/');
+    const [from, there] = [`${this.quarantine}/${id}`, `${this.directory}/${present}`];
+    const to = kind === 'stream' ? `${this.directory}/${home}` : there;
     let replaced: string | undefined;
     await this.whileStopped(async (disk) => {
-      const stream = dirname(dirname(to));
-      if (kind === 'consumer' && (await disk.stat(`${stream}/${storeNames.meta}`)) === undefined)
-        throw new Error(`the consumer's stream ${basename(stream)} is not in the store`);
-      if ((await disk.stat(to)) !== undefined) {
+      const definition = `${dirname(dirname(to))}/${storeNames.meta}`;
+      if (kind === 'consumer' && (await disk.stat(definition)) === undefined)
+        throw new Error(`the consumer's stream ${stream} is not in the store`);
+      if ((await disk.stat(there)) !== undefined) {
         if (!replaces)
           throw new Error(
-            `${to} already exists: use --replace to move it to quarantine and restore this entry`,
+            `${there} already exists: use --replace to move it to quarantine and restore this entry`,
           );
-        const place = orphanPlace(this.directory, home, this.platform.clock.nowNs());
-        await moveTree(disk, to, place);
+        const place = orphanPlace(this.directory, present, this.platform.clock.nowNs());
+        await moveTree(disk, there, place);
         replaced = place.slice(this.quarantine.length + 1);
       }
       if (kind === 'stream') await ownerFile.replace(disk, from, { owner: 'detached' });
@@ -130,10 +132,13 @@ export class StoreFolder {
 
   /** The next server that opens it applies the rest of its Raft log first. */
   async detach(account: string, stream: string): Promise<void> {
-    const path = `${this.directory}/${account}/${storeNames.streams}/${stream}`;
     const isListed = (await namesIn(this.disk, this.directory)).includes(account);
-    if (!isListed || !isAssetName(stream) || (await this.disk.stat(path)) === undefined)
-      throw new Error(`no such stream: ${path}`);
+    const home =
+      isListed && isAssetName(stream)
+        ? await findStreamPath(this.disk, this.directory, { account, stream })
+        : undefined;
+    const path = `${this.directory}/${home ?? `${account}/${storeNames.streams}/${stream}`}`;
+    if (home === undefined) throw new Error(`no such stream: ${path}`);
     await this.whileStopped(async (disk) => {
       const { logName } = await ownerFile.read(disk, path);
       await ownerFile.replace(disk, path, { owner: 'detached', logName });
@@ -149,7 +154,6 @@ export class StoreFolder {
       throw new Error(`no such directory: ${this.directory}`);
     const labels: string[] = [];
     await this.whileStopped(async (disk) => {
-      await refuseOffloadedInCluster(disk, this.directory);
       const groups = await this.raftGroups(leavesCluster);
       for (const { account, stream, path } of await storedStreams(disk, this.directory)) {
         await ownerFile.replace(disk, path, { owner: 'offered' });

@@ -1,6 +1,8 @@
 /** What system events need of the server they tell about. Implemented by server/. */
+
 import type { Account } from '../account/account.ts';
 import type { KnownAccounts } from '../account/resolver.ts';
+import type { Feature } from '../base/features.ts';
 import type { GoRecord } from '../base/go-json-decode.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { ServerCounters } from '../connection/connection-host.ts';
@@ -73,8 +75,8 @@ export interface EventsHost {
   account(name: string): Account | undefined;
   /** JetStream's numbers for STATSZ; undefined while it is off. */
   jetStream?(): object | undefined;
-  /** JetStream runs, in a cluster. */
-  isReplicating?(): boolean;
+  /** What this server can do beyond nats-server. Undefined unless JetStream runs, in a cluster. */
+  clusterFeatures?(): readonly Feature[] | undefined;
   hasStreams?(account: Account): boolean;
   /** Responds to a request of another server that has the header `reportHeaderName`. */
   sendReport?(reply: string, name: DocumentName): void;

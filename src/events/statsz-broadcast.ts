@@ -2,7 +2,7 @@
  * Broadcasts the numbers of the server on `$SYS.SERVER.<id>.STATSZ`: often after the start, then
  * every 10 s, on request at once; never two within a second unless asked for.
  */
-import { featuresHeader } from '../base/features.ts';
+import { encodeFeatures } from '../base/features.ts';
 import { nextBackoffMs } from '../platform/backoff.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { EventPublisher } from './event-publisher.ts';
@@ -60,11 +60,12 @@ export class StatszBroadcast {
 
   sendTo(subject: string): void {
     const { host } = this.publisher;
+    const features = host.clusterFeatures?.();
     this.publisher.publishEvent(
       subject,
       (server) => ({ server, statsz: buildServerStats(host, this.servers.size + 1) }),
       host.systemAccount,
-      host.isReplicating?.() === true ? featuresHeader : undefined,
+      features && encodeFeatures(features),
     );
   }
 

@@ -15,8 +15,11 @@ export interface Bucket {
   get(key: string, part: ByteRange | WholeObject, signal?: AbortSignal): Promise<Buffer>;
   /** An object that does not exist counts as deleted. */
   delete(key: string, signal?: AbortSignal): Promise<void>;
-  /** Resolves with all objects whose keys begin with `prefix`, in any order. It never resolves with only some of them. */
-  list(prefix: string, signal?: AbortSignal): Promise<ListedObject[]>;
+  /**
+   * Resolves with all objects whose keys begin with `prefix`, in any order. It never resolves with only some of them,
+   * except that it may leave out the keys up to `after`.
+   */
+  list(prefix: string, signal?: AbortSignal, after?: string): Promise<ListedObject[]>;
 }
 
 export interface ByteRange {

@@ -98,7 +98,7 @@ export class S3Bucket implements Bucket {
     }
   }
 
-  async list(prefix: string, signal?: AbortSignal): Promise<ListedObject[]> {
+  async list(prefix: string, signal?: AbortSignal, after?: string): Promise<ListedObject[]> {
     const listing = new Listing(this.base, prefix, this.limits);
     const reading: Reading<void> = {
       objectBytes: 0,
@@ -111,6 +111,7 @@ export class S3Bucket implements Bucket {
         'list-type': '2',
         'max-keys': String(this.limits.pageKeys),
         prefix: listing.prefix,
+        'start-after': after && this.base + after,
       };
       await this.call({ method: 'GET', query }, reading, signal);
     } while (listing.token !== undefined);

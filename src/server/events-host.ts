@@ -3,6 +3,7 @@
 import type { Account } from '../account/account.ts';
 import type { KnownAccounts } from '../account/resolver.ts';
 import { errorText } from '../base/error-text.ts';
+import { type Feature, ownFeatures } from '../base/features.ts';
 import type { GoRecord } from '../base/go-json-decode.ts';
 import { closeExcess } from '../client/account-changes.ts';
 import { clientInfo } from '../client/client.ts';
@@ -109,8 +110,9 @@ export class ServerEventsHost implements EventsHost {
     return buildJetStreamStatsz(this.server.jetstream?.current);
   }
 
-  isReplicating(): boolean {
-    return clusterOf(this.server.jetstream?.current) !== undefined;
+  clusterFeatures(): readonly Feature[] | undefined {
+    const { jetstream, options } = this.server;
+    return clusterOf(jetstream?.current) && ownFeatures(options.jetstream);
   }
 
   hasStreams(account: Account): boolean {

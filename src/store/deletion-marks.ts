@@ -51,20 +51,27 @@ export class DeletionMarks {
     this.directory = `${storeDir}/.tnatsd.offload`;
   }
 
-  /** Writes a mark, and runs the change. On a full disk the change comes first, because it may be what makes room. */
-  async around(of: Omit<DeletionMark, 'atMs'>, change: () => Promise<void>): Promise<void> {
+  /**
+   * Writes a mark, and runs the change. On a full disk the change comes first, because it may be what makes room. `insistOn` may repeat
+   * a write that fails.
+   */
+  async around(
+    of: Omit<DeletionMark, 'atMs'>,
+    change: () => Promise<void>,
+    insistOn: <T>(work: () => Promise<T>) => Promise<T> = (work) => work(),
+  ): Promise<void> {
     const { disk, clock } = this.host;
     const write = async (): Promise<boolean> => {
       await makeDirectory(disk, this.directory, directoryPermissions);
       await fileOf(of.id).replace(disk, this.directory, { ...of, atMs: Math.ceil(clock.nowMs()) });
       return true;
     };
-    const isWritten = await write().catch((error: unknown) =>
-      isOutOfSpace(error) ? false : Promise.reject(error),
+    const isWritten = await insistOn(() =>
+      write().catch((error: unknown) => (isOutOfSpace(error) ? false : Promise.reject(error))),
     );
     try {
       await change();
-      if (!isWritten) await write();
+      if (!isWritten) await insistOn(write);
     } finally {
       // A change that reports an error may have taken place.
       this.onAdded();

@@ -145,6 +145,8 @@ export const storeSizes = {
   offloadPieceBytes: 1 << 20,
   /** The delay between a change of a stream and the next look at what to upload or convert. */
   offloadDelayMs: 200,
+  /** A follower waits for this long, or up to twice as long, before it uploads in place of its leader. */
+  standInMs: 30_000,
 
   // ---- the memory store ----
 

@@ -42,6 +42,8 @@ export interface StoreConfig {
   readonly allowMsgSchedules: boolean;
   /** 0: no delete markers. */
   readonly subjectDeleteMarkerTtlNs: bigint;
+  /** It is offloaded, or on its way back. */
+  readonly mayHaveStubs?: boolean;
 }
 
 /** Other changes that are committed atomically with a store's configuration. */
@@ -75,6 +77,8 @@ export interface NewMsg {
   readonly sequence: number;
   /** The message need not be in the same commit batch as the changes staged before or after it. */
   readonly apart?: boolean;
+  /** It is a stub that another replica has made (file/stub.ts). Only a store that may have stubs takes one. */
+  readonly isStub?: boolean;
   // The rest is for the log of a replicated stream.
   /** The subject before the stream's transform; empty: the same. */
   readonly sentAs?: string;
@@ -214,7 +218,7 @@ export interface MessageReads {
 }
 
 /** The reads for a caller that needs no payloads. They never wait for a bucket. */
-export function headsOf(store: MessageReads & Pick<StreamStore, 'heads'>): MessageReads {
+export function headsOf<Reads>(store: Reads & Pick<StreamStore, 'heads'>): Reads | MessageReads {
   return store.heads ?? store;
 }
 
@@ -299,7 +303,7 @@ export interface StreamStore extends MessageReads {
 
   state(): StoreState;
   /** Only a store that can offload has it. Use `headsOf`. */
-  readonly heads?: MessageReads;
+  readonly heads?: MessageReads | undefined;
   /** The messages up to a sequence that match and are there now. */
   snapshot(filters: readonly string[], through: number): StoreSnapshot;
 

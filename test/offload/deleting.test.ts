@@ -113,6 +113,6 @@ test('the metadata can be dropped only when every message is back', () =>
       'the way back',
       async () => (await world.configure('UPDATE', {})) === undefined,
     );
-    await world.until('an empty bucket', () => world.keys.length === 0);
+    await world.until('an empty bucket', () => world.s3.objects.size === 0);
     await world.assertMessages(50);
   }));

@@ -11,7 +11,6 @@ import {
   releasedProgram,
   releaseWithoutChecksums,
 } from '../earlier-release.ts';
-import { freePort } from '../free-port.ts';
 import { MockS3 } from './mock-s3.ts';
 import { metadata, OffloadServer, tnatsd } from './offload-server.ts';
 
@@ -51,22 +50,6 @@ test('offloaded streams outlive other servers that create and delete streams of 
     await server.stop();
   }
 
-  const route = `nats://127.0.0.1:${await freePort()}`;
-  const inCluster = [
-    '-js',
-    '-n',
-    'a',
-    '--cluster_name',
-    'c',
-    '--cluster',
-    route,
-    '--routes',
-    route,
-  ];
-  await assert.rejects(
-    server.run(tnatsd, inCluster),
-    /is offloaded, which a cluster does not support/,
-  );
   await server.run();
   assert.match(server.log, /Another server has created a second stream '\$G > CREATED'/);
   for (const name of names) await server.assertReplay(name, 500);

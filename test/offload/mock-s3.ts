@@ -130,7 +130,9 @@ export class MockS3 {
 
   private list(query: URLSearchParams): Reply {
     const prefix = query.get('prefix') ?? '';
-    const after = Buffer.from(query.get('continuation-token') ?? '', 'base64').toString();
+    const after =
+      Buffer.from(query.get('continuation-token') ?? '', 'base64').toString() ||
+      (query.get('start-after') ?? '');
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix) && key > after);
     const page = keys.sort().slice(0, Number(query.get('max-keys')));
     const isTruncated = page.length < keys.length;

@@ -4,17 +4,13 @@ import { createHash } from 'node:crypto';
 import type { ServerNetwork } from '../../src/connection/server-network.ts';
 import { ApiWorld, storeDirectory } from '../../src/jetstream/test-support/api-world.ts';
 import type { OffloadOptions } from '../../src/options/types.ts';
-import {
-  HttpFailure,
-  type HttpRequest,
-  type HttpResponseWithHeaders,
-} from '../../src/platform/http-client.ts';
+import type { HttpRequest } from '../../src/platform/http-client.ts';
 import { openOffload } from '../../src/server/jetstream/late-offload.ts';
 import type { storeSizes } from '../../src/store/sizes.ts';
 import { withSizes } from '../../src/store/test-support/shrink-sizes.ts';
 import { settingsFor } from './client.ts';
-import { type Reply, type SeenRequest, s3Error } from './loopback.ts';
 import { MockS3 } from './mock-s3.ts';
+import { isLease, sendTo, simEndpoint, working } from './sim-s3.ts';
 
 export const offloaded = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1KB' };
 export const payloadOf = (sequence: number): string =>
@@ -22,16 +18,13 @@ export const payloadOf = (sequence: number): string =>
 export const upTo = (last: number, first = 1): number[] =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
-export type Service = (request: SeenRequest, pass: () => Reply) => Reply | Promise<Reply>;
-export const working: Service = (_request, pass) => pass();
-export const down: Service = () => s3Error(503, 'SlowDown');
-export const isListing = ({ url }: { url: string }): boolean => url.includes('list-type');
+export { down, isListing, type Service, working } from './sim-s3.ts';
 
 export class OffloadWorld extends ApiWorld {
   readonly s3 = new MockS3();
   service = working;
   readonly settings: OffloadOptions = {
-    ...settingsFor('http://127.0.0.1:1'),
+    ...settingsFor(simEndpoint),
     key: '',
     oldKeys: [],
     accounts: undefined,
@@ -64,42 +57,14 @@ export class OffloadWorld extends ApiWorld {
     const start = ++this.starts;
     // A process that was killed sends nothing.
     const send = (request: HttpRequest) =>
-      start === this.starts ? this.send(request) : new Promise(() => {});
+      start === this.starts ? sendTo(this, request) : new Promise(() => {});
     const network = { openHttp: async () => ({ send, close() {} }) } as unknown as ServerNetwork;
     this.beforeStreams = () => openOffload(this.js, this.platform, network);
     return super.start();
   }
 
-  private send(request: HttpRequest): Promise<HttpResponseWithHeaders> {
-    return new Promise((resolve, reject) => {
-      const cancel = () => reject(new HttpFailure('cancelled', 'cancelled'));
-      request.signal?.addEventListener('abort', cancel);
-      void this.serve(request)
-        .then(resolve, reject)
-        .finally(() => request.signal?.removeEventListener('abort', cancel));
-    });
-  }
-
-  private async serve({ method, url, headers, body = Buffer.alloc(0) }: HttpRequest) {
-    const lower = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]);
-    const seen = {
-      method,
-      url: url.replace(this.settings.endpoint, ''),
-      headers: Object.fromEntries(lower),
-      body,
-    };
-    await this.sleep(5);
-    const reply = await this.service(seen, () => {
-      this.s3.clockAheadMs = this.platform.clock.nowMs() - Date.now();
-      return this.s3.replyTo(seen);
-    });
-    await this.sleep(5);
-    return {
-      status: reply.status,
-      statusText: '',
-      headers: { ...reply.headers } as Record<string, string>,
-      body: Buffer.from(reply.body ?? ''),
-    };
+  get clock() {
+    return this.platform.clock;
   }
 
   /** Resolves with the text of the error, if there is one. */
@@ -147,8 +112,9 @@ export class OffloadWorld extends ApiWorld {
     return this.account.streams.get('S')!.offload!.status();
   }
 
+  /** The keys of all objects but leases. */
   get keys(): string[] {
-    return [...this.s3.objects.keys()].sort();
+    return [...this.s3.objects.keys()].filter((key) => !isLease(key)).sort();
   }
 
   get files(): string[] {

@@ -9,7 +9,7 @@ import { serveTries, shrinkPlan } from './admin/shrink-plan.ts';
 import { simulateCluster } from './cluster/cluster-simulation.ts';
 import { type Topology, topologies } from './cluster/topology.ts';
 import { playRaft } from './raft/play-raft.ts';
-import { simulateReplication } from './replication/replication-simulation.ts';
+import { simulateOffload, simulateReplication } from './replication/replication-simulation.ts';
 import { type Arguments, type Kind, parseArguments, usage } from './run-arguments.ts';
 import { simulate } from './simulation.ts';
 
@@ -51,6 +51,7 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
     replication: () => simulateReplication(seed, onLine),
     durability: () => simulateReplication(seed, onLine, 'replicated'),
     balance: () => simulateReplication(seed, onLine, 'balanced'),
+    offload: () => simulateOffload(seed, onLine),
   };
   return players[kind]().finally(() => log?.end());
 }
@@ -69,6 +70,7 @@ function again(
     replication: '',
     durability: '',
     balance: '',
+    offload: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

@@ -5,7 +5,7 @@
 import type { Feature } from '../../base/features.ts';
 import { apiLevel, natsVersion } from '../../base/version.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
-import { featuresOf } from './feature-keys.ts';
+import { featuresOf, isOffloaded } from './feature-keys.ts';
 import { offloadIdKey, offloadLevel, requiredLevelKey } from './offload-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
 
@@ -111,8 +111,8 @@ export function copyLevel<Config extends { metadata?: Metadata }>(
 }
 
 /** False: this server is too old for what is stored. */
-export function supportsRequiredLevel(metadata: Metadata): boolean {
-  const level = metadata?.get(requiredLevelKey);
-  if (level === undefined || level === '') return true;
+export function supportsRequiredLevel(config: StreamConfig | ConsumerConfig): boolean {
+  const level = config.metadata?.get(requiredLevelKey);
+  if (level === undefined || level === '' || isOffloaded(config)) return true;
   return /^[+-]?\d+$/.test(level) && Number(level) <= apiLevel;
 }

@@ -5,6 +5,7 @@
 import { DurationError, millisecond, parseDuration } from '../../base/duration.ts';
 import type { Feature } from '../../base/features.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
+import { offloadIdOf } from './offload-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
 
 export const featurePrefix = 'tnatsd.';
@@ -132,11 +133,18 @@ export function insistsOnSync({ metadata }: Pick<StreamConfig, 'metadata'>): boo
 
 /** The features that are switched on. */
 export function featuresOf(config: StreamConfig | ConsumerConfig): Feature[] {
-  if (!('ack_policy' in config)) return hasStrongReads(config) ? ['read_consistency'] : [];
   const features: Feature[] = [];
-  if (orderOf(config) !== undefined) features.push('order');
-  if (deadLettersOf(config) !== undefined) features.push('dead_letter');
+  if ('ack_policy' in config) {
+    if (orderOf(config) !== undefined) features.push('order');
+    if (deadLettersOf(config) !== undefined) features.push('dead_letter');
+  } else if (hasStrongReads(config)) features.push('read_consistency');
+  if (isOffloaded(config)) features.push('offload');
   return features;
+}
+
+/** Also on its way back. */
+export function isOffloaded(config: StreamConfig | ConsumerConfig): boolean {
+  return !('ack_policy' in config) && offloadIdOf(config) !== undefined;
 }
 
 /** This is fixed, so that permission to create a consumer does not allow writing into any stream. */

@@ -60,7 +60,7 @@ export function nextOffloadId(
 }
 
 /** What `max_bytes` reserves of a server's storage. */
-export function reservedBytesOf(config: StreamConfig): bigint {
+export function reservedBytesOf(config: Pick<StreamConfig, 'max_bytes' | 'metadata'>): bigint {
   const { max_bytes } = config;
   return wantsOffload(config) && max_bytes > localBytesOf(config)
     ? BigInt(localBytesOf(config))

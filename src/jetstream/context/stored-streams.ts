@@ -1,7 +1,7 @@
 /** The folders of all streams of a store, without opening any. */
 import type { Disk } from '../../platform/disk.ts';
-import { foldersIn as allFoldersIn } from '../../platform/files/read-if-there.ts';
-import { storeNames, streamFolders } from '../../store/format/meta-files.ts';
+import { foldersIn as allFoldersIn, namesIn } from '../../platform/files/read-if-there.ts';
+import { streamFolders } from '../../store/format/meta-files.ts';
 
 export interface StoredStream {
   readonly account: string;
@@ -11,14 +11,10 @@ export interface StoredStream {
 }
 
 /** Rejects with the error of the disk. */
-export async function storedStreams(
-  disk: Disk,
-  storeDir: string,
-  folders = streamFolders,
-): Promise<StoredStream[]> {
+export async function storedStreams(disk: Disk, storeDir: string): Promise<StoredStream[]> {
   const found: StoredStream[] = [];
   for (const account of await foldersIn(disk, storeDir)) {
-    for (const folder of folders) {
+    for (const folder of streamFolders) {
       const streams = `${storeDir}/${account}/${folder}`;
       for (const stream of await foldersIn(disk, streams))
         found.push({ account, stream, path: `${streams}/${stream}` });
@@ -27,13 +23,24 @@ export async function storedStreams(
   return found;
 }
 
-/** Rejects if the store has a stream that a cluster could not serve. */
-export async function refuseOffloadedInCluster(disk: Disk, storeDir: string): Promise<void> {
-  const [found] = await storedStreams(disk, storeDir, [storeNames.offloaded]);
-  if (found === undefined) return;
-  throw new Error(
-    `the stream '${found.account} > ${found.stream}' is offloaded, which a cluster does not support: run the server alone, and turn offloading off for that stream first`,
-  );
+/** Where a stream lies, relative to the store directory. Undefined: there is none. Rejects with the error of the disk. */
+export async function findStreamPath(
+  disk: Disk,
+  storeDir: string,
+  { account, stream }: Omit<StoredStream, 'path'>,
+): Promise<string | undefined> {
+  // If there are two, the offloaded one is served.
+  for (const folder of [...streamFolders].reverse()) {
+    const path = `${account}/${folder}/${stream}`;
+    if ((await disk.stat(`${storeDir}/${path}`)) !== undefined) return path;
+  }
+  return undefined;
+}
+
+/** What the folders of an account's streams contain. `directory` is that of the account. */
+export async function streamNamesOf(disk: Disk, directory: string): Promise<string[]> {
+  const names = streamFolders.map((folder) => namesIn(disk, `${directory}/${folder}`));
+  return (await Promise.all(names)).flat();
 }
 
 /** A leading dot is kept for what is neither an account nor a stream. */

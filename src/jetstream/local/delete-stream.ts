@@ -4,15 +4,16 @@ import { errorText } from '../../base/error-text.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { reopenStream } from './recover-account.ts';
 import type { Stream } from './stream.ts';
-import { givingUpObjects } from './stream-life.ts';
 
 /**
  * Removes the stream, its consumers and its files, durably. When the disk does not let them go the stream is there again, as after
- * a restart, and this rejects.
+ * a restart, and this rejects. `hasMoved`: the stream goes on elsewhere, and needs its objects in the bucket.
  */
-export function deleteStream(stream: Stream): Promise<void> {
-  return stream.account.cleanups.withNote(stream, undefined, () =>
-    givingUpObjects(stream, () => removeStream(stream)),
+export function deleteStream(stream: Stream, hasMoved = false): Promise<void> {
+  const { account, offload } = stream;
+  const remove = (): Promise<void> => removeStream(stream);
+  return account.cleanups.withNote(stream, undefined, () =>
+    offload === undefined || hasMoved ? remove() : offload.givingUp(remove),
   );
 }
 

@@ -59,7 +59,7 @@ export class JetStream implements JetStreamContext {
   readonly turns = new StreamTurns();
   /** Set before streams are recovered. */
   cluster: ClusterHooks | undefined;
-  /** The same, on a single server with an `offload` block. */
+  /** The same, on a server with an `offload` block. */
   offload: OffloadService | undefined;
   readonly folders: StreamFolders;
   readonly deletionMarks: DeletionMarks;

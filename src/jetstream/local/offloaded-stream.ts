@@ -2,27 +2,35 @@
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { goJson } from '../../base/go-json.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
+import type { DeletionMarks } from '../../store/deletion-marks.ts';
 import type { OffloadParts } from '../../store/file/assemble-store.ts';
 import { noOffloadBlock } from '../../store/file/whole-reads.ts';
 import type { OffloadOwner } from '../../store/offload/offload-context.ts';
 import type { OffloadService } from '../../store/offload/offload-service.ts';
 import type { BucketStatus, StreamOffload } from '../../store/offload/stream-offload.ts';
-import { localBytesOf, wantsOffload } from '../config/offload-keys.ts';
+import { withOffloadId } from '../config/asset-metadata.ts';
+import { localBytesOf, offloadIdOf, wantsOffload } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { JetStreamContext } from '../context/jetstream-context.ts';
+import { ownerFile } from '../context/owner-file.ts';
+import type { StreamMembership } from '../stream/stream-context.ts';
 
 interface StreamView {
-  readonly account: { readonly name: string };
+  readonly account: { readonly name: string; storeParts(stream: string): { directory: string } };
   readonly label: string;
   readonly config: StreamConfig;
   readonly createdNs: bigint;
   readonly closed: boolean;
   readonly hasLostMessages: boolean;
+  readonly leads: boolean;
+  readonly replica: Pick<StreamMembership, 'lag' | 'differs' | 'passBarrier'> | undefined;
   countUsage(): void;
+  insistOn<T>(work: () => Promise<T>): Promise<T>;
 }
 
 interface ServerView extends Pick<JetStreamContext, 'host' | 'isClustered' | 'warnOfLimits'> {
   readonly offload: OffloadService | undefined;
+  readonly deletionMarks: DeletionMarks;
   readonly usedStore: number;
   readonly maxStore: number;
   findsMoreCapacity(): boolean;
@@ -41,10 +49,23 @@ export function offloadRefusal(
   account: string,
 ): string | undefined {
   const { offload } = host.options.jetstream;
-  if (isClustered) return 'only a single server can offload streams, and this one is in a cluster';
-  if (offload === undefined) return noOffloadBlock;
+  if (offload === undefined)
+    return isClustered ? `the server ${host.serverName} has no offload block` : noOffloadBlock;
   if (offload.accounts?.includes(account) !== false) return undefined;
   return `the account ${account} is not in "accounts" of the server's offload block`;
+}
+
+/**
+ * The configuration that a stream takes in place of `wanted`. Without its id it could not read its stubs, so it keeps the id until its
+ * messages are back. A request to drop the id earlier is refused, but an old nats-server that leads the meta group checks nothing, and
+ * the files of a replica may be older than its assignment.
+ */
+export function keepingOffloadId(
+  { offload }: { readonly offload: OffloadedStream | undefined },
+  wanted: StreamConfig,
+): StreamConfig {
+  const isKept = offload !== undefined && offload.id !== offloadIdOf(wanted) && offload.needsId;
+  return isKept ? withOffloadId(wanted, offload.id) : wanted;
 }
 
 export class OffloadedStream implements OffloadOwner {
@@ -53,6 +74,8 @@ export class OffloadedStream implements OffloadOwner {
   private readonly server: ServerView;
   private readonly local: OffloadParts['local'];
   private readonly running: StreamOffload | undefined;
+  /** A single server runs it, and its cluster may still need the objects. */
+  private isDetached = false;
 
   constructor(stream: StreamView, id: string, store: OffloadParts, server: ServerView) {
     this.id = id;
@@ -60,6 +83,16 @@ export class OffloadedStream implements OffloadOwner {
     this.server = server;
     this.local = store.local;
     this.running = server.offload?.attach(store, this);
+  }
+
+  /** Call it when a start has found the stream on disk. Rejects with the error of the disk. */
+  async onFound(): Promise<void> {
+    const { server, stream } = this;
+    const { directory } = stream.account.storeParts(stream.config.name);
+    // Its deletion has failed, or its files were put back.
+    await server.deletionMarks.remove(this.id);
+    if (server.isClustered) return;
+    this.isDetached = (await ownerFile.read(server.host.disk, directory)).owner === 'detached';
   }
 
   /** It is also called after each change of the configuration. */
@@ -77,8 +110,27 @@ export class OffloadedStream implements OffloadOwner {
     this.running?.wake();
   }
 
-  async stop(): Promise<void> {
-    await this.running?.stop();
+  /** `isForGood`: this server gives up the stream, or its offloading. */
+  async stop(isForGood: boolean): Promise<void> {
+    await (isForGood ? this.running?.leave() : this.running?.stop());
+  }
+
+  /** Runs a change after which the stream does not need its objects, and has them deleted later. */
+  givingUp(change: () => Promise<void>): Promise<void> {
+    const { id, stream, server } = this;
+    if (this.isDetached) return change();
+    const mark = { id, account: stream.account.name, stream: stream.config.name };
+    return server.deletionMarks.around(mark, change, (write) => stream.insistOn(write));
+  }
+
+  /** Makes `needsId` exact. */
+  findStubs(): Promise<void> {
+    return this.stream.insistOn(() => this.local.classify());
+  }
+
+  /** It has stubs, or may be making some. */
+  get needsId(): boolean {
+    return wantsOffload(this.stream.config) || this.local.mayHaveStubs;
   }
 
   private get refusal(): string | undefined {
@@ -110,6 +162,8 @@ export class OffloadedStream implements OffloadOwner {
 
   whyNotWhole(): string | undefined {
     const { isWhole, offloadedBytes } = this.local;
+    if (wantsOffload(this.stream.config)) return 'it is still being offloaded';
+    if (this.role === 'behind') return 'the replica is catching up';
     if (isWhole) return undefined;
     return offloadedBytes > 0
       ? `${friendlyBytes(offloadedBytes)} of messages are still only in the bucket`
@@ -127,8 +181,22 @@ export class OffloadedStream implements OffloadOwner {
     return localBytesOf(this.stream.config);
   }
 
-  get isDamaged(): boolean {
-    return this.stream.hasLostMessages;
+  get role(): OffloadOwner['role'] {
+    const { replica, leads } = this.stream;
+    if (replica !== undefined && (replica.lag > 0 || replica.differs)) return 'behind';
+    return leads ? 'leader' : 'follower';
+  }
+
+  get keepsAllObjects(): boolean {
+    return this.stream.hasLostMessages || this.isDetached;
+  }
+
+  confirmLeader(): Promise<boolean> {
+    const { replica } = this.stream;
+    const leads = this.role === 'leader';
+    return new Promise((resolve) =>
+      leads && replica ? replica.passBarrier(resolve) : resolve(leads),
+    );
   }
 
   describe(): Buffer {

@@ -15,7 +15,6 @@ import { supportsRequiredLevel } from '../config/asset-metadata.ts';
 import { checkStreamKeys } from '../config/check-feature-keys.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
-import { offloadIdOf } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { JsAccount } from './js-account.ts';
 import { recoverConsumers } from './recover-consumers.ts';
@@ -58,7 +57,7 @@ async function openStreams(account: JsAccount): Promise<void> {
   const found = await turns.run(account, () => folders.find(parts, account.directory));
   if (found.length === 0) return;
   host.logger.debug(`Recovering JetStream state for account ${goQuote(account.name)}`);
-  const definitions = found.sort(byName).map((one) => readDefinition(one, !js.isClustered));
+  const definitions = found.sort(byName).map(readDefinition);
   account.reservations.set(
     'found',
     definitions.flatMap(({ config }) => config ?? []),
@@ -96,8 +95,7 @@ async function recoverStream(
     const beganMs = clock.monotonicMs();
     stream = await openStream(account, admitted, createdNs);
     warnOfKeys(stream);
-    // Its deletion has failed, or its files were put back.
-    if (stream.offload !== undefined) await account.js.deletionMarks.remove(stream.offload.id);
+    await stream.offload?.onFound();
     await recoverConsumers(stream);
     const { msgs } = stream.store.state();
     const took = formatDuration(BigInt(Math.round((clock.monotonicMs() - beganMs) * 1e6)));
@@ -175,13 +173,10 @@ interface Definition {
   readonly error: string | undefined;
 }
 
-function readDefinition(
-  { name, definition, error: failure }: FoundStore,
-  mayOffload: boolean,
-): Definition {
+function readDefinition({ name, definition, error: failure }: FoundStore): Definition {
   try {
     if (definition === undefined) throw new Error(failure);
-    const { config, createdNs } = decodeDefinition(definition, mayOffload);
+    const { config, createdNs } = decodeDefinition(definition);
     if (config.name !== name)
       throw new Error('the stored stream configuration has a different name');
     return { name, config, createdNs, error: undefined };
@@ -191,16 +186,10 @@ function readDefinition(
 }
 
 /** Throws with what is not understood. */
-function decodeDefinition(
-  json: Buffer,
-  mayOffload: boolean,
-): { config: StreamConfig; createdNs: bigint } {
+function decodeDefinition(json: Buffer): { config: StreamConfig; createdNs: bigint } {
   const value = decodeStrictly(json, definitionShape);
   const config = streamConfigOf(value);
-  if (
-    !supportsRequiredLevel(config.metadata) &&
-    !(mayOffload && offloadIdOf(config) !== undefined)
-  ) {
+  if (!supportsRequiredLevel(config)) {
     const level = config.metadata?.get('_nats.req.level');
     throw new Error(`unsupported - required API level: ${level}, current API level: 5`);
   }

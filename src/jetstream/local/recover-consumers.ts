@@ -105,7 +105,7 @@ function readDefinition({ name, definition, error }: FoundStore): Definition {
   if (Object.keys(value).length === 0) throw new Error('meta.inf is empty');
   const { Created: created } = value as { Created?: string };
   const config = consumerConfigOf(value);
-  if (!supportsRequiredLevel(config.metadata)) {
+  if (!supportsRequiredLevel(config)) {
     if (unknown !== undefined) {
       throw new Unsupported(`unsupported - config error: ${unknown.replace(/^json: /, '')}`);
     }

@@ -52,7 +52,8 @@ export function checkStreamCreate(
   return config;
 }
 
-function checkWithId(
+/** Validates a configuration, and gives it the offload id of `old` or a new one if it needs any. Throws ApiError. */
+export function checkWithId(
   account: JsAccount,
   given: StreamConfig,
   old: StreamConfig | undefined,
@@ -119,7 +120,7 @@ interface KnownStream {
   readonly account: JsAccount;
   readonly config: StreamConfig;
   readonly consumers: Iterable<Neighbour>;
-  readonly offload?: Stream['offload'];
+  readonly offload?: { whyNotWhole(): string | undefined } | undefined;
 }
 
 /** The configuration that the stream is to have. Throws ApiError. */

@@ -28,6 +28,7 @@ import { certainTime, extendsMaxAge } from '../stream/expiry-time.ts';
 import { StreamIngest } from '../stream/ingest.ts';
 import { IngestRules } from '../stream/ingest-rules.ts';
 import type { JsAccount } from './js-account.ts';
+import { keepingOffloadId } from './offloaded-stream.ts';
 import { Stream, storeConfigOf } from './stream.ts';
 
 /** Of a stream that a cluster has assigned. */
@@ -123,7 +124,7 @@ export async function openStream(
   stream.hasLostMessages = clear === undefined && (await isMarkedLost(stream));
   stream.store = await openStore(stream, clear);
   try {
-    stream.followOffload();
+    stream.onStoreOpened(stream.store);
     stream.countUsage();
     stream.ingest = stream.add(new StreamIngest(stream));
     stream.consumers = stream.add(new StreamConsumers(stream, account.js.cluster));
@@ -205,22 +206,8 @@ export async function updateStream(stream: Stream, config: StreamConfig): Promis
   };
   const { retention, size } = stream.consumers;
   const mayEmpty = size === 0 && config.retention !== stream.config.retention;
-  const noted = (): Promise<void> =>
-    stream.account.cleanups.withNote(stream, config, () =>
-      mayEmpty ? retention.endInterest(update, config.retention) : update(),
-    );
-  await (offloadIdOf(config) === undefined ? givingUpObjects(stream, noted) : noted());
-}
-
-/** Runs a change after which the stream does not need its objects in the bucket, if it has any. */
-export function givingUpObjects(
-  { account, name, offload }: Stream,
-  change: () => Promise<void>,
-): Promise<void> {
-  if (offload === undefined) return change();
-  return account.js.deletionMarks.around(
-    { id: offload.id, account: account.name, stream: name },
-    change,
+  await stream.account.cleanups.withNote(stream, config, () =>
+    mayEmpty ? retention.endInterest(update, config.retention) : update(),
   );
 }
 
@@ -230,10 +217,12 @@ export function givingUpObjects(
  */
 export async function changeConfig(
   stream: Stream,
-  config: StreamConfig,
+  wanted: StreamConfig,
   alongside?: WriteMeta,
 ): Promise<() => Promise<void>> {
-  const { account, consumers } = stream;
+  const { account, consumers, offload } = stream;
+  if (offload !== undefined && offload.id !== offloadIdOf(wanted)) await offload.findStubs();
+  const config = keepingOffloadId(stream, wanted);
   const { retention } = stream.config;
   checkParts(stream, config);
   let collect: WriteMeta = () => {};
@@ -243,16 +232,18 @@ export async function changeConfig(
   }
   // A follower may be passing through configurations of the past.
   const cleanUp = stream.replica?.group.leads === false ? undefined : prepareCleanup(stream);
-  await stream.store.updateConfig(storeConfigOf(config), {
-    collect(batch) {
-      collect(batch);
-      alongside?.(batch);
-    },
-    apply() {
-      stream.applyConfig(config);
-      followMirror(stream);
-    },
-  });
+  const update = (): Promise<void> =>
+    stream.store.updateConfig(storeConfigOf(config), {
+      collect(batch) {
+        collect(batch);
+        alongside?.(batch);
+      },
+      apply() {
+        stream.applyConfig(config);
+        followMirror(stream);
+      },
+    });
+  await (offload && offload.id !== offloadIdOf(config) ? offload.givingUp(update) : update());
   return async () => {
     // Sources that are new are followed once it is known where they were left: the answer tells of them.
     await stream.sources.recover();

@@ -14,6 +14,7 @@
 import { errorText } from '../../base/error-text.ts';
 import { runAll } from '../../base/run-all.ts';
 import type { Committer } from '../../store/committer.ts';
+import type { OffloadParts } from '../../store/file/assemble-store.ts';
 import { FileStreamStore } from '../../store/file/file-store.ts';
 import { DeferredCommitter } from '../../store/raft/deferred-committer.ts';
 import type {
@@ -54,6 +55,7 @@ export class Stream implements StreamContext, StoreListener {
   sources!: Sources;
   /** While it may have stubs or objects in a bucket. */
   offload: OffloadedStream | undefined;
+  private offloadParts: OffloadParts | undefined;
   /** The committer through which its store writes. */
   readonly committer: Committer;
   /** While it is a member of a Raft group. */
@@ -140,18 +142,23 @@ export class Stream implements StreamContext, StoreListener {
     this.followOffload();
   }
 
+  /** Call it when the store was opened, or replaced by a repair. */
+  onStoreOpened(store: StreamStore): void {
+    this.offloadParts = store instanceof FileStreamStore ? store.offloadParts : undefined;
+    this.offload = undefined;
+    this.followOffload();
+  }
+
   /** Begins or ends offloading, as the configuration says. */
-  followOffload(): void {
+  private followOffload(): void {
     const id = offloadIdOf(this.config);
-    const { store, account } = this;
-    if (id !== this.offload?.id && store instanceof FileStreamStore) {
-      void this.offload?.stop();
+    const { offloadParts: parts, account } = this;
+    if (id !== this.offload?.id && parts !== undefined) {
+      void this.offload?.stop(true);
       this.offload =
-        id === undefined
-          ? undefined
-          : new OffloadedStream(this, id, store.offloadParts, account.js);
+        id === undefined ? undefined : new OffloadedStream(this, id, parts, account.js);
     }
-    if (this.leads) this.offload?.start();
+    if (this.leads || this.replica !== undefined) this.offload?.start();
   }
 
   publishInternal(msg: InternalMsg): void {
@@ -183,7 +190,7 @@ export class Stream implements StreamContext, StoreListener {
     if (this.closed) return;
     this.closed = true;
     await runAll([
-      ...(this.offload === undefined ? [] : [() => this.offload?.stop()]),
+      ...(this.offload === undefined ? [] : [() => this.offload?.stop(deleted)]),
       ...[...this.parts].reverse().map((part) => () => part.stop?.(deleted)),
       () => this.countUsage(0),
       () => (deleted ? this.store.destroy() : this.store.close()),
@@ -313,5 +320,6 @@ export function storeConfigOf(config: StreamConfig): StoreConfig {
     allowMsgTtl: config.allow_msg_ttl,
     allowMsgSchedules: config.allow_msg_schedules === true,
     subjectDeleteMarkerTtlNs: config.subject_delete_marker_ttl ?? 0n,
+    mayHaveStubs: offloadIdOf(config) !== undefined,
   };
 }

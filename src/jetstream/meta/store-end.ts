@@ -4,8 +4,19 @@ import type { PeerId } from '../../raft/words.ts';
 
 export const storeEndQuestion = Buffer.from('{"state":true}');
 
-/** The peer is empty in what cannot be read. */
-export function decodeStoreEnd(response: Buffer): { peer: PeerId; lastSequence: number } {
-  const { peer, state } = parseObject(response.toString('utf8')) ?? {};
-  return { peer: textOf(peer), lastSequence: countOf(objectOf(state).last_seq) };
+export interface StoreEnd {
+  /** It is empty if the response cannot be read. */
+  readonly peer: PeerId;
+  readonly lastSequence: number;
+  /** Why the store has stubs or may get some. It is empty otherwise. */
+  readonly whyNotWhole: string;
+}
+
+export function decodeStoreEnd(response: Buffer): StoreEnd {
+  const { peer, state, tnatsd_not_whole } = parseObject(response.toString('utf8')) ?? {};
+  return {
+    peer: textOf(peer),
+    lastSequence: countOf(objectOf(state).last_seq),
+    whyNotWhole: textOf(tnatsd_not_whole).slice(0, 200),
+  };
 }

@@ -35,6 +35,7 @@ export class StagedMsg implements NewMsg {
   scheduleLo = 0;
   sequence = 0;
   apart = false;
+  isStub = false;
   sentAs = '';
   sourced = false;
   expectsMsgId = false;
@@ -50,6 +51,7 @@ export class StagedMsg implements NewMsg {
     this.scheduleLo = 0;
     this.sequence = 0;
     this.apart = true;
+    this.isStub = false;
     this.sentAs = '';
     this.sourced = false;
     this.expectsMsgId = false;

@@ -79,6 +79,7 @@ export async function examine(
   );
   keep(ofDiffering(survey));
   keep(ofDamaged(survey));
+  for (const { server, facts } of survey.notOffloading) keep(offloadFindings(server, facts));
   return [...byKind.values()].flat();
 }
 
@@ -124,7 +125,6 @@ function* ofStream(from: Examined, row: StreamRow): Generator<Finding> {
   const down = outage(row, place, lasting);
   if (down !== undefined) yield down;
   else if (row.leads) {
-    yield* offloadFindings(row);
     yield* streamLosses(row, lasting, from.stalledAfterMs);
     yield* streamDiscards(row, from.stalledAfterMs);
     yield* copierLosses(row, from.stalledAfterMs);

@@ -1,14 +1,19 @@
-import type { StreamRow } from '../survey/rows.ts';
+import type { StreamFacts } from '../survey/facts.ts';
 import { type Finding, finding } from './finding.ts';
 import { assetText } from './wording.ts';
 
-export function* offloadFindings({ account, name, offload }: StreamRow): Generator<Finding> {
-  const place = { account, stream: name };
+/** Each replica offloads by itself, so each has its own findings. */
+export function* offloadFindings(
+  server: string,
+  { account, name, offload, group }: StreamFacts,
+): Generator<Finding> {
+  const place = { server, account, stream: name };
+  const stream = group === undefined ? assetText(place) : `${assetText(place)} on ${server}`;
   if (offload?.missing) {
     yield finding(
       'offload_missing',
       place,
-      `In the ${assetText(place)}, ${offload.missing}.`,
+      `In the ${stream}, ${offload.missing}.`,
       'Check bucket, prefix and keys in the offload block, or restore an earlier version of the object. Consumers wait at that message. To accept the loss, purge the stream up to the end of the object.',
     );
   }
@@ -16,7 +21,7 @@ export function* offloadFindings({ account, name, offload }: StreamRow): Generat
     yield finding(
       'offload_failing',
       place,
-      `The offloading of the ${assetText(place)} has a problem: ${offload.error}.`,
+      `The offloading of the ${stream} has a problem: ${offload.error}.`,
       'Read the log of the server, and run tnatsd offload check with its configuration file. Messages that cannot be uploaded stay on disk, so watch the free space.',
     );
   }

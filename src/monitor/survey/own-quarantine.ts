@@ -1,11 +1,11 @@
 /** The streams in the quarantine of this server that wait for a decision. Deleted ones leave it by themselves. */
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
 import { orphansFolder } from '../../jetstream/replication/quarantine.ts';
-import { storeNames } from '../../store/format/meta-files.ts';
+import { storeNames, streamFolders } from '../../store/format/meta-files.ts';
 import { listedMax, type ServerFacts } from './facts.ts';
 
 /** Folders that are listed for one report. */
-const listingsMax = 256;
+const listingsMax = 384;
 
 export async function quarantinedStreams(
   js: JetStream | undefined,
@@ -19,15 +19,24 @@ export async function quarantinedStreams(
   const times = (await list(strays)).filter((name) => !name.startsWith('deleted-'));
   for (const time of times.sort().reverse()) {
     for (const account of await list(`${strays}/${time}`)) {
-      const folder = `${strays}/${time}/${account}/${storeNames.streams}`;
-      for (const stream of await list(folder)) {
-        // The folder of a consumer lies in one that has the name of its stream, and nothing else.
-        const isWhole = (await list(`${folder}/${stream}`)).some(
-          (one) => one !== storeNames.consumers,
-        );
-        if (isWhole) found.set(`${stream} ${account}`, { account, stream });
-      }
+      for (const stream of await streamsIn(`${strays}/${time}/${account}`, list))
+        found.set(`${stream} ${account}`, { account, stream });
     }
   }
   return [...found.values()].slice(0, listedMax);
+}
+
+async function streamsIn(
+  account: string,
+  list: (path: string) => Promise<string[]>,
+): Promise<string[]> {
+  const streams: string[] = [];
+  for (const folder of streamFolders) {
+    for (const stream of await list(`${account}/${folder}`)) {
+      // The folder of a consumer lies in one that has the name of its stream, and nothing else.
+      const names = await list(`${account}/${folder}/${stream}`);
+      if (names.some((one) => one !== storeNames.consumers)) streams.push(stream);
+    }
+  }
+  return streams;
 }

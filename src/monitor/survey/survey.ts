@@ -41,6 +41,8 @@ export class Survey {
   readonly differing: { server: string; facts: StreamFacts | ConsumerFacts }[] = [];
   /** The same for replicas that are damaged. */
   readonly damaged: { server: string; facts: StreamFacts }[] = [];
+  /** The same for replicas whose offloading has a problem. */
+  readonly notOffloading: { server: string; facts: StreamFacts }[] = [];
   /** Servers that were removed from the cluster, and still have the only copies of something. */
   private readonly removed = new Set<string>();
   private readonly context: MonitorContext;
@@ -121,6 +123,8 @@ export class Survey {
 
   private addStream(facts: StreamFacts, source: Source): StreamRow {
     const row = Object.assign(rowOf(facts, source), { consumers: 0, lag: 0 });
+    if (row.offload?.error || row.offload?.missing)
+      this.notOffloading.push({ server: row.server, facts: row });
     if (row.isDamaged) this.damaged.push({ server: row.server, facts: row });
     return this.keepBetter(this.streams, streamKey(facts.account, facts.name), row);
   }

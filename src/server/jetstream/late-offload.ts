@@ -15,8 +15,6 @@ export async function openOffload(
   const { options, logger } = js.host;
   const settings = options.jetstream.offload;
   if (settings === undefined || options.onlyFolds === true) return;
-  if (js.isClustered)
-    return logger.warn('Option "offload" has no effect: only a single server can offload streams');
   if (network.openHttp === undefined) throw new Error('this network has no HTTP');
   const { OffloadService } = await import('../../store/offload/offload-service.ts');
   const { caFile, bucket, endpoint } = settings;
@@ -26,6 +24,7 @@ export async function openOffload(
     settings,
     http,
     logger,
+    place: `${platform.machine.hostName()}:${js.storeDir}`,
     marks: js.deletionMarks,
     isGone: (mark) => isGone(js, mark),
   });

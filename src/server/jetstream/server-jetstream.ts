@@ -18,7 +18,6 @@ import { ApiDispatch } from '../../jetstream/api/dispatch.ts';
 import { SystemApi } from '../../jetstream/api/system-api.ts';
 import { ClusterClock } from '../../jetstream/context/cluster-clock.ts';
 import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
-import { refuseOffloadedInCluster } from '../../jetstream/context/stored-streams.ts';
 import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
@@ -149,7 +148,6 @@ export class ServerJetStream {
     const diskWatch = new DiskWatch(lock.disk, clock);
     const { disk } = diskWatch;
     const isClustered = await this.isClustered(disk, storeDir);
-    if (isClustered) await refuseOffloadedInCluster(disk, storeDir);
     const committer = await openCommitter({
       disk,
       clock,

@@ -4,7 +4,7 @@
  */
 import { reasonOf, removalFlags, type StagedQueue } from '../changes/staged-queue.ts';
 import type { Block } from './block.ts';
-import { emptyRecordBytes, headerOf, subjectOffset } from './record.ts';
+import { emptyRecordBytes, headerOf, sizeAt, subjectOffset } from './record.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 
@@ -40,7 +40,7 @@ export class Applier {
     const hi = queue.his[at]!;
     const lo = queue.los[at]!;
     block.addMessage(sequence, size, hi, lo);
-    block.appliedSize += size;
+    block.appliedSize += sizeAt(segment.view, queue.ats[at]!);
     core.msgs++;
     core.bytes += size;
     core.lastSequence = sequence;

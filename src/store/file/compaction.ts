@@ -115,6 +115,7 @@ export class Compaction {
       if (this.remover.pendingThrough > 0) return false;
       return !this.isCompact(block) || buries.some((older) => this.isBare(older));
     }
+    if (block.isOffloaded === true && block.fileSize < 0) return true;
     if (this.core.config.compression === 's2' && block.fileSize < 0 && isCompressionTried !== true)
       return true;
     if (block.size < storeSizes.compactBytesMin) return false;
@@ -378,6 +379,8 @@ export class Compaction {
     block.fileSize = compressed ? file.length : -1;
     block.pieces = pieces;
     block.isOffloaded = made.isOffloaded;
+    if (!made.isOffloaded)
+      this.core.offloadedBelow = Math.min(this.core.offloadedBelow, block.number);
     this.core.rewrites++;
     block.tombstones = made.tombstones;
     this.core.changes++;

@@ -30,6 +30,7 @@ import {
   openCompanion,
 } from './index-companion.ts';
 import type { Loader } from './loader.ts';
+import { hasStubs } from './local-blocks.ts';
 import { kindAt, recordKinds, sequenceAt } from './record.ts';
 import { gainsFromSavedState, SavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
@@ -139,7 +140,9 @@ class IndexReader {
   private async hasShortBlock(): Promise<boolean> {
     for (const block of this.core.blocks) {
       const isShort = block.msgs > 0 && block.fileSize < 0 && block.size < block.bytes;
-      if (isShort && !(await this.loader.looksCompressed(block))) return true;
+      if (!isShort || (await this.loader.looksCompressed(block))) continue;
+      if (this.core.config.mayHaveStubs !== true || !(await hasStubs(block, this.loader)))
+        return true;
     }
     return false;
   }

@@ -1,9 +1,17 @@
 /** Which blocks of a stream are offloaded, and how much of the stream is on disk. This needs no bucket. */
-import { isOffloadedBlock, magicBytes } from '../format/block-compression.ts';
+import { isCompressedBlock, isOffloadedBlock } from '../format/block-compression.ts';
 import type { Block } from './block.ts';
 import type { Loader } from './loader.ts';
+import { emptyRecordBytes, isStubAt, viewOf } from './record.ts';
 import type { Remover } from './remover.ts';
 import type { StoreCore } from './store-core.ts';
+
+/** Reads the first bytes of the block (stub.ts). Rejects with the error of the disk. */
+export async function hasStubs(block: Block, loader: Loader): Promise<boolean> {
+  const head = await loader.read(block, 0, Math.min(emptyRecordBytes, block.fileBytes));
+  if (isCompressedBlock(head)) return isOffloadedBlock(head);
+  return head.length === emptyRecordBytes && isStubAt(viewOf(head), 0);
+}
 
 export class LocalBlocks {
   private readonly core: StoreCore;
@@ -11,6 +19,7 @@ export class LocalBlocks {
   private readonly remover: Pick<Remover, 'isDrained'>;
   /** The size of all files but the last, and the state of the blocks for which it was added up. */
   private known = { bytes: 0, count: 0, highest: 0, rewrites: 0 };
+  private isClassified = false;
 
   constructor(core: StoreCore, loader: Loader, remover: Pick<Remover, 'isDrained'>) {
     this.core = core;
@@ -34,6 +43,26 @@ export class LocalBlocks {
     return this.core.blocks.reduce((sum, block) => sum + (block.isOffloaded ? block.bytes : 0), 0);
   }
 
+  /**
+   * The blocks from the first one that is not offloaded. The search goes on where the last one ended, so it does not take longer as the
+   * stream grows.
+   */
+  wholeBlocks(): Block[] {
+    const { core } = this;
+    const { blocks } = core;
+    let at = core.blockNumbered(core.offloadedBelow);
+    for (let block = blocks[at]; block?.isAtRest; block = blocks[++at]) {
+      if (block.isOffloaded !== true && block.msgs > 0) break;
+      core.offloadedBelow = block.number + 1;
+    }
+    return blocks.slice(at);
+  }
+
+  /** It is exact after `classify`. */
+  get mayHaveStubs(): boolean {
+    return this.core.blocks.some((block) => block.isOffloaded !== false);
+  }
+
   /** No file has a stub, not even of a removed message, and a crash cannot bring such a file back. */
   get isWhole(): boolean {
     const isWhole = (block: Block): boolean =>
@@ -43,13 +72,14 @@ export class LocalBlocks {
 
   /** Sets `isOffloaded` of the blocks of an earlier run. Rejects with the error of the disk. */
   async classify(): Promise<void> {
+    if (this.isClassified) return;
     for (const block of this.core.blocks.filter((one) => one.isOffloaded === undefined)) {
       if (block.removed || this.core.isClosing) continue;
       const hasShortRecords = block.fileSize >= 0 && block.size < block.bytes;
       const isOffloaded =
-        hasShortRecords ||
-        isOffloadedBlock(await this.loader.read(block, 0, Math.min(magicBytes, block.appliedSize)));
+        hasShortRecords || (block.appliedSize !== 0 && (await hasStubs(block, this.loader)));
       block.isOffloaded ??= isOffloaded;
     }
+    this.isClassified = true;
   }
 }

@@ -317,7 +317,7 @@ export class Rebuild {
     const { view } = segment;
     segment.eachRecord((at) => {
       if (kindAt(view, at) !== recordKinds.tombstone) return;
-      const sequence = servedSequence(block, view, at);
+      const sequence = servedSequence(this.core, block, view, at);
       this.tombstones.add(sequence);
       block.tombstones++;
       const hi = timeHiAt(view, at);
@@ -361,7 +361,7 @@ export class Rebuild {
     segment.eachRecord((at) => {
       const kind = kindAt(view, at);
       if (kind === recordKinds.tombstone) return;
-      const sequence = servedSequence(block, view, at);
+      const sequence = servedSequence(this.core, block, view, at);
       // Sequences only grow. A record that breaks the order is an old erased one, or invalid.
       if (sequence <= block.lastSequence || sequence >= this.ceiling) return;
       const size = sizeAt(view, at);
@@ -510,8 +510,9 @@ export class Rebuild {
 }
 
 /** Throws for a sequence that is not a safe integer, so that such a stream is refused rather than corrupted. */
-function servedSequence(block: Block, view: DataView, at: number): number {
+function servedSequence({ config }: StoreCore, block: Block, view: DataView, at: number): number {
   const sequence = sequenceAt(view, at);
+  if (config.mayHaveStubs === true && isStubAt(view, at)) block.isOffloaded = true;
   if (sequence > Number.MAX_SAFE_INTEGER || (isStubAt(view, at) && block.isOffloaded !== true))
     throw new Error('sequences above 2^53 are not supported');
   return sequence;

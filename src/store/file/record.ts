@@ -46,6 +46,7 @@ export interface RecordParts {
   readonly payload: Buffer;
   readonly timeHi: number;
   readonly timeLo: number;
+  readonly isStub?: boolean;
 }
 
 /** Writes a message and its checksum; `size` is its `recordSize`. */
@@ -62,7 +63,7 @@ export function encodeRecord(
   const headerSize = header === undefined ? 0 : header.length;
   view.setUint32(at, headerSize > 0 ? (size | headerBit) >>> 0 : size, true);
   view.setUint32(at + 4, sequence >>> 0, true);
-  view.setUint32(at + 8, Math.floor(sequence / two32), true);
+  view.setUint32(at + 8, Math.floor(sequence / two32) | (parts.isStub ? stubBit : 0), true);
   view.setUint32(at + 12, parts.timeLo, true);
   view.setUint32(at + 16, parts.timeHi, true);
   view.setUint16(at + 20, subject.length, true);

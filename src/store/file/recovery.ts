@@ -13,6 +13,7 @@ import { companionName } from './index-companion.ts';
 import { pathBesideBlocks, readIndex, readSideFiles } from './index-file.ts';
 import { finishPurge } from './interrupted-purge.ts';
 import { Loader } from './loader.ts';
+import { hasStubs } from './local-blocks.ts';
 import { Rebuild } from './rebuild.ts';
 import { headerOf, sequenceAt, subjectOf, timeHiAt, timeLoAt } from './record.ts';
 import type { RemovalRetry } from './removal-retry.ts';
@@ -24,7 +25,9 @@ import type { StoreKeys } from './store-keys.ts';
 export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<GoneMessages> {
   await finishPurge(core.parts.disk, core.parts.directory);
   const gone = await GoneMessages.read(core.parts);
-  await findState(core, keys, gone);
+  const loader = new Loader(core, { onDamaged: (block) => void core.suspects.add(block) });
+  await findState(core, keys, gone, loader);
+  await closeBlockOfStubs(core, loader);
   if (core.rebuilt && !core.openNote.wasLeft) await forgetSavedState(core);
   core.keptIndexes = core.openNote.wasLeft || (core.hasMarkedIndex && !core.rebuilt);
   core.highestAtStart = core.highestBlock;
@@ -40,8 +43,19 @@ async function forgetSavedState(core: StoreCore): Promise<void> {
   await disk.syncDirectory(`${directory}/${storeNames.messages}`);
 }
 
-async function findState(core: StoreCore, keys: StoreKeys, gone: GoneMessages): Promise<void> {
-  const loader = new Loader(core, { onDamaged: (block) => void core.suspects.add(block) });
+/** New messages must not join stubs, or they would never be offloaded. */
+async function closeBlockOfStubs({ blocks, config }: StoreCore, loader: Loader): Promise<void> {
+  const last = blocks.at(-1);
+  if (config.mayHaveStubs !== true || last === undefined || last.closed) return;
+  if (last.isOffloaded === true || (await hasStubs(last, loader))) last.close();
+}
+
+async function findState(
+  core: StoreCore,
+  keys: StoreKeys,
+  gone: GoneMessages,
+  loader: Loader,
+): Promise<void> {
   if (await readIndex(core, keys, loader, gone)) {
     if (await readTail(core, loader)) {
       await readTimedFrom(core, loader, await readSideFiles(core, keys));

@@ -9,12 +9,13 @@ import { replaceFile } from '../../platform/files/replace-file.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
 import { blockFileName, blockKeyFileName, storeNames } from '../format/meta-files.ts';
-import { decodeBlockFile } from './block-file.ts';
+import { decodeBlockFile, encodeBlockFile } from './block-file.ts';
 import { GoneMessages, goneName } from './gone-file.ts';
 import { companionName } from './index-companion.ts';
 import { findRecord } from './loader.ts';
 import {
   encodeRecord,
+  isStubAt,
   kindAt,
   plausibleAt,
   type RecordParts,
@@ -87,7 +88,9 @@ async function rewriteBlock(
   const file = (await readIfThere(disk, path)) ?? Buffer.alloc(0);
   found?.blockCipher().apply(file, 0);
   const plain = isCompressedBlock(file) ? (await decodeBlockFile(file, turns)).plain : file;
-  const merged = merge(plain, messages, HighwayKey.from(`${parts.name}-${number}`));
+  const records = merge(plain, messages, HighwayKey.from(`${parts.name}-${number}`));
+  const form = records.some((record) => isStubAt(viewOf(record), 0)) ? 'offloaded' : 'none';
+  const { file: merged } = await encodeBlockFile(records, form, undefined, turns);
   const made = found === undefined && file.length === 0 ? keys.newBlock(number) : undefined;
   if (made)
     await replaceFile(disk, `${folder}/${blockKeyFileName(number)}`, made.file, filePermissions);
@@ -96,7 +99,7 @@ async function rewriteBlock(
 }
 
 /** The readable records with the messages in their places, and without any other record of those sequences. */
-function merge(plain: Buffer, messages: readonly RestoredMsg[], key: HighwayKey): Buffer {
+function merge(plain: Buffer, messages: readonly RestoredMsg[], key: HighwayKey): Buffer[] {
   const view = viewOf(plain);
   const restored = new Set(messages.map(({ sequence }) => sequence));
   const records: Buffer[] = [];
@@ -109,7 +112,7 @@ function merge(plain: Buffer, messages: readonly RestoredMsg[], key: HighwayKey)
     }
     if (!restored.has(sequence)) records.push(plain.subarray(at, at + sizeAt(view, at)));
   }
-  return Buffer.concat([...records, ...messages.slice(next).map((msg) => recordOf(msg, key))]);
+  return [...records, ...messages.slice(next).map((msg) => recordOf(msg, key))];
 }
 
 function* recordsIn(plain: Buffer, key: HighwayKey): Generator<number> {

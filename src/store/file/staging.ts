@@ -26,11 +26,13 @@ import {
   headerOf,
   recordKinds,
   recordSize,
+  stubPayloadBytes,
   zeroTimeHi,
   zeroTimeLo,
 } from './record.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
+import { messageSizeOf } from './stub.ts';
 import type { Tail } from './tail.ts';
 
 export interface StagingParts {
@@ -56,6 +58,8 @@ export class Staging {
   bytes = 0;
   /** The size of the message that was staged last. */
   lastSize = 0;
+  /** The size of the messages in the last block, while that is one of stubs. */
+  private stubbedBytes = 0;
   /** Extra writes that must be in the same batch as an action, by the action's number in the queue. */
   private others: { readonly place: number; readonly collect: (batch: CommitBatch) => void }[] = [];
   private readonly core: StoreCore;
@@ -99,12 +103,16 @@ export class Staging {
       header === undefined ? 0 : header.length,
       payload.length,
     );
+    const isStub = msg.isStub === true;
+    const counted = isStub ? messageSizeOf(msg) : size;
+    if (isStub || tail.block.isOffloaded === true) this.keepStubsApart(msg, counted);
     const segment = tail.reserve(size, this.lastRecord, sequence);
     const at = segment.used;
+    if (isStub) segment.block.isOffloaded = true;
     encodeRecord(segment, at, size, sequence, msg, segment.block.key);
     segment.addMessage(at, sequence);
     tail.added(size);
-    const slot = this.stream.pushMessage(sequence, subject, size, segment, msg.apart === true);
+    const slot = this.stream.pushMessage(sequence, subject, counted, segment, msg.apart === true);
     queue.ats[slot] = at;
     queue.his[slot] = msg.timeHi;
     queue.los[slot] = msg.timeLo;
@@ -114,8 +122,22 @@ export class Staging {
     this.given(sequence);
     this.lastHi = msg.timeHi;
     this.lastLo = msg.timeLo;
-    this.bytes += size;
-    this.lastSize = size;
+    this.bytes += counted;
+    this.lastSize = counted;
+  }
+
+  /**
+   * A block of stubs begins with one, and is full when their messages would fill it, because those may come back. It also takes
+   * messages that are too small for a stub, or each of these would end a block.
+   */
+  private keepStubsApart({ isStub, payload }: NewMsg, size: number): void {
+    const { tail } = this;
+    const fits =
+      tail.block.isOffloaded === true &&
+      (isStub === true || payload.length <= stubPayloadBytes) &&
+      this.stubbedBytes + size <= tail.blockBytesMax;
+    this.stubbedBytes = fits ? this.stubbedBytes + size : size;
+    if (!fits && tail.block.size > 0) tail.roll(this.lastRecord);
   }
 
   private given(sequence: number): void {
@@ -249,7 +271,8 @@ export class Staging {
     const { committer, random } = this.core.parts;
     if (block.cipher !== undefined) return true;
     const isMoving = block.swapping !== undefined || block.unsettled;
-    if (block.fileSize >= 0 || isMoving || committer.refusal !== undefined) return false;
+    const isPlain = block.fileSize < 0 && this.core.config.mayHaveStubs !== true;
+    if (!isPlain || isMoving || committer.refusal !== undefined) return false;
     const bytes = erasedRecord(size, sequence, random.bytes(size), block.key);
     this.tail.overwrite(block, segment.start + at, bytes);
     return true;

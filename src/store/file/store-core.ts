@@ -56,6 +56,8 @@ export class StoreCore {
   changes = 0;
   /** How often the file of a block was replaced. */
   rewrites = 0;
+  /** The blocks with lower numbers are offloaded or have no messages (local-blocks.ts). */
+  offloadedBelow = 0;
   /** Searches for readers end when the store begins to close; changes go on until it is closed. */
   isClosing = false;
   closed = false;

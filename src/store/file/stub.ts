@@ -2,12 +2,18 @@
  * A stub stands for a message whose payload is in a bucket (store/offload/). It is an ordinary record with the message's sequence,
  * time, subject and header, so limits, purges, searches and recovery treat it like the message. In place of the payload it has the
  * length of the whole record, and the CRC-32C of that record from its subject to the end of its payload.
+ *
+ * A block with stubs is known by its first bytes. It is compressed under a name of its own (format/block-compression.ts), or it begins
+ * with a stub. The second kind is written by a replica that gets stubs from another, and is compressed soon afterwards.
  */
 import { crc32c } from '../../codec/crc32c.ts';
 import type { StoredMsg } from '../stored-msg.ts';
 import {
   checksumBytes,
   type RecordMemory,
+  type RecordParts,
+  recordBytesMax,
+  recordSize,
   sizeAt,
   stubBit,
   stubPayloadBytes,
@@ -46,6 +52,22 @@ export function isMessageOf(stub: Stub, { buffer, view }: RecordMemory, at: numb
   );
 }
 
+type Content = Pick<RecordParts, 'subject' | 'header' | 'payload' | 'isStub'>;
+
+/** The size that a message or stub counts with. */
+export function messageSizeOf({ subject, header, payload, isStub }: Content): number {
+  return isStub
+    ? payload.readUInt32LE(0)
+    : recordSize(subject.length, header?.length ?? 0, payload.length);
+}
+
+/** Whether what another server has sent as a stub can be one. */
+export function isValidStub(stub: Content): boolean {
+  if (stub.subject === '' || stub.payload.length !== stubPayloadBytes) return false;
+  const size = messageSizeOf(stub);
+  return size > messageSizeOf({ ...stub, isStub: false }) && size <= recordBytesMax;
+}
+
 /** Where the record of a message from a file store begins. */
 export const recordStart = (msg: StoredMsg): number => msg.subjectStart - subjectOffset;
 
@@ -59,11 +81,15 @@ export const stubLength = (msg: StoredMsg): number =>
 export const wholePayloadSize = (msg: StoredMsg): number =>
   msg.payloadSize + (msg.isStub ? stubOf(msg).size - recordLength(msg) : 0);
 
+/** The CRC-32C of the whole message, from its subject to the end of its payload. */
+export const contentCrc = (msg: StoredMsg): number =>
+  msg.isStub ? stubOf(msg).crc : crc32c(msg.buffer.subarray(msg.subjectStart, msg.payloadEnd));
+
 /** Writes the stub of a whole message, without the record's checksum. */
 export function encodeStub(msg: StoredMsg, { buffer, view }: RecordMemory, at: number): void {
   const end = at + msg.buffer.copy(buffer, at, recordStart(msg), msg.payloadStart);
   view.setUint32(at, view.getUint32(at, true) - msg.payloadSize + stubPayloadBytes, true);
   view.setUint32(at + 8, view.getUint32(at + 8, true) | stubBit, true);
   view.setUint32(end, recordLength(msg), true);
-  view.setUint32(end + 4, crc32c(msg.buffer.subarray(msg.subjectStart, msg.payloadEnd)), true);
+  view.setUint32(end + 4, contentCrc(msg), true);
 }

@@ -16,10 +16,11 @@ import type { OffloadContext, OffloadOwner } from './offload-context.ts';
 import type { RecordRun } from './record-run.ts';
 
 /** The whole blocks that are older than what the stream keeps on disk, from the oldest on. */
-export function dueBlocks({ store: { core }, owner }: OffloadContext): Block[] {
+export function dueBlocks({ store, owner }: OffloadContext): Block[] {
   const { keptBytes } = owner;
-  let newerBytes = core.bytes;
-  return core.blocks.filter((block) => {
+  const blocks = store.local.wholeBlocks();
+  let newerBytes = blocks.reduce((sum, block) => sum + block.bytes, 0);
+  return blocks.filter((block) => {
     newerBytes -= block.bytes;
     return newerBytes >= keptBytes && block.isOffloaded === false && block.msgs > 0 && block.closed;
   });

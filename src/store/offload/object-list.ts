@@ -7,6 +7,7 @@ import type { Random } from '../../platform/clock.ts';
 import { eachInPieces, inTurns, type Turns } from '../../platform/work-turns.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
 import type { Range } from '../file/damage.ts';
+import { isLeaseKey } from './lease-format.ts';
 
 export interface StreamObject extends Readonly<Range> {
   readonly key: string;
@@ -17,8 +18,12 @@ export interface StreamObject extends Readonly<Range> {
   isRejected: boolean;
 }
 
+const padded = (sequence: number): string => String(sequence).padStart(16, '0');
+
+/** `after` is the beginning of a key, without the id. */
+type List = (after?: string) => Promise<ListedObject[]>;
+
 export function newObjectKey(id: string, { first, last }: Range, random: Random): string {
-  const padded = (sequence: number): string => String(sequence).padStart(16, '0');
   return `${id}/${padded(first)}-${padded(last)}-${random.bytes(12).toString('hex')}`;
 }
 
@@ -36,15 +41,17 @@ export class ObjectList {
   isKnown = false;
   /** By their first sequence. */
   all: readonly StreamObject[] = [];
+  /** The keys of the leases that listings have had. */
+  readonly leases = new Set<string>();
   /** The highest sequence of each object and those before it. */
   private reaches: number[] = [];
   private readonly byKey = new Map<string, StreamObject>();
   private refreshing: Promise<void> | undefined;
-  private readonly list: () => Promise<ListedObject[]>;
+  private readonly list: List;
   private readonly turns: Turns;
   private readonly onChange: () => void;
 
-  constructor(list: () => Promise<ListedObject[]>, turns: Turns, onChange: () => void) {
+  constructor(list: List, turns: Turns, onChange: () => void) {
     this.onChange = onChange;
     this.list = list;
     this.turns = turns;
@@ -64,9 +71,15 @@ export class ObjectList {
     return this.refreshing;
   }
 
-  private async takeListing(): Promise<void> {
-    const unlisted = new Set<StreamObject | undefined>(this.all);
-    const listed = await this.list();
+  /** The same, but it only adds what is new since the known objects before a sequence. That is one request in a stream of any size. */
+  refreshFrom(sequence: number): Promise<void> {
+    const before = this.all[firstAtLeast(this.reaches, sequence) - 1];
+    return this.isKnown && before ? this.takeListing(padded(before.first)) : this.refresh();
+  }
+
+  private async takeListing(after?: string): Promise<void> {
+    const unlisted = new Set<StreamObject | undefined>(after === undefined ? this.all : []);
+    const listed = await this.list(after);
     await inTurns(
       this.turns,
       eachInPieces(listed, 1000, (one) => unlisted.delete(this.take(one))),
@@ -78,6 +91,7 @@ export class ObjectList {
 
   private take({ key, size }: ListedObject): StreamObject | undefined {
     const range = rangeOfKey(key);
+    if (isLeaseKey(key)) this.leases.add(key);
     if (range === undefined) return undefined;
     // A piece of a listing's text would keep all of that text in memory.
     const object = this.byKey.get(key) ?? {

@@ -13,11 +13,22 @@ export interface OffloadRules {
   readonly oldKeys: readonly string[];
   readonly uploadAfterMs: number;
   readonly sweepIntervalMs: number;
+  readonly deleteAfterMs: number;
+}
+
+/** This server, as its leases name it. */
+export interface LeaseHolder {
+  /** For operators. */
+  readonly name: string;
+  /** Hexadecimal. `place` stands for the host and the store directory, and `run` is new at each start. */
+  readonly place: string;
+  readonly run: string;
 }
 
 export interface OffloadHost {
   readonly bucket: Bucket;
   readonly rules: OffloadRules;
+  readonly holder: LeaseHolder;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
@@ -43,8 +54,12 @@ export interface OffloadOwner {
   readonly direction: 'bucket' | 'disk' | 'nowhere';
   /** So many bytes of the newest messages stay whole. */
   readonly keptBytes: number;
-  /** It may have lost messages of which the bucket has the last copy. */
-  readonly isDamaged: boolean;
+  /** A stream without replicas is its own leader. A replica is `behind` while it is being filled or repaired. */
+  readonly role: 'leader' | 'follower' | 'behind';
+  /** It has lost messages, or has left its cluster. So objects may be needed although it has no message in their range. */
+  readonly keepsAllObjects: boolean;
+  /** Resolves with whether it leads, and has every change that any replica had applied before this call. */
+  confirmLeader(): Promise<boolean>;
   /** The description that ends each object. */
   describe(): Buffer;
   /** Whether the server's limit allows so many more bytes on disk. */

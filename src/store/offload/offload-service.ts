@@ -1,6 +1,6 @@
 /** The offloading of one server: its bucket, what its streams share, and the counters for the metrics. */
+import { createHash } from 'node:crypto';
 import { HttpFailure, type HttpSender } from '../../platform/http-client.ts';
-import type { Logger } from '../../platform/logger.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { S3Bucket } from '../../s3/s3-bucket.ts';
@@ -11,11 +11,12 @@ import { type DeletionsHost, deleteMarked } from './deletions.ts';
 import type { OffloadHost, OffloadOwner, OffloadRules } from './offload-context.ts';
 import { StreamOffload, sharedLimits } from './stream-offload.ts';
 
-export interface OffloadServiceParts extends Pick<DeletionsHost, 'marks' | 'isGone'> {
+export interface OffloadServiceParts extends Pick<DeletionsHost, 'marks' | 'isGone' | 'logger'> {
+  /** The host and the directory of this server's store. */
+  readonly place: string;
   readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random'>;
-  readonly settings: S3Settings & OffloadRules & DeletionsHost['rules'];
+  readonly settings: S3Settings & OffloadRules;
   readonly http: HttpSender & { close(): void };
-  readonly logger: Pick<Logger, 'warn'>;
 }
 
 /** Every caller tries again by itself, and reports the failure in between. */
@@ -32,7 +33,15 @@ export class OffloadService {
   private readonly host: OffloadHost;
   private readonly deleting: Chore;
 
-  constructor({ platform, settings: rules, http, logger, marks, isGone }: OffloadServiceParts) {
+  constructor({
+    platform,
+    settings: rules,
+    http,
+    logger,
+    marks,
+    isGone,
+    place,
+  }: OffloadServiceParts) {
     const { clock, timers, scheduler, random } = platform;
     const { signal } = this.stopping;
     const s3Host = {
@@ -48,11 +57,16 @@ export class OffloadService {
       this.reads.ms += ms;
     };
     this.http = http;
-    this.host = { bucket, rules, clock, timers, random, onRead };
+    const holder = {
+      name: `the server at ${place}`,
+      place: createHash('sha256').update(place).digest('hex').slice(0, 16),
+      run: random.bytes(8).toString('hex'),
+    };
+    this.host = { bucket, rules, holder, clock, timers, random, onRead };
     this.deleting = new Chore(
       { host: this.host, owner: logger, signal },
       'Deleting the objects of former streams',
-      () => deleteMarked({ bucket, clock, marks, rules, isGone }, signal),
+      () => deleteMarked({ bucket, clock, marks, rules, holder, logger, isGone }, signal),
     );
     marks.onAdded = () => this.deleting.wake();
   }

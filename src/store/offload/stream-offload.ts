@@ -1,8 +1,11 @@
 /** Puts the offloading of one stream together. README.md in this folder describes the parts. */
+
 import { FewAtATime } from '../../base/few-at-a-time.ts';
+import type { ListedObject } from '../../s3/bucket.ts';
 import type { OffloadParts } from '../file/assemble-store.ts';
 import { BlockMoves, dueBlocks } from './block-moves.ts';
 import { Chore } from './chore.ts';
+import { Leases } from './leases.ts';
 import { ObjectCache } from './object-cache.ts';
 import { ObjectList } from './object-list.ts';
 import { ObjectReads } from './object-reads.ts';
@@ -44,13 +47,17 @@ export class StreamOffload {
   private readonly moves: BlockMoves;
   private readonly sweeps: Sweeps;
   private readonly sweeping: Chore;
+  private readonly leases: Leases;
+  private readonly leasing: Chore;
   private moving: readonly Chore[] = [];
 
   /** From now on, the store can read the messages of its stubs. */
   constructor(host: OffloadHost, shared: SharedLimits, store: OffloadParts, owner: OffloadOwner) {
     const { signal } = this.stopping;
-    const list = () => shared.listings.run(() => host.bucket.list(`${owner.id}/`, signal), signal);
-    const objects = new ObjectList(list, store.core.turns, () => this.wake());
+    const folder = `${owner.id}/`;
+    const list = (after?: string): Promise<ListedObject[]> =>
+      shared.listings.run(() => host.bucket.list(folder, signal, after && folder + after), signal);
+    const objects = new ObjectList(list, store.core.turns, () => this.onObjects());
     const context = { host, shared, store, owner, objects, signal };
     this.context = context;
     this.reads = new ObjectReads(context);
@@ -59,7 +66,13 @@ export class StreamOffload {
       this.uploads.onCompared(isEqual);
       this.wake();
     });
-    this.sweeps = new Sweeps(context, this.reads);
+    this.leases = new Leases(context);
+    this.leasing = new Chore(context, 'renewing the lease', () => this.leases.renew());
+    this.sweeps = new Sweeps(context, {
+      reads: this.reads,
+      leases: this.leases,
+      uploads: this.uploads,
+    });
     this.sweeping = new Chore(context, 'the sweep', () => this.sweeps.run());
     store.whole.source = this.reads;
   }
@@ -72,6 +85,11 @@ export class StreamOffload {
       new Chore(this.context, 'moving messages', () => this.moves.run()),
     ]);
     this.sweeping.wake();
+    this.onObjects();
+  }
+
+  private onObjects(): void {
+    if (this.moving.length > 0) this.leasing.wake();
     this.wake();
   }
 
@@ -93,7 +111,7 @@ export class StreamOffload {
   status(): BucketStatus {
     const { objects, owner } = this.context;
     const { missing } = this.reads;
-    const errors = [...this.moving, this.reads, this.moves, this.sweeping].map(
+    const errors = [...this.moving, this.reads, this.moves, this.sweeping, this.leasing].map(
       ({ error }) => error,
     );
     return {
@@ -107,6 +125,12 @@ export class StreamOffload {
   /** Cancels all requests, and resolves when nothing uses the store any more. */
   async stop(): Promise<void> {
     this.stopping.abort();
-    await Promise.all([...this.moving, this.sweeping].map((chore) => chore.stop()));
+    await Promise.all([...this.moving, this.sweeping, this.leasing].map((chore) => chore.stop()));
+  }
+
+  /** Stops for good, because this server will never need the objects again. If the lease cannot be deleted, it expires. */
+  async leave(): Promise<void> {
+    await this.stop();
+    this.leases.release().catch(() => {});
   }
 }

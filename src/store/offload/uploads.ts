@@ -1,6 +1,7 @@
 /**
  * Uploads the messages that no object covers: when they fill an object, when they have waited for `upload_after`, or when their
  * block is due to leave the disk. What to upload follows from the blocks and the listing alone, so a crash or a purge confuses nothing.
+ * That is the job of the leader. stand-in.ts says when a follower does it.
  */
 import { secondsOf } from '../../base/nanos.ts';
 import { nextBackoffMs } from '../../platform/backoff.ts';
@@ -11,9 +12,11 @@ import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { dueBlocks } from './block-moves.ts';
 import { copyMessages } from './copy-messages.ts';
+import { makeDurable } from './make-durable.ts';
 import { ObjectWriter, segmentsMax } from './object-format.ts';
 import { firstUncovered, isAccepted, newObjectKey } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
+import { StandIn } from './stand-in.ts';
 
 interface Batch extends Range {
   /** An estimate, and the most that it can be. */
@@ -21,26 +24,35 @@ interface Batch extends Range {
   bytesMax: number;
 }
 
+/** A replica that is being repaired may have wrong messages. It looks again after this time. */
+const behindMs = 1000;
+
 const bytesFrom = (block: Block, first: number): number =>
   Math.round((block.bytes * block.countFrom(first)) / block.msgs);
 
 export class Uploads {
   private readonly context: OffloadContext;
+  private readonly standIn: StandIn;
+  private isFollowing = false;
   private readonly underWay = new Set<Range>();
   /** Since when messages wait. Undefined before the first look, and Infinity while none do. */
   private waitingSinceMs: number | undefined;
-  /** A failed upload may have arrived all the same. */
+  /** A failed upload may have arrived all the same, and a new leader does not know what the last one has uploaded. */
   private mustList = false;
   private pause = { ms: 0, untilMs: 0 };
 
   constructor(context: OffloadContext) {
     this.context = context;
+    this.standIn = new StandIn(context);
   }
 
-  /** The size of the messages that are only on disk. */
+  /** The size of the messages that are only on disk. A follower knows that only of those that have to leave it. */
   get waitingBytes(): number {
+    const { context } = this;
     let bytes = 0;
-    for (const block of this.context.store.core.blocks) {
+    for (const block of context.owner.role === 'leader'
+      ? context.store.local.wholeBlocks()
+      : dueBlocks(context)) {
       const first = this.firstWaiting(block, []);
       if (first > 0) bytes += bytesFrom(block, first);
     }
@@ -60,15 +72,58 @@ export class Uploads {
 
   /** Uploads one object if one is due, and resolves with the time until the next. Several calls may run at once. */
   async run(): Promise<number> {
-    const { owner, objects, store, shared } = this.context;
+    const { owner, objects, store } = this.context;
     if (owner.direction !== 'bucket') return Number.POSITIVE_INFINITY;
     await store.local.classify();
+    if (owner.role !== 'leader') return this.follow();
     if (!objects.isKnown || this.mustList) await objects.refresh();
     this.mustList = false;
     this.waitingSinceMs ??= await this.findWaitingSince();
     const batch = this.nextBatch();
     const waitMs = this.waitMsOf(batch);
     if (batch === undefined || waitMs > 0) return waitMs;
+    await this.send(batch);
+    return 0;
+  }
+
+  private async follow(): Promise<number> {
+    this.mustList = true;
+    this.waitingSinceMs = undefined;
+    if (this.isFollowing) return Number.POSITIVE_INFINITY;
+    this.isFollowing = true;
+    try {
+      return await this.standInIfDue();
+    } finally {
+      this.isFollowing = false;
+    }
+  }
+
+  private async standInIfDue(): Promise<number> {
+    const { owner, host } = this.context;
+    const waitMs = await this.standIn.waitMs(() => this.firstDue());
+    const batch = this.nextBatch();
+    if (batch === undefined || waitMs > 0) return waitMs;
+    const restMs =
+      owner.role === 'behind' ? behindMs : this.pause.untilMs - host.clock.monotonicMs();
+    if (restMs > 0) return restMs;
+    await this.send(batch);
+    this.standIn.onUploaded();
+    return 0;
+  }
+
+  /** The first message that has to leave the disk and is not uploaded, or 0. */
+  private firstDue(): number {
+    const first = this.nextBatch()?.first ?? 0;
+    return first <= (dueBlocks(this.context).at(-1)?.lastSequence ?? 0) ? first : 0;
+  }
+
+  /** Uploads whole messages that lie between stubs. They get there when a replica is filled or repaired. */
+  sendRange({ first, last }: Range, bytes: number): Promise<void> {
+    return this.send({ first, last, bytes, bytesMax: bytes });
+  }
+
+  private async send(batch: Batch): Promise<void> {
+    const { shared } = this.context;
     const sinceMs = this.waitingSinceMs;
     this.underWay.add(batch);
     if (this.nextBatch() === undefined) this.waitingSinceMs = Number.POSITIVE_INFINITY;
@@ -81,7 +136,6 @@ export class Uploads {
     } finally {
       this.underWay.delete(batch);
     }
-    return 0;
   }
 
   /** Only a start goes by the time of the message. In a mirror that lags, all messages would be overdue as they arrive. */
@@ -102,9 +156,7 @@ export class Uploads {
     const nowMs = clock.monotonicMs();
     if (batch === undefined) return (this.waitingSinceMs = Number.POSITIVE_INFINITY);
     this.waitingSinceMs = Math.min(this.waitingSinceMs ?? nowMs, nowMs);
-    const isDue =
-      batch.bytes >= storeSizes.objectBytes ||
-      batch.first <= (dueBlocks(this.context).at(-1)?.lastSequence ?? 0);
+    const isDue = batch.bytes >= storeSizes.objectBytes || this.firstDue() > 0;
     return Math.max(
       this.pause.untilMs - nowMs,
       isDue ? 0 : this.waitingSinceMs + rules.uploadAfterMs - nowMs,
@@ -125,7 +177,7 @@ export class Uploads {
   private nextBatch(): Batch | undefined {
     const claimed = [...this.underWay];
     let batch: Batch | undefined;
-    for (const block of this.context.store.core.blocks) {
+    for (const block of this.context.store.local.wholeBlocks()) {
       if (block.msgs === 0) continue;
       const first = this.firstWaiting(block, claimed);
       if (
@@ -144,9 +196,8 @@ export class Uploads {
 
   private async upload(batch: Batch): Promise<void> {
     const { host, owner, objects, store, signal } = this.context;
-    const { committer } = store.core.parts;
     // After a power cut, the sequences of messages that were not synced are used again.
-    if (committer.mode === 'interval') await committer.syncAll?.();
+    await makeDurable(store.core.parts.committer);
     const key = newObjectKey(owner.id, batch, host.random);
     const writer = new ObjectWriter(key, host.rules.key);
     const segmentBytes = Math.max(

@@ -210,6 +210,11 @@ export class DeferredCommitter implements Committer, CommitBatch {
     return this.real.file(path);
   }
 
+  async syncAll(): Promise<void> {
+    await this.whenDurable();
+    await this.real.syncAll?.();
+  }
+
   syncLater(path: string): void {
     this.real.syncLater?.(path);
   }

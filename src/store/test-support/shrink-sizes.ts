@@ -82,6 +82,7 @@ const smallOfSecondGenerator = {
   segmentsPerRequest: [1, 3],
   offloadPieceBytes: [2000, 20_000],
   offloadDelayMs: [1, 10],
+  standInMs: [200, 3000],
 };
 
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */

@@ -1,10 +1,12 @@
 /** A bucket on simulated time. It delays every call, and can fail, lose responses and lie. */
+
 import type { Timers } from '../../platform/clock.ts';
 import type { SimRandom } from '../../platform/sim/sim-random.ts';
 import { sleep } from '../../platform/waits.ts';
 import { atOnce } from '../../platform/work-turns.ts';
 import type { Bucket, ByteRange, ListedObject, WholeObject } from '../../s3/bucket.ts';
 import { BucketError, cancelledCall } from '../../s3/bucket-error.ts';
+import { isLeaseKey } from '../offload/lease-format.ts';
 import { endOf, ObjectTable, ObjectWriter } from '../offload/object-format.ts';
 
 export class SimBucket implements Bucket {
@@ -38,7 +40,8 @@ export class SimBucket implements Bucket {
     const fate = this.misbehaves
       ? this.random.pick(['dropped', 'cut', 'flipped', 'forged', 'forged'])
       : 'stored';
-    const stored = fate === 'forged' ? this.forge(key, body) : Buffer.from(body);
+    const stored =
+      fate === 'forged' && !isLeaseKey(key) ? this.forge(key, body) : Buffer.from(body);
     if (fate === 'flipped') stored[this.random.below(stored.length)]! ^= 1;
     if (fate !== 'dropped')
       this.objects.set(

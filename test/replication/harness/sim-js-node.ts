@@ -2,6 +2,7 @@
 
 import type { Timer } from '../../../src/platform/clock.ts';
 import { diskOfProcess } from '../../../src/platform/files/disk-of-process.ts';
+import type { HttpSender } from '../../../src/platform/http-client.ts';
 import type { Logger } from '../../../src/platform/logger.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { SimDisk } from '../../../src/platform/sim/sim-disk.ts';
@@ -39,6 +40,7 @@ export class SimJsNode implements JsNode {
   readonly address: string;
   readonly log: string[] = [];
   config: string;
+  hostName = 'sim';
   disk: SimDisk;
   /** How far its wall clock is ahead, in whole milliseconds. May change at any time. */
   clockOffsetMs = 0;
@@ -47,6 +49,8 @@ export class SimJsNode implements JsNode {
   /** Count from its next start. */
   costs: Costs = { readMs: 0, syncMs: 0, turnMs: 0 };
   isPaused = false;
+  /** What responds to its HTTP requests. */
+  http: HttpSender | undefined;
   /** Its boot id follows from this number. */
   boots = 0;
   /** Undefined while it is down. */
@@ -88,6 +92,7 @@ export class SimJsNode implements JsNode {
     // Tests change the shared machine while servers run.
     const machine = Object.assign(Object.create(platform.machine), {
       bootId: () => `boot-${this.boots}`,
+      hostName: () => this.hostName,
     });
     const own = { ...platform, ...this.timeOf(life), disk, machine, random: this.newRandom() };
     this.life = life;
@@ -96,7 +101,11 @@ export class SimJsNode implements JsNode {
       logger: this.loggerOf(life),
       platform: own,
       network: withSimWorkers(
-        { ...network, dial: (to) => (life.isOver ? new Promise(() => {}) : network.dial!(to)) },
+        {
+          ...network,
+          dial: (to) => (life.isOver ? new Promise(() => {}) : network.dial!(to)),
+          ...(this.http && { openHttp: async () => this.httpOf(life) }),
+        },
         own,
         this.world.workers,
       ),
@@ -171,6 +180,18 @@ export class SimJsNode implements JsNode {
     this.program = undefined;
     this.world.platform.network.kill(this.address);
     this.resume();
+  }
+
+  /** A process that has ended sends nothing, and a paused one gets its responses later. */
+  private httpOf(life: Life) {
+    const { network } = this.world.platform;
+    const alive = (): Promise<void> =>
+      new Promise((resolve) => network.whenRunning(this.address, () => life.isOver || resolve()));
+    const send: HttpSender['send'] = (request, limits) =>
+      alive()
+        .then(() => this.http!.send(request, limits))
+        .finally(alive);
+    return { send, get: () => Promise.reject(new Error('not simulated')), close() {} };
   }
 
   private newRandom() {

@@ -18,14 +18,17 @@ export interface Scene {
   readonly sizes: readonly number[];
 }
 
-type Fault = (scene: Scene) => void | Promise<void>;
+export type Fault = (scene: Scene) => void | Promise<void>;
 
 const namesOf = (nodes: readonly SimJsNode[]): string => nodes.map(({ name }) => name).join(' ');
-const anyStream = ({ trial, random }: Scene): string =>
+export const anyStream = ({ trial, random }: Scene): string =>
   random.pick([...trial.users.streams.keys()]);
 
 /** Often a leader. */
-function one(scene: Scene, among: readonly SimJsNode[] = scene.trial.cluster.nodes): SimJsNode {
+export function one(
+  scene: Scene,
+  among: readonly SimJsNode[] = scene.trial.cluster.nodes,
+): SimJsNode {
   const leader = copiesOf(scene.trial.cluster, anyStream(scene)).find(
     ({ stream }) => stream.leads,
   )?.node;
@@ -161,7 +164,7 @@ async function flip(scene: Scene): Promise<void> {
   await perhapsStart(scene, [victim]);
 }
 
-function administrate(
+export function administrate(
   { trial }: Scene,
   subject: string,
   body: object | '',

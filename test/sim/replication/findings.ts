@@ -14,6 +14,7 @@ export type Checker =
   | 'strong reads'
   | 'objects'
   | 'declared'
+  | 'offload'
   | 'heals';
 
 /** Of one checker: the rest mostly follows from them. */

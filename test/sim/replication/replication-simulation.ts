@@ -2,7 +2,7 @@
  * `node scripts/sim.mjs --only replication`: a trial drawn from the seed. Each has a few of the workloads and of the
  * families of faults, so that those meet often, and a failure has a short story. Faults strike within milliseconds of a
  * burst, while its messages are on their way. `--only durability` plays the same with `durability: replicated`, and
- * `--only balance` with a balancer that keeps moving streams.
+ * `--only balance` with a balancer that keeps moving streams. `--only offload` plays one of these three with offloaded streams.
  */
 
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
@@ -11,6 +11,7 @@ import { eagerRules, endMoves, provokeMove } from './balancing.ts';
 import { playDoubleFault } from './double-fault.ts';
 import { durabilityFaults, type FaultFamily, faults, type Scene } from './faults.ts';
 import { featureWorkloads } from './feature-workloads.ts';
+import { bucketFaults, offloadSizesOf } from './offloading.ts';
 import { promiseWorkloads } from './promise-workloads.ts';
 import { Trial, type TrialResult, type TrialSetup } from './trial.ts';
 import { basicWorkloads, type WorkloadName } from './workloads.ts';
@@ -100,20 +101,28 @@ function sceneOf(trial: Trial, random: SimRandom, plan: Plan): Scene {
   return { ...scene, unpowered: [victim, random.pick(trial.cluster.others(victim))] };
 }
 
+/** The next fault meets uploads and conversions at any of their steps. */
+async function fillBlocks({ trial, random }: Scene): Promise<void> {
+  await trial.work(random.below(6));
+  await trial.cluster.sleep(random.pick([0, 250, 500, 1500]) + random.below(200));
+}
+
 async function playRound(
   scene: Scene,
-  { families, isReplicated, isBalanced }: Plan,
+  { families, isReplicated, isBalanced, offloadSizes }: Plan,
 ): Promise<void> {
   const { trial, random } = scene;
   const { cluster } = trial;
   const possible = families.flatMap((family) => [...faults[family]]);
   if (isReplicated) possible.push(...durabilityFaults);
   for (let i = 0; i < faultsPerRound && !trial.hasFailed; i++) {
+    if (offloadSizes) await fillBlocks(scene);
     if (isBalanced) await provokeMove(scene);
     // The first entries after a pause are synced.
     await trial.work(random.below(3) + (isReplicated ? 3 : 0));
     trial.burst();
     await cluster.sleep(random.fraction() * 8);
+    if (offloadSizes && random.chance(0.6)) await random.pick(bucketFaults)(scene);
     await random.pick(possible)(scene);
     trial.burst();
     await cluster.sleep(random.pick(waitsMs));
@@ -131,6 +140,7 @@ export function simulateReplication(
   seed: number,
   onLine?: TrialSetup['onLine'],
   variant: 'synced' | 'replicated' | 'balanced' = 'synced',
+  isOffloaded = false,
 ): Promise<TrialResult> {
   const random = new SimRandom(seed).fork('plan');
   const late = new SimRandom(seed).fork('time');
@@ -139,6 +149,10 @@ export function simulateReplication(
   const plan = {
     ...withPromises(drawn, new SimRandom(seed).fork('promises')),
     costs: costsOf(late),
+    ...(isOffloaded && {
+      offloadSizes: offloadSizesOf(new SimRandom(seed).fork('offload')),
+      stream: { ...drawn.stream, storage: 'file' as const },
+    }),
     ...(variant === 'balanced' && {
       isBalanced: true,
       servers: Math.max(drawn.stream.num_replicas + 1, 4 + (seed % 2)),
@@ -168,4 +182,9 @@ export function simulateReplication(
     await trial.settle();
     await trial.awaitChecks();
   });
+}
+
+export function simulateOffload(seed: number, onLine?: TrialSetup['onLine']): Promise<TrialResult> {
+  const variant = (['synced', 'replicated', 'balanced'] as const)[seed % 3];
+  return simulateReplication(seed, onLine, variant, true);
 }

@@ -6,6 +6,9 @@
 import { balanceRules } from '../../../src/jetstream/meta/balance/balance-rules.ts';
 import { snapshotLimits } from '../../../src/jetstream/replication/driver/group-snapshots.ts';
 import { sharedHeartbeatLimits } from '../../../src/jetstream/replication/driver/shared-heartbeats.ts';
+import { storeSizes } from '../../../src/store/sizes.ts';
+import { ClusterBucket, offloadBlock } from '../../offload/cluster-bucket.ts';
+import { working } from '../../offload/sim-s3.ts';
 import {
   SimJsCluster,
   type SimJsClusterOptions,
@@ -14,9 +17,10 @@ import type { Costs, SimJsNode } from '../../replication/harness/sim-js-node.ts'
 import { workersOfSeed } from '../sim-workers.ts';
 import { type Checker, Findings } from './findings.ts';
 import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
+import { offloadAilmentOf } from './offloading.ts';
 import { Patches } from './patches.ts';
 import { RaftWatch } from './raft-watch.ts';
-import { copiesOf, differenceOf, driftOf } from './replicas.ts';
+import { copiesOf, differenceOf, driftOf, streamsOf } from './replicas.ts';
 import { Users } from './users.ts';
 import { type Workload, type WorkloadName, workloads } from './workloads.ts';
 
@@ -30,6 +34,8 @@ export interface TrialSetup extends SimJsClusterOptions {
   readonly sharesHeartbeats?: boolean;
   /** Replaces numbers of the balancer. */
   readonly balanceRules?: Partial<typeof balanceRules>;
+  /** Streams are offloaded, with these sizes in the store. */
+  readonly offloadSizes?: Partial<typeof storeSizes>;
   /** Of the servers' clocks, in their order. */
   readonly drifts?: readonly number[];
   /** Of every machine. */
@@ -50,6 +56,8 @@ export interface TrialResult {
   readonly earlyWrites: number;
   /** Moves of replicas that the balancer has begun. */
   readonly moves: number;
+  /** The size of the messages that are only in the bucket in the end, counted for each replica. */
+  readonly offloadedBytes: number;
   readonly simulatedMs: number;
   readonly hash: string;
 }
@@ -63,7 +71,10 @@ const lookMs = { first: 100, most: 2000 } as const;
 export class Trial {
   readonly cluster: SimJsCluster;
   readonly users: Users;
+  readonly bucket: ClusterBucket | undefined;
   readonly findings = new Findings();
+  /** The operator must change nothing now. */
+  isSettling = false;
   /** Servers that do not come back. */
   readonly retired = new Set<SimJsNode>();
   private readonly story: string[] = [];
@@ -72,11 +83,17 @@ export class Trial {
 
   private constructor(setup: TrialSetup) {
     const workers = process.env.TNATSD_IO_WORKERS ? workersOfSeed(setup.seed ?? 1) : undefined;
-    this.cluster = new SimJsCluster({ ...setup, workers });
+    const block =
+      setup.offloadSizes && offloadBlock(setup.jetstream?.includes('key:') ? 'key: other' : '');
+    const jetstream = [setup.jetstream ?? '', ...(block ? [block] : [])].join('\n');
+    this.cluster = new SimJsCluster({ ...setup, jetstream, workers });
+    this.bucket = block ? new ClusterBucket(this.cluster.platform) : undefined;
+    for (const node of this.cluster.nodes) this.bucket?.serve(node);
     this.cluster.platform.trace.onLine ??= setup.onLine;
     for (const [i, node] of this.cluster.nodes.entries()) node.drift = setup.drifts?.[i] ?? 0;
     for (const node of this.cluster.nodes) node.costs = setup.costs ?? node.costs;
     this.users = new Users(this.cluster, this.findings, { num_replicas: 3, ...setup.stream });
+    this.users.offloads = this.bucket !== undefined;
   }
 
   /** One at a time in a process. Settles after the script. */
@@ -94,6 +111,7 @@ export class Trial {
       groupsMin: setup.sharesHeartbeats ? 0 : sharedHeartbeatLimits.groupsMin,
     });
     patches.assign(balanceRules, setup.balanceRules ?? {});
+    patches.assign(storeSizes, setup.offloadSizes ?? {});
     process.on('unhandledRejection', crash);
     try {
       await trial.begin(setup);
@@ -117,6 +135,9 @@ export class Trial {
       moves: cluster.nodes
         .flatMap(({ log }) => log)
         .filter((line) => line.includes('Balancer moves a replica')).length,
+      offloadedBytes: cluster.nodes
+        .flatMap(streamsOf)
+        .reduce((sum, { offload }) => sum + (offload?.status().offloadedBytes ?? 0), 0),
       simulatedMs: Math.round(cluster.time.nowMs()),
       hash: cluster.platform.trace.hash,
     };
@@ -179,6 +200,8 @@ export class Trial {
   async endFaults(): Promise<void> {
     const { cluster } = this;
     cluster.heal();
+    if (this.bucket !== undefined) this.bucket.service = working;
+    this.bucket?.services.clear();
     for (const node of cluster.nodes) {
       node.resume();
       node.mendDisk();
@@ -188,14 +211,21 @@ export class Trial {
   }
 
   async settle(): Promise<void> {
-    const { cluster, users } = this;
     if (this.hasFailed) return;
+    this.isSettling = true;
+    await this.healAndCheck();
+    this.isSettling = false;
+  }
+
+  private async healAndCheck(): Promise<void> {
+    const { cluster, users } = this;
     this.tell('all faults end');
     await this.endFaults();
     await Promise.all(this.underWay.splice(0));
     if (!(await this.reach('heals', () => leaderlessOf(cluster), leadersMsMax))) return;
     if (!(await this.reach('assets', () => this.missingStream()))) return;
     if (!(await this.reach('heals', () => ailmentOf(cluster)))) return;
+    if (this.bucket !== undefined) await this.reach('offload', () => offloadAilmentOf(this));
     for (const one of users.consumers) await this.reach('consumers', () => users.drain(one));
     for (const { awaits } of this.loads)
       if (awaits) await this.reach(awaits.checker, awaits.missing);

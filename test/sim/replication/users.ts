@@ -5,6 +5,7 @@ import type { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { ConsumerHistory } from './consumer-history.ts';
 import type { Findings } from './findings.ts';
+import { withOffload } from './offloading.ts';
 import { copiesOf, messagesOf } from './replicas.ts';
 import { type Attempt, type Held, idOf, StreamHistory } from './stream-history.ts';
 
@@ -23,6 +24,8 @@ export class Users {
   onPromise: (() => void) | undefined;
   /** Of all streams. */
   readonly defaults: object;
+  /** Streams are offloaded if they can be, and most messages are large enough for a stub. */
+  offloads = false;
   private readonly clients = new Map<SimJsNode, JsClient>();
 
   constructor(cluster: SimJsCluster, findings: Findings, defaults: object) {
@@ -48,7 +51,8 @@ export class Users {
 
   async createStream(name: string, more: Json = {}): Promise<StreamHistory> {
     const own = more.mirror ? {} : { subjects: [`${name}.*`], duplicate_window: 3600e9 };
-    const config = { name, ...own, ...this.defaults, ...more };
+    const plain = { name, ...own, ...this.defaults, ...more };
+    const config = this.offloads ? withOffload(plain) : plain;
     await this.client.api(`STREAM.CREATE.${name}`, config);
     this.streams.set(name, config);
     return new StreamHistory(name, this.findings);
@@ -76,7 +80,8 @@ export class Users {
     { id, subject }: Attempt,
     { headers = {}, size = 0, client = this.client } = {},
   ): Promise<Json> {
-    const answer = await client.ask(subject, id.padEnd(size), { headers, timeoutMs: 3000 });
+    const padded = this.offloads && !id.endsWith('7') ? Math.max(size, 200) : size;
+    const answer = await client.ask(subject, id.padEnd(padded), { headers, timeoutMs: 3000 });
     if (answer === undefined || answer.error !== undefined) return answer;
     history.saw(id, answer.seq);
     this.acknowledged++;

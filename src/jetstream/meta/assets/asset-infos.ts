@@ -20,7 +20,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import { dispositionFor, suspicionMs } from '../disposition.ts';
 import { type Assignment, accountOf } from '../group/assignment.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
-import { decodeStoreEnd, storeEndQuestion } from '../store-end.ts';
+import { decodeStoreEnd, type StoreEnd, storeEndQuestion } from '../store-end.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -143,16 +143,16 @@ export class AssetInfos {
     return json;
   }
 
-  /** The last sequence in the store of each of these members. One that does not respond is left out. */
-  async storeEnds(stream: Assignment, peers: readonly string[]): Promise<Map<string, number>> {
-    const ends = new Map<string, number>();
+  /** The end of the store of each of these members. One that does not respond is left out. */
+  async storeEnds(stream: Assignment, peers: readonly string[]): Promise<Map<string, StoreEnd>> {
+    const ends = new Map<string, StoreEnd>();
     await this.cluster.questions.ask(
       subjectOf(stream),
       storeEndQuestion,
       askAgainMs,
       (response) => {
-        const { peer, lastSequence } = decodeStoreEnd(response);
-        if (peers.includes(peer)) ends.set(peer, lastSequence);
+        const end = decodeStoreEnd(response);
+        if (peers.includes(end.peer)) ends.set(end.peer, end);
         return ends.size === peers.length;
       },
       openingMs,
@@ -222,7 +222,12 @@ export class AssetInfos {
           confirms: asked?.in_effect === true,
           isForBackup: asked?.backup === true,
         });
-      else if (stream !== undefined) this.send(reply, { peer: self, state: streamState(stream) });
+      else if (stream !== undefined)
+        this.send(reply, {
+          peer: self,
+          state: streamState(stream),
+          tnatsd_not_whole: stream.offload?.whyNotWhole(),
+        });
     });
   }
 

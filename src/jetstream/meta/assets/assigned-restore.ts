@@ -155,7 +155,7 @@ export class AssignedRestore {
         copy.note({
           isPresent: online.includes(peer) && isMember(peer),
           isForeign: peers.table.isForeign(peer),
-          end: ends.get(peer),
+          end: ends.get(peer)?.lastSequence,
           lag: stream.replica?.lagOf(peer) ?? 0,
         });
       }

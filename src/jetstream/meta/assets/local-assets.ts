@@ -4,9 +4,8 @@
  * an account that comes late and a second try after a failure all take the same way.
  */
 
-import { namesIn } from '../../../platform/files/read-if-there.ts';
-import { storeNames } from '../../../store/format/meta-files.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
+import { streamNamesOf } from '../../context/stored-streams.ts';
 import { Quarantine } from '../../replication/quarantine.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
 import { reportUnused } from '../assign/member-requests.ts';
@@ -203,8 +202,7 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
   /** It may have been purged while this server was away. */
   private async visitUnserved(account: string): Promise<void> {
     const { host, storeDir } = this.cluster.js;
-    const directory = `${storeDir}/${account}/${storeNames.streams}`;
-    for (const name of await namesIn(host.disk, directory).catch(() => []))
+    for (const name of await streamNamesOf(host.disk, `${storeDir}/${account}`).catch(() => []))
       this.revisit(account, name);
   }
 

@@ -3,6 +3,7 @@
 import { raftTimes } from '../../../raft/rules.ts';
 import { insistsOnSync } from '../../config/feature-keys.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
+import { keepingOffloadId } from '../../local/offloaded-stream.ts';
 import type { Stream } from '../../local/stream.ts';
 import { begin, updateStream } from '../../local/stream-life.ts';
 import { recordLog, replayConsumerLog } from '../../replication/consumer/consumer-log.ts';
@@ -116,7 +117,7 @@ export class RunningAsset implements LocalAsset {
   /** A member of a group gets its configuration by the group's log. */
   private async configureAlone(assignment: StreamAssignment): Promise<void> {
     const config = runningConfig(assignment);
-    if (configText(this.stream.config) !== configText(config))
+    if (configText(this.stream.config) !== configText(keepingOffloadId(this.stream, config)))
       await updateStream(this.stream, config);
   }
 

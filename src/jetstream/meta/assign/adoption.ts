@@ -33,6 +33,7 @@ import {
 } from '../group/assignment-json.ts';
 import type { Assignments } from '../group/assignments.ts';
 import { newGroupName, placeConsumer } from '../place/place-group.ts';
+import { checkClusterOffloads } from './offload-checks.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -165,6 +166,7 @@ export class Adoptions implements ClusterPart {
     )
       throw new Error('its server is not a member of the meta group yet');
     checkStreamConfig(config, account.checkContext());
+    checkClusterOffloads(this.cluster, undefined, config);
     checkAmongStreams(account, config);
     checkNewStreamLimits(account, config);
     const placed = {

@@ -6,18 +6,30 @@ import { nameHash } from '../../../base/name-hash.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
 import type { ApiCall, Handled } from '../../api/api-call.ts';
 import type { StreamRequest } from '../../api/catalog.ts';
-import { checkStreamConfig } from '../../config/check-stream-config.ts';
+import { isOffloaded } from '../../config/feature-keys.ts';
+import { reservedBytesOf } from '../../config/offload-keys.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { limitsFor } from '../../context/account-tiers.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { checkNewStreamLimits, noCapacityFor } from '../../local/account-limits.ts';
-import { checkAmongStreams, checkStreamUpdate, isSameConfig } from '../../local/stream-changes.ts';
+import {
+  checkAmongStreams,
+  checkStreamUpdate,
+  checkWithId,
+  isSameConfig,
+} from '../../local/stream-changes.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline, offlineError } from '../disposition.ts';
 import { isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
 import { regroupStream } from '../peers/regroup.ts';
 import { checkAddedFeatures } from '../place/needed-features.ts';
 import { placeStream } from '../place/place-group.ts';
+import {
+  type AskedReplicas,
+  askReplicas,
+  checkClusterOffloads,
+  whyNotWhole,
+} from './offload-checks.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;
@@ -40,8 +52,8 @@ export function proposeStream(
   maySkip = true,
 ): Handled {
   const { account, requester } = call;
-  const config = checkStreamConfig(request.config, account.checkContext(), request.pedantic);
-  const known = cluster.meta.proposed.stream(account.name, config.name);
+  const known = cluster.meta.proposed.stream(account.name, request.config.name);
+  const config = checkWithId(account, request.config, known?.config, request.pedantic);
   if (known !== undefined) {
     if (isBeingRestored(known) || !isSameConfig(config, known.config))
       throw apiError('JSStreamNameExist');
@@ -60,10 +72,12 @@ export function proposeStream(
 }
 
 function newAssignment(
-  { peers, js }: ClusterView,
+  cluster: ClusterView,
   { account, requester }: ApiCall,
   config: StreamConfig,
 ): StreamAssignment {
+  const { peers, js } = cluster;
+  checkClusterOffloads(cluster, undefined, config);
   checkAmongStreams(account, config);
   checkNewStreamLimits(account, config);
   return {
@@ -85,19 +99,33 @@ function checkChangeable(cluster: ClusterView, known: StreamAssignment): void {
 export function proposeStreamUpdate(
   cluster: ClusterView,
   call: ApiCall,
-  { config: given, pedantic }: StreamRequest,
-): undefined {
+  request: StreamRequest,
+  replicas?: AskedReplicas,
+): Handled {
   const { account, requester } = call;
+  const { config: given, pedantic } = request;
   const known = assignedStream(cluster, call, given.name);
   checkChangeable(cluster, known);
   const consumers = cluster.meta.proposed.consumers(account.name, known.stream);
-  const config = checkStreamUpdate({ account, config: known.config, consumers }, given, pedantic);
+  const offload = replicas && { whyNotWhole: () => whyNotWhole(replicas, known) };
+  const config = checkStreamUpdate(
+    { account, config: known.config, consumers, offload },
+    given,
+    pedantic,
+  );
+  if (replicas === undefined && isOffloaded(known.config) && !isOffloaded(config)) {
+    return askReplicas(cluster, known).then((asked) =>
+      cluster.meta.leads ? proposeStreamUpdate(cluster, call, request, asked) : undefined,
+    );
+  }
+  checkClusterOffloads(cluster, known.config, config);
   if (config.num_replicas > known.config.num_replicas) checkNewStreamLimits(account, config);
   else limitsFor(account, config.num_replicas);
   checkCapacityToGrow(cluster, known, config);
   checkAddedFeatures(cluster.peers.table, known.group, known.config, config);
   const group = regroupStream(cluster.peers.planner, known, config, requester.client);
   cluster.meta.propose({ op: 'update', assignment: { ...known, ...requester, config, group } });
+  return undefined;
 }
 
 function checkCapacityToGrow(
@@ -105,7 +133,7 @@ function checkCapacityToGrow(
   known: StreamAssignment,
   config: StreamConfig,
 ): void {
-  const more = Number(config.max_bytes) - Math.max(0, Number(known.config.max_bytes));
+  const more = Number(reservedBytesOf(config)) - Math.max(0, Number(reservedBytesOf(known.config)));
   const freeOn = (peer: string): number => peers.table.get(peer)?.free?.[config.storage] ?? more;
   if (known.group.peers.some((peer) => freeOn(peer) < more)) throw noCapacityFor(config);
 }
@@ -127,7 +155,7 @@ export function proposeRestore(
 ): undefined {
   const { account } = call;
 
-  const config = checkStreamConfig(given, account.checkContext());
+  const config = checkWithId(account, given, undefined, false);
   if (cluster.meta.proposed.stream(account.name, config.name) !== undefined) {
     throw apiError('JSStreamNameExistRestoreFailed');
   }

@@ -122,7 +122,7 @@ export class BalanceMember {
       leader: replica?.group.core.leader ?? self,
       count: state?.lastSequence ?? consumer!.state.deliveredConsumer,
       msgs: state?.msgs ?? 0,
-      bytes: state?.bytes ?? 0,
+      bytes: state ? (stream.offload?.localBytes ?? state.bytes) : 0,
       behind: followers.filter((peer) => !this.isReady(asset, peer)),
       fitsAccount: state && fitsAccount(stream, state.bytes),
     };

@@ -1,5 +1,7 @@
 /** Where a replica may go: the rules of placement, together with what the moves of one plan take up. */
+
 import type { PeerId } from '../../../raft/words.ts';
+import { reservedBytesOf } from '../../config/offload-keys.ts';
 import { mayJoin, type Topology } from '../place/choose-peers.ts';
 import { Loads } from '../place/peer-loads.ts';
 import { type Peers, without } from '../place/peer-sets.ts';
@@ -79,5 +81,5 @@ export class PlanRoom {
 }
 
 function sizeOf({ bytes, requirements }: LoadedStream): number {
-  return Math.max(bytes, Number(requirements.config.max_bytes));
+  return Math.max(bytes, Number(reservedBytesOf(requirements.config)));
 }

@@ -186,7 +186,7 @@ function decodeConfig<Config extends Assignment['config']>(
     config = configOf(decodeKnownFields(bytes, shape));
     unsupported = `unsupported - config error: ${error.message.replace(/^json: /, '')}`;
   }
-  if (!supportsRequiredLevel(config.metadata)) {
+  if (!supportsRequiredLevel(config)) {
     const level = config.metadata?.get('_nats.req.level');
     unsupported ??= `unsupported - required API level: ${level}, current API level: ${apiLevel}`;
   }

@@ -1,8 +1,10 @@
 /** Which servers of one cluster get a stream. Pure: servers and their load in, a set or the reasons out. */
+
 import type { Feature } from '../../../base/features.ts';
 import { shuffled } from '../../../base/shuffled.ts';
 import type { Random } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import { reservedBytesOf } from '../../config/offload-keys.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { lackOf } from './needed-features.ts';
 import { hasTag, type Peer } from './peer.ts';
@@ -13,7 +15,7 @@ export interface Load {
   streams: number;
   /** Streams and consumers with more than one replica. */
   ha: number;
-  /** `max_bytes` of its streams. */
+  /** What its streams reserve. */
   file: number;
   memory: number;
 }
@@ -37,7 +39,10 @@ export interface Topology {
 export interface PeerRequirements {
   readonly count: number;
   readonly cluster: string;
-  readonly config: Pick<StreamConfig, 'placement' | 'storage' | 'max_bytes' | 'num_replicas'>;
+  readonly config: Pick<
+    StreamConfig,
+    'placement' | 'storage' | 'max_bytes' | 'num_replicas' | 'metadata'
+  >;
   /** What the stream and its consumers have switched on. */
   readonly features?: readonly Feature[];
   /** Chosen already; they stay in front. */
@@ -110,7 +115,7 @@ function fits(
   id: PeerId,
   refusals: Refusals,
 ): boolean {
-  const { placement, storage, max_bytes } = requirements.config;
+  const { placement, storage } = requirements.config;
   const peer = topology.peer(id);
   if (peer === undefined) return refusals.add('peer offline');
   if (peer.cluster !== requirements.cluster) return false;
@@ -126,7 +131,8 @@ function fits(
   // What a server has reported lacks the streams that were assigned since.
   const unreserved =
     (peer.limits?.[storage] ?? Number.POSITIVE_INFINITY) - topology.loadOf(id)[storage];
-  if (max_bytes > 0n && max_bytes > Math.min(peer.free[storage], unreserved))
+  const reserved = reservedBytesOf(requirements.config);
+  if (reserved > 0n && reserved > Math.min(peer.free[storage], unreserved))
     return refusals.add('insufficient storage');
   return (
     !exceedsHaAssets(topology, id, requirements.haCost?.(id) ?? 0) ||

@@ -1,6 +1,8 @@
 /** How much is assigned to each server. A stream is counted again when it has changed and somebody asks. */
+
 import { atOnce, type Pieces } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import { reservedBytesOf } from '../../config/offload-keys.ts';
 import {
   type Assignment,
   accountOf,
@@ -30,11 +32,11 @@ export function loadsOfStream(
   consumers: Iterable<ConsumerAssignment>,
 ): Loads {
   const loads = new Loads();
-  const { num_replicas, storage, max_bytes } = stream.config;
+  const { num_replicas, storage } = stream.config;
   const own = {
     streams: 1,
     ha: num_replicas > 1 ? 1 : 0,
-    [storage]: Math.max(0, Number(max_bytes)),
+    [storage]: Math.max(0, Number(reservedBytesOf(stream.config))),
   };
   for (const id of targetPeers(stream.group)) loads.add(id, own);
   for (const consumer of consumers) {

@@ -3,7 +3,7 @@
  * goes, or has been silent for long, is offline and stays known: streams are still assigned to it.
  */
 
-import { decodeFeatures, type Feature } from '../../../base/features.ts';
+import { decodeFeatures, type Feature, ownFeatures } from '../../../base/features.ts';
 import { nameHash } from '../../../base/name-hash.ts';
 import { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Timer } from '../../../platform/clock.ts';
@@ -87,7 +87,7 @@ export class PeerTable {
   }
 
   hasFeature(id: PeerId, feature: Feature): boolean {
-    return id === this.self || this.lastKnown(id)?.features.includes(feature) === true;
+    return (id === this.self ? this.own : this.lastKnown(id))?.features?.includes(feature) === true;
   }
 
   private lastKnown(id: PeerId): RememberedPeer | undefined {
@@ -183,6 +183,7 @@ function ownPeer(cluster: PeerTableParts): Peer {
   return {
     name: host.serverName,
     domain: js.domain,
+    features: ownFeatures(host.options.jetstream),
     get cluster() {
       return cluster.name;
     },

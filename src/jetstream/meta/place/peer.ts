@@ -13,7 +13,7 @@ export interface Peer {
   readonly free: Readonly<Record<StorageType, number>> | undefined;
   /** What it may have in all. */
   readonly limits?: Readonly<Record<StorageType, number>>;
-  /** What it can do beyond nats-server; left out for this server. */
+  /** What it can do beyond nats-server. Undefined: everything. */
   readonly features?: readonly Feature[];
 }
 

@@ -218,16 +218,20 @@ export class StreamSteps implements Steps<StreamAssignment> {
       // They go on elsewhere: nobody is told that they are deleted.
       await Promise.all([...stream.consumers].map((one) => stream.consumers.delete(one, true)));
     }
-    await deleteStream(stream);
+    await deleteStream(stream, because === 'moved');
   }
 
   async keepDeleted(because: Deletion): Promise<void> {
     const { record, deletedStreams } = this.parts;
     const { stream } = this;
     if (stream?.config.storage === 'memory') return this.delete(because);
-    if (stream !== undefined) await this.closeDeleted(stream);
-    await this.quarantineAssignedLogs();
-    await deletedStreams.keep(this.path, record.label);
+    const keep = async (): Promise<void> => {
+      if (stream !== undefined) await this.closeDeleted(stream);
+      await this.quarantineAssignedLogs();
+      await deletedStreams.keep(this.path, record.label);
+    };
+    const offload = because === 'removed' ? stream?.offload : undefined;
+    await (offload?.givingUp(keep) ?? keep());
     this.forgetOffline();
   }
 

@@ -2,10 +2,10 @@
  * The stream of an account that has no JetStream on this server. Nothing can run, and its files are not opened; but
  * those of an account that was purged must leave the disk. All others stay, for an account that comes back.
  */
-import { dirname } from 'node:path';
-import { storeNames } from '../../../store/format/meta-files.ts';
+
 import { isAssetName } from '../../config/asset-names.ts';
 import { ownerFile } from '../../context/owner-file.ts';
+import { findStreamPath, streamNamesOf } from '../../context/stored-streams.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
@@ -33,13 +33,13 @@ export class UnservedSteps implements Steps<StreamAssignment> {
   readonly history: History;
   readonly scope: string;
   private readonly parts: UnservedStepsParts;
-  private readonly path: string;
+  /** It is set when the files were found. */
+  private path = '';
 
   constructor(parts: UnservedStepsParts) {
     this.parts = parts;
     this.history = parts.record.history;
     this.scope = parts.record.label;
-    this.path = `${parts.account}/${storeNames.streams}/${parts.name}`;
   }
 
   assigned(): StreamAssignment | undefined {
@@ -48,12 +48,13 @@ export class UnservedSteps implements Steps<StreamAssignment> {
 
   async stored(): Promise<Stored | undefined> {
     const { js, account, name } = this.parts;
-    const directory = `${js.storeDir}/${this.path}`;
     // They become names of folders, and come from another server.
     if (/^\.|[/\\\0]/.test(account) || !isAssetName(name)) return undefined;
     await js.left(account);
-    if ((await js.host.disk.stat(directory)) === undefined) return undefined;
-    const { owner } = await ownerFile.read(js.host.disk, directory);
+    const path = await findStreamPath(js.host.disk, js.storeDir, { account, stream: name });
+    if (path === undefined) return undefined;
+    this.path = path;
+    const { owner } = await ownerFile.read(js.host.disk, `${js.storeDir}/${path}`);
     return { recorded: owner, isRunning: false, createdNs: 0n, unreadable: this.advice };
   }
 
@@ -85,7 +86,7 @@ export class UnservedSteps implements Steps<StreamAssignment> {
     if (js.account(account) !== undefined) return Promise.reject(notEnabled());
     return js.afterLeft(account, async () => {
       await removeFiles();
-      const others = await js.host.disk.readdir(dirname(`${js.storeDir}/${this.path}`));
+      const others = await streamNamesOf(js.host.disk, `${js.storeDir}/${account}`);
       js.unserved = js.unserved.filter(
         (one) => one.account !== account || (others.length > 0 && one.stream !== name),
       );

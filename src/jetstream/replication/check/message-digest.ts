@@ -1,9 +1,9 @@
-/** Reads a range of a stream's messages for a check. */
-import { crc32c } from '../../../codec/crc32c.ts';
+/** Reads a range of a stream's messages for a check. A stub gives the same result as its message. */
+import { contentCrc, wholePayloadSize } from '../../../store/file/stub.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import { everything, type StreamStore } from '../../../store/stream-store.ts';
+import { everything, headsOf, type StreamStore } from '../../../store/stream-store.ts';
 
-type Readable = Pick<StreamStore, 'readNext' | 'warmNext' | 'state'>;
+type Readable = Pick<StreamStore, 'readNext' | 'warmNext' | 'state' | 'heads'>;
 
 export interface Reading {
   /** The range was read up to here. */
@@ -22,17 +22,18 @@ export async function readRange(
   last: number,
   visit?: (msg: StoredMsg) => void,
 ): Promise<Reading | undefined> {
+  const heads = headsOf(store);
   const msg = new StoredMsg();
   let messages = 0;
   let bytes = 0;
   for (let next = first; next <= last; ) {
     if (messages >= rangeMax.messages || bytes >= rangeMax.bytes)
       return { last: next - 1, messages, bytes };
-    const read = store.readNext(next, everything, msg);
+    const read = heads.readNext(next, everything, msg);
     if (read === 'damaged') return undefined;
     if (read === 'cold') {
       if (
-        !(await store.warmNext(next, everything).then(
+        !(await heads.warmNext(next, everything).then(
           () => true,
           () => false,
         ))
@@ -43,7 +44,7 @@ export async function readRange(
     if (read === 'none' || msg.sequence > last) break;
     visit?.(msg);
     messages++;
-    bytes += msg.payloadEnd - msg.subjectStart;
+    bytes += msg.payloadStart - msg.subjectStart + wholePayloadSize(msg);
     next = msg.sequence + 1;
   }
   return { last, messages, bytes };
@@ -73,7 +74,7 @@ export async function digestMessages(
     hash = mix(mix(mix(hash, msg.sequence), msg.timeHi), msg.timeLo);
     hash = mix(mix(hash, msg.subjectEnd - msg.subjectStart), msg.headerSize);
     // All replicas have one kind of storage, so the same lies between subject and payload.
-    hash = mix(hash, crc32c(msg.buffer.subarray(msg.subjectStart, msg.payloadEnd)));
+    hash = mix(hash, contentCrc(msg));
   });
   if (reading === undefined) return undefined;
   // The totals show a missing or extra message wherever it is.

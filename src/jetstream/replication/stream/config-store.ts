@@ -9,6 +9,7 @@ import type { CommitBatch } from '../../../store/committer.ts';
 import { SmallFile } from '../../../store/small-file.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import { keepingOffloadId } from '../../local/offloaded-stream.ts';
 import type { Stream } from '../../local/stream.ts';
 import { changeConfig } from '../../local/stream-life.ts';
 
@@ -42,7 +43,7 @@ export class ConfigStore {
   }
 
   has(config: StreamConfig): boolean {
-    return configText(this.stream.config) === configText(config);
+    return configText(this.stream.config) === configText(keepingOffloadId(this.stream, config));
   }
 
   /** Resolves when the store follows it, and its limits are enforced or it lags. */

@@ -4,7 +4,7 @@
 import { fewPerOwner } from '../../../base/few-at-a-time.ts';
 import type { Waits } from '../../../platform/waits.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import { everything, type StreamStore } from '../../../store/stream-store.ts';
+import { everything, headsOf, type StreamStore } from '../../../store/stream-store.ts';
 
 /**
  * Reads this many bytes and then rests this long, which is 25 MiB a second. A server searches one stream at
@@ -26,11 +26,12 @@ export function searchDamage(
 
 async function search(store: StreamStore, wakeup: Waits, goesOn: () => boolean): Promise<void> {
   const { lastSequence } = store.state();
+  const heads = headsOf(store);
   const msg = new StoredMsg();
   let bytes = 0;
   for (let next = 1; next <= lastSequence && goesOn(); ) {
-    const read = store.readNext(next, everything, msg);
-    if (read === 'cold') await store.warmNext(next, everything);
+    const read = heads.readNext(next, everything, msg);
+    if (read === 'cold') await heads.warmNext(next, everything);
     else if (read !== 'ok') return;
     else {
       next = msg.sequence + 1;

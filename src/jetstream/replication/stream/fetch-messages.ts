@@ -130,7 +130,7 @@ export class MessageFetch {
     if (isCorrection(bytes)) return undefined;
     try {
       if (bytes[0] === streamOps.gap) return { ...decodeGap(bytes), isMessage: false };
-      const { number, subject } = this.op.decode(bytes);
+      const { number, subject } = this.op.decodeFetched(bytes, this.rounds.takesStubs);
       return { first: number, last: number, isMessage: subject !== '' };
     } catch {
       return undefined;

@@ -5,11 +5,13 @@
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type {
   MatchCount,
+  MessageReads,
   ReadResult,
   StoreSnapshot,
   StoreState,
   StreamStore,
 } from '../../../store/stream-store.ts';
+import { headsOf } from '../../../store/stream-store.ts';
 import type { SubjectPage } from '../../../store/subject-pages.ts';
 
 export class GuardedReads {
@@ -18,8 +20,28 @@ export class GuardedReads {
   /** The state when the damage was found, and the end of the repair. */
   private closure: { readonly state: StoreState; readonly over: Promise<void> } | undefined;
 
+  /** The same for `headsOf`. */
+  readonly heads: MessageReads | undefined;
+
   constructor(local: StreamStore) {
     this.local = local;
+    this.heads = local.heads && this.guardHeads();
+  }
+
+  private guardHeads(): MessageReads {
+    const readable = (): MessageReads | undefined =>
+      this.closure === undefined ? headsOf(this.local) : undefined;
+    const load = (warm: (heads: MessageReads) => Promise<void>): Promise<void> =>
+      this.load((store) => warm(headsOf(store)));
+    return {
+      read: (sequence, into) => readable()?.read(sequence, into) ?? 'cold',
+      readNext: (from, filters, into) => readable()?.readNext(from, filters, into) ?? 'cold',
+      readLast: (filter, into) => readable()?.readLast(filter, into) ?? 'cold',
+      warm: (sequence) => load((heads) => heads.warm(sequence)),
+      warmNext: (from, filters, isWanted) =>
+        load((heads) => heads.warmNext(from, filters, isWanted)),
+      warmLast: (filter, isWanted) => load((heads) => heads.warmLast(filter, isWanted)),
+    };
   }
 
   /** Nothing is read until the function returned is called. */

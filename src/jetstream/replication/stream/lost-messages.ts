@@ -1,5 +1,7 @@
 /** Finds out which messages a damaged store has lost, by the state of its leader, and fetches just those. */
+
 import type { RestoredMsg } from '../../../store/file/restore-messages.ts';
+import { messageSizeOf } from '../../../store/file/stub.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
 import type { StoreConfig, StreamStore } from '../../../store/stream-store.ts';
 import { isCorrection, stateOfCorrection } from './correction.ts';
@@ -37,11 +39,12 @@ export async function fetchLost(
   for (const [first, through] of ranges) {
     await rounds.ask({ first, last: through, index }, (op) => {
       if (op[0] === streamOps.gap) return true;
-      const msg = decodeMessage(op);
+      const msg = decodeMessage(op, rounds.takesStubs);
       const previous = Math.max(first - 1, messages.at(-1)?.sequence ?? 0);
       if (msg === undefined || msg.sequence <= previous || msg.sequence > through) return false;
       if (msg.subject !== '') messages.push(msg);
-      bytes += op.length + messageBytes;
+      // A stub counts as its message, or a single block could get more of them than can ever come back.
+      bytes += messageSizeOf(msg) + messageBytes;
       return bytes <= lostMax.bytes;
     });
     if (bytes > lostMax.bytes) return undefined;
@@ -71,11 +74,13 @@ async function askState(
 }
 
 /** Returns undefined if the bytes are not a message. */
-function decodeMessage(bytes: Buffer): RestoredMsg | undefined {
-  if (bytes[0] !== streamOps.message && bytes[0] !== streamOps.compressed) return undefined;
+function decodeMessage(bytes: Buffer, takesStubs: boolean): RestoredMsg | undefined {
+  const { message, compressed, stub } = streamOps;
+  if (bytes[0] !== message && bytes[0] !== compressed && bytes[0] !== stub) return undefined;
   try {
-    const { number, subject, header, payload, timeHi, timeLo } = new MessageOp().decode(bytes);
-    return { sequence: number, subject, header, payload, timeHi, timeLo };
+    const op = new MessageOp().decodeFetched(bytes, takesStubs);
+    const { number, subject, header, payload, timeHi, timeLo, isStub } = op;
+    return { sequence: number, subject, header, payload, timeHi, timeLo, isStub };
   } catch {
     return undefined;
   }

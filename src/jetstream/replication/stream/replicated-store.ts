@@ -20,6 +20,7 @@ import type {
   StoreRefusal,
   StreamStore,
 } from '../../../store/stream-store.ts';
+import { headsOf } from '../../../store/stream-store.ts';
 import { matchesSubject } from '../../../subject/match.ts';
 import { isLiteral } from '../../../subject/tokens.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
@@ -136,7 +137,8 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     const { proposals, local } = this;
     if (proposals === undefined || proposals.removing.has(sequence)) return false;
     if (sequence > proposals.lastSequence) return false;
-    if (sequence <= local.tailSequence && local.read(sequence, looked) === 'none') return false;
+    if (sequence <= local.tailSequence && headsOf(local).read(sequence, looked) === 'none')
+      return false;
     proposals.remove({ sequence, erase, isAsked: reason === 'delete' });
     return true;
   }

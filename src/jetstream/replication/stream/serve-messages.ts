@@ -2,7 +2,9 @@
  * The sender's side of `$JSC.SYNC`: sends a member the messages that it lacks (message-run.ts), and an empty message at
  * the end. The member answers each one that has a reply subject.
  */
+
 import type { InternalClient } from '../../../deliver/internal-client.ts';
+import { headsOf } from '../../../store/stream-store.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import type { Stream } from '../../local/stream.ts';
@@ -62,7 +64,9 @@ export class MessageServer {
     const { js, ids } = stream.account;
     const inbox = `$JSC.ACK.${ids.next()}`;
     const windowBytesMax = (): number => outstandingBytesOf(js) / runCounts.get(js)!;
-    const parts = { store: stream.store, system, time: js.host, inbox, windowBytesMax };
+    const takesStubs = request.stubs_of !== undefined && request.stubs_of === stream.offload?.id;
+    const store = takesStubs ? headsOf(stream.store) : stream.store;
+    const parts = { store, system, time: js.host, inbox, windowBytesMax };
     const run = new MessageRun(parts, request, to);
     runs.get(request.peer)?.end();
     runs.set(request.peer, run);

@@ -253,11 +253,13 @@ export class StoreRepair {
   private async exchange(change: () => Promise<void>): Promise<void> {
     const { stream, store } = this.host;
     const exchanged = (async () => {
+      await stream.offload?.stop(false);
       await store.local.close().catch(() => {});
       await stream.account.js.committer.settled();
       await change();
       store.local = await openStore(stream);
       store.local.listener = new QuietListener(stream);
+      stream.onStoreOpened(store.local);
     })();
     store.exchanging = exchanged.catch(() => {});
     await exchanged.finally(() => (store.exchanging = undefined));

@@ -19,7 +19,7 @@ import { hasLimits } from '../../../store/changes/limits.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import type { PurgeRequest, StreamStore } from '../../../store/stream-store.ts';
+import { headsOf, type PurgeRequest, type StreamStore } from '../../../store/stream-store.ts';
 import type { Stream } from '../../local/stream.ts';
 import { parseSourceHeader } from '../../sourcing/source-header.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
@@ -205,7 +205,7 @@ export class StreamApplier {
     const isNew = sequence > local.tailSequence;
     scan.scan(op.header!, 0, op.header!.length);
     if (scan.length(headers.expectedLastMsgId) > 0 && op.reply !== validatedReply) {
-      const found = isNew ? 'none' : local.read(sequence, looked);
+      const found = isNew ? 'none' : headsOf(local).read(sequence, looked);
       if (found === 'cold') return this.applyMessageAfter(this.warm(sequence), bytes, start, end);
       if (!this.meetsExpectation(found === 'ok')) {
         this.position--;
@@ -241,7 +241,7 @@ export class StreamApplier {
   }
 
   private warm(sequence: number): Promise<void> {
-    return this.host.stream.insistOn(() => this.local.warm(sequence));
+    return this.host.stream.insistOn(() => headsOf(this.local).warm(sequence));
   }
 
   /** `isStored`: it was decided before a restart, and `looked` has the message that got the sequence. */
@@ -259,6 +259,7 @@ export class StreamApplier {
     staged.timeLo = msg.timeLo;
     staged.sequence = sequence;
     staged.apart = false;
+    staged.isStub = msg.isStub;
     if (msg.header !== undefined) {
       const ttl = scan.has(headers.ttl) ? (parseMessageTtl(scan.text(headers.ttl)) ?? 0) : 0;
       staged.setTimes(

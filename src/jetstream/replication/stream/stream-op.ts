@@ -12,6 +12,7 @@ import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { putUint16, putUint32, uint16At, uint32At } from '../../../base/little-endian.ts';
 import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
 import { readCount, writeCount } from '../../../raft/words.ts';
+import { isValidStub } from '../../../store/file/stub.ts';
 import { ByteReader } from '../../../store/format/byte-reader.ts';
 import { ByteWriter } from '../../../store/format/byte-writer.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
@@ -27,6 +28,8 @@ export const streamOps = {
   gap: 15,
   inBatch: 16,
   batchEnd: 17,
+  /** A message whose payload is that of its stub. It is never in a log, and is sent only to a member that asks for stubs. */
+  stub: 253,
 } as const;
 
 /** Above what a server takes as a message. */
@@ -93,7 +96,7 @@ export function storedOpBytes(msg: StoredMsg): number {
 /** The same as `encodeMessage` makes of a stored message under its own sequence, without a buffer of its own. */
 export function writeStoredOp(to: Buffer, start: number, msg: StoredMsg): void {
   const { buffer: from, subjectStart, subjectEnd } = msg;
-  to[start] = streamOps.message;
+  to[start] = msg.isStub ? streamOps.stub : streamOps.message;
   writeCount(to, start + 1, msg.sequence);
   putUint32(to, start + 9, msg.timeLo);
   putUint32(to, start + 13, msg.timeHi);
@@ -127,16 +130,25 @@ export class MessageOp {
   subject = '';
   header: Buffer | undefined = undefined;
   payload: Buffer = emptyPayload;
+  isStub = false;
   private bytes: Buffer = emptyPayload;
   private replyAt = 0;
   private replyEnd = 0;
 
   /** Plain or compressed, with its first byte. Throws when it is cut off. */
   decode(bytes: Buffer, start = 0, end = bytes.length): this {
+    this.isStub = false;
     if (bytes[start] !== streamOps.compressed) return this.read(bytes, start + 1, end);
     // What was compressed lacks the first byte.
     const plain = decodeS2Block(bytes.subarray(start + 1, end), decodedBytesMax);
     return this.read(plain, 0, plain.length);
+  }
+
+  /** The same for the response to a fetch. Throws for a stub that is invalid or was not asked for. */
+  decodeFetched(bytes: Buffer, takesStubs: boolean): this {
+    this.decode(bytes).isStub = bytes[0] === streamOps.stub;
+    if (this.isStub && !(takesStubs && isValidStub(this))) throw new RangeError('an invalid stub');
+    return this;
   }
 
   private read(from: Buffer, at: number, opEnd: number): this {

@@ -152,6 +152,7 @@ export class StreamReplica implements Replica, StateMachine {
     group.drain = () => this.drain();
     stream.ingest.onCommitted();
     stream.consumers.start();
+    stream.offload?.start();
     group.start();
     this.joinReadsSoon();
   }
@@ -463,6 +464,7 @@ export class StreamReplica implements Replica, StateMachine {
     void this.group.abstain('lacksMessages', isLacking);
     this.census?.update();
     this.stream.consumers.onStoreChanged();
+    this.stream.offload?.wake();
     if (isLacking) this.stream.directGet.stop();
     else {
       this.joinReadsSoon();

@@ -14,6 +14,8 @@ export interface SyncRequest {
   readonly min_term: number | undefined;
   /** It understands op-pack.ts. */
   readonly packs: boolean;
+  /** It takes the stubs of a stream with this offload id. */
+  readonly stubs_of: string | undefined;
 }
 
 /** Undefined: it is none. */
@@ -28,6 +30,7 @@ export function decodeSyncRequest(body: Buffer): SyncRequest | undefined {
       min_applied: countOf(json.min_applied),
       min_term: json.min_term === undefined ? undefined : countOf(json.min_term),
       packs: json.packs === true,
+      stubs_of: textOf(json.stubs_of) || undefined,
     }
   );
 }

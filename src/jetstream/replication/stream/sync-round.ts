@@ -37,6 +37,11 @@ export class SyncRounds {
     this.wakeup = new Waits(host.stream.host.timers);
   }
 
+  /** On the way back it wants whole messages. */
+  get takesStubs(): boolean {
+    return this.host.stream.offload?.direction === 'bucket';
+  }
+
   cancel(): void {
     this.isCancelled = true;
     this.wakeup.wake();
@@ -69,7 +74,7 @@ export class SyncRounds {
   }
 
   private requestOf({ first, last, index }: SyncRange): SyncRequest {
-    const { group, parts } = this.host;
+    const { group, parts, stream } = this.host;
     return {
       peer: parts.groups.self,
       first_seq: first,
@@ -78,6 +83,7 @@ export class SyncRounds {
       min_applied: index,
       min_term: group.core.describe(index).term,
       packs: true,
+      stubs_of: this.takesStubs ? stream.offload?.id : undefined,
     };
   }
 

@@ -1,8 +1,10 @@
 /** Offloads the store of a rig to a bucket that misbehaves, and now and then brings it back. */
+
 import assert from 'node:assert/strict';
 import type { SimPlatform } from '../../../platform/sim/sim.ts';
 import type { SimRandom } from '../../../platform/sim/sim-random.ts';
 import type { OffloadParts } from '../../file/assemble-store.ts';
+import { isLeaseKey } from '../../offload/lease-format.ts';
 import { rangeOfKey } from '../../offload/object-list.ts';
 import type { OffloadHost, OffloadOwner } from '../../offload/offload-context.ts';
 import { StreamOffload, sharedLimits } from '../../offload/stream-offload.ts';
@@ -10,7 +12,8 @@ import { SimBucket } from '../sim-bucket.ts';
 
 export class OffloadRig implements OffloadOwner {
   readonly id = 'id';
-  readonly isDamaged = false;
+  readonly role = 'leader';
+  readonly keepsAllObjects = false;
   readonly keptBytes: number;
   direction: OffloadOwner['direction'] = 'bucket';
   /** Blocks that were turned into stubs or back. */
@@ -30,12 +33,21 @@ export class OffloadRig implements OffloadOwner {
       oldKeys: [],
       uploadAfterMs: random.pick([5, 10_000]),
       sweepIntervalMs: random.pick([30, 200]),
+      deleteAfterMs: 600,
     };
     this.platform = platform;
     this.random = random;
     this.keptBytes = random.pick([1, 1, 1500]);
     this.bucket = new SimBucket(timers, random, rules.key);
-    this.host = { bucket: this.bucket, rules, clock, timers, random, onRead() {} };
+    this.host = {
+      bucket: this.bucket,
+      rules,
+      holder: { name: 'rig', place: '0', run: '0' },
+      clock,
+      timers,
+      random,
+      onRead() {},
+    };
   }
 
   attach(store: OffloadParts): void {
@@ -55,6 +67,7 @@ export class OffloadRig implements OffloadOwner {
   async finish(): Promise<void> {
     const { local, core } = this.store;
     const isUsed = (key: string): boolean => {
+      if (isLeaseKey(key)) return true;
       const { first, last } = rangeOfKey(key)!;
       return (core.nextLive(first) || Number.POSITIVE_INFINITY) <= last;
     };
@@ -72,6 +85,10 @@ export class OffloadRig implements OffloadOwner {
 
   stop(): Promise<void> {
     return this.running.stop();
+  }
+
+  async confirmLeader(): Promise<boolean> {
+    return true;
   }
 
   describe(): Buffer {

@@ -1,0 +1,52 @@
+/**
+ * When a follower uploads. Usually its leader does, and the follower only looks for the new objects. But the leader may have wrong
+ * credentials, another bucket or another key. So a follower that has waited in vain uploads what has to leave its own disk.
+ */
+import { type Backoff, nextBackoffMs } from '../../platform/backoff.ts';
+import { storeSizes } from '../sizes.ts';
+import { isAccepted } from './object-list.ts';
+import type { OffloadContext } from './offload-context.ts';
+
+const listings: Backoff = { first: 250, most: 8000 };
+
+export class StandIn {
+  private readonly context: OffloadContext;
+  /** The message that it waits for, and until when. The sequence is 0 after an upload of its own. */
+  private waited: { readonly sequence: number; readonly untilMs: number } | undefined;
+  private nextListing = { atMs: 0, pauseMs: 0 };
+
+  constructor(context: OffloadContext) {
+    this.context = context;
+  }
+
+  /**
+   * Resolves with 0 if this follower should upload now, and otherwise with the time until it should ask again. `firstDue` returns the
+   * first message that has to leave the disk and is in no object, or 0.
+   */
+  async waitMs(firstDue: () => number): Promise<number> {
+    const { host, objects } = this.context;
+    const restMs = this.nextListing.atMs - host.clock.monotonicMs();
+    const { waited } = this;
+    const wanted = firstDue();
+    if (wanted > 0 && restMs > 0) return restMs;
+    // The time of an outage does not count.
+    this.waited = undefined;
+    if (wanted > 0) await objects.refreshFrom(wanted);
+    const sequence = firstDue();
+    const nowMs = host.clock.monotonicMs();
+    const isServed = waited === undefined || objects.covering(waited.sequence).some(isAccepted);
+    const pauseMs = nextBackoffMs(listings, isServed ? 0 : this.nextListing.pauseMs);
+    if (wanted > 0) this.nextListing = { atMs: nowMs + pauseMs, pauseMs };
+    if (sequence === 0) return Number.POSITIVE_INFINITY;
+    // Two followers should not begin at the same time.
+    const { standInMs } = storeSizes;
+    const untilMs = isServed ? nowMs + standInMs + host.random.below(standInMs) : waited.untilMs;
+    this.waited = { sequence, untilMs };
+    return untilMs <= nowMs ? 0 : pauseMs;
+  }
+
+  onUploaded(): void {
+    this.waited &&= { sequence: 0, untilMs: this.waited.untilMs };
+    this.nextListing = { atMs: 0, pauseMs: 0 };
+  }
+}

@@ -1,0 +1,191 @@
+/** Nobody deletes an object that another server needs: not a replica with an old view, and not a copy of the store. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { logged } from '../replication/balance-world.ts';
+import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
+import { folderOf } from '../replication/reconcile-world.ts';
+import { alone, OffloadCluster } from './offload-cluster.ts';
+import { isLease } from './sim-s3.ts';
+
+const { play, prepare } = OffloadCluster;
+
+/** Without leases, only the rules of the sweep protect the objects. */
+function hideLeases({ bucket }: OffloadCluster): void {
+  for (const key of bucket.s3.objects.keys()) if (isLease(key)) bucket.s3.objects.delete(key);
+  bucket.service = ({ method, url }, pass) =>
+    method === 'PUT' && isLease(url) ? { status: 200 } : pass();
+}
+
+test('purged messages and deleted streams leave the bucket, also after restarts', () =>
+  play(async (cluster) => {
+    for (const node of cluster.nodes) {
+      node.config = node.config.replace('"20s"', '"10m"');
+      for (let i = 0; i < 2; i++) {
+        await node.kill();
+        await node.start();
+        await cluster.sleep(3000);
+      }
+    }
+    await cluster.leaderOf('S');
+    await cluster.api('STREAM.PURGE.S', { seq: 45 });
+    await cluster.until('the sweep', () => cluster.bucket.keys.length === 1, 40_000);
+    await cluster.sleep(20_000);
+    assert.equal(cluster.bucket.s3.objects.size, 1 + 3);
+    await cluster.assertMessages(50, 45);
+    await cluster.api('STREAM.DELETE.S');
+    await cluster.sleep(590_000);
+    assert.equal(cluster.bucket.keys.length, 1);
+    await cluster.until('an empty bucket', () => cluster.bucket.s3.objects.size === 0, 20_000);
+    assert.deepEqual(logged(cluster, /copy of/), []);
+  }));
+
+test('a leader that is cut off deletes nothing, and raises no false alarm', () =>
+  play(async (cluster) => {
+    hideLeases(cluster);
+    const deposed = await cluster.leaderOf('S');
+    cluster.partition(deposed);
+    await cluster.leaderOf('S');
+    await cluster.fill(100, 51);
+    await cluster.sleep(60_000);
+    cluster.heal();
+    await cluster.makeLeader(deposed);
+    await cluster.sleep(20_000);
+    assert.deepEqual(
+      [cluster.requests('DELETE'), cluster.statusOn(deposed).error],
+      [[], undefined],
+    );
+    await cluster.assertMessages(100);
+  }));
+
+test('a damaged replica deletes nothing, in its cluster or detached from it', () =>
+  play(async (cluster) => {
+    hideLeases(cluster);
+    await cluster.snapshot();
+    const victim = await cluster.leaderOf('S');
+    await victim.stop();
+    for (const path of victim.disk
+      .filesBelow('/data')
+      .filter((one) => /S\/msgs\/[12]\.blk/.test(one)))
+      victim.disk.unlinkSync(path);
+    cluster.partition(victim);
+    await victim.start();
+    await cluster.sleep(60_000);
+    assert.deepEqual(cluster.requests('DELETE'), []);
+    cluster.heal();
+    await cluster.assertMessages(50);
+
+    await victim.stop();
+    await cluster.time.drive(folderOf(cluster, victim).detach('A', 'S'));
+    victim.config = alone(victim.config);
+    await victim.start();
+    await cluster.api('STREAM.PURGE.S', '', victim);
+    await cluster.sleep(60_000);
+    await cluster.api('STREAM.DELETE.S', '', victim);
+    await cluster.sleep(60_000);
+    await victim.stop();
+    assert.deepEqual(cluster.requests('DELETE'), []);
+    await cluster.assertMessages(50);
+  }));
+
+/** n1 runs alone and has S. n2 is started from a copy of its disk. */
+function withCopy(
+  hostName: string,
+  work: (cluster: OffloadCluster, original: SimJsNode, copy: SimJsNode) => Promise<void>,
+) {
+  return prepare(
+    async (cluster) => {
+      const [original, copy] = [cluster.node('n1'), cluster.node('n2')];
+      for (const node of cluster.nodes) node.config = alone(node.config).replace('"20s"', '"10m"');
+      copy.hostName = hostName;
+      await original.start();
+      await cluster.createFilled({ num_replicas: 1 });
+      await original.stop();
+      await cluster.copyDisk(original, copy);
+      await cluster.startAll();
+      await work(cluster, original, copy);
+      await copy.stop();
+      await original.stop();
+      await original.start();
+      await cluster.assertMessages(50);
+      assert.deepEqual(cluster.requests('DELETE'), []);
+    },
+    { servers: 2 },
+  );
+}
+
+for (const [where, hostName] of [
+  ['another host', 'n2'],
+  ['a host of the same name', 'n1'],
+] as const) {
+  test(`a copy on ${where} that purges the stream deletes no object, and says why`, () =>
+    withCopy(hostName, async (cluster, _, copy) => {
+      await cluster.api('STREAM.PURGE.S', '', copy);
+      await cluster.sleep(1_500_000);
+      assert.match(
+        `${cluster.statusOn(copy).error}`,
+        /the server at n1:\/data\/jetstream still needs messages/,
+      );
+    }));
+
+  test(`a copy on ${where} that deletes the stream deletes no object, even if the original stops later`, () =>
+    withCopy(hostName, async (cluster, original, copy) => {
+      await cluster.api('STREAM.DELETE.S', '', copy);
+      await cluster.sleep(700_000);
+      assert.equal(
+        logged(cluster, /not deleted, because the server at n1.* still uses them/).length,
+        1,
+      );
+      await original.stop();
+      await cluster.sleep(1_500_000);
+    }));
+}
+
+test('an original that is down for less than delete_after is safe from a copy on another host', () =>
+  withCopy('n2', async (cluster, original, copy) => {
+    await cluster.sleep(10_000);
+    await original.kill();
+    await cluster.api('STREAM.PURGE.S', '', copy);
+    await cluster.sleep(550_000);
+    await original.start();
+    await cluster.sleep(600_000);
+  }));
+
+test('a copy that publishes other messages under the same sequences changes nothing for the original', () =>
+  prepare(
+    async (cluster) => {
+      const [original, copy] = [cluster.node('n1'), cluster.node('n2')];
+      for (const node of cluster.nodes) node.config = alone(node.config);
+      await original.start();
+      await cluster.createFilled({ num_replicas: 1 });
+      await original.stop();
+      await cluster.copyDisk(original, copy);
+      await cluster.startAll();
+      const client = cluster.client(copy);
+      for (let n = 51; n <= 100; n++) await client.store(`s.${n % 7}`, 'x'.repeat(400));
+      await cluster.untilOffloaded([copy]);
+      await cluster.sleep(10_000);
+      await cluster.fill(100, 51);
+      await cluster.untilOffloaded([original]);
+      await cluster.api('STREAM.PURGE.S', '', copy);
+      await cluster.sleep(100_000);
+      await copy.stop();
+      await cluster.assertMessages(100);
+    },
+    { servers: 2 },
+  ));
+
+test('a lease that cannot be understood keeps all objects', () =>
+  play(async (cluster) => {
+    const { keys } = cluster.bucket;
+    cluster.bucket.s3.objects.set(
+      keys[0]!.replace(/[^/]+$/, 'lease-0-0'),
+      Buffer.from('{"unused":[[],{"last":99}]'),
+    );
+    await cluster.api('STREAM.PURGE.S');
+    await cluster.sleep(100_000);
+    assert.deepEqual(cluster.bucket.keys, keys);
+    assert.match(
+      `${cluster.statusOn(await cluster.leaderOf('S')).error}`,
+      /an unknown server still needs/,
+    );
+  }));

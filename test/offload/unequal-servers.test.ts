@@ -1,0 +1,200 @@
+/** Servers of one cluster that differ in their offload blocks, or have none. Nothing may be lost. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { withOffloadId } from '../../src/jetstream/config/asset-metadata.ts';
+import { offloadIdOf } from '../../src/jetstream/config/offload-keys.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { found } from '../replication/balance-world.ts';
+import { streamOf } from '../replication/reconcile-world.ts';
+import { MockS3 } from './mock-s3.ts';
+import { OffloadCluster, withoutBlock } from './offload-cluster.ts';
+import { offloaded } from './offload-world.ts';
+import { down } from './sim-s3.ts';
+
+const { play, prepare } = OffloadCluster;
+
+test('the key is refused while any server cannot offload, also one that is down, and the error names it', () =>
+  prepare(async (cluster) => {
+    const odd = cluster.others()[2]!;
+    const { config } = odd;
+    odd.config = withoutBlock(config);
+    await cluster.begin();
+    assert.match(
+      `${await cluster.configure('CREATE', offloaded, { num_replicas: 1 })}`,
+      /cannot be "s3", because .*n3/,
+    );
+    assert.equal(await cluster.configure('CREATE', {}), undefined);
+    await cluster.fill(50);
+    await odd.stop();
+    await cluster.metaLeader();
+    assert.match(
+      `${await cluster.configure('UPDATE', offloaded)}`,
+      /these servers cannot offload streams: n3\. Every server needs/,
+    );
+    odd.config = config;
+    await odd.start();
+    await cluster.until('the update', async () => !(await cluster.configure('UPDATE', offloaded)));
+    await cluster.untilOffloaded();
+    assert.equal(
+      await cluster.configure('CREATE', offloaded),
+      undefined,
+      'a repeated create finds the same stream',
+    );
+    await cluster.assertMessages(50);
+  }));
+
+test('a server that joins later and cannot offload gets no replica', () =>
+  play(async (cluster) => {
+    const late = cluster.add();
+    late.config = withoutBlock(late.config);
+    await late.start();
+    await cluster.ready();
+    assert.match(
+      `${await cluster.configure('UPDATE', offloaded, { num_replicas: 4 })}`,
+      /n4 does not support tnatsd.offload/,
+    );
+    assert.equal(await cluster.configure('UPDATE', offloaded, { max_msgs: 1000 }), undefined);
+    await cluster.assertMessages(50);
+  }));
+
+test('a replica whose block was removed keeps new messages whole, and is reported', () =>
+  play(async (cluster) => {
+    const [odd] = await cluster.followers();
+    const { config } = odd!;
+    await odd!.stop();
+    odd!.config = withoutBlock(config);
+    await odd!.start();
+    await cluster.makeLeader(odd!);
+    await cluster.fill(100, 51);
+    await cluster.untilOffloaded(cluster.others(odd!));
+    assert.equal(cluster.statusOn(odd!).offloadedBytes, 40 * 433);
+    const finding = await found(cluster, 'offload_failing');
+    assert.match(
+      `${finding?.server}: ${finding?.cause}`,
+      new RegExp(`^${odd!.name}: .*${odd!.name} has no offload block`),
+    );
+    await odd!.stop();
+    odd!.config = config;
+    await odd!.start();
+    await cluster.untilOffloaded(cluster.nodes);
+    await cluster.assertMessages(100);
+  }));
+
+test('followers upload in place of a leader with wrong credentials, and a follower with them is reported', () =>
+  prepare(async (cluster) => {
+    const odd = cluster.node('n1');
+    odd.config = odd.config.replace('TestSecret', 'Wrong');
+    await cluster.begin();
+    await cluster.configure('CREATE', offloaded);
+    await cluster.makeLeader(odd);
+    await cluster.fill(200);
+    await cluster.untilOffloaded(cluster.others(odd));
+    assert.equal(cluster.statusOn(odd).offloadedBytes, 0);
+    assert.equal(new Set(cluster.requests('PUT').filter((one) => !one.startsWith('n1'))).size, 10);
+    await cluster.makeLeader(cluster.node('n2'));
+    assert.match(
+      `${(await found(cluster, 'offload_failing'))?.cause}`,
+      /on n1 has a problem: .*SignatureDoesNotMatch/,
+    );
+    await cluster.assertMessages(200);
+  }));
+
+for (const what of ['bucket', 'key']) {
+  test(`a server with another ${what} keeps its own copies, and reads all again when that is fixed`, () =>
+    prepare(async (cluster) => {
+      const odd = cluster.node('n3');
+      for (const node of cluster.nodes)
+        node.config = node.config.replace('prefix: prod', '$&, key: right');
+      const { config } = odd;
+      if (what === 'bucket') cluster.bucket.serve(odd, new MockS3());
+      else odd.config = config.replace('key: right', 'key: wrong');
+      await cluster.begin();
+      await cluster.configure('CREATE', offloaded);
+      for (const [i, node] of cluster.nodes.entries()) {
+        await cluster.makeLeader(node);
+        await cluster.fill(50 + 50 * i, 1 + 50 * i);
+        await cluster.untilOffloaded();
+      }
+      await cluster.sleep(60_000);
+      await cluster.assertMessages(150);
+      await cluster.snapshot();
+      await odd.wipe();
+      await odd.start();
+      await cluster.untilOffloaded(cluster.nodes);
+      await odd.stop();
+      cluster.bucket.serve(odd);
+      odd.config = config;
+      await odd.start();
+      await cluster.assertMessages(150);
+    }));
+}
+
+test('a new replica with another bucket reports that it cannot read its stubs', () =>
+  play(async (cluster) => {
+    await cluster.snapshot();
+    const [odd] = await cluster.followers();
+    await odd!.wipe();
+    cluster.bucket.serve(odd!, new MockS3());
+    await odd!.start();
+    const finding = await cluster.until(
+      'the finding',
+      () => found(cluster, 'offload_missing'),
+      30_000,
+      2000,
+    );
+    assert.equal(finding.server, odd!.name);
+  }));
+
+test('the metadata can be dropped only when every replica has all its messages back', () =>
+  play(async (cluster) => {
+    const [slow] = await cluster.followers();
+    cluster.bucket.services.set(slow!, down);
+    assert.match(`${await cluster.configure('UPDATE', {})}`, /tnatsd.offload/);
+    assert.equal(await cluster.configure('UPDATE', { 'tnatsd.offload': 'none' }), undefined);
+    await cluster.sleep(10_000);
+    assert.match(
+      `${await cluster.configure('UPDATE', {})}`,
+      new RegExp(`on ${slow!.name}, 16.91 KB of messages are still only in the bucket`),
+    );
+    await slow!.stop();
+    await cluster.metaLeader();
+    assert.match(
+      `${await cluster.configure('UPDATE', {})}`,
+      new RegExp(`the replica on ${slow!.name} does not respond`),
+    );
+    cluster.bucket.services.clear();
+    await slow!.start();
+    await cluster.until('the way back', async () => !(await cluster.configure('UPDATE', {})));
+    await cluster.until('an empty bucket', () => cluster.bucket.s3.objects.size === 0);
+    await cluster.assertMessages(50);
+    for (const node of cluster.nodes) {
+      await node.stop();
+      assert.deepEqual(
+        node.disk.filesBelow('/data').filter((path) => path.includes('offloaded.tnatsd')),
+        [],
+      );
+    }
+  }));
+
+test('replicas keep the id if a meta leader that checks nothing drops it', () =>
+  play(async (cluster) => {
+    const { meta } = clusterOf((await cluster.metaLeader()).jetstream)!;
+    const known = meta.applied.stream('A', 'S')!;
+    meta.propose({
+      op: 'update',
+      assignment: { ...known, reply: undefined, config: withOffloadId(known.config, undefined) },
+    });
+    await cluster.sleep(1000);
+    await cluster.makeLeader((await cluster.followers())[0]!);
+    await cluster.fill(100, 51);
+    await cluster.untilOffloaded();
+    await cluster.snapshot();
+    const [fresh] = await cluster.followers();
+    await fresh!.wipe();
+    await fresh!.start();
+    await cluster.sleep(60_000);
+    const ids = new Set(cluster.others(fresh!).map((node) => streamOf(node, 'S')!.offload?.id));
+    assert.deepEqual([...ids], [offloadIdOf(known.config)]);
+    await cluster.assertMessages(100);
+  }));

@@ -1,0 +1,112 @@
+/** Random clusters with offloaded streams find nothing, and do find a loss once a safeguard of offloading is taken out. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { sampleCount } from '../../../src/base/test-support/sample.ts';
+import { eachSeed } from '../../../src/base/test-support/seeds.ts';
+import { WholeReads } from '../../../src/store/file/whole-reads.ts';
+import { BlockMoves } from '../../../src/store/offload/block-moves.ts';
+import { copyMessages } from '../../../src/store/offload/copy-messages.ts';
+import type { RecordRun } from '../../../src/store/offload/record-run.ts';
+import { Sweeps } from '../../../src/store/offload/sweeps.ts';
+import { OffloadedReadError } from '../../../src/store/stream-store.ts';
+import { unreliable } from './offloading.ts';
+import { simulateOffload } from './replication-simulation.ts';
+import { assertNoticed, type Sabotage } from './sabotages.ts';
+import { script } from './scripts.ts';
+
+test('random clusters keep their promises with offloaded streams and a bucket that misbehaves', async () => {
+  const runs = await eachSeed(sampleCount(3, 21), simulateOffload);
+  for (const { problems, story, tail } of runs)
+    assert.ok(problems.length === 0, [...problems, ...story, ...tail].join('\n'));
+  assert.ok(
+    runs.some(({ offloadedBytes }) => offloadedBytes > 0),
+    'something was offloaded',
+  );
+});
+
+const setup = { offloadSizes: { blockBytes: 700, objectBytes: 500, objectCacheBytes: 20_000 } };
+
+const withLyingBucket = script(setup, async (trial) => {
+  const { cluster, users, bucket } = trial;
+  bucket!.service = unreliable(trial, users.random, 0.5);
+  for (let i = 0; i < 6; i++) {
+    await trial.work(4);
+    await cluster.sleep(4000);
+  }
+});
+
+const withReplicaBehind = script(setup, async (trial) => {
+  const { cluster } = trial;
+  await trial.work(4);
+  cluster.partition(cluster.others(await cluster.leaderOf('LOG'))[0]!);
+  for (let i = 0; i < 4; i++) {
+    await trial.work(6);
+    await cluster.sleep(6000);
+  }
+});
+
+/** The consumer does not keep up, so it reads stubs. */
+const withLateReader = script(setup, async (trial) => {
+  const { cluster, users, bucket } = trial;
+  const [consumer] = users.consumers;
+  for (let i = 0; i < 40; i++) await users.publish(consumer!.stream);
+  await cluster.sleep(8000);
+  bucket!.service = unreliable(trial, users.random, 0.7);
+  for (let i = 0; i < 20; i++) {
+    await users.consume(consumer!, 5, 0);
+    await cluster.sleep(1000);
+  }
+});
+
+const sabotages: readonly Sabotage[] = [
+  {
+    checker: 'offload',
+    when: 'a block is not compared before compaction',
+    spoil: (patches) =>
+      patches.around(BlockMoves, 'offload', async (moves, _, block) => {
+        const copies: RecordRun[] = [];
+        const range = { first: block.firstSequence, last: block.lastSequence };
+        await copyMessages(moves['context'], range, 1000, (run) => copies.push(run));
+        return moves['makeStubs'](block, copies);
+      }),
+    play: withLyingBucket,
+  },
+  {
+    checker: 'offload',
+    when: 'a replica that is behind sweeps',
+    spoil: (patches) =>
+      patches.around(Sweeps, 'lookForMissing', async (sweeps) => {
+        const { objects, store, host, owner } = sweeps['context'];
+        if (owner.role === 'leader') return;
+        for (const { key, first } of objects.all)
+          if (store.core.nextLive(first) === 0) await host.bucket.delete(key);
+      }),
+    play: withReplicaBehind,
+  },
+  {
+    checker: 'consumers',
+    when: 'a 404 is taken for a deleted message',
+    spoil(patches) {
+      const gone = new WeakMap<WholeReads, number>();
+      patches.around(WholeReads, 'fetchAfter', (reads, fetch) =>
+        fetch().catch((error: unknown) => {
+          if (!(error instanceof OffloadedReadError) || !/is missing/.test(error.message))
+            throw error;
+          gone.set(reads, error.sequence);
+        }),
+      );
+      patches.around(WholeReads, 'readNext', (reads, read, from, filters, into) => {
+        const isGone = gone.get(reads) === from && gone.delete(reads);
+        return isGone ? read(from + 1, filters, into) : read();
+      });
+    },
+    play: withLateReader,
+  },
+];
+
+for (const sabotage of sabotages) {
+  test(`it is noticed when ${sabotage.when}`, async (t) => {
+    assert.deepEqual((await sabotage.play(1)).problems, []);
+    await assertNoticed(t, sabotage);
+  });
+}

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { build } from 'esbuild';
 import { flagRows } from '../src/options/flags.ts';
 import { commandsOf, documents, read } from './documents/blocks.ts';
+import { differenceTests } from './documents/difference-tests.ts';
 
 /* The documents name files, tests, commands and flags; what they name must exist. Their examples are tried in test/documents/. */
 
@@ -53,13 +54,17 @@ test('tables are whole: a head, a line below it, and rows with as many cells', (
 });
 
 test('each difference from nats-server has its test', () => {
-  const rows = tablesOf('docs/DIFFERENCES.md')
-    .filter(([head = '']) => head.endsWith('| Test |'))
-    .flatMap((table) => table.slice(2));
+  const rows = tablesOf('docs/DIFFERENCES.md').flatMap((table) => table.slice(2));
   assert.ok(rows.length > 100, `${rows.length} rows`);
+  const begins = (row: string, start: string): boolean => row.startsWith(`| ${start}`);
   for (const row of rows) {
-    const [, file, title] = /`([\w/.-]+\.test\.ts): (.+)` \|$/.exec(row) ?? [];
-    assert.ok(file !== undefined && title !== undefined, `no test in: ${row}`);
+    const entries = differenceTests.filter(([start]) => begins(row, start));
+    assert.equal(entries.length, 1, `difference-tests.ts needs one entry for: ${row}`);
+  }
+  for (const [start, file, title] of differenceTests) {
+    const matching = rows.filter((row) => begins(row, start));
+    assert.equal(matching.length, 1, `exactly one row must begin with: ${start}`);
+    assert.match(file, /\.test\.ts$/);
     assert.ok(titlesOf(file).includes(title), `${file} has no test "${title}"`);
   }
 });

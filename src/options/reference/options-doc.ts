@@ -19,7 +19,7 @@ export function optionsMarkdown(): string {
     '',
     'Upper and lower case of keys make no difference. Sizes may have a unit (`64KB`, `1.5GB`): `K` is 1000, `KB` and `KiB` are 1024.',
     'Durations are strings such as `"1h30m"`, with the units `ns`, `us`, `ms`, `s`, `m` and `h`. `30m` without quotes is 30 minutes too. nats-server reads it as 30 million seconds, so keep the quotes in a file that both servers use.',
-    'Declarations and the options that only tnatsd has take [more forms](DECLARED.md#values), such as `7d`, and `30m` without quotes.',
+    'Declarations and the options that only tnatsd has take [more forms](DECLARED.md#values), such as `7d`.',
     'The defaults of declared streams and consumers are [on the page about declarations](DECLARED.md).',
     'The column *Reload* says what `--signal reload` does with a change: *hot* applies it, *partly* applies some changes, *restart* refuses it.',
     'An option marked **No effect** gets a warning at the start and from `tnatsd -t`. With one marked **Refused** the server does not start.',
@@ -27,7 +27,7 @@ export function optionsMarkdown(): string {
   ];
   const blocks = new Blocks();
   for (const { title, rows } of optionGroups) {
-    parts.push(`## ${title}`, '', ...blocks.table(asChildren(rows), ['']));
+    parts.push(`## ${title}`, '', ...blocks.topTable(asChildren(rows)));
     for (const one of placedRows(asChildren(rows))) parts.push(...blocks.section(one));
   }
   parts.push('## Command line', '', ...flagTables());
@@ -41,8 +41,33 @@ export const reloadWords: Record<ReloadRule, string> = {
   inert: 'at start',
 };
 
-/** A block that may stand in several places is explained at the first, and the others link to it. */
+/** One key as the page shows it. */
+interface Line {
+  readonly keys: string;
+  readonly value: string;
+  readonly byDefault: string;
+  readonly reload: string;
+  readonly doc: string;
+}
+
+const titles: Record<keyof Line, string> = {
+  keys: 'Key',
+  value: 'Value',
+  byDefault: 'Default',
+  reload: 'Reload',
+  doc: 'What it does',
+};
+
+/** With fewer, a reader is better off with the repetition. */
+const sharedLinesMin = 4;
+
+/**
+ * A block that may stand in several places is explained at the first, and the others link to it. In the same way, a block
+ * only names the keys that an earlier block describes with the same words.
+ */
 class Blocks {
+  /** The table of each block so far, by its path. */
+  private readonly printed = new Map<string, readonly Line[]>();
   /** The paths of each block, without those inside of an option that is not supported. */
   private readonly places = new Map<Rows, string[]>();
 
@@ -61,31 +86,69 @@ class Blocks {
     const places = this.placesOf(row);
     if (places[0] !== path) return [];
     const prefixes = places.map((place) => `${place}.`);
-    return [`### ${heading(path)}`, '', ...this.table(row.children ?? [], prefixes)];
+    const lines = (row.children ?? []).map((one) => this.lineOf(one, prefixes));
+    const { other, shared } = this.mostShared(lines);
+    const own = lines.filter((line) => !shared.includes(line));
+    this.printed.set(path, own);
+    return [`### ${heading(path)}`, '', ...sharedText(other, shared), ...table(own)];
+  }
+
+  topTable(rows: Rows): string[] {
+    return table(
+      rows.map((one) => ({ ...this.lineOf(one, ['']), reload: reloadWords[one.reload] })),
+    );
   }
 
   /** `prefixes` are the places of the block, each with a dot; the top level is the empty one. */
-  table(rows: Rows, prefixes: readonly string[]): string[] {
-    const top = prefixes[0] === '';
-    const head = ['Key', 'Value', 'Default', ...(top ? ['Reload'] : []), 'What it does'];
-    const lines = rows.map((one) => {
-      const keys = one.keys.map((key) => `\`${key}\``).join(' ');
-      const reload = top ? [reloadWords[one.reload]] : [];
-      const paths = prefixes.map((prefix) => prefix + one.keys[0]);
-      const doc = one.doc + flagsText(one.flags) + unsupportedText(paths);
-      return row([keys, this.valueText(one), one.byDefault, ...reload, doc]);
-    });
-    return [row(head), row(head.map(() => '---')), ...lines, ''];
+  private lineOf(one: OptionRow<never>, prefixes: readonly string[]): Line {
+    const paths = prefixes.map((prefix) => prefix + one.keys[0]);
+    return {
+      keys: one.keys.map((key) => `\`${key}\``).join(' '),
+      value: this.valueText(one),
+      byDefault: one.byDefault,
+      reload: '',
+      doc: one.doc + flagsText(one.flags) + unsupportedText(paths),
+    };
+  }
+
+  private mostShared(lines: readonly Line[]): { other: string; shared: readonly Line[] } {
+    let best = { other: '', shared: [] as readonly Line[] };
+    for (const [other, theirs] of this.printed) {
+      const shared = lines.filter((line) => theirs.some((one) => isSameLine(one, line)));
+      if (shared.length >= sharedLinesMin && shared.length > best.shared.length)
+        best = { other, shared };
+    }
+    return best;
   }
 
   private valueText(one: OptionRow<never>): string {
     const [first] = this.placesOf(one);
     const text = shapeText(one.shape);
-    return first === undefined ? text : `[${text}](#block-${first.replaceAll('.', '')})`;
+    return first === undefined ? text : `[${text}](${anchorOf(first)})`;
   }
 }
 
 const heading = (path: string): string => `Block \`${path}\``;
+
+const anchorOf = (path: string): string => `#block-${path.replaceAll('.', '')}`;
+
+const columns = Object.keys(titles) as (keyof Line)[];
+
+const isSameLine = (a: Line, b: Line): boolean => columns.every((name) => a[name] === b[name]);
+
+function sharedText(other: string, shared: readonly Line[]): string[] {
+  if (shared.length === 0) return [];
+  const keys = shared.map((line) => line.keys).join(', ');
+  return [`This block shares these keys with [\`${other}\`](${anchorOf(other)}): ${keys}.`, ''];
+}
+
+/** Leaves out a column that is empty in all lines. */
+function table(lines: readonly Line[]): string[] {
+  if (lines.length === 0) return [];
+  const used = columns.filter((name) => lines.some((line) => line[name] !== ''));
+  const rowOf = (line: Line): string => row(used.map((name) => line[name]));
+  return [rowOf(titles), row(used.map(() => '---')), ...lines.map(rowOf), ''];
+}
 
 function isInUnsupported(path: string): boolean {
   const keys = path.split('.');

@@ -11,6 +11,7 @@ import {
   lastRelease,
   release,
   releasedProgram,
+  releaseWithoutChecksums,
 } from '../earlier-release.ts';
 import { eventually } from '../patience.ts';
 import { StoreServer } from './store-server.ts';
@@ -18,7 +19,7 @@ import { StoreServer } from './store-server.ts';
 const thisVersion = [process.execPath, join(__PROJECT_ROOT__, 'bin/nats-server.cjs')];
 const kinds = { plain: '', encrypted: 'key: "a key for this test"' };
 
-for (const commit of [firstRelease, release, lastRelease, '2c89d6b2']) {
+for (const commit of [firstRelease, release, lastRelease, '2c89d6b2', releaseWithoutChecksums]) {
   test(`a store of ${commit} opens without loss after a crash`, {
     skip: !hasHistory,
   }, async (t) => {

@@ -75,8 +75,8 @@ function manualTables(): string {
     .join('\n');
 }
 
-test('the manual ends with this table; REWRITE=1 npm test -- store-files writes it there', () => {
-  const path = join(__PROJECT_ROOT__, 'docs/SAFETY.md');
+test('the page of store files ends with this table; REWRITE=1 npm test -- store-files writes it there', () => {
+  const path = join(__PROJECT_ROOT__, 'docs/STORE-FILES.md');
   const page = readFileSync(path, 'utf8');
   const expected = page.slice(0, page.indexOf('### In `jetstream/`')) + manualTables();
   if (process.env['REWRITE'] === '1') writeFileSync(path, expected);

@@ -72,7 +72,7 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
     },
   );
 
-  await site.follow(backupsPage, 'audit gather', old[0]);
+  await site.follow('docs/TROUBLESHOOTING.md', 'audit gather', old[0]);
   assert.match(readFileSync(join(site.folder, 'audit.zip'), 'latin1'), /SHOP\/streams\/ORDERS/);
   await Promise.all(old.map((machine) => machine.stop('SIGKILL')));
   const [n1] = await startCluster(site);

@@ -45,6 +45,9 @@ export const backupsPage = 'docs/BACKUPS.md';
 /** Its commands need curl: test/http/manual.interop.test.ts runs them. */
 export const httpPage = 'docs/HTTP.md';
 
+/** test/http/proxies.interop.test.ts runs its configurations. */
+export const loadBalancersPage = 'docs/LOAD-BALANCERS.md';
+
 export const certificates = join(__PROJECT_ROOT__, 'test/fixtures/tls');
 
 /** A configuration of the manual, with certificates that exist. */

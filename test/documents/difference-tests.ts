@@ -2,6 +2,7 @@
  * The test that shows each difference of docs/DIFFERENCES.md, in the order of that page. test/documents.test.ts checks that rows and
  * entries match one to one, and that each file has a test with exactly that name.
  */
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: names are written as in the source of their tests
 
 type DifferenceTest = readonly [startOfRow: string, file: string, title: string];
 

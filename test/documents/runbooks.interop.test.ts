@@ -82,6 +82,7 @@ describe('the pages for operators', { concurrency: 3 }, () => {
     const [site, n1, ...lost] = await cluster(t);
     await n1.untilHealthy();
     await site.follow(trouble, '"status":"ok"', n1);
+    await site.follow(trouble, 'audit gather', n1);
     await Promise.all(lost.map((machine) => machine.stop('SIGKILL')));
     await site.follow(trouble, 'meta leader', n1);
     await site.follow(trouble, 'META.RESCUE', n1);

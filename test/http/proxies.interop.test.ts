@@ -1,12 +1,12 @@
 /** The manual's commands through Debian's nginx and HAProxy, to a cluster that loses a server on the way. */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { blocksOf, httpPage } from '../documents/blocks.ts';
+import { blocksOf, loadBalancersPage, withCertificates } from '../documents/blocks.ts';
 import { freePort } from '../free-port.ts';
 import { page, startServer } from '../oidc/issuer.ts';
 import { eventually } from '../patience.ts';
@@ -35,6 +35,39 @@ const programs = {
     return { text: `${defaults}\n${text}`, args: ['-db', '-f'] };
   },
 };
+
+const exampleOf = (name: string): string => blocksOf(loadBalancersPage, name)[0]!.text;
+
+/** The clients and servers of these tests speak plain HTTP. The lines about TLS have a test of their own. */
+const withoutTls = (text: string): string =>
+  text
+    .replace(/^ *(ssl_|proxy_ssl_|default-server ssl ).*\n/gm, '')
+    .replace(/443 ssl( crt \S+)?/, '80')
+    .replace('https://', 'http://');
+
+for (const name of ['nginx', 'haproxy'] as const) {
+  test(`${name} accepts the TLS settings of the manual`, async (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'tnatsd-proxy-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const parts = ['server.pem', 'server-key.pem'].map((file) =>
+      readFileSync(withCertificates(`/etc/nats/${file}`), 'utf8'),
+    );
+    writeFileSync(join(folder, 'nats.pem'), parts.join(''));
+    const local = withCertificates(exampleOf(name))
+      .replace('/etc/haproxy', folder)
+      .replace(/10\.0\.0\.\d/g, '127.0.0.1')
+      .replace(/:?443(?= ssl)/, `127.0.0.1:${await freePort()}`);
+    const { text, args } = programs[name](local, folder);
+    writeFileSync(join(folder, 'conf'), text);
+    const onlyCheck = name === 'nginx' ? '-t' : '-c';
+    const { status, stderr } = spawnSync(`/usr/sbin/${name}`, [
+      onlyCheck,
+      ...args,
+      join(folder, 'conf'),
+    ]);
+    assert.equal(status, 0, String(stderr));
+  });
+}
 
 async function startProxy(
   t: TestContext,
@@ -112,7 +145,7 @@ for (const name of ['nginx', 'haproxy'] as const) {
     test(`${name} with ${settings}`, async (t) => {
       const isBare = settings === 'default settings';
       const members = await startCluster(t);
-      const text = isBare ? bare[name] : blocksOf(httpPage, name)[0]!.text;
+      const text = isBare ? bare[name] : withoutTls(exampleOf(name));
       const { port, api } = await startProxy(
         t,
         name,

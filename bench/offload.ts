@@ -1,14 +1,18 @@
 /** `npm run bench -- offload`: a stream that is offloaded to SeaweedFS on this machine, beside a plain one. Messages have 1 KiB of random bytes. */
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import type { Cleanup } from '../test/conformance/spawned-server.ts';
 import { FaultProxy } from '../test/offload/fault-proxy.ts';
 import { s3Error } from '../test/offload/loopback.ts';
+import { blockOf, OffloadProcesses } from '../test/offload/offload-processes.ts';
 import { OffloadServer, tnatsd } from '../test/offload/offload-server.ts';
 import { withCleanup } from '../test/offload/outside-tests.ts';
 import { SeaweedFs } from '../test/offload/seaweedfs.ts';
 import { eventually, pause } from '../test/patience.ts';
+import type { ProcessJsNode } from '../test/replication/harness/process-js-cluster.ts';
 
 const scale = Number(process.argv[2]);
 const perWrite = 250;
@@ -16,6 +20,8 @@ const count = Math.ceil((scale * 1e6) / perWrite) * perWrite;
 /** The plain stream, and the replays, have at most this many messages. */
 const compared = Math.min(count, 1e6);
 const localBytes = Math.ceil(Math.min(256, 25.6 * scale) * 2 ** 20);
+/** For a stream of `compared` messages that is offloaded to the same degree. */
+const comparedLocalBytes = Math.ceil((localBytes * compared) / count);
 
 const megabytes = (bytes: number): string => `${Math.round(bytes / 1e6)} MB`;
 const print = (what: string, value: string): void => console.log(`| ${what} | ${value} |`);
@@ -42,7 +48,7 @@ function exchange(port: number, request: Buffer, mark: string, total: number): P
 }
 
 async function publish(
-  server: OffloadServer,
+  server: Pick<OffloadServer, 'port' | 'ask'>,
   name: string,
   total: number,
   metadata: object,
@@ -86,6 +92,56 @@ function memoryOf({ pid }: OffloadServer, kind: 'RSS' | 'HWM'): string {
       Number(
         new RegExp(`Vm${kind}:\\s*(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1],
       ),
+  );
+}
+
+/** A stream of `compared` messages gets a second replica. Resolves with the time until that has everything. */
+async function addReplica(
+  world: OffloadProcesses,
+  name: string,
+  metadata: object,
+): Promise<number> {
+  const { cluster, client } = world;
+  const ask = (subject: string, body?: object) =>
+    client.api(subject, body ?? '', { timeoutMs: 20_000 });
+  await publish({ port: cluster.nodes[0]!.ports.client, ask }, name, compared, metadata);
+  const source = await cluster.leaderOf(name);
+  const isSettled = async () =>
+    (await world.metric(source, 'local_bytes')) < comparedLocalBytes + (16 << 20) + 40 * compared;
+  await cluster.until('the stubs', isSettled, 600_000, 200);
+  await pause(2000);
+  const beganMs = performance.now();
+  await ask(`STREAM.UPDATE.${name}`, { name, metadata, num_replicas: 2 });
+  const hasAll = async ({ ports }: ProcessJsNode): Promise<boolean> =>
+    (await (await fetch(`http://127.0.0.1:${ports.http}/jsz`)).json()).messages === compared;
+  const isFilled = async () =>
+    (await Promise.all(cluster.others(source).map(hasAll))).includes(true);
+  await cluster.until('the new replica', isFilled, 600_000, 20);
+  return performance.now() - beganMs;
+}
+
+async function measureReplica(t: Cleanup, endpoint: string): Promise<void> {
+  const world = await OffloadProcesses.prepare(
+    t,
+    blockOf(endpoint, { prefix: 'cluster', sweepInterval: '1h', deleteAfter: '24h' }),
+  );
+  const { cluster } = world;
+  await cluster.startAll();
+  await cluster.ready();
+  const plainMs = await addReplica(world, 'P', {});
+  await world.client.api('STREAM.DELETE.P', '', { timeoutMs: 60_000 });
+  const metadata = {
+    'tnatsd.offload': 's3',
+    'tnatsd.offload.local_bytes': `${comparedLocalBytes}`,
+  };
+  const tookMs = await addReplica(world, 'S', metadata);
+  const others = cluster.others(await cluster.leaderOf('S'));
+  const gets = await Promise.all(
+    others.map((node) => world.metric(node, 'requests_total', 'status="206"')),
+  );
+  print(
+    `a new replica of ${compared} messages`,
+    `${Math.round(tookMs)} ms, ${Math.round((100 * tookMs) / plainMs)} % of ${Math.round(plainMs)} ms; ${gets[0]! + gets[1]!} downloads`,
   );
 }
 
@@ -153,4 +209,6 @@ await withCleanup(async (t) => {
   const { rate, waits } = await replay(server, 'S');
   print('replay with 50 ms for each request', ratio(rate, plain.rate));
   print('wait of another client, p99 / longest', `${waits}; plain: ${plain.waits}`);
+  await server.stop();
+  await measureReplica(t, weed.url);
 });

@@ -7,9 +7,9 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { jetstream } from '@nats-io/jetstream';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
+import { bucketFaultsOf } from '../offload/bucket-faults.ts';
 import { openBucket, settingsFor } from '../offload/client.ts';
-import { FaultProxy, withFlippedByte } from '../offload/fault-proxy.ts';
-import { s3Error } from '../offload/loopback.ts';
+import { FaultProxy } from '../offload/fault-proxy.ts';
 import { contentOf, metadata, OffloadServer } from '../offload/offload-server.ts';
 import { withCleanup } from '../offload/outside-tests.ts';
 import { SeaweedFs } from '../offload/seaweedfs.ts';
@@ -25,17 +25,7 @@ const counts = { rounds: 0, restarts: 0, gets: 0, unavailable: 0, replayed: 0 };
 /** The messages that the stream must have. */
 const kept = { first: 1, last: 0 };
 
-const faults: FaultProxy['faultOf'][] = [
-  () => undefined,
-  () => undefined,
-  () => ({ respond: s3Error(503, 'SlowDown') }),
-  () => ({ holdUntil: pause(random.below(5000)) }),
-  () => (random.chance(0.5) ? { drop: 'close' } : undefined),
-  () => (random.chance(0.5) ? { truncateAt: 100 } : undefined),
-  ({ method }) => (method === 'PUT' ? { respond: { status: 200 } } : undefined),
-  ({ headers }) => (headers.range ? { respond: s3Error(404, 'NoSuchKey') } : undefined),
-  ({ headers }) => (headers.range && random.chance(0.5) ? { alter: withFlippedByte } : undefined),
-];
+const faults = bucketFaultsOf(random);
 
 async function publish(server: OffloadServer): Promise<void> {
   const js = jetstream(server.nc, { timeout: 30_000 });

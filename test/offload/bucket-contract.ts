@@ -44,6 +44,8 @@ export async function assertBucketContract(bucket: Bucket): Promise<void> {
   const all = ['a/1', ...others, 'empty'];
   assert.deepEqual(await listedKeys(bucket, ''), all);
   assert.deepEqual(await listedKeys(bucket, 'a/'), all.slice(0, 5));
+  const after = (await bucket.list('a/', undefined, 'a/2-')).map(({ key }) => key);
+  assert.deepEqual(after.sort(), all.slice(2, 5));
   assert.deepEqual(await listedKeys(bucket, 'b c/'), others.slice(-1));
   assert.deepEqual(await bucket.list('a/1'), [{ key: 'a/1', size: 700_000 }]);
 

@@ -19,6 +19,13 @@ export const metadata = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': 
 export const contentOf = (n: number, outputLength = 20_000): Buffer =>
   createHash('shake128', { outputLength }).update(`${n}`).digest();
 
+export function sumOfMetric(page: string, name: string, label: string): number {
+  const lines = page
+    .split('\n')
+    .filter((line) => line.startsWith(`tnatsd_offload_${name}{`) && line.includes(label));
+  return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+}
+
 export class OffloadServer {
   folder = '';
   port = 0;
@@ -107,10 +114,7 @@ export class OffloadServer {
 
   /** The sum of the series of `tnatsd_offload_<name>` whose labels contain a text. */
   async metric(name: string, label = ''): Promise<number> {
-    const lines = (await this.page('/metrics'))
-      .split('\n')
-      .filter((line) => line.startsWith(`tnatsd_offload_${name}{`) && line.includes(label));
-    return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
+    return sumOfMetric(await this.page('/metrics'), name, label);
   }
 
   /** The size of the files of all streams. */

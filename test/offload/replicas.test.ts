@@ -14,6 +14,8 @@ import { down, isListing, working } from './sim-s3.ts';
 const { play, prepare } = OffloadCluster;
 const rangesOf = (keys: string[]): number[][] =>
   keys.map((key) => /(\d{16})-(\d{16})/.exec(key)!.slice(1).map(Number));
+const blocksOf = ({ disk }: SimJsNode): string[] =>
+  disk.filesBelow('/data').filter((path) => /\/S\/msgs\/\d+\.blk$/.test(path));
 const assertNoDifference = (cluster: OffloadCluster): void =>
   assert.deepEqual(logged(cluster, / differs |fewer messages|damaged/), []);
 
@@ -73,9 +75,8 @@ for (const key of ['', 'secret']) {
         await fresh!.wipe();
         await fresh!.start();
         await cluster.untilFilled(fresh!, 75_000);
-        const blocks = () =>
-          fresh!.disk.filesBelow('/data').filter((path) => /S\/msgs\/\d+\.blk/.test(path));
-        assert.ok(blocks().length < 26, `${blocks().length} blocks`);
+        const [own, ofLeader] = [fresh!, await cluster.leaderOf('S')].map(blocksOf);
+        assert.ok(Math.abs(own!.length - ofLeader!.length) <= 1, `${own!.length} blocks`);
         for (const end of ['kill', 'stop', 'powerCut'] as const) {
           await fresh![end]();
           await fresh!.start();
@@ -181,7 +182,7 @@ for (const damage of ['flipped', 'missing', 'all missing'] as const) {
       const [victim] = await cluster.followers();
       const { disk } = victim!;
       await victim!.stop();
-      const blocks = disk.filesBelow('/data').filter((path) => /S\/msgs\/\d+\.blk/.test(path));
+      const blocks = blocksOf(victim!);
       const second = blocks.find((path) => path.endsWith('/2.blk'))!;
       if (damage === 'flipped') disk.flipBit(second, 900);
       else for (const path of damage === 'missing' ? [second] : blocks) disk.unlinkSync(path);

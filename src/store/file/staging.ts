@@ -132,10 +132,10 @@ export class Staging {
    */
   private keepStubsApart({ isStub, payload }: NewMsg, size: number): void {
     const { tail } = this;
-    const fits =
-      tail.block.isOffloaded === true &&
-      (isStub === true || payload.length <= stubPayloadBytes) &&
-      this.stubbedBytes + size <= tail.blockBytesMax;
+    const isWanted = isStub
+      ? this.stubbedBytes + size <= tail.blockBytesMax
+      : payload.length <= stubPayloadBytes;
+    const fits = isWanted && tail.block.isOffloaded === true;
     this.stubbedBytes = fits ? this.stubbedBytes + size : size;
     if (!fits && tail.block.size > 0) tail.roll(this.lastRecord);
   }

@@ -75,6 +75,7 @@ for (const key of ['', 'secret']) {
         await fresh!.wipe();
         await fresh!.start();
         await cluster.untilFilled(fresh!, 75_000);
+        await cluster.sleep(1000);
         const [own, ofLeader] = [fresh!, await cluster.leaderOf('S')].map(blocksOf);
         assert.ok(Math.abs(own!.length - ofLeader!.length) <= 1, `${own!.length} blocks`);
         for (const end of ['kill', 'stop', 'powerCut'] as const) {

@@ -35,10 +35,13 @@ const withLyingBucket = script(setup, async (trial) => {
   }
 });
 
-const withReplicaBehind = script(setup, async (trial) => {
+/** It returns by a snapshot. From the log it would get whole messages, and upload what it has deleted. */
+const withReplicaBehind = script({ ...setup, snapshotEntries: 3 }, async (trial) => {
   const { cluster } = trial;
   await trial.work(4);
-  cluster.partition(cluster.others(await cluster.leaderOf('LOG'))[0]!);
+  const [behind] = cluster.others(await cluster.leaderOf('LOG'));
+  cluster.partition(behind!);
+  cluster.cut(behind!);
   for (let i = 0; i < 4; i++) {
     await trial.work(6);
     await cluster.sleep(6000);

@@ -2,17 +2,23 @@
  * Shared subscriptions in JetStream. Each has one consumer for all members. Each member has a mark in `$MQTT_sess`, with
  * what it may read; who removes the last mark deletes the consumer. Below its mark lie the messages of QoS 2 that a
  * member has begun to receive, as `<packet identifier>.<sequence in $MQTT_msgs>`; see outbound/handovers.ts.
+ *
+ * JetStream cannot delete a consumer on a condition. So who leaves stores a notice before it looks for marks a last time, and
+ * who joins stores its mark before it looks for notices. One of the two sees the other, on whichever servers they are: either
+ * the consumer stays, or the new member waits until it is gone and makes another.
  */
 
 import { InvalidPermission, PermissionSet } from '../../auth/permissions.ts';
 import { countOf, isTexts, objectOf, parseObject } from '../../base/foreign-json.ts';
 import { nameHash } from '../../base/name-hash.ts';
+import { type Backoff, nextBackoffMs } from '../../platform/backoff.ts';
 import { isSendable, line, lineValue, pubLine, storedLines } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { nothing } from '../message/msg-writer.ts';
+import { apiTimeoutMs, pause } from '../mqtt-host.ts';
 import type { ConsumerConfig, ConsumerRequests } from '../stored/consumer-requests.ts';
 import type { JsClient, Loaded } from '../stored/js-client.ts';
-import { JsError } from '../stored/js-error.ts';
+import { JsError, tolerateLimit } from '../stored/js-error.ts';
 import { prefixes, sessionSubject, streams } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
 import type { FilterPart } from './filter.ts';
@@ -20,6 +26,10 @@ import type { FilterPart } from './filter.ts';
 export const sharedConsumerPrefix = '$MQTT_SHARE_';
 
 const shareName = ({ sid }: FilterPart): string => nameHash(sid) + nameHash(`${sid} `);
+
+/** A notice counts for so many times `js_api_timeout`: one until the deletion is asked for, and two for its tries and its response. */
+const noticeTimeouts = 3;
+const looksMs: Backoff = { first: 5, most: 250 };
 
 interface Begun {
   readonly packetId: number;
@@ -32,8 +42,6 @@ export class Shares {
   ackWaitMs = Number.POSITIVE_INFINITY;
   private readonly js: JsClient;
   private readonly requests: ConsumerRequests;
-  /** By sid: resolves when the calls of `deleteIfUnused` that this server has begun so far have ended. */
-  private readonly deletions = new Map<string, Promise<unknown>>();
 
   constructor(js: JsClient, requests: ConsumerRequests) {
     this.js = js;
@@ -65,29 +73,50 @@ export class Shares {
       const isFull = error instanceof JsError && error.isLimit;
       if (!isFull || (await js.loadLast(streams.sessions, mark)) === undefined) throw error;
     });
-    // A deletion that began before the mark was stored would take this member's first messages with the consumer.
-    await this.deletions.get(part.sid);
+    for await (const notice of this.stored(this.noticeOf(part, '*'))) await this.outwait(notice);
     await this.ensure(part);
   }
 
-  async leave(part: FilterPart, hash: string): Promise<void> {
-    const { js, deletions } = this;
-    await js.purge(streams.sessions, this.markOf(part, `${hash}.>`));
-    await js.purge(streams.sessions, this.markOf(part, hash));
-    const deletion = this.deleteIfUnused(part);
-    const all = Promise.allSettled([deletions.get(part.sid), deletion]).then(() => {
-      if (deletions.get(part.sid) === all) deletions.delete(part.sid);
-    });
-    deletions.set(part.sid, all);
-    await deletion;
+  /** Resolves when the deletion has ended, or its server has had all the time that it may take. */
+  private async outwait({ subject, sequence }: Loaded): Promise<void> {
+    const { js } = this;
+    const { clock, options } = js.host;
+    const endMs = clock.monotonicMs() + noticeTimeouts * apiTimeoutMs(options);
+    for (let pauseMs = 0; clock.monotonicMs() < endMs; ) {
+      pauseMs = nextBackoffMs(looksMs, pauseMs);
+      await pause(js.host, pauseMs);
+      if ((await js.loadLast(streams.sessions, subject)) === undefined) return;
+    }
+    await js.remove(streams.sessions, sequence);
   }
 
-  private async deleteIfUnused(part: FilterPart): Promise<void> {
-    const hasMembers = async (): Promise<boolean> =>
-      (await this.js.loadNext(streams.sessions, this.markOf(part, '*'))) !== undefined;
-    if (await hasMembers()) return;
-    await this.requests.delete(this.configOf(part));
-    if (await hasMembers()) await this.ensure(part);
+  async leave(part: FilterPart, hash: string): Promise<void> {
+    const { js } = this;
+    await js.purge(streams.sessions, this.markOf(part, `${hash}.>`));
+    await js.purge(streams.sessions, this.markOf(part, hash));
+    if (!(await this.hasMembers(part))) await this.deleteIfUnused(part, hash);
+  }
+
+  /** After an error the notice stays, because the deletion may still be on its way. */
+  private async deleteIfUnused(part: FilterPart, hash: string): Promise<void> {
+    const { js } = this;
+    const { clock, options } = js.host;
+    const endMs = clock.monotonicMs() + apiTimeoutMs(options);
+    // A stream that is too full for a notice takes no mark either, and the deletion makes room.
+    const notice = await js
+      .patiently(() => js.put(this.noticeOf(part, hash), '', nothing))
+      .catch(tolerateLimit);
+    if (!(await this.hasMembers(part))) {
+      if (clock.monotonicMs() > endMs) throw new JsError('JetStream has responded too late');
+      await this.requests.delete(this.configOf(part));
+      // A server of an older version does not look for notices.
+      if (await this.hasMembers(part)) await this.ensure(part);
+    }
+    if (notice !== undefined) await js.remove(streams.sessions, notice);
+  }
+
+  private async hasMembers(part: FilterPart): Promise<boolean> {
+    return (await this.js.loadNext(streams.sessions, this.markOf(part, '*'))) !== undefined;
   }
 
   /** Is there a member, connected or not, who may read this subject? */
@@ -160,6 +189,10 @@ export class Shares {
 
   private markOf(part: FilterPart, rest: string): string {
     return sessionSubject(this.js.domain, `share.${shareName(part)}.${rest}`);
+  }
+
+  private noticeOf(part: FilterPart, hash: string): string {
+    return sessionSubject(this.js.domain, `left.${shareName(part)}.${hash}`);
   }
 }
 

@@ -17,7 +17,7 @@ export class TimedPeer {
   private readonly log: readonly string[];
   private readonly beganMs: number;
 
-  constructor({ platform, log }: SimCluster, stream: PeerStream) {
+  constructor({ platform, log }: Pick<SimCluster, 'platform' | 'log'>, stream: PeerStream) {
     this.platform = platform;
     this.log = log;
     this.stream = stream;

@@ -93,6 +93,7 @@ export const slowTests = [
   'replication/meta-life.test.ts',
   'documents/examples.test.ts',
   'mqtt/v5-cluster.test.ts',
+  'file/failed-unlink.test.ts',
   'mqtt/shared-turnover-cluster.test.ts',
   'mqtt/many-filters.test.ts',
   'timing/devices.test.ts',

@@ -71,6 +71,8 @@ export interface CommitFile {
   expectAppends?(bytes: number): void;
 }
 
+export type Leave = (keep: (path: string) => void) => Promise<void>;
+
 export interface Committer {
   /** A view of the disk that includes all committed writes, for reading files by name. If absent, the server's disk is used. */
   readonly disk?: Disk;
@@ -98,10 +100,10 @@ export interface Committer {
    * Removes files, or directories with everything below them, without syncing them first. Notes whose keys are paths below them are
    * dropped too. `leave` makes the removal durable while nothing is written there. It unlinks, renames, or removes the definition,
    * so that a crash before it leaves everything as it was, and a crash after it leaves nothing that looks complete. It must wait
-   * only for the disk, and may reject only if everything is still there; all then continues as before. A full disk never prevents a
-   * removal.
+   * only for the disk, and may reject only if everything is still there; all then continues as before. If only some are still there, it
+   * calls `keep` with their paths, and the same holds for these. A full disk never prevents a removal.
    */
-  remove(paths: readonly string[], leave: () => Promise<void>): Promise<void>;
+  remove(paths: readonly string[], leave: Leave): Promise<void>;
   /** The entries of a directory changed, and it could not be synced: that is tried again with the next batches. */
   syncLater?(path: string): void;
   /**

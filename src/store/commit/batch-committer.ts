@@ -32,7 +32,7 @@ import { invariant } from '../../base/invariant.ts';
 import type { Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
-import type { CommitFile, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitFile, CommitParticipant, Committer, Leave } from '../committer.ts';
 import { BatchWriter } from './batch-writer.ts';
 import { type CheckpointHost, type CheckpointRules, Checkpoints } from './checkpoint.ts';
 import { GatheredBatch } from './commit-batch.ts';
@@ -225,10 +225,10 @@ export class BatchCommitter implements Committer, CheckpointHost {
     return this.mode === 'always' ? !file.dirty : file.written;
   }
 
-  async remove(paths: readonly string[], leave: () => Promise<void>): Promise<void> {
-    await this.files.part(paths, leave);
-    for (const path of paths) this.notes.dropTree(path);
-    this.retirements.gone(paths);
+  async remove(paths: readonly string[], leave: Leave): Promise<void> {
+    const gone = await this.files.part(paths, leave);
+    for (const path of gone) this.notes.dropTree(path);
+    this.retirements.gone(gone);
     // On a full disk the journal may have room again as well.
     if (this.refusal !== undefined) void this.checkpoints.run();
     // The files are removed, whether or not the journal can record that now.

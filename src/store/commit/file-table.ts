@@ -9,11 +9,12 @@
  * 3. Wait for writes and syncs that have begun.
  * 4. Close them, because Windows renames and deletes no open file. A read that comes now closes the file when it ends.
  * 5. The owner's function `leave` deletes or renames the files, and makes that durable. It uses the disk only.
- * 6. Drop what was still to be written to them. If `leave` fails, the files stay and everything goes on as before.
+ * 6. Drop what was still to be written to them. If `leave` fails or keeps a file, everything goes on as before for what stays.
  *
  * So a removal waits only for the disk and for earlier removals. Batches, the flusher and checkpoints may wait for a
  * removal, but never the other way round.
  */
+import type { Leave } from '../committer.ts';
 import type { FileAccess } from './file-access.ts';
 import { forEach } from './file-syncs.ts';
 import { JournaledFile } from './journaled-file.ts';
@@ -129,8 +130,8 @@ export class FileTable {
 
   // ---- how files go ----
 
-  /** Files, or directories with everything below, go as `leave` does it. Rejects as `leave` does. */
-  async part(paths: readonly string[], leave: () => Promise<void>): Promise<void> {
+  /** Files, or directories with everything below, go as `leave` does it. Resolves with those that are gone, and rejects as `leave` does. */
+  async part(paths: readonly string[], leave: Leave): Promise<string[]> {
     for (let other = this.earlier(paths); other !== undefined; other = this.earlier(paths)) {
       await other.over;
     }
@@ -142,9 +143,11 @@ export class FileTable {
     try {
       await Promise.all(parting.files.map((file) => file.still()));
       this.close(paths);
-      await leave();
-      for (const file of parting.files) this.drop(file);
+      const gone = new Set(paths);
+      await leave((path) => void gone.delete(path));
+      for (const file of this.below([...gone])) this.drop(file);
       this.close(paths);
+      return [...gone];
     } finally {
       for (const path of paths) this.partings.delete(path);
       for (const file of parting.files) file.leaving = undefined;

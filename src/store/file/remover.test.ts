@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Leave } from '../committer.ts';
 import type { Block } from './block.ts';
 import { Remover } from './remover.ts';
 import type { StoreCore } from './store-core.ts';
@@ -14,7 +15,7 @@ function setUp(stuck = new Set()) {
     },
     syncDirectory: async () => void steps.push('sync'),
   };
-  const committer = { remove: (_paths: string[], leave: () => Promise<void>) => leave() };
+  const committer = { remove: (_paths: string[], leave: Leave) => leave(() => {}) };
   const core = {
     blocks: [],
     cache: { dropSegments: () => {} },

@@ -95,7 +95,7 @@ export class Remover {
         await this.host.beforeGap();
       const paths = batch.map(({ file }) => file.path);
       await committer
-        .remove(paths, () => this.unlink(batch))
+        .remove(paths, (keep) => this.unlink(batch, keep))
         .catch(() => this.left.push(...batch.filter((block) => !this.left.includes(block))));
       // Later: a block that came back without its key would look damaged.
       for (const block of batch) await this.removeKey(block);
@@ -109,32 +109,36 @@ export class Remover {
   /**
    * A crash can undo any of the deletions since the directory was last synced. So a block with tombstones is deleted
    * only when the older ones are gone for good, or their deleted messages could come back.
+   *
+   * A file that stays may not be synced yet. The journal must keep what it has of it, or a power cut would leave it damaged.
    */
-  private async unlink(batch: readonly Block[]): Promise<void> {
-    const { disk, directory } = this.core.parts;
+  private async unlink(batch: readonly Block[], keep: (path: string) => void): Promise<void> {
+    const { disk, directory, committer, path } = this.core.parts;
     const unsynced: Block[] = [];
-    let isAnyGone = false;
+    const stay = (block: Block): void => {
+      this.left.push(block);
+      keep(block.file.path);
+    };
     const sync = async (): Promise<void> => {
       const blocks = unsynced.splice(0);
       if (blocks.length === 0) return;
-      await disk.syncDirectory(`${directory}/msgs`).catch(() => this.left.push(...blocks));
+      await disk.syncDirectory(`${directory}/msgs`).catch(() => {
+        this.left.push(...blocks);
+        // They can come back, so the journal must not forget them before the directory is synced.
+        committer.syncLater?.(`${path}/msgs`);
+      });
     };
     for (const block of batch.toSorted(byNumber)) {
       if (block.tombstones !== 0) await sync();
-      if (isNeededFor(this.left, block)) this.left.push(block);
+      if (isNeededFor(this.left, block)) stay(block);
       else {
         await removeIfThere(disk, this.core.blockPath(block)).then(
-          () => {
-            isAnyGone = true;
-            unsynced.push(block);
-          },
-          () => this.left.push(block),
+          () => unsynced.push(block),
+          () => stay(block),
         );
       }
     }
     await sync();
-    // The journal then keeps what it has of them. Without that, a power cut would leave them looking damaged.
-    if (!isAnyGone) throw new Error('no block could be deleted');
   }
 
   private async removeKey(block: Block): Promise<void> {

@@ -8,7 +8,7 @@
  */
 
 import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
-import type { CommitBatch, CommitFile, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitFile, CommitParticipant, Committer, Leave } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
 import { type StagedWrite, StagedWrites } from './staged-writes.ts';
 
@@ -201,7 +201,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
     await this.real.retire(path);
   }
 
-  async remove(paths: readonly string[], leave: () => Promise<void>): Promise<void> {
+  async remove(paths: readonly string[], leave: Leave): Promise<void> {
     await this.whenDurable();
     await this.real.remove(paths, leave);
   }

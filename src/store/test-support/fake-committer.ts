@@ -5,7 +5,7 @@
 import type { Scheduler } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { makeDirectory, replaceFile } from '../../platform/files/replace-file.ts';
-import type { CommitBatch, CommitFile, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitFile, CommitParticipant, Committer, Leave } from '../committer.ts';
 
 interface Write {
   readonly path: string;
@@ -147,8 +147,8 @@ export class FakeCommitter implements Committer {
     return Promise.resolve();
   }
 
-  remove(_paths: readonly string[], leave: () => Promise<void>): Promise<void> {
-    return leave();
+  remove(_paths: readonly string[], leave: Leave): Promise<void> {
+    return leave(() => {});
   }
 
   async makeDirectory(path: string): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** For tests: a file store that is much larger than its cache, on a simulated disk whose reads are counted. */
 import assert from 'node:assert/strict';
 import { diskOfProcess } from '../../platform/files/disk-of-process.ts';
-import { simPlatform } from '../../platform/sim/sim.ts';
+import { type SimPlatform, simPlatform } from '../../platform/sim/sim.ts';
 import { openCommitter } from '../commit/open-committer.ts';
 import type { Committer } from '../committer.ts';
 import { BlockCache, type FileStreamStore, openFileStore } from '../file/file-store.ts';
@@ -26,18 +26,19 @@ interface Kind {
 
 /** A stream of 20 MB in 40 blocks, with a cache of 2 MiB. Every second block has a message of a given device. */
 export class World {
-  readonly platform = simPlatform(1, { buffer: Buffer.alloc(64) } as never);
+  readonly platform: SimPlatform;
   readonly cache = new BlockCache(2 << 20);
   listener = new RecordingListener();
   store!: FileStreamStore;
   /** The bytes that were read from blocks. */
   bytesRead = 0;
   committer!: Committer;
-  private process = diskOfProcess(this.platform.disk);
+  private process!: ReturnType<typeof diskOfProcess>;
   private readonly kind: Kind;
 
-  constructor(kind: Kind) {
+  constructor(kind: Kind, seed = 1) {
     this.kind = kind;
+    this.platform = simPlatform(seed, { buffer: Buffer.alloc(64) } as never);
     this.platform.time.settleByTurns();
   }
 

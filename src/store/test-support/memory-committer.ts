@@ -3,7 +3,7 @@
  * streams are all in memory. Notes live as long as the committer.
  */
 import type { Scheduler } from '../../platform/clock.ts';
-import type { CommitBatch, CommitFile, CommitParticipant, Committer } from '../committer.ts';
+import type { CommitBatch, CommitFile, CommitParticipant, Committer, Leave } from '../committer.ts';
 
 interface Waiter {
   resolve(): void;
@@ -96,8 +96,8 @@ export class MemoryCommitter implements Committer, CommitBatch {
 
   async retire(): Promise<void> {}
 
-  remove(_paths: readonly string[], leave: () => Promise<void>): Promise<void> {
-    return leave();
+  remove(_paths: readonly string[], leave: Leave): Promise<void> {
+    return leave(() => {});
   }
 
   makeDirectory(): Promise<boolean> {

@@ -6,14 +6,18 @@ import { inTurns, type Turns } from '../../platform/work-turns.ts';
 import {
   checksumBytes,
   compressBlockInSteps,
+  isCompressedBlock,
   readCompressedHead,
 } from '../format/block-compression.ts';
 import { findPieces, type Pieces } from '../format/compressed-pieces.ts';
+import type { Block } from './block.ts';
 import type { BlockCipher } from './block-cipher.ts';
 
 /** The largest uncompressed size of a block. */
 const plainBytesMax = 256 << 20;
 const encryptStep = 256 << 10;
+/** Enough for the head of a compressed block. */
+const frontBytes = 16;
 
 export interface EncodedBlock {
   readonly file: Buffer;
@@ -75,6 +79,35 @@ export async function decodeBlockFile(
     parts.splice(firstGap, 0, Buffer.alloc(missing));
   parts.push(file.subarray(end));
   return { plain: Buffer.concat(parts), complete: firstGap < 0 && missing === 0 };
+}
+
+/** Reads decrypted bytes of the file. Those beyond its end mean nothing. */
+export async function peekBlock(block: Block, position: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.alloc(length);
+  await block.file.read(bytes, 0, length, position);
+  block.cipher?.apply(bytes, position);
+  return bytes;
+}
+
+/**
+ * The uncompressed length that the file names, or -1 if it is not compressed. Neither the length of a file nor its last record
+ * says that: a block that comes back from a bucket can be as long as its stubs were, and end with the same tombstone.
+ */
+export async function readUncompressedSize(block: Block): Promise<number> {
+  const front = await peekBlock(block, 0, frontBytes);
+  return isCompressedBlock(front) ? readCompressedHead(front).size : -1;
+}
+
+/**
+ * Whether a block that was closed when it had these sizes still has those records, which can only have become fewer. If its
+ * file was plain then and is compressed now, the loader finds that out.
+ */
+export async function hasSizes(
+  block: Block,
+  { size, fileSize }: Pick<Block, 'size' | 'fileSize'>,
+): Promise<boolean> {
+  if (fileSize < 0) return size === block.fileBytes;
+  return fileSize === block.fileBytes && size === (await readUncompressedSize(block));
 }
 
 function decodeIfIntact(chunk: Buffer): Buffer | undefined {

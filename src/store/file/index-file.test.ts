@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { diskOfProcess } from '../../platform/files/disk-of-process.ts';
 import { openCommitter } from '../commit/open-committer.ts';
-import { folder, total, World } from '../test-support/large-stream.ts';
+import { blockBytesMax, folder, total, World } from '../test-support/large-stream.ts';
+import { withSizes } from '../test-support/shrink-sizes.ts';
+import { msg } from '../test-support/store-testing.ts';
 
 for (const hasCompanion of [true, false]) {
   test(`a delete between two equal records outdates index.db, companion: ${hasCompanion}`, () =>
@@ -39,3 +41,24 @@ test('indexes are discarded after another program, also if the first start is ki
     });
     assert.deepEqual([world.committer.afterCrash, world.indexes], [true, []]);
   }));
+
+test('deletes hold after the last block of index.db has grown and shrunk to the same length', () =>
+  withSizes({ changesPerIndex: 6000 }, () =>
+    World.run({}, async (world) => {
+      // Its record is as long as two tombstones.
+      world.store.stage(msg('x.y', '.'.repeat(27)));
+      world.store.stage(msg('x.z', 'kept'));
+      await world.restart('stop');
+      const { core, maintenance } = world.store['parts'];
+      const block = core.blocks.at(-1)!;
+      const { size } = block;
+      for (const sequence of [7, 8, total + 1]) world.store.stageRemove(sequence, 'delete');
+      await world.store.settled();
+      world.store.stage(msg('x.z', '.'.repeat(blockBytesMax)));
+      await world.store.settled();
+      await maintenance.rewrite(block);
+      assert.equal(block.size, size);
+      await world.restart('kill');
+      assert.deepEqual([world.store.state().msgs, world.store.countOf('x.y')], [total, 0]);
+    }),
+  ));

@@ -3,6 +3,7 @@
  * files are optional: if they do not agree with the blocks, they are ignored and the state is rebuilt.
  */
 
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { inTurns } from '../../platform/work-turns.ts';
@@ -21,6 +22,7 @@ import { blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.
 import { decodeSchedulesDb, openSchedulesDb } from '../format/schedules.ts';
 import { storeSizes } from '../sizes.ts';
 import { Block } from './block.ts';
+import { hasSizes } from './block-file.ts';
 import type { GoneMessages } from './gone-file.ts';
 import { checkedContent } from './hashed-file.ts';
 import {
@@ -92,7 +94,7 @@ class IndexReader {
     if (!fits || gone.outdates(db.lastSequence, db.messages))
       return this.giveUp(db, false, await this.savedState(db));
     this.takeState(db);
-    this.takeCompanion(await this.readCompanion(db));
+    await this.takeCompanion(db);
     const isIncomplete = this.missing.length > 0 || (await this.hasShortBlock());
     if (await this.hasLaterRecords(db)) return this.giveUp(db, false);
     return isIncomplete ? this.giveUp(db, this.keepsLimits(db)) : true;
@@ -197,10 +199,9 @@ class IndexReader {
     }
     const keyed = new Set(names.filter((name) => name.endsWith('.key')));
     // Streams have hundreds of blocks, so opening them one by one takes too long.
-    for (let i = 0; i < core.blocks.length; i += storeSizes.openedTogether) {
-      const some = core.blocks.slice(i, i + storeSizes.openedTogether);
-      await Promise.all(some.map((block) => this.openBlock(block, keyed)));
-    }
+    await mapConcurrently(core.blocks, storeSizes.openedTogether, (block) =>
+      this.openBlock(block, keyed),
+    );
     return true;
   }
 
@@ -254,18 +255,19 @@ class IndexReader {
     return from && inTurns(core.turns, decodeCompanion(core, from, db.blocks.length, this.entries));
   }
 
-  private takeCompanion(companion: Companion | undefined): void {
+  private async takeCompanion(db: IndexDb): Promise<void> {
     const { core } = this;
+    const companion = await this.readCompanion(db);
     core.lastsKnown = companion !== undefined;
     if (companion === undefined) return;
     core.hasMarkedIndex = companion.keepsIndexes;
     core.leftovers = this.unknown.map((number) => core.newBlock(number, core.lastSequence));
-    for (const [i, block] of core.blocks.entries()) {
-      const known = companion.blocks[i]!;
-      // If the file is longer or shorter by now, nothing of this is known.
-      if ((known.fileSize >= 0 ? known.fileSize : known.size) === block.size)
-        Object.assign(block, known, { appliedSize: known.size });
-    }
+    const sizes = new Map(db.blocks.map(({ number }, i) => [number, companion.blocks[i]!]));
+    await mapConcurrently(core.blocks, storeSizes.openedTogether, async (block) => {
+      const known = sizes.get(block.number)!;
+      // If the file was rewritten since, nothing of this is known.
+      if (await hasSizes(block, known)) Object.assign(block, known, { appliedSize: known.size });
+    });
   }
 }
 

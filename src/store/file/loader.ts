@@ -254,18 +254,14 @@ export class Loader {
     const { generation } = block;
     const length = block.fileBytes;
     const file = await this.readRecords(block, 0, length);
-    // An older index.db knows a file by its length, and a block that has come back from a bucket can be as long as its stubs were.
-    const isPlain = !isCompressedBlock(file) && findRecord(file, block.key) === 0;
-    const { plain, complete } = isPlain
-      ? { plain: file, complete: true }
-      : await decodeBlockFile(file, this.core.turns);
+    const { plain, complete } = await decodeBlockFile(file, this.core.turns);
     if (block.swapping !== undefined || block.generation !== generation) return;
-    block.fileSize = isPlain ? -1 : length;
+    block.fileSize = length;
     block.isOffloaded = isOffloadedBlock(file);
     block.size = plain.length;
     block.appliedSize = plain.length;
     this.cutIntoSegments(block, plain);
-    block.pieces = complete && !isPlain ? findPieces(file) : undefined;
+    block.pieces = complete ? findPieces(file) : undefined;
     if (!complete) this.host.onDamaged(block);
   }
 

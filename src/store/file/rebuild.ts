@@ -17,6 +17,7 @@ import { blockNumber, storeNames } from '../format/meta-files.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
+import { hasSizes } from './block-file.ts';
 import type { BlockFacts } from './block-index/format.ts';
 import { IndexFiles } from './block-index/index-files.ts';
 import {
@@ -65,7 +66,9 @@ interface OpenedBlock {
   readonly block: Block;
   /** Why its key cannot be used. */
   readonly keyError?: string;
-  /** The facts from its index, if the file has not changed since the saved state. */
+  /** The block in the saved state, if its file has not changed since. */
+  readonly before?: Block;
+  /** The facts from its index, if they let `before` stand for its messages. */
   readonly savedFacts?: BlockFacts | undefined;
 }
 
@@ -193,10 +196,14 @@ export class Rebuild {
       if (!(error instanceof StoreFormatError)) throw error;
       return { block, keyError: error.message };
     }
-    const before = core.saved?.blockNumbered(number);
-    if (before?.fileBytes !== block.size || !this.mayBeSkipped(block)) return { block };
-    const facts = await this.files.factsIfCurrent(block);
-    return { block, savedFacts: facts && isAsSaved(core, before, facts) ? facts : undefined };
+    const before = this.mayBeSkipped(block) ? core.saved?.closedNumbered(number) : undefined;
+    if (before === undefined || !(await hasSizes(block, before))) return { block };
+    const facts = before.msgs > 0 ? await this.files.factsIfCurrent(block) : undefined;
+    return {
+      block,
+      before,
+      savedFacts: facts && isAsSaved(core, before, facts) ? facts : undefined,
+    };
   }
 
   private mayBeSkipped({ number }: Block): boolean {
@@ -205,7 +212,7 @@ export class Rebuild {
   }
 
   /** False: nothing of it can be used. */
-  private async readBlock({ block, keyError, savedFacts }: OpenedBlock): Promise<boolean> {
+  private async readBlock({ block, keyError, before, savedFacts }: OpenedBlock): Promise<boolean> {
     this.damage = { bad: [], cut: false };
     this.missingLeft += missingPerBlock;
     if (block.size === 0) {
@@ -217,8 +224,7 @@ export class Rebuild {
       return false;
     }
     if (this.mayBeSkipped(block)) {
-      if (this.takeEmptied(block)) return true;
-      if (savedFacts !== undefined && (await this.takeSaved(block, savedFacts))) return true;
+      if (before !== undefined && (await this.takeSaved(block, before, savedFacts))) return true;
       if (await this.takeFromIndex(block)) return true;
     }
     await this.loader.eachSegment(block, (segment) => this.readTombstones(block, segment));
@@ -231,24 +237,21 @@ export class Rebuild {
     return true;
   }
 
-  /** False: the saved state does not have this file as one without messages. */
-  private takeEmptied(block: Block): boolean {
-    const before = this.core.saved?.emptiedNumbered(block.number);
-    if (before?.fileBytes !== block.size || before.lastSequence >= this.ceiling) return false;
-    block.takeState(before);
-    block.close();
-    return true;
-  }
-
-  /** False: the saved state does not have the block as its file is now. */
-  private async takeSaved(block: Block, facts: BlockFacts): Promise<boolean> {
+  /** False: the saved state cannot stand for the block. */
+  private async takeSaved(
+    block: Block,
+    before: Block,
+    facts: BlockFacts | undefined,
+  ): Promise<boolean> {
     const { core } = this;
-    const before = core.saved?.blockNumbered(block.number);
-    if (before === undefined) return false;
-    if (
-      before.lastSequence >= this.ceiling ||
-      before.firstSequence <= Math.max(this.purged, this.floor)
-    )
+    if (before.lastSequence >= this.ceiling) return false;
+    if (before.msgs === 0) {
+      // Its tombstones say nothing that `SavedState.lacks` does not.
+      block.takeState(before);
+      block.close();
+      return true;
+    }
+    if (facts === undefined || before.firstSequence <= Math.max(this.purged, this.floor))
       return false;
     if (!(await takeSavedBlock(core, this.files, block, before, this.removedFrom(before))))
       return false;

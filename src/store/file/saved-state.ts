@@ -24,16 +24,15 @@ export class SavedState {
   private readonly blocks: readonly Block[];
   /** The blocks whose removed messages are not subtracted yet, by their numbers. */
   private readonly open: Map<number, Block>;
-  /** The blocks without messages that were full, by their numbers. */
-  private readonly emptied: Map<number, Block>;
+  /** The blocks that were full, by their numbers. */
+  private readonly closed: Map<number, Block>;
   /** Where `lacks` has looked last. */
   private at = 0;
 
   constructor(lastSequence: number, blocks: readonly Block[]) {
     this.lastSequence = lastSequence;
     this.blocks = blocks.filter((block) => block.msgs > 0);
-    const emptied = blocks.slice(0, -1).filter((block) => block.msgs === 0);
-    this.emptied = new Map(emptied.map((block) => [block.number, block]));
+    this.closed = new Map(blocks.slice(0, -1).map((block) => [block.number, block]));
     this.open = new Map(this.blocks.map((block) => [block.number, block]));
   }
 
@@ -46,14 +45,12 @@ export class SavedState {
     return blocks[this.at]?.holds(sequence) !== true;
   }
 
-  /** The block with this number, if it had messages. */
-  blockNumbered(number: number): Block | undefined {
-    return this.open.get(number);
-  }
-
-  /** The block with this number, if it was full and had no messages. Its tombstones say nothing that `lacks` does not. */
-  emptiedNumbered(number: number): Block | undefined {
-    return this.emptied.get(number);
+  /**
+   * The block with this number, if it was full. The last one may have grown by tombstones and been compacted since, and nothing
+   * tells its file from the one that it had.
+   */
+  closedNumbered(number: number): Block | undefined {
+    return this.closed.get(number);
   }
 
   /** The table of subjects is right for this block. */

@@ -3,9 +3,10 @@
  * number, the length of its head, the head and the body (format.ts). Each part is encrypted like index.db, and has its own
  * checksum.
  *
- * These files are derived from the blocks, so they are not synced. One counts only while its block has the size and the
+ * These files are derived from the blocks, so they are not synced. One counts only while its block has the size, the form and the
  * last bytes that it names. A former index (former-indexes.ts) is the same file with `former` after the number.
  */
+
 import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash.ts';
 import type { FileHandle } from '../../../platform/disk.ts';
 import { removeIfThere } from '../../../platform/files/read-if-there.ts';
@@ -13,6 +14,7 @@ import { StoreFormatError } from '../../format/format-error.ts';
 import { storeNames } from '../../format/meta-files.ts';
 import { storeSizes } from '../../sizes.ts';
 import type { Block } from '../block.ts';
+import { peekBlock, readUncompressedSize } from '../block-file.ts';
 import type { StoreKeys } from '../store-keys.ts';
 import { type FileStoreParts, filePermissions } from '../store-parts.ts';
 import type { EncodedIndex } from './builder.ts';
@@ -171,13 +173,15 @@ export class IndexFiles {
 }
 
 /** Whether the index was made from the bytes that the block has now. Rejects with the error of the disk. */
-export async function describesFile({ facts, ending }: IndexHead, block: Block): Promise<boolean> {
-  if (facts.fileBytes !== block.fileBytes) return false;
-  const bytes = Buffer.alloc(endingBytes);
-  const position = facts.fileBytes - endingBytes;
-  await block.file.read(bytes, 0, endingBytes, position);
-  block.cipher?.apply(bytes, position);
-  return bytes.equals(ending);
+export async function describesFile(
+  { facts, ending, pieces }: IndexHead,
+  block: Block,
+): Promise<boolean> {
+  const { fileBytes, plainBytes } = facts;
+  if (fileBytes !== block.fileBytes) return false;
+  const isCompressed = plainBytes !== fileBytes || pieces !== undefined;
+  if ((await readUncompressedSize(block)) !== (isCompressed ? plainBytes : -1)) return false;
+  return ending.equals(await peekBlock(block, fileBytes - endingBytes, endingBytes));
 }
 
 function headEndOf(file: Buffer): number {

@@ -29,8 +29,7 @@ function replacesReading({ config }: StoreCore, facts: BlockFacts): boolean {
 
 /** Whether the saved state has a block as its file is now, so that the block need not be read. */
 export function isAsSaved(core: StoreCore, before: Block, facts: BlockFacts): boolean {
-  // Records are only appended, and a compaction only drops some.
-  const isSame = facts.plainBytes === before.size && facts.fileBytes === before.fileBytes;
+  const isSame = facts.plainBytes === before.size;
   return isSame && facts.lastSequence <= before.lastSequence && replacesReading(core, facts);
 }
 

@@ -128,6 +128,8 @@ export interface Committer {
   readonly refusal?: Error | undefined;
   /** The disk refuses writes (ENOSPC, EIO…): text for health and logs; undefined when all is well. */
   readonly error: string | undefined;
+  /** The cause of `error` is that the disk or the quota has no room. */
+  readonly isOutOfSpace?: boolean;
   /** Resolves when all that is staged would survive a power cut, even in interval mode. Rejects with the error of the disk. */
   syncAll?(): Promise<void>;
   /** Commits what is staged, checkpoints, empties the journal. */

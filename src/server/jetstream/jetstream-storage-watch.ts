@@ -15,7 +15,8 @@ const type = 'io.nats.jetstream.advisory.v1.server_out_of_space';
 export class JetStreamStorageWatch {
   private readonly js: JetStream;
   private readonly timer: Timer;
-  private known: string | undefined;
+  private hadError = false;
+  private wasFull = false;
 
   constructor(js: JetStream, disk: DiskWatch) {
     this.js = js;
@@ -35,14 +36,12 @@ export class JetStreamStorageWatch {
 
   private look(): void {
     const { committer, host } = this.js;
-    const { error } = committer;
-    const before = this.known;
-    this.known = error;
-    if (error === undefined) {
-      if (before !== undefined) host.logger.notice('JetStream store: writing works again');
-      return;
-    }
-    if (isFull(error) && (before === undefined || !isFull(before))) this.tell();
+    const { error, isOutOfSpace = false } = committer;
+    if (error === undefined && this.hadError)
+      host.logger.notice('JetStream store: writing works again');
+    if (isOutOfSpace && !this.wasFull) this.tell();
+    this.hadError = error !== undefined;
+    this.wasFull = isOutOfSpace;
   }
 
   private tell(): void {
@@ -59,8 +58,4 @@ export class JetStreamStorageWatch {
   close(): void {
     this.timer.clear();
   }
-}
-
-function isFull(error: string): boolean {
-  return /ENOSPC|EDQUOT/.test(error);
 }

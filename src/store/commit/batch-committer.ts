@@ -48,6 +48,7 @@ import { NewDirectories } from './new-directories.ts';
 import { Notes } from './notes.ts';
 import { Retirements } from './retirements.ts';
 import { wholeDisk } from './whole-disk.ts';
+import { isOutOfSpace } from './write-all.ts';
 
 /** The number of batches that are still committed for participants that keep writing while the committer closes. */
 const lastBatchesMax = 20;
@@ -256,6 +257,11 @@ export class BatchCommitter implements Committer, CheckpointHost {
     const { writer, flusher, checkpoints } = this;
     if (writer.error !== undefined) return writer.error;
     return flusher.error === undefined ? checkpoints.error : fileErrorText(flusher.error);
+  }
+
+  get isOutOfSpace(): boolean {
+    const cause = this.writer.cause ?? this.flusher.error ?? this.checkpoints.cause;
+    return cause !== undefined && isOutOfSpace(cause);
   }
 
   // ---- batches ----

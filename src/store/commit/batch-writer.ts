@@ -24,17 +24,20 @@ export interface BatchWriterParts {
 
 export class BatchWriter {
   /** Why the last batch was not written. */
-  error: string | undefined;
+  cause: NodeJS.ErrnoException | undefined;
   /** The last batch whose bytes lie over their files. */
   applied: number;
   /** The last batch that wrote to files by way of the journal. */
   private lastWrites = 0;
-  private errorCode: string | undefined;
   private readonly parts: BatchWriterParts;
 
   constructor(parts: BatchWriterParts) {
     this.parts = parts;
     this.applied = parts.journal.sequence - 1;
+  }
+
+  get error(): string | undefined {
+    return this.cause && `the journal cannot be written: ${fileErrorText(this.cause)}`;
   }
 
   /** Another batch has to come: a file has something of one that failed. */
@@ -88,12 +91,11 @@ export class BatchWriter {
   private async append({ entries }: GatheredBatch, base: number): Promise<void> {
     try {
       await this.parts.journal.append(entries, base, this.durabilityOf(entries, base));
-      this.error = undefined;
+      this.cause = undefined;
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      const isKnown = this.error !== undefined && this.errorCode === code;
-      this.error = `the journal cannot be written: ${fileErrorText(error)}`;
-      this.errorCode = code;
+      const cause = error as NodeJS.ErrnoException;
+      const isKnown = this.cause !== undefined && this.cause.code === cause.code;
+      this.cause = cause;
       // Each try may name another segment.
       if (!isKnown) this.parts.logger.error(`JetStream store: ${this.error}`);
       throw error;

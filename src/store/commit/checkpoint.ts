@@ -4,12 +4,13 @@
  * interval; if the journal becomes large before that, it is enough that the files are written.
  */
 
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { fileErrorText } from '../../base/error-text.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { FileAccess } from './file-access.ts';
-import { forEach, syncFiles } from './file-syncs.ts';
+import { syncFiles } from './file-syncs.ts';
 import type { FileTable } from './file-table.ts';
 import type { Journal } from './journal.ts';
 import type { JournaledFile } from './journaled-file.ts';
@@ -50,7 +51,7 @@ export class Checkpoints {
   /** Batches below need not be kept once a batch says so. */
   base: number;
   error: string | undefined;
-  private errorCode: string | undefined;
+  cause: NodeJS.ErrnoException | undefined;
   private readonly parts: CheckpointParts;
   private timer: Timer | undefined;
   private running: Promise<void> | undefined;
@@ -115,6 +116,7 @@ export class Checkpoints {
       return;
     }
     this.error = undefined;
+    this.cause = undefined;
     await this.voidThrough(through);
   }
 
@@ -130,7 +132,7 @@ export class Checkpoints {
     const { host, files } = this.parts;
     const through = host.applied;
     try {
-      await forEach(files.unwritten(), 1, (file) => file.drain());
+      await mapConcurrently(files.unwritten(), 1, (file) => file.drain());
     } catch {
       // The flusher meets the same, tells, and tries again.
       return;
@@ -150,10 +152,10 @@ export class Checkpoints {
   private failed(error: NodeJS.ErrnoException, batch: readonly JournaledFile[]): void {
     const text = `a file cannot be synced: ${fileErrorText(error)}`;
     // Each try may name another file.
-    if (this.error === undefined || this.errorCode !== error.code)
+    if (this.error === undefined || this.cause?.code !== error.code)
       this.parts.logger.error(`JetStream store: ${text}`);
     this.error = text;
-    this.errorCode = error.code;
+    this.cause = error;
     for (const file of batch) this.parts.files.touch(file);
     if (isOutOfSpace(error)) this.later(retryDelayMs);
     else this.soon();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sleep } from '../../platform/waits.ts';
 import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';
 import {
   batchAlignment,
@@ -412,3 +413,18 @@ for (const [operation, text] of [
       assert.equal(world.log.filter((line) => line.includes(`cannot be ${text}`)).length, 1);
     }));
 }
+
+test('a full disk is known by the code of its error, not by the name of a file', async () => {
+  for (const code of ['ENOSPC', 'EDQUOT', 'EIO']) {
+    await new CommitWorld(1).run(async (world) => {
+      const committer = await world.open('always');
+      const writer = world.writer(committer);
+      world.platform.disk.fail('write', code, { path: 'ENOSPC.blk', times: 1000 });
+      writer.write('a/ENOSPC.blk', 0, 'one');
+      await writer.committed();
+      await sleep(world.platform.timers, 2000);
+      assert.match(committer.error ?? '', /ENOSPC/);
+      assert.equal(committer.isOutOfSpace, code !== 'EIO');
+    });
+  }
+});

@@ -1,19 +1,16 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { decodeGoStruct, GoDecodeError, type GoStruct } from './go-json-decode.ts';
+import { decodeGoStruct, GoDecodeError, goStruct } from './go-json-decode.ts';
 
-const struct: GoStruct = {
-  name: 'ConnzEventOptions',
-  fields: [
-    { key: 'limit', kind: 'int' },
-    { key: 'cid', kind: 'uint64' },
-    { key: 'auth', kind: 'bool' },
-    { key: 'sort', kind: 'string', type: 'server.SortOpt' },
-    { key: 'tags', kind: '[]string' },
-    { key: 'plain', kind: 'bool' },
-  ],
-};
+const struct = goStruct('ConnzEventOptions', {
+  limit: 'int',
+  cid: 'uint64',
+  auth: 'bool',
+  sort: { scalar: 'string', name: 'server.SortOpt' },
+  tags: { list: 'string' },
+  plain: 'bool',
+});
 const decode = (text: string) => decodeGoStruct(Buffer.from(text), struct);
 const into = 'into Go struct field ConnzEventOptions';
 

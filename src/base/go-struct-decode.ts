@@ -10,12 +10,18 @@
  * Integers are bigint where the table says 64 bits, `number` for `int32`, GoInt for `int`; durations bigint. Times are
  * texts as Go would print them again.
  */
+
 import { JsonText } from './go-json.ts';
-import { GoDecodeError } from './go-json-decode.ts';
 import { goJsonProblem, scanGoJsonValue } from './go-json-problem.ts';
 import { goInteger, jsonKind } from './go-json-value.ts';
 import { goQuote } from './go-quote.ts';
 import { normalGoTime } from './go-time-problem.ts';
+import { perOwner } from './per-owner.ts';
+
+/** Its message is Go's. */
+export class GoDecodeError extends Error {
+  readonly code = 'ERR_JSON';
+}
 
 /**
  * A type that reads its own JSON; `raw` has the bytes of the value as latin1. Throws an Error with Go's text.
@@ -28,6 +34,8 @@ export type GoScalar = 'string' | 'bool' | 'int' | 'int32' | 'int64' | 'uint64' 
 export type GoType =
   | GoScalar
   | GoCustom
+  /** A scalar type that errors call by another name, such as `server.SortOpt`. */
+  | { readonly scalar: GoScalar; readonly name: string }
   | { readonly list: GoType }
   | { readonly struct: GoShape; readonly pointer?: boolean }
   | { readonly map: 'string' };
@@ -175,7 +183,7 @@ class StructDecoder {
   private value(raw: string, type: GoType, place: Place, before: unknown): unknown {
     if (typeof type !== 'string' && 'custom' in type) return this.custom(raw, type, place);
     if (raw === 'null') return isNilable(type) ? undefined : unchanged;
-    if (typeof type === 'string') return this.scalar(raw, type, place);
+    if (typeof type === 'string' || 'scalar' in type) return this.scalar(raw, type, place);
     if ('list' in type) return this.list(raw, type, place, before);
     if ('map' in type) return this.map(raw, type, place, before);
     return this.struct(raw, type, place, before);
@@ -197,15 +205,21 @@ class StructDecoder {
     }
   }
 
-  private scalar(raw: string, type: GoScalar, place: Place): unknown {
+  private scalar(
+    raw: string,
+    named: GoScalar | Extract<GoType, { name: string }>,
+    place: Place,
+  ): unknown {
+    const type = typeof named === 'string' ? named : named.scalar;
     const kind = jsonKind(raw);
-    if (type === 'bool') return kind === 'bool' ? raw === 'true' : this.mismatch(kind, type, place);
+    if (type === 'bool')
+      return kind === 'bool' ? raw === 'true' : this.mismatch(kind, named, place);
     if (type === 'string') {
-      return kind === 'string' ? unquoteJson(raw) : this.mismatch(kind, type, place);
+      return kind === 'string' ? unquoteJson(raw) : this.mismatch(kind, named, place);
     }
-    if (kind !== 'number') return this.mismatch(kind, type, place);
+    if (kind !== 'number') return this.mismatch(kind, named, place);
     const value = goInteger(raw, type);
-    if (value === undefined) return this.mismatch(`number ${raw}`, type, place);
+    if (value === undefined) return this.mismatch(`number ${raw}`, named, place);
     const isSmall = type === 'int32' || (type === 'int' && Number.isSafeInteger(Number(value)));
     return isSmall ? Number(value) : value;
   }
@@ -264,7 +278,7 @@ function inStruct(what: string, type: string, { path }: Place): string {
 }
 
 function isNilable(type: GoType): boolean {
-  if (typeof type === 'string' || 'custom' in type) return false;
+  if (typeof type === 'string' || 'custom' in type || 'scalar' in type) return false;
   return 'list' in type || 'map' in type || type.pointer === true;
 }
 
@@ -280,20 +294,20 @@ function zeroOf(type: GoType): unknown {
 function typeName(type: GoType, inList = false): string {
   if (typeof type === 'string') return type;
   if ('custom' in type) return 'string';
+  if ('scalar' in type) return type.name;
   if ('list' in type) return `[]${typeName(type.list, true)}`;
   if ('map' in type) return 'map[string]string';
   return `${inList && type.pointer ? '*' : ''}server.${type.struct.name}`;
 }
 
 function fieldOf(shape: GoShape, key: string): GoShapeField | undefined {
-  let index = indexes.get(shape);
-  if (index === undefined) indexes.set(shape, (index = indexOf(shape)));
+  const index = indexOnce(shape);
   return index.exact.get(key) ?? index.folded.get(fold(key));
 }
 
 type FieldIndex = Record<'exact' | 'folded', ReadonlyMap<string, GoShapeField>>;
 
-const indexes = new WeakMap<GoShape, FieldIndex>();
+const indexOnce = perOwner(indexOf);
 
 /** Of two fields with one key the first counts. */
 function indexOf({ fields }: GoShape): FieldIndex {

@@ -1,5 +1,7 @@
 /** Commands to this server: reload, and kick or warn one of its clients. */
-import { decodeGoStruct, GoDecodeError, type GoStruct } from '../base/go-json-decode.ts';
+
+import { decodeGoStruct, GoDecodeError } from '../base/go-json-decode.ts';
+import type { GoShape } from '../base/go-struct-decode.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { EventPublisher } from './event-publisher.ts';
@@ -45,7 +47,7 @@ export class Commands {
   }
 
   /** A request that does not say which client is logged, not answered. */
-  private clientId({ payload }: Request, struct: GoStruct): bigint | undefined {
+  private clientId({ payload }: Request, struct: GoShape): bigint | undefined {
     try {
       return decodeGoStruct(payload, struct).int('cid');
     } catch (error) {

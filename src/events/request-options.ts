@@ -2,29 +2,25 @@
  * The options of requests, as JSON: keys, types and the names of the structs that error texts carry
  * are those of nats-server. Every request may also say which servers should answer.
  */
-import type { GoField, GoKind, GoStruct } from '../base/go-json-decode.ts';
+import { goStruct } from '../base/go-json-decode.ts';
+import type { GoShape, GoType } from '../base/go-struct-decode.ts';
 
-const filterFields = fieldsOf({
+const filterFields: Record<string, GoType> = {
   server_name: 'string',
   cluster: 'string',
   host: 'string',
   exact_match: 'bool',
-  tags: '[]string',
+  tags: { list: 'string' },
   domain: 'string',
-});
-
-function fieldsOf(kinds: Record<string, GoKind>): GoField[] {
-  return Object.entries(kinds).map(([key, kind]) => ({ key, kind }));
-}
+};
 
 /** `name` as in `Connz`: the struct is ConnzEventOptions. */
-function eventOptions(name: string, kinds: Record<string, GoKind>) {
-  const own = fieldsOf(kinds);
-  return { name: `${name}EventOptions`, fields: [...own, ...filterFields] } satisfies GoStruct;
+function eventOptions(name: string, own: Record<string, GoType>): GoShape {
+  return goStruct(`${name}EventOptions`, { ...own, ...filterFields });
 }
 
 const connz = eventOptions('Connz', {
-  sort: 'string',
+  sort: { scalar: 'string', name: 'server.SortOpt' },
   auth: 'bool',
   subscriptions: 'bool',
   subscriptions_detail: 'bool',
@@ -32,22 +28,11 @@ const connz = eventOptions('Connz', {
   limit: 'int',
   cid: 'uint64',
   mqtt_client: 'string',
-  state: 'int',
+  state: { scalar: 'int', name: 'server.ConnState' },
   user: 'string',
   acc: 'string',
   filter_subject: 'string',
 });
-
-const connzTypes: Record<string, string> = { sort: 'server.SortOpt', state: 'server.ConnState' };
-const profilezTypes: Record<string, string> = { duration: 'time.Duration' };
-
-function withTypes(struct: GoStruct, types: Record<string, string>): GoStruct {
-  const fields = struct.fields.map((field) => {
-    const type = types[field.key];
-    return type === undefined ? field : { ...field, type };
-  });
-  return { ...struct, fields };
-}
 
 export const requestStructs = {
   STATSZ: eventOptions('Statsz', {}),
@@ -59,7 +44,7 @@ export const requestStructs = {
     account: 'string',
     test: 'string',
   }),
-  CONNZ: withTypes(connz, connzTypes),
+  CONNZ: connz,
   ROUTEZ: eventOptions('Routez', { subscriptions: 'bool', subscriptions_detail: 'bool' }),
   GATEWAYZ: eventOptions('Gatewayz', {
     name: 'string',
@@ -70,7 +55,7 @@ export const requestStructs = {
   }),
   LEAFZ: eventOptions('Leafz', { subscriptions: 'bool', account: 'string' }),
   ACCOUNTZ: eventOptions('Accountz', { account: 'string' }),
-  ACCSTATZ: eventOptions('AccountStatz', { accounts: '[]string', include_unused: 'bool' }),
+  ACCSTATZ: eventOptions('AccountStatz', { accounts: { list: 'string' }, include_unused: 'bool' }),
   ACCOUNTINFO: eventOptions('AccInfo', {}),
   JSZ: eventOptions('Jsz', {
     account: 'string',
@@ -97,40 +82,23 @@ export const requestStructs = {
     consumer: 'string',
     details: 'bool',
   }),
-  PROFILEZ: withTypes(
-    eventOptions('Profilez', { name: 'string', debug: 'int', duration: 'int' }),
-    profilezTypes,
-  ),
+  PROFILEZ: eventOptions('Profilez', { name: 'string', debug: 'int', duration: 'time.Duration' }),
   EXPVARZ: eventOptions('Expvarz', {}),
   IPQUEUESZ: eventOptions('Ipqueuesz', { all: 'bool', filter: 'string' }),
   RAFTZ: eventOptions('Raftz', { account: 'string', group: 'string' }),
-} as const satisfies Record<string, GoStruct>;
-
-const plainFilter = filterFields.map(({ key, kind }) => ({ key, kind }));
+} as const satisfies Record<string, GoShape>;
 
 /** Of a command: only the filter, not embedded in anything. */
-export const commandStruct: GoStruct = { name: 'EventFilterOptions', fields: plainFilter };
+export const commandStruct = goStruct('EventFilterOptions', filterFields);
 
-export const kickStruct: GoStruct = {
-  name: 'KickClientReq',
-  fields: [{ key: 'cid', kind: 'uint64' }],
-};
+export const kickStruct = goStruct('KickClientReq', { cid: 'uint64' });
 
-export const lameDuckStruct: GoStruct = {
-  name: 'LDMClientReq',
-  fields: [{ key: 'cid', kind: 'uint64' }],
-};
+export const lameDuckStruct = goStruct('LDMClientReq', { cid: 'uint64' });
 
-export const connectionsStruct: GoStruct = {
-  name: 'accNumConnsReq',
-  fields: [{ key: 'acc', kind: 'string' }],
-};
+export const connectionsStruct = goStruct('accNumConnsReq', { acc: 'string' });
 
-export const countStruct: GoStruct = {
-  name: 'accNumSubsReq',
-  fields: [
-    { key: 'acc', kind: 'string' },
-    { key: 'subject', kind: 'string' },
-    { key: 'queue', kind: 'string', type: '[]uint8' },
-  ],
-};
+export const countStruct = goStruct('accNumSubsReq', {
+  acc: 'string',
+  subject: 'string',
+  queue: { scalar: 'string', name: '[]uint8' },
+});

@@ -5,7 +5,8 @@
  */
 
 import { FewAtATime } from '../base/few-at-a-time.ts';
-import { decodeGoStruct, GoDecodeError, GoRecord, type GoStruct } from '../base/go-json-decode.ts';
+import { decodeGoStruct, GoDecodeError, GoRecord } from '../base/go-json-decode.ts';
+import type { GoShape } from '../base/go-struct-decode.ts';
 import { jsonBody } from '../base/json-pieces.ts';
 import { workTurns } from '../platform/work-turns.ts';
 import {
@@ -49,7 +50,7 @@ export class Responder {
     this.publisher = publisher;
   }
 
-  answer(request: Request, struct: GoStruct, build: BuildData): void {
+  answer(request: Request, struct: GoShape, build: BuildData): void {
     const options = this.options(request, struct);
     if (options === undefined) return;
     try {
@@ -63,11 +64,7 @@ export class Responder {
   }
 
   /** A command: its answer says only whether it was done. `run` may take a while. */
-  async perform(
-    request: Request,
-    struct: GoStruct,
-    run: () => void | Promise<void>,
-  ): Promise<void> {
+  async perform(request: Request, struct: GoShape, run: () => void | Promise<void>): Promise<void> {
     if (this.options(request, struct) === undefined) return;
     try {
       await run();
@@ -78,7 +75,7 @@ export class Responder {
   }
 
   /** Undefined when there is nothing to answer any more. */
-  options(request: Request, struct: GoStruct): GoRecord | undefined {
+  options(request: Request, struct: GoShape): GoRecord | undefined {
     const { reply, payload } = request;
     if (reply === '') return undefined;
     if (payload.length === 0) return new GoRecord();

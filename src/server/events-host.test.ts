@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { goJson } from '../base/go-json.ts';
-import { GoRecord, type GoValue } from '../base/go-json-decode.ts';
+import { GoRecord } from '../base/go-json-decode.ts';
 import { jsonPieces } from '../base/json-pieces.ts';
 import { closeExcess } from '../client/account-changes.ts';
 import { connectionKinds } from '../connection/connection.ts';
@@ -12,11 +12,10 @@ import { MonitorDocuments } from './events-host.ts';
 
 function build(
   name: DocumentName,
-  options: Record<string, GoValue> = {},
+  options: Record<string, unknown> = {},
   context = new FakeContext(),
 ): Record<string, unknown> {
-  const record = new GoRecord();
-  for (const [key, value] of Object.entries(options)) record.set(key, value);
+  const record = new GoRecord(options);
   const document = new MonitorDocuments(context).build(name, record);
   assert.notEqual(document, noAnswer);
   return JSON.parse([...jsonPieces(document)].join('')) as Record<string, unknown>;
@@ -53,7 +52,7 @@ test('options reach the document under the keys of requests', () => {
   const context = new FakeContext();
   context.connect(['caf\xc3\xa9.*']);
   context.connect(['other']);
-  const connz = (options: Record<string, GoValue>) => build('CONNZ', options, context);
+  const connz = (options: Record<string, unknown>) => build('CONNZ', options, context);
   const one = connz({ acc: '$G', filter_subject: 'café.x', subscriptions_detail: true, limit: 1n });
   const [connection] = one.connections as Record<string, unknown>[];
   assert.equal(one.num_connections, 1);

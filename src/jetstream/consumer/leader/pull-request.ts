@@ -8,7 +8,7 @@ import {
   decodeGoStruct,
   GoDecodeError,
   type GoRecord,
-  type GoStruct,
+  goStruct,
 } from '../../../base/go-json-decode.ts';
 import { formatDuration } from '../../../options/duration.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
@@ -34,22 +34,19 @@ export interface Status {
   readonly text: string;
 }
 
-const struct: GoStruct = {
-  // nats-server's errors name none here.
-  name: '',
-  fields: [
-    { key: 'expires', kind: 'int', type: 'time.Duration' },
-    { key: 'batch', kind: 'int' },
-    { key: 'max_bytes', kind: 'int' },
-    { key: 'no_wait', kind: 'bool' },
-    { key: 'idle_heartbeat', kind: 'int', type: 'time.Duration' },
-    { key: 'group', kind: 'string' },
-    { key: 'min_pending', kind: 'int', type: 'int64' },
-    { key: 'min_ack_pending', kind: 'int', type: 'int64' },
-    { key: 'id', kind: 'string' },
-    { key: 'priority', kind: 'int' },
-  ],
-};
+// nats-server's errors name no struct here.
+const struct = goStruct('', {
+  expires: 'time.Duration',
+  batch: 'int',
+  max_bytes: 'int',
+  no_wait: 'bool',
+  idle_heartbeat: 'time.Duration',
+  group: 'string',
+  min_pending: 'int64',
+  min_ack_pending: 'int64',
+  id: 'string',
+  priority: 'int',
+});
 
 /** The body, or the status that refuses it. */
 export function decodePull(payload: Buffer): PullBody | Status {

@@ -1,11 +1,6 @@
 /** The body of a direct get, as nats-server's JSApiMsgGetRequest. */
 import type { Buffer } from 'node:buffer';
-import {
-  decodeGoStruct,
-  GoDecodeError,
-  type GoKind,
-  type GoStruct,
-} from '../../../base/go-json-decode.ts';
+import { decodeGoStruct, GoDecodeError, goStruct } from '../../../base/go-json-decode.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 
@@ -23,23 +18,18 @@ export interface DirectGetRequest {
   readonly noHeaders: boolean;
 }
 
-const kinds: Record<string, GoKind> = {
+const struct = goStruct('JSApiMsgGetRequest', {
   seq: 'uint64',
   last_by_subj: 'string',
   next_by_subj: 'string',
   batch: 'int',
   max_bytes: 'int',
   start_time: 'string',
-  multi_last: '[]string',
+  multi_last: { list: 'string' },
   up_to_seq: 'uint64',
   up_to_time: 'string',
   no_hdr: 'bool',
-};
-
-const struct: GoStruct = {
-  name: 'JSApiMsgGetRequest',
-  fields: Object.entries(kinds).map(([key, kind]) => ({ key, kind })),
-};
+});
 
 export const noRequest: DirectGetRequest = {
   seq: 0,

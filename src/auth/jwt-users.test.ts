@@ -7,10 +7,11 @@ import type { Judgement } from './delegation.ts';
 import { type AccountClaims, newAccountClaims } from './jwt/account-claims.ts';
 import { encodeJwt } from './jwt/token.ts';
 import { TrustedKeys } from './jwt/trust.ts';
-import { newUserClaims, type UserClaims } from './jwt/user-claims.ts';
+import type { UserClaims } from './jwt/user-claims.ts';
 import { JwtUsers, type JwtUsersParts } from './jwt-users.ts';
 import { KeyPair, type NkeyKind } from './nkeys.ts';
 import { noCredentials } from './test-support/no-credentials.ts';
+import { newUserClaims } from './test-support/user-claims.ts';
 
 const now = 1_700_000_000;
 

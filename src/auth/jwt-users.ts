@@ -28,7 +28,7 @@ import { ownKeyOf } from './jwt/key-bindings.ts';
 import { isRevoked } from './jwt/revocations.ts';
 import { JwtError } from './jwt/shape.ts';
 import { isFromSource } from './jwt/source-networks.ts';
-import { decodeUserClaims, previewUserClaims } from './jwt/token.ts';
+import { decodeUserClaims, previewIfUser } from './jwt/token.ts';
 import { accountOf, keyOfAccount, scopedClaims, signersOf, type TrustedKeys } from './jwt/trust.ts';
 import { type UserClaims, validateUserClaims } from './jwt/user-claims.ts';
 import { InvalidPermission } from './permissions.ts';
@@ -66,7 +66,7 @@ export class JwtUsers implements JwtJudge {
   }
 
   judge(request: AuthRequest, trustedProxy: boolean, isGone = () => false): Pending<Judgement> {
-    const shown = decoded(request.jwt);
+    const shown = previewIfUser(request.jwt);
     const jwt = shown === undefined ? this.parts.defaultSentinel : request.jwt;
     const adopt = shown === undefined && jwt !== '' ? { jwt } : {};
     const refused = (error: unknown): Judgement => ({ result: { ...refusal(error), adopt } });
@@ -91,7 +91,7 @@ export class JwtUsers implements JwtJudge {
 
   private sentinel(jwt: string): UserClaims {
     if (jwt === '') throw new Refused('Authentication requires a user JWT');
-    const claims = decoded(jwt);
+    const claims = previewIfUser(jwt);
     if (claims === undefined) throw new Refused('User JWT not valid');
     return claims;
   }
@@ -167,17 +167,6 @@ export class JwtUsers implements JwtJudge {
 function checkProxy({ nats }: UserClaims, trustedProxy: boolean): void {
   if (!nats.proxy_required || trustedProxy) return;
   throw new Refused('proxy connection required', { reason: 'proxyRequired' });
-}
-
-/** The claims of a user's JWT; undefined for anything else. */
-function decoded(jwt: string): UserClaims | undefined {
-  if (jwt === '') return undefined;
-  try {
-    return previewUserClaims(jwt);
-  } catch (error) {
-    if (error instanceof JwtError) return undefined;
-    throw error;
-  }
 }
 
 function refusal(error: unknown) {

@@ -9,6 +9,7 @@
  * kernel's queue. That serves the oldest first, and the server would work only for clients that have given up. A login costs
  * little more than to accept a connection, and gains nothing by waiting.
  */
+import { perOwner } from '../base/per-owner.ts';
 import type { Scheduler } from '../platform/clock.ts';
 import { workTurns } from '../platform/work-turns.ts';
 import { LoginQueue, type WaitingLogin } from './login-queue.ts';
@@ -87,11 +88,5 @@ export const loginTurns = perScheduler();
 export const handshakeTurns = perScheduler(acceptsPerHandshake);
 
 function perScheduler(acceptsPerStart?: number): (scheduler: Scheduler) => LoginTurns {
-  const turnsOf = new WeakMap<Scheduler, LoginTurns>();
-  return (scheduler) => {
-    let turns = turnsOf.get(scheduler);
-    if (turns === undefined)
-      turnsOf.set(scheduler, (turns = new LoginTurns(scheduler, acceptsPerStart)));
-    return turns;
-  };
+  return perOwner((scheduler) => new LoginTurns(scheduler, acceptsPerStart));
 }

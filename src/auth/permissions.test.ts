@@ -165,7 +165,7 @@ test('filters are bounded although queue names are the client’s', () => {
 test('an empty allow list is no list, except beside allow_responses', () => {
   assert.equal(build({ publish: { allow: [] } }).canPublish('a'), true);
   assert.equal(build({ subscribe: { allow: [] } }).canSubscribe('a'), true);
-  assert.equal(build({ publish: { deny: [] } }).restrictsPublish, false);
+  assert.equal(build({ publish: { deny: [] } }).canPublish('a'), true);
   assert.equal(build({ response: [0, 0n] }).canPublish('a'), false);
   assert.equal(build({ publish: { allow: [] }, response: [0, 0n] }).canPublish('a'), false);
   assert.equal(build({ publish: { deny: ['x'] }, response: [0, 0n] }).canPublish('a'), false);

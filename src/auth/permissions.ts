@@ -108,11 +108,6 @@ export class PermissionSet {
     this.publishCache = undefined;
   }
 
-  /** False when every publish is allowed: callers may skip the check. */
-  get restrictsPublish(): boolean {
-    return this.publishAllow !== undefined || this.publishDeny !== undefined;
-  }
-
   /** Without regard to response permits. `subject` is a latin1 string of the subject's bytes. */
   canPublish(subject: string): boolean {
     if (this.publishAllow && !this.publishAllow.match(subject).plain) return false;

@@ -1,17 +1,11 @@
 /** The claims inside a JWT, for showing them. Nothing is verified: that was, or failed, before. */
+import { parseObject } from '../base/foreign-json.ts';
 import { timeText } from '../base/go-time.ts';
 
 /** The claims with their members in the JWT's order; undefined for what is no JWT. */
 export function shownClaims(jwt: string): Record<string, unknown> | undefined {
   const [, body = ''] = jwt.split('.');
-  try {
-    const claims: unknown = JSON.parse(Buffer.from(body, 'base64url').toString('utf8'));
-    return typeof claims === 'object' && claims !== null && !Array.isArray(claims)
-      ? (claims as Record<string, unknown>)
-      : undefined;
-  } catch {
-    return undefined;
-  }
+  return parseObject(Buffer.from(body, 'base64url').toString('utf8'));
 }
 
 /** A member of claims that is a text, '' when it is not. */

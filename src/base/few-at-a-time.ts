@@ -1,6 +1,8 @@
+import { perOwner } from './per-owner.ts';
+
 /** Lets so many pieces of work be under way at a time; others begin in their order, and hold nothing until then. */
 export class FewAtATime {
-  private readonly max: number;
+  private max: number;
   private underWay = 0;
   private readonly waiting: (() => void)[] = [];
 
@@ -8,10 +10,28 @@ export class FewAtATime {
     this.max = max;
   }
 
+  get waitingCount(): number {
+    return this.waiting.length;
+  }
+
+  /** Work that is asked for now has to wait. */
+  get isBusy(): boolean {
+    return this.underWay >= this.max;
+  }
+
+  /** Raises the limit. */
+  widen(max: number): void {
+    this.max = Math.max(this.max, max);
+    for (const begin of this.waiting.splice(0, this.max - this.underWay)) {
+      this.underWay++;
+      begin();
+    }
+  }
+
   /** Work that still waits when `signal` is aborted never begins, and rejects at once. */
   async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    if (this.underWay < this.max) this.underWay++;
-    else await this.wait(signal);
+    if (this.isBusy) await this.wait(signal);
+    else this.underWay++;
     try {
       return await work();
     } finally {
@@ -41,9 +61,5 @@ export class FewAtATime {
 
 /** One limit for each owner, such as a server, made when it is first asked for. */
 export function fewPerOwner(max: number): (owner: object) => FewAtATime {
-  const limits = new WeakMap<object, FewAtATime>();
-  return (owner) => {
-    if (!limits.has(owner)) limits.set(owner, new FewAtATime(max));
-    return limits.get(owner)!;
-  };
+  return perOwner(() => new FewAtATime(max));
 }

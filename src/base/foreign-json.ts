@@ -21,13 +21,17 @@ export function isObject(value: unknown): value is Json {
 
 export const objectOf = (value: unknown): Json => (isObject(value) ? value : {});
 
-/** The members of a JSON object; undefined for any other text. What comes from outside is not trusted further. */
-export function parseObject(json: string): Json | undefined {
-  let parsed: unknown;
+/** Undefined: the text is not JSON. */
+export function parseJson(json: string): unknown {
   try {
-    parsed = JSON.parse(json);
+    return JSON.parse(json);
   } catch {
     return undefined;
   }
+}
+
+/** The members of a JSON object; undefined for any other text. What comes from outside is not trusted further. */
+export function parseObject(json: string): Json | undefined {
+  const parsed = parseJson(json);
   return isObject(parsed) ? parsed : undefined;
 }

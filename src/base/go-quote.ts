@@ -1,4 +1,5 @@
 /** Text forms of Go's fmt package that nats-server's log lines and errors are made of. */
+import { isUtf8 } from 'node:buffer';
 
 const short: Record<number, string> = {
   7: '\\a',
@@ -24,8 +25,8 @@ export function goQuote(text: Uint8Array | string): string {
       i++;
       continue;
     }
-    const length = utf8Length(bytes, i);
-    if (length === 0) {
+    const length = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : 2;
+    if (!isUtf8(bytes.subarray(i, i + length))) {
       out += hexByte(byte);
       i++;
       continue;
@@ -46,20 +47,4 @@ function quoteRune(char: string): string {
   return code > 0xffff
     ? `\\U${code.toString(16).padStart(8, '0')}`
     : `\\u${code.toString(16).padStart(4, '0')}`;
-}
-
-/** Length of the valid UTF-8 sequence at `at`, 0 when it is not valid. */
-function utf8Length(bytes: Uint8Array, at: number): number {
-  const lead = bytes[at]!;
-  const length = lead >= 0xf0 && lead < 0xf5 ? 4 : lead >= 0xe0 ? 3 : lead >= 0xc2 ? 2 : 0;
-  if (length === 0 || lead >= 0xf5 || at + length > bytes.length) return 0;
-  for (let i = 1; i < length; i++) {
-    if ((bytes[at + i]! & 0xc0) !== 0x80) return 0;
-  }
-  const second = bytes[at + 1]!;
-  if (lead === 0xe0 && second < 0xa0) return 0;
-  if (lead === 0xed && second > 0x9f) return 0;
-  if (lead === 0xf0 && second < 0x90) return 0;
-  if (lead === 0xf4 && second > 0x8f) return 0;
-  return length;
 }

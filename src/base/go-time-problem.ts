@@ -3,14 +3,14 @@
  * kept, except that no offset is `Z`, and trailing zeros of the fraction go.
  */
 
+import { hexEscape } from './escapes.ts';
+
 const layout = '2006-01-02T15:04:05Z07:00';
 const exact = /^(\d{4})-(\d{2})-(\d{2})T(\d{2}):(\d{2}):(\d{2})(?:\.(\d+))?(Z|[+-]\d{2}:\d{2})$/;
 
 /** As package time quotes: bytes (`text` is latin1) that are no printable ASCII in hexadecimal. */
 function quoteBytes(text: string): string {
-  const quoted = text.replace(/["\\]/g, '\\$&').replace(/[^ -~\x7f]/g, (char) => {
-    return `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
-  });
+  const quoted = text.replace(/["\\]/g, '\\$&').replace(/[^ -~\x7f]/g, hexEscape);
   return `"${quoted}"`;
 }
 

@@ -120,7 +120,8 @@ function decodeEscapes(text: string): string {
   );
 }
 
-function cut(text: string, separator: string): [string, string | undefined] {
+/** The parts before and after the first separator, as Go's strings.Cut. */
+export function cut(text: string, separator: string): [string, string | undefined] {
   const at = text.indexOf(separator);
   return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + separator.length)];
 }

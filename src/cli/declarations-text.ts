@@ -1,4 +1,5 @@
 /** Writes a file of declarations. The keys of objects are fields; those of a Map are names, and stand in quotes. */
+import { unicodeEscape } from '../base/escapes.ts';
 import type { Json } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
 
@@ -36,8 +37,5 @@ function quotedKey(key: string): string {
 
 /** No control character reaches a terminal. */
 function quoted(text: string): string {
-  return JSON.stringify(text).replace(
-    /\p{Cc}/gu,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return JSON.stringify(text).replace(/\p{Cc}/gu, unicodeEscape);
 }

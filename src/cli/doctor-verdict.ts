@@ -1,4 +1,5 @@
 /** What the doctor makes of the documents of /findings. They come from the network, and have names that users chose. */
+import { unicodeEscape } from '../base/escapes.ts';
 import {
   countOf,
   isObject,
@@ -91,8 +92,9 @@ const keyOf = ({ kind, server, account, stream, consumer, cause }: ToldFinding):
 
 /** What would move the cursor, begin a line or turn the direction of writing is spelled out, as JSON does. */
 export function printable(text: string): string {
-  const spell = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (char) => char.split('').map(spell).join(''));
+  return text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, (char) =>
+    char.split('').map(unicodeEscape).join(''),
+  );
 }
 
 export function verdictText({ examined, unasked, findings, unlisted }: Verdict): string {

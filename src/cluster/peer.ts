@@ -82,12 +82,6 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     this.read(count);
   }
 
-  /** Ends `switching`, and parses the input that arrived meanwhile. */
-  protected goOn(): void {
-    this.switching = false;
-    this.read(-1);
-  }
-
   /** Parses `count` new bytes, or with -1 the bytes that were kept. */
   private read(count: number): void {
     if (this.closed) return;

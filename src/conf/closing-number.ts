@@ -1,14 +1,12 @@
 /** In the language a number swallows a `]` that follows it at once, so `[1,2]` never ends. Compact JSON has such lists. */
 
+import { parseJson } from '../base/foreign-json.ts';
+
 const textOrClosingNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|\d\]/g;
 
 /** The text with a blank before each such bracket. Undefined: it has none, or is not JSON. */
 export function spacedJson(text: string): string | undefined {
-  try {
-    JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  if (parseJson(text) === undefined) return undefined;
   const spaced = text.replace(textOrClosingNumber, (found) =>
     found.startsWith('"') ? found : `${found[0]} ]`,
   );

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { unicodeEscape } from '../base/escapes.ts';
 import type { Pieces } from '../platform/work-turns.ts';
 import {
   type ConfArray,
@@ -90,10 +91,7 @@ function scalarJson(value: Exclude<ConfValue, ConfMap | ConfArray>): string {
 
 /** JSON as Go's encoder writes a string. */
 function stringJson(text: string): string {
-  return JSON.stringify(text).replace(
-    /[<>&\u2028\u2029]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return JSON.stringify(text).replace(/[<>&\u2028\u2029]/g, unicodeEscape);
 }
 
 /** The JSON of latin1 bytes that are not all UTF-8. */

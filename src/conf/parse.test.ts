@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
+import { atOnce } from '../platform/work-turns.ts';
 import { ConfError } from './errors.ts';
 import { type ConfMap, type ConfNode, type ConfValue, isConfArray, isConfMap } from './node.ts';
-import { parseConfig, parseConfigFile } from './parse.ts';
+import { parseConfigFile, parseConfigInPieces } from './parse.ts';
 
 const nothing = {
   readFile(path: string): never {
@@ -13,7 +14,8 @@ const nothing = {
 };
 
 function parse(text: string | Uint8Array, env: Record<string, string> = {}): ConfMap {
-  return parseConfig(text, { ...nothing, file: 't.conf', env: (name) => env[name] }).root;
+  return atOnce(parseConfigInPieces(text, { ...nothing, file: 't.conf', env: (name) => env[name] }))
+    .root;
 }
 
 function plain(value: ConfValue): unknown {
@@ -245,7 +247,7 @@ describe('any text', () => {
   function outcome(input: string | Uint8Array): string {
     try {
       const source = { ...nothing, file: 't', env: (name: string) => env[name as 'E'] };
-      return parseConfig(input, source).digest;
+      return atOnce(parseConfigInPieces(input, source)).digest;
     } catch (error) {
       if (error instanceof ConfError) return error.message;
       throw error;

@@ -58,10 +58,6 @@ export interface ParsedConfig {
 }
 
 /** Parses `text` as the content of `source.file`. Throws ConfError. */
-export function parseConfig(text: string | Uint8Array, source: ConfSource): ParsedConfig {
-  return atOnce(parseConfigInPieces(text, source));
-}
-
 export function* parseConfigInPieces(
   text: string | Uint8Array,
   source: ConfSource,

@@ -24,7 +24,7 @@ import { formatDuration } from '../options/duration.ts';
 import type { Timer, TimerKind } from '../platform/clock.ts';
 import type { Stream } from '../platform/network.ts';
 import type { Subscription } from '../subject/subscription.ts';
-import type { CertificateIdentities } from '../transport/tls/certificate-identities.ts';
+import type { TlsState } from '../transport/tls/tls-state.ts';
 import { type ConnectOptions, defaultConnectOptions } from '../wire/connect.ts';
 import { encodeErr, protocolErrors } from '../wire/protocol-errors.ts';
 import { type CloseReason, closeReasons, closesWithoutFlush } from './close-reason.ts';
@@ -43,26 +43,7 @@ export { type ConnectionKind, connectionKinds } from './kinds.ts';
 /** How the bytes travel, for /connz and connection types. */
 export type ConnectionTransport = 'nats' | 'websocket' | 'mqtt' | 'http' | 'in-process';
 
-/** What the security layer told about a TLS connection. */
-export interface TlsState {
-  /** `1.2` or `1.3` */
-  readonly version: string;
-  /** Go's name of the cipher suite. */
-  readonly cipherSuite: string;
-  readonly first: boolean;
-  readonly peerCertificates: readonly {
-    subject: string;
-    spkiSha256: string;
-    certSha256: string;
-  }[];
-  /**
-   * Who the peer's own certificate says it is, read when asked for. Undefined: it showed none, or it
-   * is gone.
-   */
-  readonly peerIdentities?: CertificateIdentities | undefined;
-  /** PEM of the peer's certificates, its own first, verified; read when asked for. */
-  readonly peerChain?: readonly string[];
-}
+export type { TlsState };
 
 const limitGraceMs = 20;
 

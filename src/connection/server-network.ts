@@ -6,10 +6,10 @@
 import type { TlsOptions } from '../options/types.ts';
 import type { HttpClient, HttpSender } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
-import type { BoundPort } from '../transport/addresses/bound-port.ts';
+import type { BoundPort, ListenAddress } from '../transport/addresses/bound-port.ts';
+import type { DialTarget } from '../transport/dial.ts';
 import type { listenHttp } from '../transport/http/http-listener.ts';
 import type { BlockOcsp } from '../transport/ocsp/ocsp.ts';
-import type { ProxyTarget } from '../transport/proxy/http-tunnel.ts';
 import type { ProxySource } from '../transport/proxy/proxy-protocol.ts';
 import type { TlsState } from './connection.ts';
 
@@ -37,16 +37,16 @@ export interface Accepted {
   upgrade(timeoutMs: number, first?: boolean): Promise<{ stream: Stream; state: TlsState }>;
 }
 
-export interface DialTarget {
-  /** A name or an address. */
-  readonly host: string;
-  readonly port: number;
-  readonly timeoutMs: number;
-  /** The connection may become a TLS connection: it must not be read before that is known. */
-  readonly mayUpgrade: boolean;
-  /** An HTTP proxy to connect through. */
-  readonly proxy?: ProxyTarget | undefined;
+/** A stream on which nothing is left to negotiate. `why` is the error of an upgrade. */
+export function negotiated(stream: Stream, why: string): Accepted {
+  return {
+    stream,
+    peek: () => Promise.resolve(undefined),
+    upgrade: () => Promise.reject(new Error(why)),
+  };
 }
+
+export type { DialTarget };
 
 /** A connection to another server before anybody reads it. */
 export interface Dialled {
@@ -116,18 +116,7 @@ export interface WorkerLoad {
   readonly connections: number;
 }
 
-export interface ListenAddress {
-  readonly host: string;
-  readonly port: number;
-  /** A PROXY header may come first on every connection. */
-  readonly expectsProxy?: boolean;
-  /** No port is opened. The listener gets its sockets through `adopt`. */
-  readonly adopts?: boolean;
-  /** The result of `bind` for this address. */
-  readonly bound?: BoundPort | undefined;
-  /** Reports why connections are lost before they are accepted. It is not called for each of them. */
-  readonly onTrouble?: ((reason: string) => void) | undefined;
-}
+export type { ListenAddress };
 
 /** One listener with certificates, authorities and session keys of its own. */
 export interface ServerListener extends Listener {

@@ -1,4 +1,5 @@
 /** JetStream as its clients use it: by requests with the user's permissions. Any subscriber may respond, so responses are checked. */
+import { parseJson } from '../base/foreign-json.ts';
 import type { Call } from './call.ts';
 import { errorOfJetStream, HttpError } from './http-error.ts';
 import type { Fields, Message } from './message.ts';
@@ -24,12 +25,7 @@ export const jsonBytes = (value: object): Buffer => Buffer.from(JSON.stringify(v
 
 /** Throws the error that the response has. */
 export function decodeResponse({ payload }: Message): JsonObject {
-  let response: JsonObject;
-  try {
-    response = asObject(JSON.parse(payload.toString()));
-  } catch {
-    throw notJetStream();
-  }
+  const response = asObject(parseJson(payload.toString()));
   if (response['error'] === undefined) return response;
   const { code, err_code: errCode = 0, description } = asObject(response['error']);
   throw errorOfJetStream(asCount(code), asCount(errCode), asText(description));

@@ -1,6 +1,7 @@
 /**
  * The work of an I/O worker: it runs an ordinary network, and offers its listeners and streams to the main thread.
  */
+
 import type { TlsState } from '../connection/connection.ts';
 import type {
   Accepted,
@@ -18,6 +19,7 @@ import { Channel, type ChannelMemory } from '../platform/threads/channel.ts';
 import { sleep } from '../platform/waits.ts';
 import type { LayerSettings, LayerUpdate } from '../transport/movable-layer.ts';
 import type { BlockOcsp } from '../transport/ocsp/ocsp.ts';
+import { copyTlsState } from '../transport/tls/tls-state.ts';
 import { errorCodec } from './errors.ts';
 import { HostedStream, type HostedStreamParts } from './hosted-stream.ts';
 import type {
@@ -179,7 +181,7 @@ export class SocketHost implements WorkerFunctions {
   async secureAccepted(id: number, timeoutMs: number, first: boolean): Promise<TlsState> {
     const { hosted, accepted } = this.socketOf(id);
     const { state } = await hosted.secure(() => accepted!.upgrade(timeoutMs, first));
-    return plainState(state);
+    return copyTlsState(state);
   }
 
   async secureDialled(
@@ -191,7 +193,7 @@ export class SocketHost implements WorkerFunctions {
     const { hosted, dialled } = this.socketOf(id);
     const options = this.optionsOf(tls);
     const { state } = await hosted.secure(() => dialled!.upgrade(options, name, timeoutMs));
-    return plainState(state);
+    return copyTlsState(state);
   }
 
   moveLayer(id: number, settings: LayerSettings): void {
@@ -210,10 +212,4 @@ export class SocketHost implements WorkerFunctions {
       await sleep(this.streamParts.timers, flushing.everyMs);
     }
   }
-}
-
-/** Reads now what is otherwise read on demand, because the main thread cannot wait for it later. */
-function plainState(state: TlsState): TlsState {
-  const { version, cipherSuite, first, peerCertificates, peerIdentities, peerChain = [] } = state;
-  return { version, cipherSuite, first, peerCertificates, peerIdentities, peerChain };
 }

@@ -1,4 +1,5 @@
 /** /accountz: the names of the accounts, or one account in detail. */
+
 import type { Account } from '../account/account.ts';
 import { claimText, natsClaims, revocationTimes, shownClaims } from '../auth/shown-claims.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
@@ -6,6 +7,7 @@ import { countMembers } from '../connection/account-members.ts';
 import { accountNameTag } from '../events/account-stat.ts';
 import { importsApi } from '../jetstream/local/api-listener.ts';
 import type { MappingDestination, SubjectMappingOptions } from '../options/types.ts';
+import { tokenizeTransform } from '../subject/transform.ts';
 import {
   apiExport,
   apiImport,
@@ -149,18 +151,12 @@ function weighted(
   const parts = destinations.map(({ subject, weight }) => ({ subject, weight }));
   const total = parts.reduce((sum, { weight }) => sum + weight, 0);
   const named = parts.some(({ subject }) => subject === source);
-  if (total < 100 && !named) parts.push({ subject: ownDestination(source), weight: 100 - total });
+  if (total < 100 && !named)
+    parts.push({ subject: tokenizeTransform(source), weight: 100 - total });
   parts.sort((a, b) => a.weight - b.weight);
   let sum = 0;
   return parts.map(({ subject, weight }) => {
     sum += weight;
     return { subject, weight: sum, cluster: omitEmpty(cluster) };
   });
-}
-
-/** The source as a destination: each `*` becomes `$1`, `$2`… */
-function ownDestination(source: string): string {
-  let wildcards = 0;
-  const tokens = source.split('.').map((token) => (token === '*' ? `$${++wildcards}` : token));
-  return tokens.join('.');
 }

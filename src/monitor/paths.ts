@@ -1,4 +1,5 @@
 /** Paths as Go's `path` and http.ServeMux clean them. */
+import { posix } from 'node:path';
 
 /** `path.Join(base, path)`: cleaned; '' base gives the path itself. */
 export function joinPath(base: string, path: string): string {
@@ -13,13 +14,5 @@ export function cleanRequestPath(path: string): string {
 }
 
 function clean(path: string): string {
-  const rooted = path.startsWith('/');
-  const kept: string[] = [];
-  for (const part of path.split('/')) {
-    if (part === '' || part === '.') continue;
-    if (part !== '..') kept.push(part);
-    else if (kept.length > 0 && kept.at(-1) !== '..') kept.pop();
-    else if (!rooted) kept.push('..');
-  }
-  return (rooted ? '/' : '') + kept.join('/') || '.';
+  return posix.normalize(path).replace(/(?<=.)\/$/s, '');
 }

@@ -3,6 +3,7 @@
  * is taken or refused as nats-server does. Refusals are thrown as BadArgumentError; the listener
  * answers 400 with the text.
  */
+import { strictlyPercentDecoded } from '../base/escapes.ts';
 import { utf8FromLatin1 } from '../base/go-json.ts';
 import { goQuote } from '../base/go-quote.ts';
 
@@ -114,10 +115,5 @@ function bad(
 }
 
 function queryUnescape(text: string): string | undefined {
-  if (/%(?![0-9A-Fa-f]{2})/.test(text)) return undefined;
-  return text
-    .replaceAll('+', ' ')
-    .replaceAll(/%([0-9A-Fa-f]{2})/g, (_, hex: string) =>
-      String.fromCharCode(Number.parseInt(hex, 16)),
-    );
+  return strictlyPercentDecoded(text.replaceAll('+', ' '));
 }

@@ -2,6 +2,7 @@
  * From a request target to an answer, by the rules of Go's http.ServeMux and of nats-server: exact
  * paths below `http_base_path`, a redirect for paths that are not clean, 404 for the rest.
  */
+import { percentEscape, strictlyPercentDecoded } from '../base/escapes.ts';
 import type { HttpAnswer, HttpRequest } from '../transport/http/http-listener.ts';
 import type { MonitorContext } from './context.ts';
 import { answerEndpoint, type Endpoint, endpoints, textAnswer } from './endpoints.ts';
@@ -21,7 +22,7 @@ export function createRouter(context: MonitorContext): Router {
   return ({ method, target }) => {
     if (target === '*') return { status: 200, headers: [['Content-Length', '0']], body: '' };
     const { path, query } = splitTarget(target);
-    const decoded = decodePath(path);
+    const decoded = strictlyPercentDecoded(path);
     if (decoded === undefined) return textAnswer(400, '400 Bad Request');
     // A CONNECT is not redirected, and an escaped separator is part of a name.
     const cleaned = cleanRequestPath(path);
@@ -51,14 +52,6 @@ export function splitTarget(target: string): { path: string; query: string } {
   return { path: path === '' ? '/' : path, query: at < 0 ? '' : local.slice(at + 1) };
 }
 
-/** Undefined for a bad escape. */
-export function decodePath(path: string): string | undefined {
-  if (/%(?![0-9A-Fa-f]{2})/.test(path)) return undefined;
-  return path.replaceAll(/%([0-9A-Fa-f]{2})/g, (_, hex: string) =>
-    String.fromCharCode(Number.parseInt(hex, 16)),
-  );
-}
-
 function redirect(method: string, path: string, query: string): HttpAnswer {
   // As Go does, a path that is escaped already is escaped once more.
   const escaped = escapeTarget(path).replaceAll('%', '%25');
@@ -78,13 +71,9 @@ function redirect(method: string, path: string, query: string): HttpAnswer {
 
 /** What may not stand in a path as it is; escapes that are there already stay. */
 function escapeTarget(path: string): string {
-  return path.replaceAll(/[^\w\-.~!$&'()*+,/:;=@%[\]]/g, escapeByte);
+  return path.replaceAll(/[^\w\-.~!$&'()*+,/:;=@%[\]]/g, percentEscape);
 }
 
 function escapeNonAscii(text: string): string {
-  return text.replaceAll(/[^\x21-\x7e]/g, escapeByte);
-}
-
-function escapeByte(char: string): string {
-  return `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
+  return text.replaceAll(/[^\x21-\x7e]/g, percentEscape);
 }

@@ -1,5 +1,7 @@
 /** Starts the monitoring listener that the options ask for. */
+
 import { joinHostPort } from '../options/read/go-url.ts';
+import { bindReasons } from '../transport/addresses/bound-port.ts';
 import {
   type HttpHandler,
   type HttpListener,
@@ -79,12 +81,6 @@ export async function startMonitoring(
   };
 }
 
-const systemTexts = new Map([
-  ['EADDRINUSE', 'bind: address already in use'],
-  ['EACCES', 'bind: permission denied'],
-  ['EADDRNOTAVAIL', 'bind: cannot assign requested address'],
-]);
-
 function listenText(error: NodeJS.ErrnoException, host: string, port: number): string {
   const where = joinHostPort(host, port);
   if (error.syscall === 'getaddrinfo') {
@@ -93,6 +89,6 @@ function listenText(error: NodeJS.ErrnoException, host: string, port: number): s
   if (error.code === 'ERR_SOCKET_BAD_PORT') {
     return `can't listen to the monitor port: listen tcp: address ${port}: invalid port`;
   }
-  const text = systemTexts.get(error.code ?? '') ?? error.message;
+  const text = bindReasons.get(error.code ?? '') ?? error.message;
   return `can't listen to the monitor port: listen tcp ${where}: ${text}`;
 }

@@ -26,26 +26,25 @@ interface WriteVarz {
   tls_cert_not_after: Omit0<string>;
 }
 
-export interface ClusterVarz extends WriteVarz {
+interface LinkVarz extends WriteVarz {
+  auth_timeout: Omit0<number>;
+  tls_timeout: Omit0<number>;
+  tls_required: Omit0<boolean>;
+  tls_verify: Omit0<boolean>;
+}
+
+export interface ClusterVarz extends LinkVarz {
   name: Omit0<string>;
   addr: Omit0<string>;
   cluster_port: Omit0<number>;
-  auth_timeout: Omit0<number>;
   urls: Omit0<string[]>;
-  tls_timeout: Omit0<number>;
-  tls_required: Omit0<boolean>;
-  tls_verify: Omit0<boolean>;
   pool_size: Omit0<number>;
 }
 
-export interface GatewayVarz extends WriteVarz {
+export interface GatewayVarz extends LinkVarz {
   name: Omit0<string>;
   host: Omit0<string>;
   port: Omit0<number>;
-  auth_timeout: Omit0<number>;
-  tls_timeout: Omit0<number>;
-  tls_required: Omit0<boolean>;
-  tls_verify: Omit0<boolean>;
   advertise: Omit0<string>;
   connect_retries: Omit0<number>;
   gateways: Omit0<{ name: string; tls_timeout: Omit0<number>; urls: Omit0<string[]> }[]>;
@@ -60,13 +59,9 @@ export interface RemoteLeafVarz {
   tls_ocsp_peer_verify: Omit0<boolean>;
 }
 
-export interface LeafVarz extends WriteVarz {
+export interface LeafVarz extends LinkVarz {
   host: Omit0<string>;
   port: Omit0<number>;
-  auth_timeout: Omit0<number>;
-  tls_timeout: Omit0<number>;
-  tls_required: Omit0<boolean>;
-  tls_verify: Omit0<boolean>;
   remotes: Omit0<RemoteLeafVarz[]>;
   tls_ocsp_peer_verify: Omit0<boolean>;
 }

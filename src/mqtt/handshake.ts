@@ -9,13 +9,14 @@ import { printable } from '../client/quote-subject.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import { isAlone } from '../options/baseline-options.ts';
+import { sleep } from '../platform/waits.ts';
 import { sendFitting } from './channel.ts';
 import { sendConnack } from './farewell.ts';
 import { openMax } from './inbound/inbound-responses.ts';
 import { topicAliasMax } from './inbound/publisher.ts';
 import type { MqttAccount } from './mqtt-account.ts';
 import type { MqttClient } from './mqtt-client.ts';
-import { isStrict, pause } from './mqtt-host.ts';
+import { isStrict } from './mqtt-host.ts';
 import { never, SessionRecord } from './session/record.ts';
 import { Session } from './session/session.ts';
 import { jailMs, type Tenant } from './session/sessions.ts';
@@ -172,7 +173,7 @@ export class Handshake implements Tenant {
     const { hash } = this.record;
     if (!client.v5 && !isStrict(client.host.options, false) && account.sessions.isJailed(hash)) {
       const holder = account.sessions.tenants.get(hash);
-      await pause(client.host, jailMs);
+      await sleep(client.host.timers, jailMs);
       if (account.sessions.tenants.get(hash) === holder || connection.closed)
         return connection.close(closeReasons.duplicateClientId);
     }

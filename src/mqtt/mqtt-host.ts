@@ -4,7 +4,6 @@ import type { Deliverer } from '../deliver/deliver.ts';
 import { deviceTimeoutSeconds, isAlone } from '../options/baseline-options.ts';
 import type { Options } from '../options/types.ts';
 import type { Clock, Scheduler } from '../platform/clock.ts';
-import { sleep, within as withinTime } from '../platform/waits.ts';
 
 /**
  * The services that MQTT needs from its server. JetStream is not among them: it is reached by messages, wherever
@@ -47,19 +46,6 @@ export const isStrict = ({ mqtt }: Options, v5: boolean): boolean => mqtt.strict
 export function connectTimeoutMs({ mqtt, inConfig, authTimeoutSeconds }: Options): number {
   const general = inConfig.AuthTimeout === true ? authTimeoutSeconds : deviceTimeoutSeconds;
   return (mqtt.authTimeoutSeconds || general) * 1000;
-}
-
-export function pause({ timers }: MqttHost, ms: number): Promise<void> {
-  return sleep(timers, ms);
-}
-
-/** Undefined: `work` is not done after `ms`. It goes on, and its failure is ignored then. */
-export function within<T>(
-  { timers }: MqttHost,
-  ms: number,
-  work: Promise<T>,
-): Promise<T | undefined> {
-  return withinTime(timers, ms, work);
 }
 
 /** Runs `action` when the delivery in progress is over, and its consumer has noted it. */

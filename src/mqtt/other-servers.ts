@@ -1,7 +1,8 @@
 import { joinHostPort } from '../base/go-url.ts';
 import { connectionKinds } from '../connection/kinds.ts';
 import { InternalClient } from '../deliver/internal-client.ts';
-import { type MqttHost, pause } from './mqtt-host.ts';
+import { sleep } from '../platform/waits.ts';
+import type { MqttHost } from './mqtt-host.ts';
 
 const question = '$SYS.MQTT.ADDRESS';
 /** Who answers knows consumers with several filters. */
@@ -70,7 +71,7 @@ export class OtherServers {
       if ([...ids].every((id) => answered.get(id))) return true;
       this.client.publish(formQuestion, Buffer.alloc(0), { reply: this.formReply });
       if ([...ids].every((id) => answered.has(id))) return false;
-      await pause(host, formAsking.pauseMs);
+      await sleep(host.timers, formAsking.pauseMs);
     }
     for (const id of ids) if (!answered.has(id)) answered.set(id, false);
     return [...ids].every((id) => answered.get(id));

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { atOnce } from '../platform/work-turns.ts';
 import { setBaselineOptions } from './baseline-options.ts';
 import { defaultOptions } from './default-options.ts';
 import { ConfigFileError, processConfigString } from './process-config.ts';
-import { diffOptions, ReloadRefusedError } from './reload/diff-options.ts';
+import { diffOptionsInPieces, ReloadRefusedError } from './reload/diff-options.ts';
 import type { OptionRow } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
 import { memoryIo } from './test-support/memory-io.ts';
@@ -93,7 +94,8 @@ test('any file is accepted, or refused with an error of ours', () => {
         ours(() => validateOptions(options));
         ours(() => refuseUnsupported(options));
       }
-      if (before !== undefined && after !== undefined) ours(() => diffOptions(before, after));
+      if (before !== undefined && after !== undefined)
+        ours(() => atOnce(diffOptionsInPieces(before, after)));
       assert.equal(({} as { A?: string }).A, undefined);
     }),
     { numRuns: 1500 },

@@ -99,29 +99,33 @@ export interface CompressionOptions {
   rttThresholdsNs: bigint[];
 }
 
-export interface ClusterOptions {
+/** What the blocks of routes and of gateways both have. */
+interface LinkOptions {
   name: string;
   host: string;
   port: number;
   username: string;
   password: string;
   authTimeoutSeconds: number;
-  permissions:
-    | { import: SubjectPermission | undefined; export: SubjectPermission | undefined }
-    | undefined;
   tls: TlsOptions | undefined;
-  listenStr: string;
   advertise: string;
-  noAdvertise: boolean;
   connectRetries: number;
   connectBackoff: boolean;
-  poolSize: number;
-  pinnedAccounts: string[];
-  compression: CompressionOptions;
   pingIntervalNs: bigint;
   maxPingsOut: number;
   writeDeadlineNs: bigint;
   writeTimeout: WriteTimeoutPolicy;
+}
+
+export interface ClusterOptions extends LinkOptions {
+  permissions:
+    | { import: SubjectPermission | undefined; export: SubjectPermission | undefined }
+    | undefined;
+  listenStr: string;
+  noAdvertise: boolean;
+  poolSize: number;
+  pinnedAccounts: string[];
+  compression: CompressionOptions;
 }
 
 export interface RemoteGatewayOptions {
@@ -130,23 +134,9 @@ export interface RemoteGatewayOptions {
   urls: OptionUrl[];
 }
 
-export interface GatewayOptions {
-  pingIntervalNs: bigint;
-  maxPingsOut: number;
-  name: string;
-  host: string;
-  port: number;
-  username: string;
-  password: string;
-  authTimeoutSeconds: number;
-  tls: TlsOptions | undefined;
-  advertise: string;
-  connectRetries: number;
-  connectBackoff: boolean;
+export interface GatewayOptions extends LinkOptions {
   gateways: RemoteGatewayOptions[];
   rejectUnknown: boolean;
-  writeDeadlineNs: bigint;
-  writeTimeout: WriteTimeoutPolicy;
 }
 
 export interface RemoteLeafOptions {

@@ -3,6 +3,7 @@
  * current turn has time for it. Otherwise it waits in the line of its owner, and the lines go on as pieces of long work
  * (work-turns.ts). The jobs of one owner begin in their order.
  */
+import { perOwner } from '../base/per-owner.ts';
 import type { Scheduler } from './clock.ts';
 import { turnBudgetsMs } from './turn-budgets.ts';
 import { workTurns } from './work-turns.ts';
@@ -80,11 +81,5 @@ export class PacedJobs {
   };
 }
 
-const jobsOf = new WeakMap<Scheduler, PacedJobs>();
-
 /** All users of one event loop share its time. */
-export function pacedJobs(scheduler: Scheduler): PacedJobs {
-  let jobs = jobsOf.get(scheduler);
-  if (jobs === undefined) jobsOf.set(scheduler, (jobs = new PacedJobs(scheduler)));
-  return jobs;
-}
+export const pacedJobs = perOwner((scheduler: Scheduler) => new PacedJobs(scheduler));

@@ -4,7 +4,9 @@
  * A turn of the event loop runs waiting pieces until `budgetMs` have passed, so clients wait for that long however many jobs
  * there are. Owners, which are accounts as a rule, take turns: a thousand jobs of one delay the job of another by one piece.
  */
+
 import { FairQueue } from '../base/fair-queue.ts';
+import { perOwner } from '../base/per-owner.ts';
 import type { Scheduler } from './clock.ts';
 import { turnBudgetsMs } from './turn-budgets.ts';
 
@@ -82,14 +84,8 @@ class OwnTurns implements Turns {
   }
 }
 
-const turnsOf = new WeakMap<Scheduler, WorkTurns>();
-
 /** All users of one event loop share its turns. */
-export function workTurns(scheduler: Scheduler): WorkTurns {
-  let turns = turnsOf.get(scheduler);
-  if (turns === undefined) turnsOf.set(scheduler, (turns = new WorkTurns(scheduler)));
-  return turns;
-}
+export const workTurns = perOwner((scheduler: Scheduler) => new WorkTurns(scheduler));
 
 /** The turns for the work of a stream or consumer. */
 export function turnsOfAccount(account: {

@@ -6,7 +6,7 @@
 import type { Duplex } from 'node:stream';
 import { mapsCertificateTo } from '../auth/auth-options.ts';
 import { hasPlaintextPasswords } from '../auth/password.ts';
-import type { Accepted, ServerNetwork } from '../connection/server-network.ts';
+import { negotiated, type ServerNetwork } from '../connection/server-network.ts';
 import { SystemEvents } from '../events/system-events.ts';
 import { monitorProblem } from '../monitor/monitor-problem.ts';
 import type { MonitorListenOptions, MonitorServer } from '../monitor/start-monitoring.ts';
@@ -391,18 +391,12 @@ export class ProgramServer {
     const [dialled, accepted] =
       controls?.createPipe(network.readBuffer) ??
       createPipe(platform.scheduler, network.readBuffer);
-    this.server.clientListener.accept(plainAccepted(accepted), 'in-process');
+    this.server.clientListener.accept(
+      negotiated(accepted, 'an in-process connection needs no TLS'),
+      'in-process',
+    );
     return dialled;
   }
-}
-
-/** A stream that stays in the clear. */
-function plainAccepted(stream: Stream): Accepted {
-  return {
-    stream,
-    peek: () => Promise.resolve(undefined),
-    upgrade: () => Promise.reject(new Error('an in-process connection needs no TLS')),
-  };
 }
 
 /** Leaves out the users that are identified only by a certificate. */

@@ -1,21 +1,24 @@
 /** Connects to other servers: plain sockets read straight into the read area, others may become TLS. */
+
 import * as net from 'node:net';
 import { joinHostPort } from '../base/go-url.ts';
 import type { TlsOptions } from '../options/types.ts';
 import type { Stream } from '../platform/network.ts';
 import { connectByName } from '../platform/sockets/connect-by-name.ts';
 import { lookUp } from '../platform/sockets/look-up.ts';
-import type { SecureState } from './node-network.ts';
 import type { BlockOcsp } from './ocsp/ocsp.ts';
 import type { ProxyTarget } from './proxy/http-tunnel.ts';
 import { LateStream, PlainStream, readInto, type SocketStream } from './tcp.ts';
+import type { TlsState } from './tls/tls-state.ts';
 
-export interface DialOptions {
+export interface DialTarget {
+  /** A name or an address. */
   readonly host: string;
   readonly port: number;
   readonly timeoutMs: number;
+  /** The connection may become a TLS connection: it must not be read before that is known. */
   readonly mayUpgrade: boolean;
-  /** Connects through it. */
+  /** An HTTP proxy to connect through. */
   readonly proxy?: ProxyTarget | undefined;
 }
 
@@ -26,7 +29,7 @@ export async function resolveHost(host: string): Promise<readonly string[]> {
 }
 
 /** As dialTcp, through a proxy when one is given. */
-export async function dial(options: DialOptions): Promise<DialledSocket> {
+export async function dial(options: DialTarget): Promise<DialledSocket> {
   const { host, port, proxy, timeoutMs } = options;
   if (proxy === undefined) return dialTcp(options);
   const { dialTunnel } = await import('./proxy/http-tunnel.ts');
@@ -35,7 +38,7 @@ export async function dial(options: DialOptions): Promise<DialledSocket> {
 }
 
 /** Resolves with a connected stream that does not read yet; rejects in Go's words. */
-export async function dialTcp(options: DialOptions): Promise<DialledSocket> {
+export async function dialTcp(options: DialTarget): Promise<DialledSocket> {
   const { host, port, timeoutMs, mayUpgrade } = options;
   let stream: SocketStream | undefined;
   const onread = readInto(() => stream);
@@ -81,7 +84,7 @@ export class DialledSocket {
     options: TlsOptions,
     serverName: string,
     timeoutMs: number,
-  ): Promise<{ stream: Stream; state: SecureState }> {
+  ): Promise<{ stream: Stream; state: TlsState }> {
     const { secureDialled } = await import('./tls/tls-upgrade.ts');
     // What told of the plain socket must not tell of what becomes of it.
     this.stream.handler = { onBytes() {}, onDrain() {}, onClose() {} };

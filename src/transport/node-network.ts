@@ -6,15 +6,15 @@ import type { HttpClient, HttpSender } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
 import { nodeTimers } from '../platform/node/node-timers.ts';
 import { noteAccept } from './accept-streak.ts';
-import { type BoundPort, bindPort } from './addresses/bound-port.ts';
+import { type BoundPort, bindPort, type ListenAddress } from './addresses/bound-port.ts';
 import { ownAddresses } from './addresses/own-addresses.ts';
-import { type DialledSocket, type DialOptions, dial, resolveHost } from './dial.ts';
+import { type DialledSocket, type DialTarget, dial, resolveHost } from './dial.ts';
 import type { BlockOcsp } from './ocsp/ocsp.ts';
 import { readProxyHeader } from './proxy/read-proxy-header.ts';
 import { readArea } from './read-area.ts';
 import { acceptStream, LateStream, listenTcp, type SocketStream } from './tcp.ts';
-import type { CertificateIdentities } from './tls/certificate-identities.ts';
 import { TlsLoadError } from './tls/tls-load-error.ts';
+import type { TlsState } from './tls/tls-state.ts';
 
 /** Settings of the security layer, loaded lazily so that a plain server does not pay for it. */
 export interface SecureLayer {
@@ -24,20 +24,7 @@ export interface SecureLayer {
     socket: net.Socket,
     timeoutMs: number,
     first: boolean,
-  ): Promise<{ stream: Stream; state: SecureState }>;
-}
-
-export interface SecureState {
-  readonly version: string;
-  readonly cipherSuite: string;
-  readonly first: boolean;
-  readonly peerCertificates: readonly {
-    subject: string;
-    spkiSha256: string;
-    certSha256: string;
-  }[];
-  readonly peerIdentities: CertificateIdentities | undefined;
-  readonly peerChain: readonly string[];
+  ): Promise<{ stream: Stream; state: TlsState }>;
 }
 
 /** One accepted socket, which may still become a TLS connection. */
@@ -83,7 +70,7 @@ class AcceptedSocket {
     return header;
   }
 
-  upgrade(timeoutMs: number, first = false): Promise<{ stream: Stream; state: SecureState }> {
+  upgrade(timeoutMs: number, first = false): Promise<{ stream: Stream; state: TlsState }> {
     const layer = this.secure;
     if (layer === undefined) return Promise.reject(new Error('TLS is not configured'));
     return this.alone(layer.upgrade(this.socket, timeoutMs, first));
@@ -161,7 +148,7 @@ export class NodeNetwork {
     return new NodeHttpClient(tls, tls && this.ocspOf?.(tls));
   }
 
-  async dial(target: DialOptions): Promise<DialledSocket> {
+  async dial(target: DialTarget): Promise<DialledSocket> {
     const dialled = await dial(target);
     dialled.ocspOf = this.ocspOf;
     return dialled;
@@ -176,7 +163,7 @@ export class NodeNetwork {
   }
 
   async listen(
-    where: ListenWhere,
+    where: ListenAddress,
     tls: TlsOptions | undefined,
     onAccept: (accepted: AcceptedSocket) => void,
   ): Promise<SecuredListener> {
@@ -202,15 +189,6 @@ function canTransferSockets(): boolean {
   const symbols = Object.getOwnPropertySymbols(net.Socket.prototype);
   const isTransferable = symbols.some((one) => one.description === 'messaging_transfer_symbol');
   return isTransferable && process.platform !== 'win32';
-}
-
-interface ListenWhere {
-  readonly host: string;
-  readonly port: number;
-  readonly expectsProxy?: boolean;
-  readonly adopts?: boolean;
-  readonly bound?: BoundPort | undefined;
-  readonly onTrouble?: ((reason: string) => void) | undefined;
 }
 
 /** What OCSP does in the handshakes of a tls block. */

@@ -4,7 +4,7 @@
  * peer sends is not trusted: members of a wrong type make the whole INFO invalid, unknown ones are ignored.
  */
 
-import { parseObject } from '../base/foreign-json.ts';
+import { isTexts, parseObject } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
 import type { ServerInfo } from './info.ts';
 
@@ -115,9 +115,6 @@ export function encodePeerInfo(info: Partial<PeerInfo>, blank = true): string {
   }
   return `INFO ${goJson(ordered)}${blank ? ' ' : ''}\r\n`;
 }
-
-const isTexts = (value: unknown): boolean =>
-  Array.isArray(value) && value.every((one) => typeof one === 'string');
 
 const checks: Record<Kind, (value: unknown) => boolean> = {
   text: (value) => typeof value === 'string',

@@ -3,6 +3,7 @@
  * value to end at the first quote, comma or brace, names are read here as JSON reads them (in any
  * case, with escapes) and values to their end; sloppy text is treated as nats-server treats it.
  */
+import { parseJson } from '../base/foreign-json.ts';
 import { withoutJwts } from '../base/without-jwts.ts';
 
 const mask = '[REDACTED]';
@@ -25,11 +26,7 @@ export function redactConnect(text: string): string {
 /** A name with its escapes resolved. */
 function decoded(name: string): string {
   if (!name.includes('\\')) return name;
-  try {
-    return String(JSON.parse(`"${name}"`));
-  } catch {
-    return name;
-  }
+  return (parseJson(`"${name}"`) as string | undefined) ?? name;
 }
 
 function redact(pattern: RegExp, text: string): string {

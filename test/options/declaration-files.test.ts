@@ -1,15 +1,17 @@
 /** Configurations that are spread over files: includes that replace blocks, and files of declarations. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parseConfig } from '../../src/conf/parse.ts';
+import { parseConfigInPieces } from '../../src/conf/parse.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigFile } from '../../src/options/process-config.ts';
 import { memoryIo } from '../../src/options/test-support/memory-io.ts';
 import type { DeclaredStream, Options } from '../../src/options/types.ts';
 import { optionWarnings } from '../../src/options/validate/option-warnings.ts';
+import { atOnce } from '../../src/platform/work-turns.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { patienceMs } from '../patience.ts';
@@ -121,7 +123,7 @@ test('a key in a declaration may have an escaped quote, and other keys keep thei
     }
   }
   const source = { file: 'n.conf', readFile: () => '', env: () => undefined };
-  const { root } = parseConfig('streams: []\n"a\\"b":"v"', source);
+  const { root } = atOnce(parseConfigInPieces('streams: []\n"a\\"b":"v"', source));
   assert.deepEqual([...root.entries.keys()], ['streams', 'a\\']);
 });
 

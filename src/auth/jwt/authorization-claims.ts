@@ -1,6 +1,4 @@
-/** Claims of authorization callouts: the server asks, a service of an account answers. */
-import { goQuote } from '../../base/go-quote.ts';
-import { isNkeyId, isPublicNkey } from '../nkeys.ts';
+import { isNkeyId } from '../nkeys.ts';
 import {
   type ClaimsData,
   claimsDataMembers,
@@ -157,20 +155,6 @@ export const authorizationResponseShape = struct<AuthorizationResponseClaims>(
     ),
   },
 );
-
-export function validateAuthorizationRequest(
-  claims: AuthorizationRequestClaims,
-  nowSeconds: number,
-): Issues {
-  const issues = new Issues();
-  const { user_nkey: user } = claims.nats;
-  if (user === '') issues.error('User nkey is required');
-  else if (!isPublicNkey(user, 'user')) {
-    issues.error(`User nkey ${goQuote(user)} is not a valid user public key`);
-  }
-  validateTimeFrame(claims, nowSeconds, issues);
-  return issues;
-}
 
 /** nats-server refuses an answer with any issue, blocking or not. */
 export function validateAuthorizationResponse(

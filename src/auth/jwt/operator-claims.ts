@@ -1,6 +1,3 @@
-import { goQuote } from '../../base/go-quote.ts';
-import { type GoUrl, parseGoUrl, UrlError } from '../../base/go-url.ts';
-import { isNkeyId, isPublicNkey } from '../nkeys.ts';
 import {
   type ClaimsData,
   claimsDataMembers,
@@ -9,10 +6,8 @@ import {
   genericMembers,
   stringList,
   v1Members,
-  validateTimeFrame,
 } from './claims-data.ts';
 import { flag, member, type Shape, struct, text } from './shape.ts';
-import { Issues } from './validation.ts';
 
 export interface OperatorBody extends GenericFields {
   /** The whole key, if the subject is the id of a post-quantum one. */
@@ -75,57 +70,6 @@ export const v1OperatorShape: Pick<Shape<OperatorClaims>, 'zero' | 'read'> = {
     };
   },
 };
-
-/** nats-server never asks; tools do before they sign. */
-export function validateOperatorClaims(claims: OperatorClaims, nowSeconds: number): Issues {
-  const issues = new Issues();
-  const { nats } = claims;
-  validateTimeFrame(claims, nowSeconds, issues);
-  validateAccountServer(nats.account_server_url, issues);
-  for (const url of nats.operator_service_urls) if (url !== '') validateService(url, issues);
-  for (const key of nats.signing_keys) {
-    if (!isPublicNkey(key, 'operator')) issues.error(`${key} is not an operator public key`);
-  }
-  const { system_account: system } = nats;
-  if (system !== '' && !isNkeyId(system, 'account')) {
-    issues.error(`${system} is not an account public key`);
-  }
-  const wanted = parseVersion(nats.assert_server_version);
-  if (typeof wanted === 'string') {
-    issues.error(`assert server version error: asserted server version ${wanted}`);
-  }
-  return issues;
-}
-
-function parseUrl(url: string): GoUrl | string {
-  try {
-    return parseGoUrl(url);
-  } catch (error) {
-    if (error instanceof UrlError) return `parse ${goQuote(url)}: ${error.message}`;
-    throw error;
-  }
-}
-
-function validateAccountServer(url: string, issues: Issues): void {
-  if (url === '') return;
-  const parsed = parseUrl(url);
-  if (typeof parsed === 'string') issues.error(`error parsing account server url: ${parsed}`);
-  else if (parsed.scheme === '') {
-    issues.error(`account server url ${goQuote(url)} requires a protocol`);
-  }
-}
-
-function validateService(url: string, issues: Issues): void {
-  const shown = `operator service url ${goQuote(url)}`;
-  const parsed = parseUrl(url);
-  if (typeof parsed === 'string') issues.error(`error parsing ${shown}: ${parsed}`);
-  else if (parsed.user !== undefined) issues.error(`${shown} - credentials are not supported`);
-  else if (parsed.path !== '') issues.error(`${shown} - paths are not supported`);
-  else if (!['nats', 'tls', 'ws', 'wss'].includes(parsed.scheme)) {
-    const only = "only 'nats', 'tls', 'ws', 'wss' only";
-    issues.error(`${shown} - protocol not supported (${only})`);
-  }
-}
 
 const versionForm = 'must be of the form <major>.<minor>.<update>';
 

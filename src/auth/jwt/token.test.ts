@@ -5,22 +5,21 @@ import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
 import fc from 'fast-check';
 import { pairs, type RecordedJwt, recorded } from '../../../test/fixtures/jwt/recorded.ts';
 import { goJson } from '../../base/go-json.ts';
+import { newUserClaims } from '../test-support/user-claims.ts';
 import { accountShape } from './account-claims.ts';
 import { validateAccountClaims } from './account-validation.ts';
 import { activationShape, validateActivation } from './activation-claims.ts';
 import {
   authorizationRequestShape,
   authorizationResponseShape,
-  validateAuthorizationRequest,
   validateAuthorizationResponse,
 } from './authorization-claims.ts';
 import { validateTimeFrame } from './claims-data.ts';
-import { operatorShape, validateOperatorClaims } from './operator-claims.ts';
+import { operatorShape } from './operator-claims.ts';
 import { JwtError } from './shape.ts';
 import {
   type DecodedJwt,
   decodeAccountClaims,
-  decodeActivationClaims,
   decodeJwt,
   decodeOperatorClaims,
   decodeUserClaims,
@@ -30,7 +29,7 @@ import {
   undecorateJwt,
 } from './token.ts';
 import { hasEmptyPermissions } from './trust.ts';
-import { newUserClaims, userShape, validateUserClaims } from './user-claims.ts';
+import { userShape, validateUserClaims } from './user-claims.ts';
 import { Issues } from './validation.ts';
 
 const nowSeconds = 1_800_000_000;
@@ -100,10 +99,6 @@ function issuesOf(decoded: DecodedJwt): Issues {
       return validateAccountClaims(decoded.claims, nowSeconds);
     case 'user':
       return validateUserClaims(decoded.claims, nowSeconds);
-    case 'operator':
-      return validateOperatorClaims(decoded.claims, nowSeconds);
-    case 'authorization_request':
-      return validateAuthorizationRequest(decoded.claims, nowSeconds);
     case 'authorization_response':
       return validateAuthorizationResponse(decoded.claims, nowSeconds);
     default: {
@@ -120,6 +115,8 @@ test('claims have the issues that the official library finds', () => {
   for (const one of [...recorded.tokens, ...recorded.bodies]) {
     const { decoded } = outcome(one.token);
     if (decoded === undefined || isPanic(one)) continue;
+    // A server validates neither its operator's claims nor its own requests.
+    if (decoded.type === 'operator' || decoded.type === 'authorization_request') continue;
     assert.deepEqual(issueText(issuesOf(decoded).list), issueText(one.issues ?? []), one.name);
   }
 });
@@ -137,10 +134,6 @@ test('each decoder takes its own type only', () => {
   assert.equal(decodeUserClaims(token('v1 user')).nats.issuer_account, pairs.account.publicKey);
   assert.throws(() => decodeUserClaims(token('operator')), new JwtError('not user claim'));
   assert.throws(() => decodeAccountClaims(token('plain user')), new JwtError('not account claim'));
-  assert.throws(
-    () => decodeActivationClaims(token('plain user')),
-    new JwtError('not activation claim'),
-  );
 });
 
 test('integers beyond 2^53 are not rounded', () => {

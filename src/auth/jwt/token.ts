@@ -222,7 +222,6 @@ export const decodeOperatorClaims = (token: string) => decodeAs('operator', toke
 export const decodeAccountClaims = (token: string, keyOf?: KeyOf) =>
   decodeAs('account', token, keyOf);
 export const decodeUserClaims = (token: string, keyOf?: KeyOf) => decodeAs('user', token, keyOf);
-export const decodeActivationClaims = (token: string) => decodeAs('activation', token);
 export const decodeAuthorizationResponse = (token: string, keyOf?: KeyOf) =>
   decodeAs('authorization_response', token, keyOf);
 
@@ -241,6 +240,17 @@ export function tryDecodeActivation(
 
 export const previewAccountClaims = (token: string) => decodeAs('account', token, 'preview');
 export const previewUserClaims = (token: string) => decodeAs('user', token, 'preview');
+
+/** As `previewUserClaims`, but undefined for anything that is not a user's JWT. */
+export function previewIfUser(token: string): UserClaims | undefined {
+  if (token === '') return undefined;
+  try {
+    return previewUserClaims(token);
+  } catch (error) {
+    if (error instanceof JwtError) return undefined;
+    throw error;
+  }
+}
 export const previewActivation = (token: string) => tryDecodeActivation(token, 'preview');
 
 const decorated = /\s*(?:-{3,}.*-{3,}\r?\n)([\w\-.=]+)(?:\r?\n-{3,}.*-{3,}(?:\r?\n|$))/;

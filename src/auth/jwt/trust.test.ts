@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pairs, recorded } from '../../../test/fixtures/jwt/recorded.ts';
+import { newUserClaims } from '../test-support/user-claims.ts';
 import { newAccountClaims } from './account-claims.ts';
 import { activationOf, type Exporter } from './activation.ts';
 import type { ImportClaims } from './import-claims.ts';
@@ -15,7 +16,6 @@ import {
   trustedKeyProblem,
   verifyAccountJwt,
 } from './trust.ts';
-import { newUserClaims } from './user-claims.ts';
 
 const nowSeconds = 1_800_000_000;
 const tokenOf = (name: string) => recorded.tokens.find((one) => one.name === name)!.token;

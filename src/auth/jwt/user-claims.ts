@@ -202,16 +202,6 @@ export const v1UserShape: Pick<Shape<UserClaims>, 'zero' | 'read'> = {
   },
 };
 
-/** Claims of an unlimited user. */
-export function newUserClaims(subject: string): UserClaims {
-  const claims = userShape.zero();
-  return {
-    ...claims,
-    sub: subject,
-    nats: { ...claims.nats, subs: -1, data: -1, payload: -1, type: 'user' },
-  };
-}
-
 export function validateUserClaims(claims: UserClaims, nowSeconds: number): Issues {
   const issues = new Issues();
   validateTimeFrame(claims, nowSeconds, issues);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { newUserClaims } from '../test-support/user-claims.ts';
 import { permissionsOfClaims } from './claim-permissions.ts';
 import { allowedConnectionTypes, mayConnectBy } from './connection-types.ts';
 import { expiresMs } from './expiry.ts';
-import { newUserClaims } from './user-claims.ts';
 
 test('permissions of claims are those of options; none are undefined', () => {
   const { nats } = newUserClaims('U');

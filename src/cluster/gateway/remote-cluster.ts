@@ -1,5 +1,7 @@
 /** Another cluster: its name, and where its servers are, as configured and as they tell. */
+
 import { nameHash } from '../../base/name-hash.ts';
+import { shuffled } from '../../base/shuffled.ts';
 import { wayHashLength } from '../../deliver/reply-way.ts';
 import { parseGoUrl, UrlError } from '../../options/read/go-url.ts';
 import type { OptionUrl, TlsOptions } from '../../options/types.ts';
@@ -73,12 +75,7 @@ export class RemoteCluster {
   }
 
   shuffled(random: Random): OptionUrl[] {
-    const urls = [...this.urls.values()];
-    for (let i = urls.length - 1; i > 0; i--) {
-      const j = random.below(i + 1);
-      [urls[i], urls[j]] = [urls[j]!, urls[i]!];
-    }
-    return urls;
+    return shuffled(this.urls.values(), random);
   }
 
   /** What the certificate of a server must be for. */

@@ -6,6 +6,7 @@
  */
 
 import { goQuote } from '../../base/go-quote.ts';
+import { shuffled } from '../../base/shuffled.ts';
 import { textFileBytes } from '../../base/text-file.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import { joinHostPort, parseGoUrl, UrlError } from '../../options/read/go-url.ts';
@@ -52,7 +53,7 @@ export class Remote {
     this.options = options;
     this.openConnection = openConnection;
     this.urls = [...options.urls];
-    if (!options.noRandomize) shuffle(this.urls, (n) => host.random.below(n));
+    if (!options.noRandomize) this.urls = shuffled(this.urls, host.random);
     this.needsTls = options.tls !== undefined;
     for (const url of this.urls) {
       this.noteName(url);
@@ -258,12 +259,5 @@ function parsed(text: string): OptionUrl | undefined {
   } catch (error) {
     if (!(error instanceof UrlError)) throw error;
     return undefined;
-  }
-}
-
-function shuffle<T>(list: T[], below: (n: number) => number): void {
-  for (let i = list.length - 1; i > 0; i--) {
-    const j = below(i + 1);
-    [list[i], list[j]] = [list[j]!, list[i]!];
   }
 }

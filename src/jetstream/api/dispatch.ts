@@ -55,7 +55,6 @@ export class ApiDispatch {
   private readonly patterns: { pattern: string; words: number; handler: ApiHandler }[] = [];
   private waitingChanges = 0;
   private readsUnderWay = 0;
-  private dropped = 0;
 
   /** Of two handlers for one subject the first counts. */
   constructor(js: JetStream, catalog = localCatalog, handlers = apiHandlers) {
@@ -181,7 +180,6 @@ export class ApiDispatch {
   private drop(count: number): void {
     const { js } = this;
     js.apiInflight -= count;
-    this.dropped += count;
     js.host.logger.warn(`JetStream API queue limit reached, dropping ${count} requests`);
     js.host.publishSystem('$JS.EVENT.ADVISORY.API.LIMIT_REACHED', () => ({
       ...js.typed(advisoryTypes.apiLimitReached),

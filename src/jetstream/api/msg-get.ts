@@ -4,11 +4,12 @@
  */
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { nanosWithin, secondsOf, setNanosFromBigInt } from '../../base/nanos.ts';
-import { parseRfc3339, rfc3339Of } from '../../base/rfc3339.ts';
+import { nanosWithin, secondsOf } from '../../base/nanos.ts';
+import { rfc3339Of } from '../../base/rfc3339.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import type { ReadResult, StreamStore } from '../../store/stream-store.ts';
 import { wireSubject } from '../../subject/tokens.ts';
+import { sequenceFromTime } from '../consumer/state/start-position.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { type MsgGetBody, shapes } from './request-shapes.ts';
@@ -55,7 +56,7 @@ async function find(
   isWanted: () => boolean,
 ): Promise<boolean> {
   const sequence = asked.start_time
-    ? await sequenceAt(store, asked.start_time)
+    ? await sequenceFromTime(store, asked.start_time)
     : Number(asked.seq ?? 0n);
   const next = wireSubject(asked.next_by_subj ?? '');
   const last = wireSubject(asked.last_by_subj ?? '');
@@ -94,13 +95,6 @@ async function warmed(
     await warm();
     if (!isWanted()) return false;
   }
-}
-
-function sequenceAt(store: StreamStore, time: string): Promise<number> {
-  const at = { hi: 0, lo: 0 };
-  const ns = parseRfc3339(time) ?? 0n;
-  setNanosFromBigInt(at, ns < 0n ? 0n : ns);
-  return store.sequenceFromTime(at.hi, at.lo);
 }
 
 function reportedMsg(msg: StoredMsg, withoutHeader: boolean): object {

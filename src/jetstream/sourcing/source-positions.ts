@@ -11,6 +11,7 @@ import { headerValue } from '../../deliver/message-header.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { CommitBatch, CommitParticipant, Committer } from '../../store/committer.ts';
 import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
+import { readCommitted } from '../../store/read-committed.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything, headsOf } from '../../store/stream-store.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
@@ -174,18 +175,7 @@ export class SourcePositions implements CommitParticipant {
 
   /** With what the committer has not written yet; empty when there is none. */
   private async readFile(): Promise<Buffer> {
-    const file = this.committer.file(this.path);
-    try {
-      const bytes = Buffer.alloc(await file.size());
-      let read = 0;
-      for (let count = -1; read < bytes.length && count !== 0; read += count) {
-        count = await file.read(bytes, read, bytes.length - read, read);
-      }
-      return bytes.subarray(0, read);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return Buffer.alloc(0);
-      throw error;
-    }
+    return (await readCommitted(this.committer.file(this.path))) ?? Buffer.alloc(0);
   }
 
   private async readHeaders(from: number): Promise<void> {

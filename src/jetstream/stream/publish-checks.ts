@@ -173,7 +173,7 @@ export function checkTtlGiven(c: Candidate, { allowTtl }: IngestRules): ApiError
   return ttl === undefined ? publishErrors.ttlInvalid : undefined;
 }
 
-function checkExpectedSubjectSequence(c: Candidate, tail: Tail): ApiError | undefined {
+export function checkExpectedSubjectSequence(c: Candidate, tail: Tail): ApiError | undefined {
   const { scan } = c;
   const other = scan.text(headers.expectedLastSubjectSeqSubject);
   const expected = scan.number(headers.expectedLastSubjectSeq);

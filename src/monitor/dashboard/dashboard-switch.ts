@@ -1,10 +1,11 @@
 /** All of the dashboard that runs while nobody looks: the history. The rest is loaded by the first request. */
+import { strictlyPercentDecoded } from '../../base/escapes.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 import type { MonitorContext } from '../context.ts';
 import type { Inspection } from '../findings/inspection.ts';
 import { joinPath } from '../paths.ts';
-import { decodePath, notFound, splitTarget } from '../router.ts';
+import { notFound, splitTarget } from '../router.ts';
 import type { Dashboard } from './dashboard.ts';
 import { History } from './history.ts';
 
@@ -46,7 +47,7 @@ export class DashboardSwitch {
   /** Undefined: the request is not for the dashboard. */
   answer(request: HttpRequest): Promise<HttpAnswer> | undefined {
     const { path, query } = splitTarget(request.target);
-    const decoded = decodePath(path) ?? '';
+    const decoded = strictlyPercentDecoded(path) ?? '';
     if (this.history === undefined || !`${decoded}/`.startsWith(`${this.base}/`)) return undefined;
     const name = decoded.slice(this.base.length + 1);
     return this.wake().then(

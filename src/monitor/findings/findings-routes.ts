@@ -1,9 +1,10 @@
 /** The two paths that have findings, and so may take a moment: /findings and /metrics. What makes them is loaded by the first request. */
+import { strictlyPercentDecoded } from '../../base/escapes.ts';
 import { jsonBody } from '../../base/json-pieces.ts';
 import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 import type { MonitorContext } from '../context.ts';
 import { joinPath } from '../paths.ts';
-import { decodePath, type Router, splitTarget } from '../router.ts';
+import { type Router, splitTarget } from '../router.ts';
 import type { Inspection } from './inspection.ts';
 
 export class FindingsRoutes {
@@ -25,7 +26,7 @@ export class FindingsRoutes {
 
   /** Undefined: the request is for another path. */
   answer(request: HttpRequest): Promise<HttpAnswer> | undefined {
-    const path = decodePath(splitTarget(request.target).path);
+    const path = strictlyPercentDecoded(splitTarget(request.target).path);
     if (path === joinPath(this.base, 'findings')) return this.answerFindings();
     return path === joinPath(this.base, 'metrics') ? this.answerMetrics(request) : undefined;
   }

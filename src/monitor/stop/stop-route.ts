@@ -1,10 +1,11 @@
 /** The path /stopz. It waits for other servers, so it is not in the table of endpoints. The first request loads the check. */
+import { strictlyPercentDecoded } from '../../base/escapes.ts';
 import { jsonBody } from '../../base/json-pieces.ts';
 import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 import type { MonitorContext } from '../context.ts';
 import { joinPath } from '../paths.ts';
 import { Query } from '../query.ts';
-import { decodePath, splitTarget } from '../router.ts';
+import { splitTarget } from '../router.ts';
 import type { StopCheck } from './stop-check.ts';
 
 export class StopRoute {
@@ -20,7 +21,9 @@ export class StopRoute {
   /** Undefined: the request is for another path. */
   answer(request: HttpRequest): Promise<HttpAnswer> | undefined {
     const { path, query } = splitTarget(request.target);
-    return decodePath(path) === this.path ? this.answerVerdict(new Query(query)) : undefined;
+    return strictlyPercentDecoded(path) === this.path
+      ? this.answerVerdict(new Query(query))
+      : undefined;
   }
 
   private async answerVerdict(query: Query): Promise<HttpAnswer> {

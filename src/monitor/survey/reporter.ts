@@ -2,6 +2,7 @@
  * Makes the report of this server, in short turns: for its own monitoring, and for other servers that ask. To those it goes
  * in parts, each small enough to be read in a moment.
  */
+import { perOwner } from '../../base/per-owner.ts';
 import type { Consumer } from '../../jetstream/consumer/consumer.ts';
 import type { Stream } from '../../jetstream/local/stream.ts';
 import { workTurns } from '../../platform/work-turns.ts';
@@ -98,13 +99,7 @@ export class Reporter {
   }
 }
 
-const reporters = new WeakMap<MonitorContext, Reporter>();
-
-export function reporterOf(context: MonitorContext): Reporter {
-  let reporter = reporters.get(context);
-  if (reporter === undefined) reporters.set(context, (reporter = new Reporter(context)));
-  return reporter;
-}
+export const reporterOf = perOwner((context: MonitorContext) => new Reporter(context));
 
 function* streamsOf(context: MonitorContext): Generator<Stream> {
   for (const { streams } of context.jetstream?.()?.accounts.values() ?? []) yield* streams.values();

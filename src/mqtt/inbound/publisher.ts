@@ -5,13 +5,14 @@
 
 import { buildMsg } from '../../deliver/build-msg.ts';
 import { tracePayload } from '../../deliver/trace.ts';
+import { sleep } from '../../platform/waits.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { type Channel, describePublish } from '../channel.ts';
 import { headerOf, line, plainHeaderSize } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
 import { expiryLine, linesOfProperties } from '../message/property-lines.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
-import { isStrict, pause, subjectBytesMax } from '../mqtt-host.ts';
+import { isStrict, subjectBytesMax } from '../mqtt-host.ts';
 import {
   malformed,
   packetTypes,
@@ -173,10 +174,10 @@ export class Publisher {
     response: PendingAck,
   ): void {
     const store = (): void => this.account.router.store(message, lines + this.ownLine, response);
-    const stored = Promise.race([subscribing, pause(this.channel.host, subscribeWait.msMax)]).then(
-      store,
-      store,
-    );
+    const stored = Promise.race([
+      subscribing,
+      sleep(this.channel.host.timers, subscribeWait.msMax),
+    ]).then(store, store);
     response.waitFor(stored);
     this.channel.waitFor(stored);
   }

@@ -8,6 +8,7 @@
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
+import { sleep } from '../../platform/waits.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { Channel } from '../channel.ts';
 import {
@@ -20,7 +21,6 @@ import {
 } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { percentEncoded } from '../message/property-lines.ts';
-import { pause } from '../mqtt-host.ts';
 import type { OtherServers } from '../other-servers.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { JsError } from '../stored/js-error.ts';
@@ -159,7 +159,7 @@ export class UnreleasedMessages {
       if (tries === storing.triesMax)
         throw new JsError('another domain is using the packet identifier');
       // Without one here, the stream of another domain has refused before ours could answer.
-      if (there === undefined) await pause(js.host, storing.pauseMs * tries);
+      if (there === undefined) await sleep(js.host.timers, storing.pauseMs * tries);
       else await js.remove(streams.unreleased, there.sequence);
     }
   }

@@ -3,6 +3,7 @@
  * would not come back unchanged, or could steer the server as `Nats-…` does, it goes percent-encoded into `Nmqtt-User`.
  */
 
+import { percentDecoded, percentEscape } from '../../base/escapes.ts';
 import { type Clock, certainMs } from '../../platform/clock.ts';
 import { fieldMax, isMqttString } from '../wire/cursor.ts';
 import type { Properties } from '../wire/properties.ts';
@@ -15,16 +16,7 @@ const changedValue = /[\r\n]|^[ \t]|[ \t]$/;
 
 /** Of the latin1 text of bytes. */
 export function percentEncoded(text: string): string {
-  return text.replace(
-    /[^\w.-]/g,
-    (one) => `%${one.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`,
-  );
-}
-
-function percentDecoded(text: string): string {
-  return text.replace(/%([0-9a-f]{2})/gi, (_, hex: string) =>
-    String.fromCharCode(Number.parseInt(hex, 16)),
-  );
+  return text.replace(/[^\w.-]/g, percentEscape);
 }
 
 /** All but the response topic and the expiry. */

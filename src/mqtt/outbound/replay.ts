@@ -4,9 +4,8 @@
  */
 
 import { timersOfKind } from '../../platform/timer-kinds.ts';
-import { sleep } from '../../platform/waits.ts';
+import { sleep, within } from '../../platform/waits.ts';
 import { workTurns } from '../../platform/work-turns.ts';
-import { within } from '../mqtt-host.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
 import type { BrokerTopics } from './broker-topics.ts';
@@ -39,7 +38,7 @@ export class Replay {
     const sending = new Promise<void>((resolve) => {
       this.run(resolve).then(resolve, (error: unknown) => channel.fail(error));
     });
-    await within(channel.host, precedenceMs, sending);
+    await within(channel.host.timers, precedenceMs, sending);
   }
 
   private async run(onWaiting: () => void): Promise<void> {

@@ -8,8 +8,9 @@ import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { countOf, type Json, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
 import { RecentMap } from '../../base/recent-map.ts';
+import { within } from '../../platform/waits.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
-import { afterDelivery, within } from '../mqtt-host.ts';
+import { afterDelivery } from '../mqtt-host.ts';
 import { decodeInFlight, encodeInFlight } from '../outbound/in-flight-json.ts';
 import type { ParkedMessages } from '../outbound/parked-messages.ts';
 import { Span } from '../wire/span.ts';
@@ -51,7 +52,7 @@ export class Recall {
     const { origin } = record;
     if (!/^\w{8}$/.test(origin) || this.shunned.get(origin, host.clock.monotonicMs())) return;
     const asking = store.js.ask(prefix + origin, { hash }).catch((): Json => ({}));
-    const response = await within(host, patienceMs, asking);
+    const response = await within(host.timers, patienceMs, asking);
     if (response === undefined) this.shunned.set(origin, true, host.clock.monotonicMs());
     else if (countOf(response.sequence) > 0)
       this.parked.park(hash, countOf(response.sequence), decodeInFlight(response));

@@ -2,10 +2,11 @@
 
 import { closeReasons } from '../../connection/close-reason.ts';
 import { isAlone } from '../../options/baseline-options.ts';
+import { within } from '../../platform/waits.ts';
 import type { Channel } from '../channel.ts';
 import { Publisher } from '../inbound/publisher.ts';
 import type { MqttAccount } from '../mqtt-account.ts';
-import { isStrict, within } from '../mqtt-host.ts';
+import { isStrict } from '../mqtt-host.ts';
 import { Declines } from '../outbound/declines.ts';
 import { Handovers } from '../outbound/handovers.ts';
 import { Receiver } from '../outbound/receiver.ts';
@@ -155,7 +156,7 @@ export class Session implements SubscribeTarget {
     const { host } = this.channel;
     if (tenant.evicted || isAlone(host.options) || host.shuttingDown) return tenant.evicted;
     const peeking = this.account.sessions.store.peek(record.hash).catch(() => undefined);
-    const stored = await within(host, willCheckMs, peeking);
+    const stored = await within(host.timers, willCheckMs, peeking);
     return (
       stored !== undefined && stored.sequence > record.sequence && stored.origin !== host.serverHash
     );

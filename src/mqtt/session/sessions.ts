@@ -10,8 +10,8 @@ import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import { certainMs } from '../../platform/clock.ts';
+import { sleep } from '../../platform/waits.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
-import { pause } from '../mqtt-host.ts';
 import { JsError, tolerate } from '../stored/js-error.ts';
 import { streams } from '../stored/names.ts';
 import { SessionRecord } from './record.ts';
@@ -104,7 +104,7 @@ export class Sessions {
     for (let tries = 1; tries < openTriesMax; tries++) {
       const resumed = await this.openOnce(tenant, cleanStart).catch(tolerate(...conflicts));
       if (resumed !== undefined) return resumed;
-      await pause(this.store.js.host, 10 * tries);
+      await sleep(this.store.js.host.timers, 10 * tries);
     }
     return await this.openOnce(tenant, cleanStart);
   }

@@ -12,10 +12,11 @@ import { InvalidPermission, PermissionSet } from '../../auth/permissions.ts';
 import { countOf, isTexts, objectOf, parseObject } from '../../base/foreign-json.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { type Backoff, nextBackoffMs } from '../../platform/backoff.ts';
+import { sleep } from '../../platform/waits.ts';
 import { isSendable, line, lineValue, pubLine, storedLines } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { nothing } from '../message/msg-writer.ts';
-import { apiTimeoutMs, pause } from '../mqtt-host.ts';
+import { apiTimeoutMs } from '../mqtt-host.ts';
 import type { ConsumerConfig, ConsumerRequests } from '../stored/consumer-requests.ts';
 import type { JsClient, Loaded } from '../stored/js-client.ts';
 import { JsError, tolerateLimit } from '../stored/js-error.ts';
@@ -84,7 +85,7 @@ export class Shares {
     const endMs = clock.monotonicMs() + noticeTimeouts * apiTimeoutMs(options);
     for (let pauseMs = 0; clock.monotonicMs() < endMs; ) {
       pauseMs = nextBackoffMs(looksMs, pauseMs);
-      await pause(js.host, pauseMs);
+      await sleep(js.host.timers, pauseMs);
       if ((await js.loadLast(streams.sessions, subject)) === undefined) return;
     }
     await js.remove(streams.sessions, sequence);

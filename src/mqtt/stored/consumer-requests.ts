@@ -2,7 +2,8 @@
 
 import type { Json } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
-import { ackWaitNs, maxAckPending, pause } from '../mqtt-host.ts';
+import { sleep } from '../../platform/waits.ts';
+import { ackWaitNs, maxAckPending } from '../mqtt-host.ts';
 import type { JsClient } from './js-client.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
 import { prefixes, streams } from './names.ts';
@@ -80,7 +81,7 @@ export class ConsumerRequests {
       } catch (error) {
         // Without an answer nobody knows where it delivers.
         if (!(error instanceof JsError) || error.code === 0) throw error;
-        await pause(this.js.host, redirecting.pauseMs);
+        await sleep(this.js.host.timers, redirecting.pauseMs);
       }
     }
     return false;

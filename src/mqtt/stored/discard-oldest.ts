@@ -2,7 +2,8 @@
 
 import { countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
 import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
-import { afterDelivery, apiTimeoutMs, within } from '../mqtt-host.ts';
+import { within } from '../../platform/waits.ts';
+import { afterDelivery, apiTimeoutMs } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
 import type { ConsumerConfig, ConsumerRequests } from './consumer-requests.ts';
 import type { JsClient } from './js-client.ts';
@@ -64,7 +65,7 @@ async function take(
     },
     group,
   );
-  await within(js.host, apiTimeoutMs(js.host.options), done);
+  await within(js.host.timers, apiTimeoutMs(js.host.options), done);
   js.unlisten(sub);
   // A session gets these again when it is resumed; members of a group would wait for `ack_wait`.
   for (const reply of group === '' ? [] : surplus) js.tell(reply, nak);

@@ -19,6 +19,7 @@ import { connectionKinds } from '../../connection/kinds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { blockWith } from '../../deliver/sender-headers.ts';
 import { isAlone } from '../../options/baseline-options.ts';
+import { sleep, within } from '../../platform/waits.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { marks } from '../../subject/internal-subjects.ts';
 import type { Subscription } from '../../subject/subscription.ts';
@@ -26,7 +27,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { headerOf, linesOf } from '../message/headers.ts';
 import { msgWriter, nothing } from '../message/msg-writer.ts';
-import { apiTimeoutMs, type MqttHost, pause, within } from '../mqtt-host.ts';
+import { apiTimeoutMs, type MqttHost } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
 import { AckSender } from './ack-sender.ts';
 import { errorCodes, JsError, tolerate } from './js-error.ts';
@@ -213,7 +214,7 @@ export class JsClient {
   /** A cluster drops requests while it elects a leader, as for a stream that is being made. The first outcome counts. */
   private async repeatedly(ask: () => Promise<Json>): Promise<Json> {
     for (let asked = ask(); ; asked = Promise.race([asked, ask()])) {
-      const reply = await within(this.host, repeatMs, asked);
+      const reply = await within(this.host.timers, repeatMs, asked);
       if (reply !== undefined) return reply;
     }
   }
@@ -226,7 +227,7 @@ export class JsClient {
       } catch (error) {
         if (error !== unheard || leftMs <= 0 || this.host.shuttingDown) throw error;
       }
-      await pause(this.host, askAgainMs);
+      await sleep(this.host.timers, askAgainMs);
     }
   }
 

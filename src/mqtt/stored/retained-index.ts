@@ -5,12 +5,12 @@
 
 import { countOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
+import { sleep, within } from '../../platform/waits.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { lineValue } from '../message/headers.ts';
 import { expiryMs } from '../message/property-lines.ts';
-import { pause, within } from '../mqtt-host.ts';
 import type { JsClient } from './js-client.ts';
 import { prefixes, retainedReaderPrefix, streams } from './names.ts';
 import { SubjectTree } from './subject-tree.ts';
@@ -71,7 +71,7 @@ export class RetainedIndex {
     const last = countOf((await this.js.stateOf(streams.retained)).last_seq);
     while (this.readThrough < last) {
       const read = new Promise<boolean>((resolve) => (this.onRead = () => resolve(true)));
-      if (!(await within(this.js.host, catchUpMs, read))) this.readThrough = last;
+      if (!(await within(this.js.host.timers, catchUpMs, read))) this.readThrough = last;
     }
   }
 
@@ -120,7 +120,7 @@ export class RetainedIndex {
     const due = countOf(info.num_pending) + countOf(objectOf(info.delivered).consumer_seq);
     this.heardMs = js.host.clock.monotonicMs();
     while (this.isBehind && this.deliveries < due && !this.isSilent && !js.closed)
-      await pause(js.host, 2);
+      await sleep(js.host.timers, 2);
   }
 
   private process(msg: InboundMsg): void {

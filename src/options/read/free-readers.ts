@@ -1,4 +1,5 @@
 /** Readers for the options that only tnatsd has. Those of nats-server take only its forms, so that both can share a file. */
+import { parseJson } from '../../base/foreign-json.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { second } from '../duration.ts';
 import { UnreadableValue } from './parse-context.ts';
@@ -49,9 +50,5 @@ export function readAmount(node: ConfNode, shape: 'size' | 'integer'): bigint {
 /** The language has no escapes in keys, but programs that write JSON use them: `\u00e9`, `\u003e`, `\/`. */
 export function unescapedKey(key: string): string {
   if (!key.includes('\\')) return key;
-  try {
-    return JSON.parse(`"${key}"`) as string;
-  } catch {
-    return key;
-  }
+  return (parseJson(`"${key}"`) as string | undefined) ?? key;
 }

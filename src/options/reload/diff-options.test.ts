@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { atOnce } from '../../platform/work-turns.ts';
 import { setBaselineOptions } from '../baseline-options.ts';
 import { defaultOptions } from '../default-options.ts';
 import { processConfigString } from '../process-config.ts';
 import { memoryIo } from '../test-support/memory-io.ts';
 import type { Options } from '../types.ts';
-import { diffOptions, ReloadRefusedError } from './diff-options.ts';
+import { diffOptionsInPieces, ReloadRefusedError } from './diff-options.ts';
 
 function optionsOf(text: string): Options {
   const options = defaultOptions();
@@ -15,7 +16,9 @@ function optionsOf(text: string): Options {
 }
 
 function changes(before: string, after: string): string[] {
-  return diffOptions(optionsOf(before), optionsOf(after)).map((change) => change.name);
+  return atOnce(diffOptionsInPieces(optionsOf(before), optionsOf(after))).map(
+    (change) => change.name,
+  );
 }
 
 const pin = (digit: string): string => digit.repeat(64);

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { atOnce, type Pieces } from '../../platform/work-turns.ts';
+import type { Pieces } from '../../platform/work-turns.ts';
 import { defaultOptions } from '../default-options.ts';
 import { goFieldName, shownValue } from '../read/field-names.ts';
 import type { ReloadRule } from '../rows/option-row.ts';
@@ -90,10 +90,6 @@ function mildest(one: ReloadRule | undefined, other: ReloadRule): ReloadRule {
  * The fields that changed, in a fixed order. Both options have their baseline set and are valid.
  * Throws ReloadRefusedError for the first change that may not be applied.
  */
-export function diffOptions(oldOptions: Options, newOptions: Options): OptionChange[] {
-  return atOnce(diffOptionsInPieces(oldOptions, newOptions));
-}
-
 export function* diffOptionsInPieces(
   oldOptions: Options,
   newOptions: Options,

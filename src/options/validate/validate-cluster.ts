@@ -1,15 +1,17 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { formatDuration, millisecond } from '../duration.ts';
-import { permissionSubjectsProblem } from '../read/permission-subjects.ts';
+import { permissionProblem } from '../read/permission-subjects.ts';
 import { pinnedCertsProblem } from '../rows/pinned-certs.ts';
-import type { CompressionOptions, Options, Permissions } from '../types.ts';
+import type { CompressionOptions, Options } from '../types.ts';
 
 /** What is wrong with the options of routes, in nats-server's words. */
 export function clusterProblem(options: Options): string | undefined {
   const { cluster, gateway, leafNode } = options;
   if (cluster.name.includes(' ')) return 'cluster name cannot contain spaces';
-  const { import: publish, export: subscribe } = cluster.permissions ?? {};
-  const permissions = clusterPermissionsProblem({ publish, subscribe, response: undefined });
+  // Routes check their permissions under the names of import and export, without queues.
+  const permissions =
+    permissionProblem('cluster import', cluster.permissions?.import, false) ??
+    permissionProblem('cluster export', cluster.permissions?.export, false);
   if (permissions !== undefined) return permissions;
   if (cluster.compression.mode !== '') {
     const compression = normalizeCompression(cluster.compression, 's2_fast');
@@ -36,23 +38,6 @@ function pinnedAccountsProblem({ cluster }: Options): string | undefined {
   if (twice === undefined) return undefined;
   const list = names.map((name) => goQuote(name)).join(' ');
   return `found duplicate account name ${goQuote(twice)} in pinned accounts list [${list}]`;
-}
-
-/** Routes check their permissions under the names of import and export, without queues. */
-export function clusterPermissionsProblem(
-  permissions: Permissions | undefined,
-): string | undefined {
-  const lists = [
-    ['import allow', permissions?.publish?.allow],
-    ['import deny', permissions?.publish?.deny],
-    ['export allow', permissions?.subscribe?.allow],
-    ['export deny', permissions?.subscribe?.deny],
-  ] as const;
-  for (const [name, subjects] of lists) {
-    const problem = permissionSubjectsProblem(subjects, false);
-    if (problem !== undefined) return `cluster ${name}: ${problem}`;
-  }
-  return undefined;
 }
 
 const modes: Record<string, string> = {

@@ -1,13 +1,11 @@
 import { assertedVersionProblem, type OperatorClaims } from '../../auth/jwt/operator-claims.ts';
-import { JwtError } from '../../auth/jwt/shape.ts';
-import { algorithmOf, decodeOperatorClaims, previewUserClaims } from '../../auth/jwt/token.ts';
+import { algorithmOf, decodeOperatorClaims, previewIfUser } from '../../auth/jwt/token.ts';
 import {
   hasEmptyPermissions,
   operatorKeys,
   TrustedKeys,
   trustedKeyProblem,
 } from '../../auth/jwt/trust.ts';
-import type { UserClaims } from '../../auth/jwt/user-claims.ts';
 import { isNkeyId } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { natsVersion } from '../../base/version.ts';
@@ -49,20 +47,11 @@ function firstProblem<T>(
 
 function sentinelProblem(jwt: string): string | undefined {
   if (jwt === '') return undefined;
-  const nats = sentinelClaims(jwt)?.nats;
+  const nats = previewIfUser(jwt)?.nats;
   if (nats === undefined) return 'default sentinel JWT not valid';
   // Whoever looks like a user of a scoped signing key is judged at run time, when its account is known.
   const scoped = nats.issuer_account !== '' && hasEmptyPermissions(nats);
   return nats.bearer_token || scoped ? undefined : 'default sentinel must be a bearer token';
-}
-
-function sentinelClaims(jwt: string): UserClaims | undefined {
-  try {
-    return previewUserClaims(jwt);
-  } catch (error) {
-    if (error instanceof JwtError) return undefined;
-    throw error;
-  }
 }
 
 function exclusiveProblem(options: Options): string | undefined {

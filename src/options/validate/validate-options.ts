@@ -12,9 +12,9 @@ import { goQuote } from '../../base/go-quote.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { formatDuration } from '../duration.ts';
 import { parseGoUrl, splitHostPort, UrlError } from '../read/go-url.ts';
-import { permissionSubjectsProblem } from '../read/permission-subjects.ts';
+import { permissionProblem } from '../read/permission-subjects.ts';
 import { pinnedCertsProblem } from '../rows/pinned-certs.ts';
-import type { Options, Permissions, UserOptions } from '../types.ts';
+import type { Options, UserOptions } from '../types.ts';
 import { withReference } from './name-references.ts';
 import { clusterProblem } from './validate-cluster.ts';
 import { dashboardLoginProblem } from './validate-dashboard.ts';
@@ -111,24 +111,12 @@ function userProblem(user: UserOptions): string | undefined {
     (type) => !isConnectionType(type.toUpperCase()),
   );
   if (unknown !== undefined) return `unknown connection type ${goQuote(unknown)}`;
-  const problem = permissionsProblem(user.permissions);
+  const problem =
+    permissionProblem('publish', user.permissions?.publish, false) ??
+    permissionProblem('subscribe', user.permissions?.subscribe, true);
   if (problem === undefined) return undefined;
   const who = user.nkey === '' ? `user ${goQuote(user.username)}` : `nkey ${goQuote(user.nkey)}`;
   return `invalid permissions for ${who}: ${problem}`;
-}
-
-function permissionsProblem(permissions: Permissions | undefined): string | undefined {
-  const lists = [
-    ['publish allow', permissions?.publish?.allow, false],
-    ['publish deny', permissions?.publish?.deny, false],
-    ['subscribe allow', permissions?.subscribe?.allow, true],
-    ['subscribe deny', permissions?.subscribe?.deny, true],
-  ] as const;
-  for (const [name, subjects, queues] of lists) {
-    const problem = permissionSubjectsProblem(subjects, queues);
-    if (problem !== undefined) return `${name}: ${problem}`;
-  }
-  return undefined;
 }
 
 function noAuthUserProblem(options: Options, name: string): string | undefined {

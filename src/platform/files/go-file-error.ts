@@ -1,5 +1,5 @@
 /** The reasons of failed system calls in Go's words. */
-const reasons: Record<string, string> = {
+export const goReasons: Record<string, string> = {
   ENOENT: 'no such file or directory',
   EACCES: 'permission denied',
   EPERM: 'operation not permitted',
@@ -20,5 +20,5 @@ const reasons: Record<string, string> = {
  */
 export function goFileError(verb: string, path: string, error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code ?? '';
-  return `${verb} ${path}: ${reasons[code] ?? (code || String(error))}`;
+  return `${verb} ${path}: ${goReasons[code] ?? (code || String(error))}`;
 }

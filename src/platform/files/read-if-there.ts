@@ -1,3 +1,4 @@
+import { mapConcurrently } from '../../base/concurrently.ts';
 import type { Disk } from '../disk.ts';
 
 /** Undefined: there is no such file. */
@@ -29,13 +30,8 @@ const removedTogether = 4;
 
 /** Removes a directory with everything in it; its entry in the one above is not synced. */
 export async function removeTree(disk: Disk, path: string): Promise<void> {
-  const names = await disk.readdir(path);
-  const next = async (): Promise<void> => {
-    for (let name = names.pop(); name !== undefined; name = names.pop()) {
-      await removeAny(disk, `${path}/${name}`);
-    }
-  };
-  await Promise.all(Array.from({ length: removedTogether }, next));
+  const names = (await disk.readdir(path)).reverse();
+  await mapConcurrently(names, removedTogether, (name) => removeAny(disk, `${path}/${name}`));
   await disk.rmdir(path, true);
 }
 

@@ -1,3 +1,4 @@
+import { hexEscape, unicodeEscape } from '../../base/escapes.ts';
 import type { Clock } from '../clock.ts';
 
 export type LogLevel = 'INF' | 'DBG' | 'WRN' | 'ERR' | 'FTL' | 'TRC';
@@ -36,11 +37,7 @@ const CONTROLS = new RegExp(CONTROL, 'g');
 const shortEscapes: Record<string, string> = { '\n': '\\n', '\r': '\\r' };
 
 function escapeControl(char: string): string {
-  const short = shortEscapes[char];
-  if (short !== undefined) return short;
-  const code = char.charCodeAt(0);
-  if (code < 0x80) return `\\x${code.toString(16).padStart(2, '0')}`;
-  return `\\u${code.toString(16).padStart(4, '0')}`;
+  return shortEscapes[char] ?? (char < '\x80' ? hexEscape(char) : unicodeEscape(char));
 }
 
 /**
@@ -111,7 +108,7 @@ export class LineFormatter {
     entry.level = nameOf[level];
     entry.pid = this.format.pid;
     entry.msg = message;
-    return `${JSON.stringify(entry).replace(/[\x7f-\x9f\u2028\u2029]/g, escapeJson)}\n`;
+    return `${JSON.stringify(entry).replace(/[\x7f-\x9f\u2028\u2029]/g, unicodeEscape)}\n`;
   }
 
   /** UTC with microseconds: a collector has no use for the machine's zone. */
@@ -120,8 +117,4 @@ export class LineFormatter {
     const micros = Math.floor((ms % 1) * 1000);
     return `${new Date(ms).toISOString().slice(0, -1)}${String(micros).padStart(3, '0')}Z`;
   }
-}
-
-function escapeJson(char: string): string {
-  return `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

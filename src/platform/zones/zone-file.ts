@@ -1,4 +1,5 @@
 /** The files of the tz database (TZif, RFC 9636): when the clocks of a zone changed, and to what. */
+import { firstWhere } from '../../base/first-at-least.ts';
 import { readZoneRule, type ZoneRule } from './zone-rule.ts';
 
 interface LocalTime {
@@ -61,13 +62,7 @@ class ZoneFile implements ZoneRule {
 
   offsetAt(time: number): number {
     const { changes, next } = this;
-    let low = 0;
-    let high = changes.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((changes[middle] as number) <= time) low = middle + 1;
-      else high = middle;
-    }
+    const low = firstWhere(changes, (change) => change > time);
     if (low === changes.length && this.rule !== undefined) return this.rule.offsetAt(time);
     return (next[low - 1] ?? this.first).offset;
   }

@@ -2,6 +2,7 @@
  * Typed options of the embed API become a text of the configuration language, and what is wrong with them is said as
  * the program that gave them knows them: by `websocket.port`, in the words of JavaScript.
  */
+import { hexEscape } from '../../base/escapes.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import type { Audience } from '../../options/read/config-problem.ts';
 import { programWords, shapeWords } from '../../options/read/value-words.ts';
@@ -157,14 +158,7 @@ function memberPath(path: string, key: string): string {
 
 /** A double-quoted string of the configuration language. */
 function quote(text: string): string {
-  let out = '"';
-  for (const char of text) {
-    const code = char.codePointAt(0)!;
-    if (char === '"' || char === '\\') out += `\\${char}`;
-    else if (code < 0x20 || code === 0x7f) out += `\\x${code.toString(16).padStart(2, '0')}`;
-    else out += char;
-  }
-  return `${out}"`;
+  return `"${text.replace(/["\\]/g, '\\$&').replace(/[^ -~\x80-\uffff]/g, hexEscape)}"`;
 }
 
 /** Is there an option of this name, apart from those of `createServer` alone? */

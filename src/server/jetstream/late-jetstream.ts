@@ -90,11 +90,6 @@ export class LateJetStream {
     }
   }
 
-  /** All accounts, as their specifications have them now. */
-  async applyAccounts(): Promise<void> {
-    await this.loaded?.applyAccounts();
-  }
-
   /** One account whose JWT came, changed or went. */
   async applyAccount(account: Account): Promise<void> {
     await this.loaded?.applyAccount(account);

@@ -3,7 +3,7 @@ import { joinHostPort } from '../../base/go-url.ts';
 import type { AnyClient } from '../../client/any-client.ts';
 import { type Connection, connectionKinds, type TlsState } from '../../connection/connection.ts';
 import type { Faults } from '../../connection/faults.ts';
-import type { Accepted, ServerNetwork } from '../../connection/server-network.ts';
+import { type Accepted, negotiated, type ServerNetwork } from '../../connection/server-network.ts';
 import { OwnedWebSocket } from '../../connection/websocket-owner.ts';
 import type { Options } from '../../options/types.ts';
 import type { Scheduler } from '../../platform/clock.ts';
@@ -62,9 +62,10 @@ export function acceptUpgraded(
     connection.label = labelOf(connection, upgraded.forwardedFor);
     onConnection?.(connection);
   };
-  if (leafNode) acceptLeafNode?.(finished(stream), prepare, upgraded.settings.compression);
-  else if (upgraded.kind === 'mqtt') host.mqtt?.accept(finished(stream), prepare);
-  else host.clientListener.accept(finished(stream), 'websocket', prepare);
+  const accepted = negotiated(stream, 'a WebSocket is secured before its upgrade');
+  if (leafNode) acceptLeafNode?.(accepted, prepare, upgraded.settings.compression);
+  else if (upgraded.kind === 'mqtt') host.mqtt?.accept(accepted, prepare);
+  else host.clientListener.accept(accepted, 'websocket', prepare);
 }
 
 /** `ip:port - wid:n`, or `lid_ws:n` for leaf nodes, behind the address that a proxy gave. */
@@ -75,13 +76,4 @@ function labelOf(connection: Connection, forwardedFor: string): string {
   const shown = forwardedFor.includes(':') ? `[${forwardedFor}]` : forwardedFor;
   const proxied = shown === '' ? '' : `${shown}/`;
   return `${proxied}${joinHostPort(remoteHost, remotePort)} - ${name}:${id}`;
-}
-
-/** A stream on which nothing is left to negotiate. */
-function finished(stream: Stream): Accepted {
-  return {
-    stream,
-    peek: () => Promise.resolve(undefined),
-    upgrade: () => Promise.reject(new Error('a WebSocket is secured before its upgrade')),
-  };
 }

@@ -1,4 +1,5 @@
 /** Accepts the connections of `http_api` and secures them. Loaded by servers that have that option. */
+
 import { joinHostPort } from '../../base/go-url.ts';
 import { isProgramFault } from '../../base/program-fault.ts';
 import type { ClientContext } from '../../client/client.ts';
@@ -13,6 +14,7 @@ import type { Scheduler } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
 import { guardStream, passFault } from '../../platform/stream-fault.ts';
 import { ApiServer } from '../../transport/http/api/api-server.ts';
+import { copyTlsState } from '../../transport/tls/tls-state.ts';
 import { guardStranger } from './guard-stranger.ts';
 import { listenError } from './listen-error.ts';
 import type { SecuredListeners } from './secured-listeners.ts';
@@ -113,7 +115,7 @@ export class HttpApiListener {
       .finally(() => this.handshakes.delete(accepted.stream));
     guardStranger(this.server.faults, stream);
     if (this.http.isDraining || !this.isWelcome(state)) stream.destroy();
-    else guardStream(stream, () => this.adopt(stream, copyOf(state)));
+    else guardStream(stream, () => this.adopt(stream, copyTlsState(state)));
   }
 
   private onHandshakeError(stream: Stream, error: Error): void {
@@ -182,10 +184,4 @@ export class HttpApiListener {
     await new Promise<void>((resolve) => this.server.scheduler.yieldThen(resolve));
     this.http.closeWhere(() => true);
   }
-}
-
-/** A login can outlive the socket that it came on, and a reload checks its certificate again. */
-function copyOf(state: TlsState): TlsState {
-  const { version, cipherSuite, first, peerCertificates, peerIdentities, peerChain = [] } = state;
-  return { version, cipherSuite, first, peerCertificates, peerIdentities, peerChain };
 }

@@ -1,5 +1,6 @@
 import { joinHostPort } from '../../options/read/go-url.ts';
 import type { ListenerName, Options } from '../../options/types.ts';
+import { bindReasons } from '../../transport/addresses/bound-port.ts';
 import { TlsLoadError } from '../../transport/tls/tls-load-error.ts';
 
 /**
@@ -101,16 +102,6 @@ function listenText(address: string, port: number, cause: NodeJS.ErrnoException)
 }
 
 function listenProblem(error: NodeJS.ErrnoException): string {
-  switch (error.code) {
-    case 'EADDRINUSE':
-      return 'bind: address already in use';
-    case 'EACCES':
-      return 'bind: permission denied';
-    case 'EADDRNOTAVAIL':
-      return 'bind: cannot assign requested address';
-    case 'ENOTFOUND':
-      return 'no such host';
-    default:
-      return error.message;
-  }
+  if (error.code === 'ENOTFOUND') return 'no such host';
+  return bindReasons.get(error.code ?? '') ?? error.message;
 }

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path';
+import { FewAtATime } from '../../base/few-at-a-time.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { unfinishedSuffix } from '../../platform/files/replace-file.ts';
 import type { JournalEntry } from './journal-format.ts';
@@ -9,7 +10,6 @@ import {
   type OpenFiles,
   openWithCapacity,
 } from './open-files.ts';
-import { SyncGate } from './sync-gate.ts';
 import { writeAll } from './write-all.ts';
 
 /**
@@ -22,7 +22,7 @@ export class FileAccess {
   readonly directory: string;
   readonly open: OpenFiles;
   /** Allows one sync beside the journal's. With only two in flight, threads remain free for reads. */
-  readonly gate = new SyncGate(1);
+  readonly gate = new FewAtATime(1);
   /** Committed bytes that are not in their files. */
   unwrittenBytes = 0;
   /** The same count for files that only a checkpoint writes. */

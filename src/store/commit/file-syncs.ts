@@ -1,4 +1,5 @@
 /** Syncs files and the directories whose entries changed. */
+import { mapConcurrently } from '../../base/concurrently.ts';
 import type { FileAccess } from './file-access.ts';
 import type { JournaledFile } from './journaled-file.ts';
 
@@ -22,7 +23,7 @@ export async function syncFiles(
 ): Promise<Error | undefined> {
   const byDirectory = new Map<string, JournaledFile[]>();
   let failed: Error | undefined;
-  await forEach(files, atOnce, async (file) => {
+  await mapConcurrently(files, atOnce, async (file) => {
     try {
       await file.sync();
       if (!file.created) return;
@@ -33,7 +34,7 @@ export async function syncFiles(
       failed = error as Error;
     }
   });
-  await forEach([...byDirectory], atOnce, async ([directory, inside]) => {
+  await mapConcurrently([...byDirectory], atOnce, async ([directory, inside]) => {
     try {
       await syncStaying(access, directory, inside);
     } catch (error) {
@@ -73,17 +74,4 @@ export async function syncEntries(
   files.forEach((file, i) => {
     file.entriesSynced = Math.max(file.entriesSynced, made[i] as number);
   });
-}
-
-/** Runs `work` for each, so many at a time. */
-export async function forEach<T>(
-  list: readonly T[],
-  atOnce: number,
-  work: (one: T) => Promise<void>,
-): Promise<void> {
-  let next = 0;
-  const run = async (): Promise<void> => {
-    while (next < list.length) await work(list[next++] as T);
-  };
-  await Promise.all(Array.from({ length: Math.min(atOnce, list.length) }, run));
 }

@@ -9,8 +9,8 @@
  * own. If a batch fails, the file is cut as well, but only after another batch has replaced the failed one, which may
  * have reached the disk. Batches that come before that repeat the extent.
  */
+import { mapConcurrently } from '../../base/concurrently.ts';
 import { GatheredBatch } from './commit-batch.ts';
-import { forEach } from './file-syncs.ts';
 import type { FileTable } from './file-table.ts';
 import type { Journal } from './journal.ts';
 import { entryKinds, type JournalEntry } from './journal-format.ts';
@@ -90,7 +90,7 @@ export class LargeAppends {
       // First, alone: behind what the others write it would take as long as they do.
       const unknown = [...this.tried].filter(([file]) => !this.isKnown(file));
       const announced = unknown.length === 0 || (await this.announce(unknown));
-      await forEach([...this.tried], filesAtOnce, async ([file, append]) => {
+      await mapConcurrently([...this.tried], filesAtOnce, async ([file, append]) => {
         if (announced || this.isKnown(file)) await this.write(file, append);
       });
     } else if (this.tails.size === 0) return batch;

@@ -5,9 +5,10 @@
  * A directory that exists is not always durable, because the process that made it may have been killed before its next
  * batch. So the directories around a new one are synced too, once each, and after a crash so are those that are found.
  */
+
 import { dirname } from 'node:path';
+import { mapConcurrently } from '../../base/concurrently.ts';
 import type { FileAccess } from './file-access.ts';
-import { forEach } from './file-syncs.ts';
 
 const permissions = 0o700;
 const syncsAtOnce = 4;
@@ -86,7 +87,7 @@ export class NewDirectories {
     const { grown, access } = this;
     this.grown = new Set();
     try {
-      await forEach([...grown], syncsAtOnce, async (path) => {
+      await mapConcurrently([...grown], syncsAtOnce, async (path) => {
         try {
           await access.disk.syncDirectory(path);
         } catch (error) {

@@ -39,6 +39,7 @@ import {
 import { encodeMeta, metaHashNames, storeNames } from '../format/meta-files.ts';
 import { createDefinitionKey, openDefinitionKey } from '../keys/definition-key.ts';
 import { isPlainConsumerState } from '../keys/plain-files.ts';
+import { readCommitted } from '../read-committed.ts';
 import type { DamageReport } from '../stream-store.ts';
 import { applyConsumerDelta, decodeDeltas, encodeDeltas, sortPending } from './consumer-delta.ts';
 
@@ -142,21 +143,9 @@ class ConsumerFiles {
   }
 
   /** o.dat with what the committer has not written yet; undefined: there is none. */
-  async readState(): Promise<Buffer | undefined> {
+  readState(): Promise<Buffer | undefined> {
     const file = this.parts.committer.file(`${this.path}/${storeNames.consumerState}`);
-    try {
-      const bytes = Buffer.alloc(await file.size());
-      let read = 0;
-      while (read < bytes.length) {
-        const count = await file.read(bytes, read, bytes.length - read, read);
-        if (count === 0) break;
-        read += count;
-      }
-      return bytes.subarray(0, read);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-      throw error;
-    }
+    return readCommitted(file);
   }
 
   seal(plain: Buffer): Buffer {

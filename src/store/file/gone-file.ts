@@ -6,6 +6,7 @@
  * last sequence. Per block it has the number, the first and the last live message, and the missing ones between.
  */
 
+import { firstWhere } from '../../base/first-at-least.ts';
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
 import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { ByteReader } from '../format/byte-reader.ts';
@@ -172,12 +173,6 @@ export class GoneMessages {
 
   /** The index of the first part that ends at or after the sequence. */
   private indexFrom(sequence: number): number {
-    let low = 0;
-    for (let high = this.live.length; low < high; ) {
-      const middle = (low + high) >>> 1;
-      if (this.live[middle]!.lastSequence < sequence) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstWhere(this.live, (part) => part.lastSequence >= sequence);
   }
 }

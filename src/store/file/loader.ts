@@ -10,6 +10,7 @@
 import { checkRecord, type HighwayKey } from '../../codec/highway-hash.ts';
 import { isCompressedBlock, isOffloadedBlock } from '../format/block-compression.ts';
 import { decodePieces, findPieces, piecesFor } from '../format/compressed-pieces.ts';
+import { readFully } from '../read-committed.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { decodeBlockFile } from './block-file.ts';
@@ -322,12 +323,7 @@ async function readWhole(block: BlockFile, position: number, length: number): Pr
 
 /** Fills the buffer with plain bytes from `position` on. Resolves with the number of bytes read. */
 async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<number> {
-  let done = 0;
-  while (done < bytes.length) {
-    const count = await block.file.read(bytes, done, bytes.length - done, position + done);
-    if (count === 0) break;
-    done += count;
-  }
+  const done = await readFully(block.file, bytes, position);
   block.cipher?.apply(bytes.subarray(0, done), position);
   return done;
 }

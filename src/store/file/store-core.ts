@@ -6,6 +6,7 @@
  * blocks need, or for a moment.
  */
 
+import { firstWhere } from '../../base/first-at-least.ts';
 import { type Turns, workTurns } from '../../platform/work-turns.ts';
 import { Snapshots } from '../snapshot.ts';
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
@@ -214,15 +215,7 @@ export class StoreCore {
 
   /** Index of the first block whose number is not below the given one. */
   blockNumbered(number: number): number {
-    const { blocks } = this;
-    let low = 0;
-    let high = blocks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((blocks[middle] as Block).number < number) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstWhere(this.blocks, (block) => block.number >= number);
   }
 
   /** The segment of the block that has the message, if it is in memory. */

@@ -1,5 +1,6 @@
 /** `meta.inf`, `meta.sum` and `meta.key` of a stream. The JSON is the stream layer's. */
 
+import { parseJson } from '../../base/foreign-json.ts';
 import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { commitAlone } from '../commit/commit-alone.ts';
 import type { CommitBatch } from '../committer.ts';
@@ -59,10 +60,5 @@ function decodeAnyway(name: string, meta: Buffer, keys: StoreKeys): Buffer | und
 }
 
 function readable(json: Buffer | undefined): Buffer | undefined {
-  try {
-    JSON.parse((json ?? Buffer.alloc(0)).toString('utf8'));
-    return json;
-  } catch {
-    return undefined;
-  }
+  return parseJson(json?.toString('utf8') ?? '') === undefined ? undefined : json;
 }

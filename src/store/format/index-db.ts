@@ -22,21 +22,8 @@ import { SequenceSet } from './sequence-set.ts';
 import type { SubjectIndex } from './subject-index.ts';
 import { isZeroTime } from './zero-time.ts';
 
-/** The state of the whole stream. Times are split into 32-bit halves; two zeros mean no time. */
-export interface IndexState {
-  readonly messages: number;
-  readonly bytes: number;
-  readonly firstSequence: number;
-  readonly firstTimeHi: number;
-  readonly firstTimeLo: number;
-  readonly lastSequence: number;
-  readonly lastTimeHi: number;
-  readonly lastTimeLo: number;
-}
-
-/** The state of one block. It has last - first + 1 - deleted.size live messages. */
-export interface IndexBlock {
-  readonly number: number;
+/** The messages of the stream or of a block. Times are split into 32-bit halves; two zeros mean no time. */
+interface IndexRange {
   /** The total size of the records of live messages. */
   readonly bytes: number;
   /** The first live message; last + 1 when there is none. */
@@ -47,6 +34,16 @@ export interface IndexBlock {
   readonly lastSequence: number;
   readonly lastTimeHi: number;
   readonly lastTimeLo: number;
+}
+
+/** The state of the whole stream. */
+export interface IndexState extends IndexRange {
+  readonly messages: number;
+}
+
+/** The state of one block. It has last - first + 1 - deleted.size live messages. */
+export interface IndexBlock extends IndexRange {
+  readonly number: number;
   /** Every missing sequence between first and last; undefined: none. */
   readonly deleted: SequenceSet | undefined;
   /** Messages with a TTL, schedules; removed ones may be counted. */

@@ -6,6 +6,7 @@
  *
  * Sequences are whole numbers from 0 below 2^53. Nodes without members do not stay.
  */
+import { firstAtLeast } from '../../base/first-at-least.ts';
 import type { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
 
@@ -243,13 +244,7 @@ export class SequenceSet {
   private find(base: number): number {
     const { bases } = this;
     if (bases[this.last] === base) return this.last;
-    let low = 0;
-    let high = bases.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((bases[middle] as number) < base) low = middle + 1;
-      else high = middle;
-    }
+    const low = firstAtLeast(bases, base);
     if (bases[low] !== base) return ~low;
     this.last = low;
     return low;

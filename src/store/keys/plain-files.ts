@@ -2,18 +2,14 @@
  * How plain files are told from encrypted ones where a meta.key does not settle it: nats-server encrypts a stream bit by
  * bit, and so leaves both kinds side by side.
  */
+import { parseJson } from '../../base/foreign-json.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { emptyRecordBytes, plausibleAt } from '../file/record.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
 
 export function isPlainDefinition(bytes: Buffer): boolean {
   if (!bytes.subarray(0, 64).includes('{')) return false;
-  try {
-    JSON.parse(bytes.toString('utf8'));
-    return true;
-  } catch {
-    return false;
-  }
+  return parseJson(bytes.toString('utf8')) !== undefined;
 }
 
 /** These two by their magic and version, which one sealed file in some ten thousands has too: try the keys first. */

@@ -55,3 +55,23 @@ export function checkPort(port: number): void {
 export function listenProblem(code: string): NodeJS.ErrnoException {
   return Object.assign(new Error(`listen ${code}`), { code, syscall: 'listen' });
 }
+
+export interface ListenAddress {
+  readonly host: string;
+  readonly port: number;
+  /** A PROXY header may come first on every connection. */
+  readonly expectsProxy?: boolean;
+  /** No port is opened. The listener gets its sockets through `adopt`. */
+  readonly adopts?: boolean;
+  /** The result of `bind` for this address. */
+  readonly bound?: BoundPort | undefined;
+  /** Reports why connections are lost before they are accepted. It is not called for each of them. */
+  readonly onTrouble?: ((reason: string) => void) | undefined;
+}
+
+/** Why a port cannot be opened, in Go's words, by Node's error code. */
+export const bindReasons = new Map([
+  ['EADDRINUSE', 'bind: address already in use'],
+  ['EACCES', 'bind: permission denied'],
+  ['EADDRNOTAVAIL', 'bind: cannot assign requested address'],
+]);

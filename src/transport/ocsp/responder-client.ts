@@ -5,6 +5,7 @@
 
 import * as http from 'node:http';
 import * as https from 'node:https';
+import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import { nodeTimers } from '../../platform/node/node-timers.ts';
 import { type ConnectLimit, reachingAll } from '../http/http-agents.ts';
@@ -49,11 +50,11 @@ const agents = {
 
 export class ResponderClient {
   private readonly limits: ResponderLimits;
-  private running = 0;
-  private readonly waiting: (() => void)[] = [];
+  private readonly queries: FewAtATime;
 
   constructor(limits: ResponderLimits = responderLimits) {
     this.limits = limits;
+    this.queries = new FewAtATime(limits.concurrentMax);
   }
 
   get(url: string, timeoutMs: number): Promise<ResponderReply> {
@@ -70,12 +71,9 @@ export class ResponderClient {
     const deadline = new AbortController();
     const timer = nodeTimers.after(timeoutMs, () => deadline.abort());
     try {
-      await this.enter(deadline.signal);
-      try {
-        return await this.follow(query, deadline.signal);
-      } finally {
-        this.leave();
-      }
+      if (this.queries.isBusy && this.queries.waitingCount >= this.limits.waitingMax)
+        throw new Error('too many OCSP queries are waiting');
+      return await this.queries.run(() => this.follow(query, deadline.signal), deadline.signal);
     } catch (error) {
       const reason = deadline.signal.aborted ? timeoutText : problemText(error as Error);
       const method = query.method === 'GET' ? 'Get' : 'Post';
@@ -83,34 +81,6 @@ export class ResponderClient {
     } finally {
       timer.clear();
     }
-  }
-
-  private enter(signal: AbortSignal): Promise<void> {
-    if (this.running < this.limits.concurrentMax) {
-      this.running++;
-      return Promise.resolve();
-    }
-    if (this.waiting.length >= this.limits.waitingMax) {
-      return Promise.reject(new Error('too many OCSP queries are waiting'));
-    }
-    return new Promise((resolve, reject) => {
-      const go = (): void => {
-        signal.removeEventListener('abort', giveUp);
-        resolve();
-      };
-      const giveUp = (): void => {
-        this.waiting.splice(this.waiting.indexOf(go), 1);
-        reject(new Error(timeoutText));
-      };
-      signal.addEventListener('abort', giveUp, { once: true });
-      this.waiting.push(go);
-    });
-  }
-
-  private leave(): void {
-    const next = this.waiting.shift();
-    if (next === undefined) this.running--;
-    else next();
   }
 
   private async follow(first: Query, signal: AbortSignal): Promise<ResponderReply> {

@@ -4,6 +4,9 @@
  * parse makes it refuse the certificate; so does one whose host is not a name.
  */
 
+import { percentEscape, strictlyPercentDecoded } from '../../base/escapes.ts';
+import { cut } from '../../base/go-url.ts';
+
 /** The text to compare; undefined: the certificate is refused. */
 export function sanUriText(uri: string): string | undefined {
   if (/[\x00-\x1f\x7f-\uffff]/.test(uri)) return undefined;
@@ -21,11 +24,6 @@ export function sanUriText(uri: string): string | undefined {
   if (/^[^/]*:/.test(rest)) return undefined;
   const path = hierarchy(front, rest);
   return path === undefined ? undefined : front + path + tail;
-}
-
-function cut(text: string, mark: string): [string, string | undefined] {
-  const at = text.indexOf(mark);
-  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }
 
 /** Authority and path. */
@@ -53,7 +51,7 @@ function authorityText(scheme: string, authority: string): string | undefined {
 
 function userText(part = ''): string | undefined {
   if (!/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(part)) return undefined;
-  const bytes = decodeEscapes(part);
+  const bytes = strictlyPercentDecoded(part);
   return bytes && encodeEscapes(bytes, /[A-Za-z0-9\-._~$&+,;=]/);
 }
 
@@ -87,19 +85,11 @@ const fragmentForm: Form = {
 };
 
 function escapePart(part: string, form: Form): string | undefined {
-  const bytes = decodeEscapes(part);
+  const bytes = strictlyPercentDecoded(part);
   if (bytes === undefined || form.valid.test(part)) return bytes && part;
   return encodeEscapes(bytes, form.plain);
 }
 
-/** The bytes, a character each; undefined when an escape is none. */
-function decodeEscapes(part: string): string | undefined {
-  if (/%(?![0-9A-Fa-f]{2})/.test(part)) return undefined;
-  return part.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-}
-
 function encodeEscapes(bytes: string, plain: RegExp): string {
-  return bytes.replace(/[\s\S]/g, (byte) =>
-    plain.test(byte) ? byte : `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`,
-  );
+  return bytes.replace(/[\s\S]/g, (byte) => (plain.test(byte) ? byte : percentEscape(byte)));
 }

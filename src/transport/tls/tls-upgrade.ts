@@ -1,11 +1,12 @@
 /** Makes the server side of a TLS connection out of an accepted socket. Loaded only with TLS. */
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type * as net from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { isProgramFault } from '../../base/program-fault.ts';
 import type { TlsOptions } from '../../options/types.ts';
-import type { SecureLayer, SecureState } from '../node-network.ts';
+import type { SecureLayer } from '../node-network.ts';
 import { peerRejection, stapleReady } from '../ocsp/handshake.ts';
 import type { BlockOcsp, PeerCheck, StapleSource } from '../ocsp/ocsp.ts';
 import { LateStream } from '../tcp.ts';
@@ -18,6 +19,7 @@ import { chainMax, sentCertificates } from './peer-chain.ts';
 import { certificateAlerts, forgetAlert, turnAway } from './tls-alert.ts';
 import { buildTlsClient, buildTlsServer, describeTls, secureAccepted } from './tls-context.ts';
 import { connectSecure } from './tls-dial.ts';
+import type { TlsState } from './tls-state.ts';
 
 /** Reads the certificates. Throws an Error whose text can be shown. */
 export function createSecureLayer(tls: TlsOptions, ocsp?: BlockOcsp): SecureLayer {
@@ -52,7 +54,7 @@ export async function secureDialled(
   socket: net.Socket,
   tls: TlsOptions,
   { serverName, timeoutMs, ocsp }: DialledHandshake,
-): Promise<{ stream: LateStream; state: SecureState }> {
+): Promise<{ stream: LateStream; state: TlsState }> {
   const options = { ...buildTlsClient(tls), socket, serverName };
   const secured = await connectSecure(options, timeoutMs);
   try {
@@ -88,11 +90,11 @@ async function checkPeer(secured: TLSSocket, verifier: PeerCheck): Promise<void>
 }
 
 /** What was negotiated; the certificate stays with the socket until somebody asks who it is. */
-class SecuredState implements SecureState {
+class SecuredState implements TlsState {
   readonly version: string;
   readonly cipherSuite: string;
   readonly first: boolean;
-  readonly peerCertificates: SecureState['peerCertificates'];
+  readonly peerCertificates: TlsState['peerCertificates'];
   private readonly socket: TLSSocket;
   private readonly trust: Trust | undefined;
 

@@ -3,6 +3,7 @@
  * here with the same status and text, and at the same line. `feed` takes bytes cut anywhere; the
  * bytes of one head are bounded.
  */
+import { percentEscape } from '../../base/escapes.ts';
 import { parseGoUrl, UrlError } from '../../base/go-url.ts';
 import { type HttpRefusal, plainRefusal, refusals } from './http-refusal.ts';
 
@@ -123,9 +124,7 @@ function parseTarget(method: string, target: string) {
 
 /** What Go escapes when it writes a path again. */
 function escapePath(path: string): string {
-  return path.replaceAll(/[^\w\-.~!$&'()*+,/:;=@%[\]]/g, (char) => {
-    return `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`;
-  });
+  return path.replaceAll(/[^\w\-.~!$&'()*+,/:;=@%[\]]/g, percentEscape);
 }
 
 function trim(text: string): string {

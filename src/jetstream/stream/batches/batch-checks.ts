@@ -5,6 +5,7 @@ import { headerMax, type IngestRules, storedSize } from '../ingest-rules.ts';
 import {
   checkCounter,
   checkExpectedStream,
+  checkExpectedSubjectSequence,
   checkIncrement,
   checkRecord,
   checkRollup,
@@ -193,15 +194,10 @@ function checkLastSequence(c: Candidate, tail: BatchTail): ApiError | undefined 
 
 /** What a batch writes to itself it cannot expect. */
 function checkSubjectSequence(c: Candidate, tail: BatchTail): ApiError | undefined {
-  const { scan } = c;
-  const other = scan.text(headers.expectedLastSubjectSeqSubject);
-  const expected = scan.number(headers.expectedLastSubjectSeq);
-  if (expected === undefined)
-    return other === '' ? undefined : publishErrors.subjectWithoutSequence;
-  const subject = other === '' ? c.subject : other;
-  if (tail.has(subject)) return publishErrors.wrongLastSequence;
-  const found = tail.subjectSequence(subject);
-  return found === expected ? undefined : wrongLastSequence(found);
+  const isOwn =
+    c.scan.number(headers.expectedLastSubjectSeq) !== undefined &&
+    tail.has(c.scan.text(headers.expectedLastSubjectSeqSubject) || c.subject);
+  return isOwn ? publishErrors.wrongLastSequence : checkExpectedSubjectSequence(c, tail);
 }
 
 function checkRollupPlace(c: Candidate, tail: BatchTail): ApiError | undefined {

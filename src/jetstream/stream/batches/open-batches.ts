@@ -1,5 +1,6 @@
 /** What the batches of all streams of a server share: how many may be open, and what they hold in memory. */
 
+import { perOwner } from '../../../base/per-owner.ts';
 import { afterWallTime, type Jump, type Timer } from '../../../platform/clock.ts';
 import type { JetStreamContext } from '../../context/jetstream-context.ts';
 
@@ -14,13 +15,9 @@ export interface OpenBatches {
 export const atomicBytesMax = 256 * 1024 * 1024;
 
 const timeoutMs = 10_000;
-const perServer = new WeakMap<JetStreamContext, OpenBatches>();
-
-export function openBatches(js: JetStreamContext): OpenBatches {
-  let open = perServer.get(js);
-  if (open === undefined) perServer.set(js, (open = { atomic: 0, atomicBytes: 0, fast: 0 }));
-  return open;
-}
+export const openBatches = perOwner(
+  (_js: JetStreamContext): OpenBatches => ({ atomic: 0, atomicBytes: 0, fast: 0 }),
+);
 
 /**
  * Ends a batch that nobody goes on with. Every message puts the end off, so that only a time is noted then: the

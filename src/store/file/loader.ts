@@ -10,6 +10,7 @@
 import { checkRecord, type HighwayKey } from '../../codec/highway-hash.ts';
 import { isCompressedBlock, isOffloadedBlock } from '../format/block-compression.ts';
 import { decodePieces, findPieces, piecesFor } from '../format/compressed-pieces.ts';
+import { readFully } from '../read-committed.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { decodeBlockFile } from './block-file.ts';
@@ -254,18 +255,14 @@ export class Loader {
     const { generation } = block;
     const length = block.fileBytes;
     const file = await this.readRecords(block, 0, length);
-    // An older index.db knows a file by its length, and a block that has come back from a bucket can be as long as its stubs were.
-    const isPlain = !isCompressedBlock(file) && findRecord(file, block.key) === 0;
-    const { plain, complete } = isPlain
-      ? { plain: file, complete: true }
-      : await decodeBlockFile(file, this.core.turns);
+    const { plain, complete } = await decodeBlockFile(file, this.core.turns);
     if (block.swapping !== undefined || block.generation !== generation) return;
-    block.fileSize = isPlain ? -1 : length;
+    block.fileSize = length;
     block.isOffloaded = isOffloadedBlock(file);
     block.size = plain.length;
     block.appliedSize = plain.length;
     this.cutIntoSegments(block, plain);
-    block.pieces = complete && !isPlain ? findPieces(file) : undefined;
+    block.pieces = complete ? findPieces(file) : undefined;
     if (!complete) this.host.onDamaged(block);
   }
 
@@ -326,12 +323,7 @@ async function readWhole(block: BlockFile, position: number, length: number): Pr
 
 /** Fills the buffer with plain bytes from `position` on. Resolves with the number of bytes read. */
 async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<number> {
-  let done = 0;
-  while (done < bytes.length) {
-    const count = await block.file.read(bytes, done, bytes.length - done, position + done);
-    if (count === 0) break;
-    done += count;
-  }
+  const done = await readFully(block.file, bytes, position);
   block.cipher?.apply(bytes.subarray(0, done), position);
   return done;
 }

@@ -1,4 +1,4 @@
-/** The store's test of overlapping operations, with stubs. `SEED=7 TIMES=50 npm test -- offload/overlap` plays 2,000 other seeds. */
+/** The store's test of overlapping operations, with stubs. `SEED=7 TIMES=40 npm test -- offload/overlap` plays 2,000 other seeds. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eachSeed } from '../../base/test-support/seeds.ts';
@@ -6,7 +6,7 @@ import { playOffloadedOverlaps } from '../test-support/overlap/overlap-run.ts';
 
 test('an offloaded stream equals a plain one, through crashes and a bucket that fails and lies', async () => {
   let conversions = 0;
-  await eachSeed(40, async (seed) => {
+  await eachSeed(50, async (seed) => {
     conversions += await playOffloadedOverlaps(seed);
   });
   assert.ok(conversions > 300, `only ${conversions} blocks were converted`);

@@ -58,9 +58,9 @@ export const commandRows = [
   },
   {
     name: 'offload',
-    synopsis: 'check -c <file>',
-    words: ['check', '-c'],
-    doc: 'Test the S3 bucket of the offload block, and explain what fails',
+    synopsis: '<command> -c <file>',
+    words: ['check', 'list', 'restore', '-c'],
+    doc: 'Test the S3 bucket of the offload block, list the streams in it, or restore one from it',
   },
   {
     name: 'completion',

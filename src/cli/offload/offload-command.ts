@@ -1,66 +1,143 @@
-/** `tnatsd offload check`: tries the bucket of the `offload` block. It needs no running server. */
+/** `tnatsd offload`: what an operator does with the bucket of the `offload` block. It needs no running server. */
 import { errorText } from '../../base/error-text.ts';
-import { emptyTls } from '../../options/default-options.ts';
-import { nodePlatform } from '../../platform/node/node.ts';
-import { workTurns } from '../../platform/work-turns.ts';
-import type { S3Settings } from '../../s3/s3-settings.ts';
-import { NodeHttpClient } from '../../transport/http/http-client.ts';
-import { configPathOf, readOptions } from '../check-config.ts';
+import type { OffloadOptions, Options } from '../../options/types.ts';
+import { isOffloadId } from '../../store/deletion-marks.ts';
+import { readOptions } from '../check-config.ts';
+import { asksForHelp, type CommandLine, durationFlag, parseCommandLine } from '../command-line.ts';
 import { printable } from '../doctor-verdict.ts';
 import { print } from '../print.ts';
 import { BucketCheck } from './bucket-check.ts';
+import { type CommandHost, withCommandHost } from './command-host.ts';
+import { listStreams } from './list-streams.ts';
+import { restoreFromBucket } from './restore/restore-from-bucket.ts';
+import { SourceBucket } from './source-bucket.ts';
+
+/** Resolves with whether it has succeeded. */
+type Job = (host: CommandHost, settings: OffloadOptions, options: Options) => Promise<boolean>;
 
 const exitCodes = { works: 0, failed: 1, misused: 2 };
-const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 
 const usageOf = (program: string): string => `Usage: ${program} offload check -c <file>
+       ${program} offload list -c <file>
+       ${program} offload restore -c <file> [options] <id>
 
-    -c, --config <file>    The configuration file with the offload block
+    -c, --config <file>     The configuration file with the offload block
+    --timeout <time>        list, restore: how long to keep trying while the bucket fails (default: 1m)
 
-Writes, reads, lists and deletes a small object in the bucket, and explains what fails.
-Exit code: 0 the bucket works, 1 the check failed, 2 invalid command or configuration.
+check writes, reads, lists and deletes a small object in the bucket, and explains what fails.
+
+list shows the streams that have objects in the bucket, with their ids.
+
+restore copies a stream from the bucket into the store of a stopped server. The copy gets objects of
+its own, and the old ones are only read. Repeat the command to continue an interrupted restore.
+    -sd, --store_dir <dir>  The store directory, if it is not the one in the configuration file
+    --account <name>        Restore into this account instead of the original one
+    --allow-gaps            Accept ranges of sequences that no object covers
+    --skip-damaged          Leave out the messages that cannot be read from any object
+    --until <sequence>      Leave out later messages
+    --exclude <names>       Ignore these objects, separated by commas
+    --no-limits             Remove max_age, max_msgs and max_bytes from the configuration
+
+Exit code: 0 success, 1 failure, 2 invalid command or configuration.
 `;
 
 export async function offloadCommand(args: readonly string[], program: string): Promise<number> {
-  if (args.some((arg) => /^--?h(elp)?$/.test(arg))) {
+  const fail = (text: string, code: number): number => {
+    print(2, `${program}: ${text.trimEnd()}\n`);
+    return code;
+  };
+  if (asksForHelp(args)) {
     print(1, usageOf(program));
     return 0;
   }
-  const path = configPathOf(args);
-  if (path === undefined) {
-    print(2, usageOf(program));
-    return exitCodes.misused;
-  }
-  let settings: S3Settings | undefined;
+  let [job, path]: [Job?, string?] = [];
   try {
-    settings = readOptions(path).jetstream.offload;
-    if (settings === undefined) throw new Error(`${path} has no offload block inside jetstream`);
+    [job, path] = jobOf(args);
   } catch (error) {
-    print(2, `${program}: ${errorText(error).trimEnd()}\n`);
-    return exitCodes.misused;
+    print(2, `${usageOf(program)}\n`);
+    return fail(printable(errorText(error)), exitCodes.misused);
   }
-  return (await runCheck(settings)) ? exitCodes.works : exitCodes.failed;
+  let options: Options;
+  try {
+    options = readOptions(path);
+  } catch (error) {
+    return fail(errorText(error), exitCodes.misused);
+  }
+  const settings = options.jetstream.offload;
+  if (settings === undefined)
+    return fail(`${path} has no offload block inside jetstream`, exitCodes.misused);
+  return withCommandHost(settings, (host) => job(host, settings, options)).then(
+    (isDone) => (isDone ? exitCodes.works : exitCodes.failed),
+    (error: unknown) =>
+      fail(errorText(error).split('\n').map(printable).join('\n'), exitCodes.failed),
+  );
 }
 
-/** The first signal lets the check delete its object. A second one ends the process. */
-async function runCheck(settings: S3Settings): Promise<boolean> {
-  const { caFile } = settings;
-  const http = new NodeHttpClient(caFile === '' ? undefined : { ...emptyTls(), caFile });
-  const { clock, timers, random, scheduler } = nodePlatform();
-  const host = { http, clock, timers, random, turns: workTurns(scheduler) };
-  const check = new BucketCheck(settings, host, (line) => print(1, `${printable(line)}\n`));
-  const stopListening = (): void => {
-    for (const name of stopSignals) process.off(name, interrupt);
+/** Returns the job, and the path of the configuration file. */
+function jobOf([verb, ...args]: readonly string[]): [Job, string] {
+  if (verb !== 'check' && verb !== 'list' && verb !== 'restore')
+    throw new Error('offload needs one of the commands check, list and restore');
+  const { switches, valued, words, parse } = verbs[verb];
+  const line = parseCommandLine(args, { switches, valued: ['c', 'config', ...valued] });
+  const path = line.flags.get('c') ?? line.flags.get('config');
+  if (path === undefined) throw new Error('specify the configuration file with -c <file>');
+  if (line.words.length !== words)
+    throw new Error(`offload ${verb} takes ${words === 0 ? 'no arguments' : 'one id'}`);
+  return [parse(line), path];
+}
+
+const verbs = {
+  check: { switches: [], valued: [], words: 0, parse: checkJob },
+  list: { switches: [], valued: ['timeout'], words: 0, parse: listJob },
+  restore: {
+    switches: ['allow-gaps', 'skip-damaged', 'no-limits'],
+    valued: ['timeout', 'sd', 'store_dir', 'account', 'until', 'exclude'],
+    words: 1,
+    parse: restoreJob,
+  },
+} as const;
+
+function checkJob(): Job {
+  return (host, settings) => {
+    const check = new BucketCheck(settings, host, host.say);
+    host.signal.addEventListener('abort', () => check.interrupt());
+    return check.run();
   };
-  const interrupt = (): void => {
-    stopListening();
-    check.interrupt();
+}
+
+function listJob(line: CommandLine): Job {
+  const timeoutMs = timeoutFlag(line);
+  return (host, settings) => listStreams(new SourceBucket(settings, host, timeoutMs), host);
+}
+
+function restoreJob(line: CommandLine): Job {
+  const { flags, words } = line;
+  const [id = ''] = words;
+  if (!isOffloadId(id)) throw new Error(`"${id}" is not an id: "offload list" shows the ids`);
+  const request = {
+    id,
+    storeDir: flags.get('sd') ?? flags.get('store_dir'),
+    account: flags.get('account'),
+    allowsGaps: flags.has('allow-gaps'),
+    skipsDamaged: flags.has('skip-damaged'),
+    liftsLimits: flags.has('no-limits'),
+    until: untilFlag(line),
+    excluded: flags.get('exclude')?.split(',') ?? [],
+    timeoutMs: timeoutFlag(line),
   };
-  for (const name of stopSignals) process.on(name, interrupt);
-  try {
-    return await check.run();
-  } finally {
-    stopListening();
-    http.close();
-  }
+  return async (host, settings, options) => {
+    await restoreFromBucket({ host, settings, options, request });
+    return true;
+  };
+}
+
+function timeoutFlag(line: CommandLine): number {
+  return durationFlag(line, 'timeout') ?? 60_000;
+}
+
+function untilFlag({ flags }: CommandLine): number | undefined {
+  const text = flags.get('until');
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new Error(`--until takes a sequence of at least 1, not "${text}"`);
 }

@@ -89,6 +89,8 @@ export class ObjectTable {
   private readonly seal: ObjectSeal;
   private readonly lasts: number[] = [];
   private readonly offsets = [0];
+  /** The size of the table and the footer. */
+  private readonly tailBytes: number;
 
   /** `end` has the bytes of `endOf`. */
   static decode(objectKey: string, end: Buffer, secrets: readonly string[]): ObjectTable {
@@ -100,7 +102,7 @@ export class ObjectTable {
     for (const secret of isEncrypted ? secrets.filter((one) => one !== '') : ['']) {
       const seal = objectSeal(objectKey, secret);
       const rows = seal.open(partNumbers.table, end.subarray(start, footer));
-      if (rows !== undefined) return new ObjectTable(seal, rows);
+      if (rows !== undefined) return new ObjectTable(seal, rows, end.length - start);
     }
     throw new BadObjectError(
       isEncrypted
@@ -109,8 +111,9 @@ export class ObjectTable {
     );
   }
 
-  private constructor(seal: ObjectSeal, rows: Buffer) {
+  private constructor(seal: ObjectSeal, rows: Buffer, tailBytes: number) {
     this.seal = seal;
+    this.tailBytes = tailBytes;
     for (let at = 0; at + rowBytes <= rows.length; at += rowBytes) {
       const [last, length] = [rows.readDoubleLE(at), rows.readUInt32LE(at + 8)];
       if (!(last > (this.lasts.at(-1) ?? 0)) || length === 0 || length > segmentBytesMax)
@@ -133,6 +136,25 @@ export class ObjectTable {
   /** The bytes of the segments from `first` to before `end`. */
   rangeOf(first: number, end: number): ByteRange {
     return { offset: this.offsets[first]!, length: this.offsets[end]! - this.offsets[first]! };
+  }
+
+  /** The sequence of the last message of a segment. */
+  lastOf(index: number): number {
+    return this.lasts[index]!;
+  }
+
+  /** Where the description is in an object of this size. */
+  descriptionRange(size: number): ByteRange {
+    const offset = this.offsets[this.count]!;
+    const length = size - this.tailBytes - offset;
+    if (length < 1 || length > segmentBytesMax) throw new BadObjectError('is truncated or altered');
+    return { offset, length };
+  }
+
+  decodeDescription(sealed: Buffer): Buffer {
+    const description = this.seal.open(partNumbers.description, sealed);
+    if (description === undefined) throw new BadObjectError('is altered');
+    return description;
   }
 
   /** `bytes` begin with the segment `first`. */

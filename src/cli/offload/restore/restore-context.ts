@@ -1,0 +1,28 @@
+import type { OffloadOptions, Options } from '../../../options/types.ts';
+import type { CommandHost } from '../command-host.ts';
+
+export interface RestoreRequest {
+  /** The id of the objects to copy. */
+  readonly id: string;
+  /** Undefined: as in the configuration. */
+  readonly storeDir: string | undefined;
+  /** Undefined: the original account. */
+  readonly account: string | undefined;
+  readonly allowsGaps: boolean;
+  readonly skipsDamaged: boolean;
+  /** The stream gets no `max_age`, `max_msgs` or `max_bytes`. */
+  readonly liftsLimits: boolean;
+  /** The last sequence to restore. */
+  readonly until: number | undefined;
+  /** The names of objects to ignore, with or without their folders. */
+  readonly excluded: readonly string[];
+  /** How long the bucket may fail. */
+  readonly timeoutMs: number;
+}
+
+export interface RestoreContext {
+  readonly host: CommandHost;
+  readonly options: Options;
+  readonly settings: OffloadOptions;
+  readonly request: RestoreRequest;
+}

@@ -1,0 +1,143 @@
+/**
+ * `tnatsd offload restore`: plans, copies, checks, applies the limits, and then moves the stream into the store.
+ *
+ * What must stay true:
+ * - The old objects are only read. The copy has a new id from its first file on, so no sweep or deletion mark of it can reach them.
+ * - The store gets the stream by one rename, after the check.
+ * - Every step can be repeated after a crash (restore-state.ts).
+ */
+import { nanosToBigInt } from '../../../base/nanos.ts';
+import { rfc3339 } from '../../../base/rfc3339.ts';
+import { storeConfigOf } from '../../../jetstream/local/stream.ts';
+import { counted, sizeText } from '../../../monitor/findings/wording.ts';
+import type { FileStreamStore } from '../../../store/file/file-store.ts';
+import type { StoreState } from '../../../store/stream-store.ts';
+import type { Description } from '../description.ts';
+import { SourceBucket } from '../source-bucket.ts';
+import { gapsText, rangesText, sizeOf } from '../source-objects.ts';
+import { exceedsTotals, expiredBeforeNs, refuseLoss, removeReplaced } from './apply-limits.ts';
+import { BadCopyError, checkCopy } from './check-copy.ts';
+import { CopyOffload } from './copy-offload.ts';
+import { CopyFiller, type FillParts } from './fill-copy.ts';
+import type { RestoreContext } from './restore-context.ts';
+import { planRestore } from './restore-plan.ts';
+import { describeCopy, withCopy } from './stream-copy.ts';
+import { TargetStore } from './target-store.ts';
+import { WorkFolder } from './work-folder.ts';
+
+interface Restore extends Omit<FillParts, 'store' | 'offload'> {
+  /** The definition of the new stream. */
+  readonly copy: Description;
+}
+
+/** Rejects with an error for the operator. */
+export async function restoreFromBucket(context: RestoreContext): Promise<void> {
+  try {
+    await TargetStore.whileLocked(context, (target) => restoreInto(context, target));
+  } catch (error) {
+    if (!context.host.signal.aborted) throw error;
+    throw new Error('the restore was interrupted: repeat the command to continue it');
+  }
+}
+
+async function restoreInto(context: RestoreContext, target: TargetStore): Promise<void> {
+  const { host, settings, request } = context;
+  // This comes first, because the server may run again before a failed restore is repeated.
+  if (await target.keepObjects(request.id))
+    host.say('The stream was deleted in this store. Its old objects will now stay in the bucket.');
+  const bucket = new SourceBucket(settings, host, request.timeoutMs);
+  const plan = await planRestore(context, bucket);
+  const { config } = plan.description;
+  const account = request.account ?? plan.description.account;
+  const label = `'${account} > ${config.name}'`;
+  const folder = new WorkFolder(context, target);
+  target.checkAccount(account);
+  if (await target.hasStream(account, config, (await folder.readState())?.id)) {
+    await folder.remove();
+    return host.say(`An earlier attempt has already restored ${label}.`);
+  }
+  const source = `${counted(plan.objects.length, 'object')} with ${sizeText(sizeOf(plan.objects))}`;
+  host.say(`Restoring ${label} from ${source}, sequences ${rangesText([plan])}.`);
+  const state = await folder.begin(plan, account);
+  const copy = describeCopy(context, plan, state);
+  const restore = { context, bucket, plan, folder, state, copy };
+  if (state.step === 'copying') await withCopy(context, folder, copy, (one) => fill(restore, one));
+  const result = await checkAndLimit(restore);
+  await folder.moveToStore(state);
+  for (const line of await reportOf(restore, label, result)) host.say(line);
+}
+
+async function fill(restore: Restore, store: FileStreamStore): Promise<void> {
+  const { context, bucket, plan, folder, state, copy } = restore;
+  const offload = new CopyOffload(context, state.id, copy, store.offloadParts);
+  try {
+    await offload.start();
+    await new CopyFiller({ context, bucket, plan, folder, state, store, offload }).run();
+    await offload.finish();
+  } finally {
+    await offload.stop();
+  }
+}
+
+interface Result extends StoreState {
+  /** Some messages are older than `max_age`. */
+  readonly hasExpired: boolean;
+}
+
+async function checkAndLimit(restore: Restore): Promise<Result> {
+  const { context, bucket, folder, state, copy } = restore;
+  try {
+    return await withCopy(context, folder, copy, async (store) => {
+      await checkCopy(context.host, bucket, store, state);
+      return applyLimits(restore, store);
+    });
+  } catch (error) {
+    if (!(error instanceof BadCopyError)) throw error;
+    await folder.discard(state);
+    throw new Error(
+      `the copy has failed its check: ${error.message}\nIt was discarded. Repeat the command to begin anew.`,
+    );
+  }
+}
+
+async function applyLimits(restore: Restore, store: FileStreamStore): Promise<Result> {
+  const { context, folder, state, copy } = restore;
+  const { host } = context;
+  if (state.step === 'copying') state.step = 'limiting';
+  await folder.save(state);
+  await removeReplaced(host, store, copy.config);
+  refuseLoss(store.state(), copy.config, host.clock.nowNs());
+  state.isTrimmed ||= exceedsTotals(store.state(), copy.config);
+  await folder.save(state);
+  await store.updateConfig(storeConfigOf(copy.config));
+  await store.settled();
+  const result = store.state();
+  const firstNs = nanosToBigInt(result.firstTimeHi, result.firstTimeLo);
+  return {
+    ...result,
+    hasExpired: firstNs < (expiredBeforeNs(copy.config, host.clock.nowNs()) ?? 0n),
+  };
+}
+
+async function reportOf(restore: Restore, label: string, result: Result): Promise<string[]> {
+  const { plan, state, folder } = restore;
+  const { msgs, bytes, firstSequence: first, lastSequence: last } = result;
+  const { num_replicas } = plan.description.config;
+  const lastTime = rfc3339(nanosToBigInt(result.lastTimeHi, result.lastTimeLo));
+  const removed = state.messages - msgs;
+  const lines = [
+    `Restored and checked ${label}: ${counted(msgs, 'message')} with ${sizeText(bytes)}, sequences ${rangesText([{ first, last }])}. Its new id is ${state.id}.`,
+    `The newest message is from ${lastTime}. Later ones were not restored, and their sequences will be used again. The stream has no consumers.`,
+    plan.first > 1 && `No object has the sequences before ${plan.first}.`,
+    plan.gaps.length > 0 && `Warning: ${gapsText(plan.gaps)}.`,
+    state.skipped.length > 0 &&
+      `Warning: the sequences ${rangesText(state.skipped)} could not be read, and are missing.`,
+    removed > 0 && `The limits and rollups of the stream have removed ${counted(removed, 'message')}.`,
+    result.hasExpired && 'The server will remove the messages that are older than max_age.',
+    num_replicas > 1 && `The stream had ${num_replicas} replicas, and now has one. Scale it up in its cluster.`,
+    (await folder.target.isOfCluster())
+      ? 'Warning: this store belongs to a cluster, which will move the stream to quarantine unless you run "tnatsd store adopt" first.'
+      : 'Start the server, or run "tnatsd store adopt" to bring the stream into a cluster.',
+  ];
+  return lines.filter((line) => line !== false);
+}

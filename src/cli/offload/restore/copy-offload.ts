@@ -57,7 +57,9 @@ export class CopyOffload implements OffloadOwner {
   finish(): Promise<void> {
     this.rules.uploadAfterMs = 0;
     return this.waitWhile((waitingBytes) => {
-      this.context.host.showProgress(`Offloading the last messages: ${sizeText(waitingBytes)} to upload`);
+      this.context.host.showProgress(
+        `Offloading the last messages: ${sizeText(waitingBytes)} to upload`,
+      );
       return waitingBytes > 0 || this.running.isBehindBy(0);
     });
   }

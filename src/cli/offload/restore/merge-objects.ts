@@ -73,7 +73,8 @@ const bytesOf = ({ run, at }: FoundRecord): Buffer =>
   run.buffer.subarray(at, at + sizeAt(run.view, at));
 
 function divergence(sequence: number, one: SourceObject, other: SourceObject): Error {
-  const earlier = sequence > 1 ? `, or restore the messages before it with --until ${sequence - 1}` : '';
+  const earlier =
+    sequence > 1 ? `, or restore the messages before it with --until ${sequence - 1}` : '';
   return new Error(
     `the objects ${one.key} and ${other.key} have different messages with sequence ${sequence}\n` +
       'Two copies of the store have written to the bucket, and later objects may belong to either. ' +

@@ -54,7 +54,8 @@ export class ObjectCursor {
 
   private pieceWith(table: ObjectTable, index: number): Piece {
     const [piece = this.request(table, index), next] = this.pieces.filter(({ end }) => end > index);
-    this.pieces = piece.end < table.count ? [piece, next ?? this.request(table, piece.end)] : [piece];
+    this.pieces =
+      piece.end < table.count ? [piece, next ?? this.request(table, piece.end)] : [piece];
     return piece;
   }
 

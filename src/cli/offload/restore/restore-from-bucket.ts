@@ -132,9 +132,11 @@ async function reportOf(restore: Restore, label: string, result: Result): Promis
     plan.gaps.length > 0 && `Warning: ${gapsText(plan.gaps)}.`,
     state.skipped.length > 0 &&
       `Warning: the sequences ${rangesText(state.skipped)} could not be read, and are missing.`,
-    removed > 0 && `The limits and rollups of the stream have removed ${counted(removed, 'message')}.`,
+    removed > 0 &&
+      `The limits and rollups of the stream have removed ${counted(removed, 'message')}.`,
     result.hasExpired && 'The server will remove the messages that are older than max_age.',
-    num_replicas > 1 && `The stream had ${num_replicas} replicas, and now has one. Scale it up in its cluster.`,
+    num_replicas > 1 &&
+      `The stream had ${num_replicas} replicas, and now has one. Scale it up in its cluster.`,
     (await folder.target.isOfCluster())
       ? 'Warning: this store belongs to a cluster, which will move the stream to quarantine unless you run "tnatsd store adopt" first.'
       : 'Start the server, or run "tnatsd store adopt" to bring the stream into a cluster.',

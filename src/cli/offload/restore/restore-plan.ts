@@ -38,7 +38,11 @@ export async function planRestore(
   const gaps = gapsIn(objects, last);
   if (!request.skipsDamaged) refuseUnreadable(objects, ends, last);
   const readable = objects.filter((_, i) => !(ends[i] instanceof Fault));
-  const description = await newestDescription(bucket, readable.length > 0 ? readable : objects, triesMax);
+  const description = await newestDescription(
+    bucket,
+    readable.length > 0 ? readable : objects,
+    triesMax,
+  );
   if (description instanceof Fault)
     throw new Error(`the configuration of the stream cannot be read: ${description.text}`);
   const unfinished = request.until === undefined && unfinishedText(description, last);

@@ -1,8 +1,8 @@
 /** Counts messages, and hashes them in their order. A stub counts like its message, so a store is compared without the bucket. */
 import { crc32c } from '../../../codec/crc32c.ts';
+import { mix } from '../../../jetstream/replication/check/message-digest.ts';
 import { recordLength, stubOf } from '../../../store/file/stub.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
-import { mix } from '../../../jetstream/replication/check/message-digest.ts';
 
 export interface Tally {
   messages: number;

@@ -83,7 +83,11 @@ export class TargetStore {
     const { disk, directory, context } = this;
     const parts = { disk, random: context.host.random, encryption: this.encryptionOf(account) };
     for (const folder of streamFolders) {
-      for (const { name, definition } of await findStreams(parts, `${directory}/${account}`, folder)) {
+      for (const { name, definition } of await findStreams(
+        parts,
+        `${directory}/${account}`,
+        folder,
+      )) {
         const { subjects, metadata } = parseObject(definition?.toString() ?? '') ?? {};
         if (ownId !== undefined && objectOf(metadata)[offloadIdKey] === ownId) return true;
         const other = `the stream '${account} > ${name}'`;
@@ -107,7 +111,10 @@ export class TargetStore {
   }
 
   /** Has the server delete the objects of a copy that `discard` gives up. */
-  giveUpObjects({ id, account, stream }: RestoreState, discard: () => Promise<void>): Promise<void> {
+  giveUpObjects(
+    { id, account, stream }: RestoreState,
+    discard: () => Promise<void>,
+  ): Promise<void> {
     return this.marks.around({ id, account, stream }, discard);
   }
 
@@ -120,7 +127,8 @@ export class TargetStore {
     const { disk, directory } = this;
     for (const name of await namesIn(disk, directory)) {
       if ((await disk.stat(`${directory}/${name}`))?.isDirectory !== true) continue;
-      if ((await namesIn(disk, `${directory}/${name}/${storeNames.groups}`)).length > 0) return true;
+      if ((await namesIn(disk, `${directory}/${name}/${storeNames.groups}`)).length > 0)
+        return true;
     }
     return false;
   }

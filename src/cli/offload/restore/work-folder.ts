@@ -113,6 +113,7 @@ export class WorkFolder {
     await removeIfThere(disk, `${directory}/${stateFile.name}`);
     await disk.syncDirectory(directory);
     await removeTree(disk, directory);
-    if ((await namesIn(disk, dirname(directory))).length === 0) await disk.rmdir(dirname(directory));
+    if ((await namesIn(disk, dirname(directory))).length === 0)
+      await disk.rmdir(dirname(directory));
   }
 }

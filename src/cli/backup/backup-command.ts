@@ -24,11 +24,13 @@ and for each JetStream domain in which the account has streams.
 create saves all streams of these accounts in a new folder of <dir>, and validates them.
     --system <context>   Fail if an account with streams has no context; needs the system account
     --keep <count>       Delete older backups, so that this many complete ones remain
+    --include-offloaded  Also save the messages of offloaded streams, which downloads all of them
 
 verify and restore take one backup, or the newest complete backup in <dir>.
     --max-age <time>     verify: fail if the backup is older than this, such as 26h
     --skip-existing      restore: leave the streams that exist as they are, and only compare them
-    --partial            restore: leave out the accounts that have no context
+    --partial            restore: leave out the accounts that have no context, and offloaded streams
+                         that were not restored from their bucket
     --replicas <count>   restore: give every stream and durable consumer this many replicas
 
 Exit code: 0 success, 1 failure, 2 the command is wrong.
@@ -61,11 +63,16 @@ function jobOf([verb, ...args]: readonly string[]): Job {
 }
 
 function createJob(args: readonly string[]): Job {
-  const line = parseCommandLine(args, { switches: [], valued: ['system', 'keep', 'timeout'] });
+  const line = parseCommandLine(args, {
+    switches: ['include-offloaded'],
+    valued: ['system', 'keep', 'timeout'],
+  });
   const [directory, contexts] = pathAndContexts(line);
   const [system, keep] = [line.flags.get('system'), countFlag(line, 'keep')];
   const timeoutMs = timeoutFlag(line);
-  return () => createBackup({ directory, contexts, system, keep, timeoutMs }, say);
+  const includesOffloaded = line.flags.has('include-offloaded');
+  return () =>
+    createBackup({ directory, contexts, system, keep, includesOffloaded, timeoutMs }, say);
 }
 
 function verifyJob(args: readonly string[]): Job {

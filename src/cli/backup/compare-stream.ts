@@ -100,7 +100,7 @@ function* compareConsumer(
 }
 
 /** Servers of different versions leave out different empty values. */
-function* compareConfigs(label: string, saved: Json, live: Json): Generator<Difference> {
+export function* compareConfigs(label: string, saved: Json, live: Json): Generator<Difference> {
   for (const key of new Set([...Object.keys(saved), ...essential])) {
     const [was, is] = [saved[key] || null, live[key] || null];
     if (ignored.includes(key) || isDeepStrictEqual(was ?? {}, is ?? {})) continue;

@@ -4,8 +4,20 @@ import { errorText } from '../../base/error-text.ts';
 import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { beginBackup, completeBackup, deleteOldBackups } from './backup-folders.ts';
 import { Login, placeText } from './login.ts';
-import { checksums, type SavedStream, streamFolder, writeManifest } from './manifest.ts';
+import {
+  checksums,
+  type OffloadedStream,
+  type SavedStream,
+  streamFolder,
+  writeManifest,
+} from './manifest.ts';
 import { runNats } from './nats-cli.ts';
+import {
+  bucketIdOf,
+  leftOutText,
+  saveDefinitions,
+  withoutOffloadedText,
+} from './offloaded-streams.ts';
 import { openLogins } from './open-logins.ts';
 import { memoryAdvice, memoryRefusal } from './restore-stream.ts';
 import { readContents } from './saved-contents.ts';
@@ -19,6 +31,8 @@ export interface CreateOptions {
   readonly system: string | undefined;
   /** Undefined: nothing is deleted. */
   readonly keep: number | undefined;
+  /** Offloaded streams are saved with their messages. */
+  readonly includesOffloaded: boolean;
   readonly timeoutMs: number;
 }
 
@@ -31,7 +45,7 @@ const surveyMs = 5000;
 
 /** Resolves with the errors; without any, the backup is complete. */
 export async function createBackup(
-  { directory, contexts, system, keep, timeoutMs }: CreateOptions,
+  { directory, contexts, system, keep, includesOffloaded, timeoutMs }: CreateOptions,
   say: (line: string) => void,
 ): Promise<string[]> {
   const { logins, errors } = await openLogins(contexts, timeoutMs);
@@ -41,31 +55,40 @@ export async function createBackup(
   const found: Found[] = [];
   for (const login of logins) found.push(...(await findStreams(login, errors)));
   const streams: SavedStream[] = [];
+  const offloaded: OffloadedStream[] = [];
   const silent = new Set<Login>();
   for (const { login, stream, config } of originsFirst(found).reverse()) {
     if (silent.has(login)) continue;
     const { account, domain } = login;
     const hasDomainFolder =
       domain !== '' && logins.some((other) => other !== login && other.account === account);
-    const place = { account, domain, hasDomainFolder, stream };
+    const hasSources = listOf(config.sources).length > 0;
+    const place = { account, domain, hasDomainFolder, stream, hasSources };
+    const offloadId = includesOffloaded ? undefined : bucketIdOf(config);
     const name = `${placeText(login)} > ${stream}`;
     const responds = await forStream(login, stream, errors, async () => {
+      if (offloadId !== undefined) {
+        const files = await saveDefinitions(login, stream, streamFolder(folder, place));
+        offloaded.push({ ...place, files, offloadId, note: leftOutText(offloadId) });
+        return say(`Warning: ${name} is offloaded. ${leftOutText(offloadId)}`);
+      }
       const saving = saveStream(login, stream, streamFolder(folder, place));
       const files = await withProgress(`saving ${name}`, say, saving);
       if (files === undefined) return say(`Warning: ${name} is left out: ${memoryAdvice}`);
-      streams.unshift({ ...place, files, hasSources: listOf(config.sources).length > 0 });
+      streams.unshift({ ...place, files });
       say(`Saved and validated ${name}`);
     });
     if (!responds) silent.add(login);
   }
   // An empty cluster must not displace the backups from which it is about to be restored.
-  if (streams.length + errors.length === 0) errors.push('these accounts have no streams to save');
-  await writeManifest(folder, { time, streams, errors });
+  if (streams.length + offloaded.length + errors.length === 0)
+    errors.push('these accounts have no streams to save');
+  await writeManifest(folder, { time, streams, offloaded, errors });
   const backup = errors.length === 0 ? await completeBackup(folder) : folder;
   for (const path of keep === undefined ? [] : await deleteOldBackups(backup, keep))
     say(`Deleted the old backup ${path}`);
   if (errors.length > 0) return [...errors, `the backup ${backup} is incomplete`];
-  say(`The backup ${backup} is complete.`);
+  say(`The backup ${backup} is complete${withoutOffloadedText(offloaded)}.`);
   return [];
 }
 

@@ -21,17 +21,27 @@ export interface SavedStream extends StreamPlace {
   readonly files: Readonly<Record<string, string>>;
 }
 
+/** An offloaded stream. Its folder has its definition and its consumers, and its messages are left out. */
+export interface OffloadedStream extends SavedStream {
+  /** The id of its objects in the bucket. */
+  readonly offloadId: string;
+  /** For a person who reads the manifest: what is left out, and how to get it back. */
+  readonly note: string;
+}
+
 export interface Manifest {
   /** When the backup began, in RFC 3339. */
   readonly time: string;
   /** In the order for a restore. */
   readonly streams: readonly SavedStream[];
+  readonly offloaded: readonly OffloadedStream[];
   /** Describes what is missing from the backup. It is empty if the backup is complete. */
   readonly errors: readonly string[];
 }
 
 export const manifestName = 'manifest.json';
-const format = 1;
+/** Versions up to 0.7.0 would pass over `offloaded` and report a full restore, so a backup that has it gets a format that they refuse. */
+const formats = { plain: 1, withOffloaded: 2 };
 
 /** Names may hold any character, and come from a server or from a file. */
 function folderName(name: string): string {
@@ -72,8 +82,13 @@ export async function syncPath(path: string): Promise<void> {
 /** Also syncs all that it lists, because older backups are deleted next. */
 export async function writeManifest(backup: string, manifest: Manifest): Promise<void> {
   const file = join(backup, manifestName);
-  await writeFile(file, `${JSON.stringify({ format, ...manifest }, null, 2)}\n`);
-  const paths = manifest.streams.flatMap((saved) => {
+  const { time, streams, offloaded, errors } = manifest;
+  const json =
+    offloaded.length === 0
+      ? { format: formats.plain, time, streams, errors }
+      : { format: formats.withOffloaded, time, streams, offloaded, errors };
+  await writeFile(file, `${JSON.stringify(json, null, 2)}\n`);
+  const paths = [...streams, ...offloaded].flatMap((saved) => {
     const folder = streamFolder(backup, saved);
     const files = Object.keys(saved.files).map((name) => join(folder, name));
     return [...files, folder, dirname(folder), dirname(dirname(folder))];
@@ -84,11 +99,23 @@ export async function writeManifest(backup: string, manifest: Manifest): Promise
 /** Throws if it is missing or damaged. */
 export async function readManifest(backup: string): Promise<Manifest> {
   const file = join(backup, manifestName);
-  const { time, streams, errors, ...rest } = parseObject(await readFile(file, 'utf8')) ?? {};
+  const { format, time, streams, offloaded, errors } =
+    parseObject(await readFile(file, 'utf8')) ?? {};
   const isWhole = !Number.isNaN(Date.parse(textOf(time))) && Array.isArray(streams);
-  if (rest.format !== format || !isWhole || !isTexts(errors))
+  const isKnown = format === (Array.isArray(offloaded) ? formats.withOffloaded : formats.plain);
+  if (!isKnown || !isWhole || !isTexts(errors))
     throw new Error(`${file} is damaged or was written by a newer version: use another backup`);
-  return { time: textOf(time), errors, streams: listOf(streams).map(decodeStream) };
+  return {
+    time: textOf(time),
+    errors,
+    streams: listOf(streams).map(decodeStream),
+    offloaded: listOf(offloaded).map(decodeOffloaded),
+  };
+}
+
+function decodeOffloaded(value: unknown): OffloadedStream {
+  const { offloadId, note } = objectOf(value);
+  return { ...decodeStream(value), offloadId: textOf(offloadId), note: textOf(note) };
 }
 
 function decodeStream(value: unknown): SavedStream {

@@ -5,7 +5,14 @@
 import { errorText } from '../../base/error-text.ts';
 import { findBackup } from './backup-folders.ts';
 import { type Login, placeText } from './login.ts';
-import { damageOf, readManifest, type SavedStream, streamFolder } from './manifest.ts';
+import {
+  damageOf,
+  type OffloadedStream,
+  readManifest,
+  type SavedStream,
+  streamFolder,
+} from './manifest.ts';
+import { completeOffloaded } from './offloaded-streams.ts';
 import { openLogins } from './open-logins.ts';
 import { differencesOf, restoreStream, scaleConsumers, type Target } from './restore-stream.ts';
 import { withProgress } from './with-progress.ts';
@@ -15,7 +22,7 @@ export interface RestoreOptions {
   readonly contexts: readonly string[];
   /** Streams that exist are left as they are, instead of preventing the restore. */
   readonly skipsExisting: boolean;
-  /** Accounts without a context are left out, instead of preventing the restore. */
+  /** Accounts without a context, and offloaded streams that do not exist, are left out instead of failing the restore. */
   readonly isPartial: boolean;
   /** Undefined: as in the backup. */
   readonly replicas: number | undefined;
@@ -39,9 +46,11 @@ export async function restoreBackup(
   const backup = await findBackup(options.path);
   const manifest = await readManifest(backup);
   const { logins, errors } = await openLogins(options.contexts, options.timeoutMs);
-  const steps = await planSteps(backup, manifest.streams, logins);
-  if (errors.length === 0) errors.push(...obstacles(manifest.streams, steps, options));
-  errors.push(...(await damageOf(backup, steps)));
+  const all = [...manifest.streams, ...manifest.offloaded];
+  const steps = await planSteps(backup, manifest.streams, all, logins);
+  const offloaded = await planSteps(backup, manifest.offloaded, all, logins);
+  if (errors.length === 0) errors.push(...obstacles(all, steps, offloaded, options));
+  errors.push(...(await damageOf(backup, [...steps, ...offloaded])));
   if (errors.length > 0) return [...errors, 'nothing was restored'];
   for (const error of manifest.errors) say(`Warning: this backup is incomplete: ${error}`);
   const present = await forEach(steps, 'was not restored', errors, (step) =>
@@ -50,19 +59,20 @@ export async function restoreBackup(
   await forEach(present, 'could not be compared with the backup', errors, async (step) => {
     errors.push(...(await withProgress(`comparing ${step.label}`, say, compare(step, say))));
   });
+  await forEach(offloaded, 'was not restored', errors, (step) => complete(step, options, say));
   if (errors.length > 0) return [...errors, 'fix the cause, and repeat with --skip-existing'];
   say(`The restore of ${backup} is finished.`);
   return [];
 }
 
 /** Resolves with the steps that can go on. It gives up on servers that do not respond, instead of waiting for each stream. */
-async function forEach(
-  steps: readonly Step[],
+async function forEach<One extends Step>(
+  steps: readonly One[],
   failure: string,
   errors: string[],
-  work: (step: Step) => Promise<void>,
-): Promise<Step[]> {
-  const done: Step[] = [];
+  work: (step: One) => Promise<void>,
+): Promise<One[]> {
+  const done: One[] = [];
   const silent = new Set<Login>();
   for (const step of steps) {
     if (silent.has(step.login)) continue;
@@ -94,6 +104,18 @@ async function restore(
   if (step.hasSources && isRestored) say(`Warning: ${step.label} ${copiesAgain}`);
 }
 
+/** It never creates the stream, which would be empty and look restored. */
+async function complete(
+  step: Step & OffloadedStream,
+  { isPartial, replicas }: RestoreOptions,
+  say: (line: string) => void,
+): Promise<void> {
+  if (step.exists) return completeOffloaded(step, replicas, say);
+  const text = `it is offloaded, and the backup does not have its messages. Get them from the bucket with "tnatsd offload restore -c <file> ${step.offloadId}"`;
+  if (!isPartial) throw new Error(`${text}, or leave the stream out with --partial`);
+  say(`Warning: ${step.label} was not restored: ${text}`);
+}
+
 /** Resolves with the errors. */
 async function compare(step: Step, say: (line: string) => void): Promise<string[]> {
   const head = `stream ${step.label} differs from the backup`;
@@ -109,15 +131,17 @@ async function compare(step: Step, say: (line: string) => void): Promise<string[
   ];
 }
 
-async function planSteps(
+async function planSteps<Saved extends SavedStream>(
   backup: string,
-  saved: readonly SavedStream[],
+  saved: readonly Saved[],
+  all: readonly SavedStream[],
   logins: readonly Login[],
-): Promise<Step[]> {
+): Promise<(Saved & Step)[]> {
+  if (saved.length === 0) return [];
   const names = new Map<Login, Set<string>>();
   for (const login of logins) names.set(login, new Set(await login.streamNames()));
   return saved.flatMap((one) => {
-    const login = loginFor(one, saved, logins);
+    const login = loginFor(one, all, logins);
     if (login === undefined) return [];
     const label = `${placeText(login)} > ${one.stream}`;
     const exists = names.get(login)?.has(one.stream) === true;
@@ -140,11 +164,13 @@ function loginFor(
 function* obstacles(
   saved: readonly SavedStream[],
   steps: readonly Step[],
+  offloaded: readonly Step[],
   { isPartial, skipsExisting }: RestoreOptions,
 ): Generator<string> {
   const leftOut = new Set(saved.map(placeText));
-  for (const step of steps) leftOut.delete(placeText(step));
-  if (isPartial && steps.length === 0) yield 'the backup has no streams of these accounts';
+  for (const step of [...steps, ...offloaded]) leftOut.delete(placeText(step));
+  if (isPartial && steps.length + offloaded.length === 0)
+    yield 'the backup has no streams of these accounts';
   for (const account of isPartial ? [] : leftOut)
     yield `no context is in the account ${account}: add one, or leave the account out with --partial`;
   for (const { label, exists } of skipsExisting ? [] : steps) {

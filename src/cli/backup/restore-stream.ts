@@ -98,7 +98,7 @@ export async function differencesOf({ login, stream, folder }: Target): Promise<
 }
 
 /** A group may be electing a leader, for example after its consumers were scaled. */
-async function whenAvailable<T>(login: Login, ask: () => Promise<T>): Promise<T> {
+export async function whenAvailable<T>(login: Login, ask: () => Promise<T>): Promise<T> {
   const endMs = performance.now() + login.timeoutMs;
   for (;;) {
     try {

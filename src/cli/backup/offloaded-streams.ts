@@ -1,0 +1,138 @@
+/**
+ * Offloaded streams in a backup. Their messages may be terabytes, so only the infos of the stream and its consumers are saved, in a file
+ * that the `nats` CLI does not take for a backup. When `tnatsd offload restore` has brought the stream back, a restore adds the consumers.
+ */
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  countOf,
+  type Json,
+  listOf,
+  objectOf,
+  parseObject,
+  textOf,
+} from '../../base/foreign-json.ts';
+import { offloadIdKey, offloadKey } from '../../jetstream/config/offload-keys.ts';
+import { counted } from '../../monitor/findings/wording.ts';
+import { compareConfigs } from './compare-stream.ts';
+import type { Login } from './login.ts';
+import { checksums, type SavedStream } from './manifest.ts';
+import { type Target, whenAvailable } from './restore-stream.ts';
+
+const fileName = 'offloaded.json';
+/** A consumer with another deliver policy cannot be reset to a sequence. */
+const resettable = ['all', 'by_start_sequence', 'by_start_time'];
+
+/** Undefined unless the stream uploads its messages. One that is on its way back to the disk does not, and is saved like any other. */
+export function bucketIdOf({ metadata }: Json): string | undefined {
+  const { [offloadKey.name]: mode, [offloadIdKey]: id } = objectOf(metadata);
+  return mode === 's3' && textOf(id) !== '' ? textOf(id) : undefined;
+}
+
+export const leftOutText = (id: string): string =>
+  `Its messages are not in this backup, only its definition and its consumers. "tnatsd offload restore -c <file> ${id}" gets back those that are in the bucket. "backup create --include-offloaded" saves all.`;
+
+export const withoutOffloadedText = ({ length }: readonly unknown[]): string =>
+  length === 0 ? '' : `, without the messages of ${counted(length, 'offloaded stream')}`;
+
+/** Resolves with the checksums. The consumers are read first, so that none is ahead of the stream. */
+export async function saveDefinitions(
+  login: Login,
+  stream: string,
+  folder: string,
+): Promise<SavedStream['files']> {
+  const consumers = await whenAvailable(login, () => login.consumerInfos(stream));
+  const { config, created, state } = await login.api(`STREAM.INFO.${stream}`);
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const json = JSON.stringify({ config, created, state, consumers }, null, 2);
+  await writeFile(join(folder, fileName), `${json}\n`);
+  return checksums(folder);
+}
+
+/** Adds the missing durable consumers to a stream that exists. Rejects if it is not the one that was saved. */
+export async function completeOffloaded(
+  target: Target & { readonly label: string },
+  replicas: number | undefined,
+  say: (line: string) => void,
+): Promise<void> {
+  const { login, stream, folder, label } = target;
+  const saved = parseObject(await readFile(join(folder, fileName), 'utf8')) ?? {};
+  const live = await whenAvailable(login, () => login.api(`STREAM.INFO.${stream}`));
+  const warn = (text: string): void => say(`Warning: ${label}: ${text}`);
+  for (const text of compareOffloaded(saved, live)) warn(text);
+  const infos = await whenAvailable(login, () => login.consumerInfos(stream));
+  const present = new Map(infos.map((info) => [info.name, info]));
+  for (const consumer of listOf(saved.consumers).map(objectOf)) {
+    const { durable_name, direct, sourcing } = objectOf(consumer.config);
+    // Mirrors and sources replace their own consumers.
+    if (!durable_name || direct || sourcing) continue;
+    const info =
+      present.get(consumer.name) ?? (await createConsumer(target, consumer, live, replicas));
+    const warning = await position(target, consumer, info, countOf(objectOf(live.state).last_seq));
+    if (warning !== undefined) warn(warning);
+  }
+  say(
+    `Restored the consumers of ${label}. Its messages are not in the backup, and were not compared`,
+  );
+}
+
+/** Returns the warnings. Throws for a stream that does not come from the bucket, such as one that a client has created anew. */
+function compareOffloaded(saved: Json, live: Json): string[] {
+  const [was, is] = [objectOf(saved.state), objectOf(live.state)];
+  const [savedLast, last] = [countOf(was.last_seq), countOf(is.last_seq)];
+  if (countOf(was.messages) > 0 && (live.created !== saved.created || last === 0))
+    throw new Error(
+      `the stream of that name is not the one that was saved. Delete it, and get the messages from the bucket with "tnatsd offload restore -c <file> ${bucketIdOf(objectOf(saved.config))}"`,
+    );
+  const differences = [...compareConfigs('it', objectOf(saved.config), objectOf(live.config))];
+  const warnings = differences.map(({ text }) => text);
+  if (last < savedLast)
+    warnings.push(
+      `it ends at sequence ${last}, and had reached ${savedLast} at the time of the backup`,
+    );
+  if (countOf(was.messages) > 0 && countOf(is.first_seq) > countOf(was.first_seq))
+    warnings.push(
+      `it begins at sequence ${countOf(is.first_seq)}, and began at ${countOf(was.first_seq)} at the time of the backup`,
+    );
+  return warnings;
+}
+
+function createConsumer(
+  { login, stream }: Target,
+  { name, config }: Json,
+  live: Json,
+  replicas: number | undefined,
+): Promise<Json> {
+  const own = countOf(objectOf(config).num_replicas);
+  const fits = replicas === undefined && own <= countOf(objectOf(live.config).num_replicas);
+  return whenAvailable(login, () =>
+    login.api(`CONSUMER.CREATE.${stream}.${textOf(name)}`, {
+      stream_name: stream,
+      action: 'create',
+      config: { ...objectOf(config), num_replicas: fits ? own : 0 },
+    }),
+  );
+}
+
+/**
+ * Moves a consumer behind its saved ack floor, unless it has delivered anything, so this also continues an interrupted command. Resolves
+ * with a warning if that is not possible.
+ */
+async function position(
+  { login, stream }: Target,
+  saved: Json,
+  live: Json,
+  lastSequence: number,
+): Promise<string | undefined> {
+  const [name, policy] = [textOf(saved.name), textOf(objectOf(live.config).deliver_policy)];
+  const delivered = objectOf(live.delivered);
+  if (countOf(delivered.consumer_seq) > 0) return undefined;
+  if (!resettable.includes(policy))
+    return `consumer ${name} has the deliver policy "${policy}", and begins anew by that policy`;
+  const floor = Math.min(countOf(objectOf(saved.ack_floor).stream_seq), lastSequence);
+  if (floor > countOf(delivered.stream_seq))
+    await whenAvailable(login, () =>
+      login.api(`CONSUMER.RESET.${stream}.${name}`, { seq: floor + 1 }),
+    );
+  return undefined;
+}

@@ -32,6 +32,7 @@ export const slowTests = [
   'offload/each-step.test.ts',
   'offload/reading.test.ts',
   'offload/restoring.test.ts',
+  'offload/web-identity.test.ts',
   'offload/restore-steps.test.ts',
   'offload/restore-command.test.ts',
   'oidc/oidc-logins.test.ts',

@@ -32,8 +32,8 @@ export interface HttpClient {
   close(): void;
 }
 
-/** Only methods that may be repeated: a request is sent again if its kept connection turns out to be closed. */
-export type HttpMethod = 'GET' | 'PUT' | 'DELETE';
+/** A request is sent again if its kept connection turns out to be closed, so use POST only for what may be repeated. */
+export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
 export interface HttpRequest {
   readonly method: HttpMethod;

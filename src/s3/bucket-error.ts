@@ -7,6 +7,8 @@ export type BucketErrorKind =
   | 'invalid'
   /** An object or a listing exceeds its limit. */
   | 'too_large'
+  /** The token could not be exchanged for credentials, so the service was not asked. The code is that of STS. */
+  | 'no_credentials'
   /** No connection was made. */
   | 'unreachable'
   /** The TLS handshake failed, or the certificate is not trusted. */

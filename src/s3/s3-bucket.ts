@@ -1,24 +1,26 @@
-/** A bucket of an S3 service. It uses only the credentials of its settings, and sends requests only to their endpoint. */
+/** A bucket of an S3 service. It uses only the credentials of its settings, and sends requests only to their endpoint and their STS. */
 import { setMaxListeners } from 'node:events';
-import type { Clock } from '../platform/clock.ts';
-import {
-  HttpFailure,
-  type HttpResponseWithHeaders,
-  type HttpSender,
-} from '../platform/http-client.ts';
+import { HttpFailure, type HttpResponseWithHeaders } from '../platform/http-client.ts';
 import type { Turns } from '../platform/work-turns.ts';
+import type { StsHost } from './assume-role.ts';
 import type { Bucket, ByteRange, ListedObject, WholeObject } from './bucket.ts';
 import { BucketError, cancelledCall } from './bucket-error.ts';
+import { type CredentialSource, fixedCredentials } from './credentials.ts';
 import { keyBytesMax, Listing, type ListingLimits } from './listing.ts';
 import { readConfirmation, readRange, readWhole } from './read-object.ts';
 import { type RetryHost, withRetries } from './retry.ts';
-import { errorBytesMax, errorOfFailure, errorOfResponse, isSuccess } from './s3-errors.ts';
+import { RoleCredentials } from './role-credentials.ts';
+import {
+  errorBytesMax,
+  errorOfFailure,
+  errorOfResponse,
+  expiredCodes,
+  isSuccess,
+} from './s3-errors.ts';
 import { isPlainPath, type S3Settings, s3SettingsError } from './s3-settings.ts';
 import { type HashedBody, hashBody, type S3Request, signRequest } from './sign-request.ts';
 
-export interface S3Host extends RetryHost {
-  readonly http: HttpSender;
-  readonly clock: Pick<Clock, 'nowMs'>;
+export interface S3Host extends RetryHost, StsHost {
   readonly turns: Pick<Turns, 'next'>;
 }
 
@@ -55,6 +57,7 @@ interface Reading<Result> {
 export class S3Bucket implements Bucket {
   /** A private field of JavaScript, so that printing the bucket does not show the credentials. */
   readonly #settings: S3Settings;
+  readonly #credentials: CredentialSource;
   private readonly host: S3Host;
   private readonly limits: S3Limits;
   /** What precedes every key. */
@@ -65,6 +68,10 @@ export class S3Bucket implements Bucket {
     const error = s3SettingsError(settings);
     if (error !== undefined) throw new Error(error.join(' '));
     this.#settings = { ...settings };
+    const { webIdentity } = settings;
+    this.#credentials = webIdentity
+      ? new RoleCredentials(webIdentity, host)
+      : fixedCredentials(settings);
     this.host = host;
     this.limits = { ...defaultS3Limits, ...limits };
     this.base = settings.prefix === '' ? '' : `${settings.prefix}/`;
@@ -148,6 +155,7 @@ export class S3Bucket implements Bucket {
     request: S3Request,
     reading: Reading<Result>,
     signal: AbortSignal | undefined,
+    mayRenew = true,
   ): Promise<Result> {
     const { http, clock } = this.host;
     const { attemptMs, slowestBytesPerSecond } = this.limits;
@@ -155,12 +163,16 @@ export class S3Bucket implements Bucket {
       timeoutMs: attemptMs + Math.floor((reading.objectBytes * 1000) / slowestBytesPerSecond),
       bytesMax: Math.max(reading.responseBytesMax, errorBytesMax),
     };
-    const signed = signRequest(this.#settings, request, clock.nowMs(), signal);
+    const credentials = await this.#credentials.get(signal);
+    const signed = signRequest(this.#settings, request, clock.nowMs(), signal, credentials);
     const response = await http.send(signed, limits).catch((error: unknown) => {
       throw error instanceof HttpFailure ? errorOfFailure(error) : error;
     });
     if (isSuccess(response.status)) return reading.read(response);
-    throw errorOfResponse(response, this.#settings, clock.nowMs(), request.key !== undefined);
+    const error = errorOfResponse(response, credentials, clock.nowMs(), request.key !== undefined);
+    if (mayRenew && expiredCodes.has(error.code) && this.#credentials.discard(credentials))
+      return this.attempt(request, reading, signal, false);
+    throw error;
   }
 }
 

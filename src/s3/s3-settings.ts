@@ -1,5 +1,12 @@
 /** Where a bucket is and how to log in. The errors name the options of the `offload` block, and never show a value. */
 
+/** A token that STS exchanges for the temporary credentials of a role. */
+export interface WebIdentity {
+  tokenFile: string;
+  roleArn: string;
+  stsUrl: string;
+}
+
 export interface S3Settings {
   /** The scheme, host and port of the service. */
   endpoint: string;
@@ -9,6 +16,8 @@ export interface S3Settings {
   prefix: string;
   accessKey: string;
   secretKey: string;
+  /** It takes the place of the two keys, which are empty then. */
+  webIdentity?: WebIdentity;
   /** The bucket is named in the path, not in the host name. */
   pathStyle: boolean;
   /** Plain HTTP is also allowed beyond loopback. */
@@ -17,6 +26,8 @@ export interface S3Settings {
 }
 
 const prefixLengthMax = 512;
+/** STS takes no longer one. */
+const tokenLengthMax = 20_000;
 const loopback = /^(localhost|127(\.\d+){3}|\[::1\])$/;
 /** No name can be put in front of these. */
 const withoutSubdomains = /^(localhost|[\d.]+|\[.*\])$/;
@@ -45,18 +56,60 @@ export function s3SettingsError(settings: S3Settings): SettingError | undefined 
     region: regionError(settings.region),
     bucket: bucketNameError(settings.bucket),
     prefix: prefixError(settings.prefix),
-    access_key: accessKeyError(settings.accessKey),
-    secret_key: secretKeyError(settings.secretKey),
+    ...credentialErrors(settings),
   };
   for (const [option, text] of Object.entries(errors)) if (text) return [option, text];
   return transportError(settings) ?? addressingError(settings);
 }
 
+function credentialErrors(settings: S3Settings): Record<string, string | undefined> {
+  const { accessKey, secretKey, webIdentity, insecure } = settings;
+  if (webIdentity === undefined)
+    return { access_key: accessKeyError(accessKey), secret_key: secretKeyError(secretKey) };
+  if (accessKey + secretKey !== '')
+    return {
+      web_identity: 'cannot be used with access_key or secret_key: remove one or the other',
+    };
+  return {
+    'web_identity.token_file':
+      webIdentity.tokenFile === ''
+        ? `is required: add the path of the token. ${noSearch}`
+        : undefined,
+    'web_identity.role_arn': roleError(webIdentity.roleArn),
+    'web_identity.sts_url': stsUrlError(webIdentity.stsUrl, insecure),
+  };
+}
+
+function roleError(text: string): string | undefined {
+  const example = 'such as "arn:aws:iam::123456789012:role/nats"';
+  if (text === '') return `is required: add the ARN of the role, ${example}`;
+  return /^arn:[!-~]{1,2044}$/.test(text) ? undefined : `must be the ARN of a role, ${example}`;
+}
+
+function stsUrlError(text: string, insecure: boolean): string | undefined {
+  const example = 'such as "https://sts.eu-central-1.amazonaws.com"';
+  if (text === '') return `is required: add the URL of the token service, ${example}`;
+  if (!isHttpUrl(text)) return `must be an https or http URL, ${example}`;
+  const { username, password, search, hash, protocol, hostname } = new URL(text);
+  if (username + password + search + hash !== '')
+    return 'must not contain a user, a password or a query';
+  if (protocol === 'https:' || insecure || loopback.test(hostname)) return undefined;
+  return 'uses plain HTTP beyond loopback, so others could read the token and the credentials: use https, or set "insecure: true"';
+}
+
+/** Continues a sentence that begins with `token_file`. The token has no white space at its ends. */
+export function tokenError(token: string): string | undefined {
+  if (token === '') return 'is empty';
+  if (token.length <= tokenLengthMax && /^[!-~]+$/.test(token)) return undefined;
+  return `must contain only a token, of at most ${tokenLengthMax} characters without spaces`;
+}
+
+const isHttpUrl = (text: string): boolean => /^https?:\/\/\S+$/i.test(text) && URL.canParse(text);
+
 function endpointError(text: string): string | undefined {
   const example = 'such as "https://s3.eu-central-1.amazonaws.com"';
   if (text === '') return `is required: add the URL of the S3 service, ${example}`;
-  if (!/^https?:\/\/\S+$/i.test(text) || !URL.canParse(text))
-    return `must be an https or http URL, ${example}`;
+  if (!isHttpUrl(text)) return `must be an https or http URL, ${example}`;
   const { username, password, pathname, search, hash } = new URL(text);
   if (username + password !== '')
     return 'must not contain a user or a password: use access_key and secret_key';
@@ -92,7 +145,8 @@ export function isPlainPath(path: string): boolean {
 const noSearch = 'tnatsd does not look for credentials anywhere else';
 
 function accessKeyError(text: string): string | undefined {
-  if (text === '') return `is required: add the id of an access key. ${noSearch}`;
+  if (text === '')
+    return `is required: add the id of an access key, or use web_identity. ${noSearch}`;
   if (/^[!-~]+$/.test(text) && !/[/,]/.test(text)) return undefined;
   return 'must be ASCII without spaces, commas or slashes: check that it is the id of the key, not its secret';
 }

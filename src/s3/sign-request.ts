@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import aws4 from 'aws4';
 import type { HttpMethod, HttpRequest } from '../platform/http-client.ts';
 import type { Pieces } from '../platform/work-turns.ts';
+import type { Credentials } from './credentials.ts';
 import type { S3Settings } from './s3-settings.ts';
 
 /** Both hashes of this much take about a millisecond. */
@@ -47,6 +48,7 @@ export function signRequest(
   request: S3Request,
   nowMs: number,
   signal: AbortSignal | undefined,
+  { accessKey, secretKey, sessionToken }: Credentials = settings,
 ): HttpRequest {
   const { method } = request;
   const { href, host, pathname, search } = new URL(bucketUrl(settings) + pathAndQuery(request));
@@ -54,7 +56,7 @@ export function signRequest(
   const signed = aws4.sign(
     { service: 's3', region: settings.region, method, host, path: pathname + search, headers },
     // Without this argument, the library would take credentials from the environment.
-    { accessKeyId: settings.accessKey, secretAccessKey: settings.secretKey },
+    { accessKeyId: accessKey, secretAccessKey: secretKey, ...(sessionToken && { sessionToken }) },
   );
   const signedHeaders = signed.headers as Record<string, string>;
   return { method, url: href, headers: signedHeaders, body: request.body?.bytes, signal };

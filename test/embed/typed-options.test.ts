@@ -143,6 +143,13 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   portsFileDir: '/run',
 };
 
+test('the offload block takes a web identity in place of the keys', () => {
+  const tokenFile = `${__PROJECT_ROOT__}/test/fixtures/web-identity-token`;
+  const webIdentity = { tokenFile, roleArn: 'arn:a', stsUrl: 'https://sts.example.com' };
+  const offload = { endpoint: 'https://s3.example.com', bucket: 'logs', webIdentity };
+  assert.deepEqual(read({ jetstream: { offload } }).jetstream.offload?.webIdentity, webIdentity);
+});
+
 test('every typed option is an option of the configuration file', () => {
   const defaults = defaultOptions();
   for (const [key, value] of Object.entries(all)) {

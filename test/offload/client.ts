@@ -35,10 +35,10 @@ export function hostFor(t: Cleanup, { caFile }: S3Settings): CheckHost {
     send: (request, limits) =>
       client.send({ ...request, url: request.url.replace(/\/\/[^:/]+/, '//127.0.0.1') }, limits),
   };
-  const { clock, timers, random, scheduler } = nodePlatform();
+  const { clock, timers, random, scheduler, disk } = nodePlatform();
   const after = (ms: number, callback: () => void) =>
     timers.after(ms <= 400 ? ms / 100 : ms, callback);
-  return { http, clock, timers: { after }, random, turns: workTurns(scheduler) };
+  return { http, clock, timers: { after }, random, disk, turns: workTurns(scheduler) };
 }
 
 /** It makes three attempts unless `limits` say otherwise. */

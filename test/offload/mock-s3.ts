@@ -1,4 +1,4 @@
-/** A small S3 server with one bucket and one access key. It verifies signatures with code that shares nothing with the client's. */
+/** A small S3 server with one bucket, one access key, and the sessions that `MockSts` gives out. It verifies signatures with code that shares nothing with the client's. */
 import { createHash, createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import * as http from 'node:http';
@@ -25,6 +25,12 @@ const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceA
 
 type Permission = 'ListBucket' | 'PutObject' | 'GetObject' | 'DeleteObject';
 
+export interface MockSession {
+  readonly secretKey: string;
+  readonly token: string;
+  expiresMs: number;
+}
+
 export class MockS3 {
   url = '';
   region = 'us-east-1';
@@ -32,6 +38,8 @@ export class MockS3 {
   /** With a domain, the bucket is taken from host names below it. */
   domain: string | undefined;
   readonly denied = new Set<Permission>();
+  /** By access key. */
+  readonly sessions = new Map<string, MockSession>();
   readonly objects = new Map<string, Buffer>();
   readonly requests: Omit<SeenRequest, 'body'>[] = [];
 
@@ -84,8 +92,16 @@ export class MockS3 {
     const form =
       /^AWS4-HMAC-SHA256 Credential=([^/]+)\/(\S+), SignedHeaders=(\S+), Signature=(\w+)$/;
     const [, id, scope = '', names = '', signature] = form.exec(headers.authorization ?? '') ?? [];
-    if (id !== credentials.accessKey)
+    const session = this.sessions.get(id ?? '');
+    if (id !== credentials.accessKey && session === undefined)
       return s3Error(403, 'InvalidAccessKeyId', `<AWSAccessKeyId>${id}</AWSAccessKeyId>`);
+    const token = names.includes('x-amz-security-token')
+      ? headers['x-amz-security-token']
+      : undefined;
+    if (token !== session?.token)
+      return s3Error(400, 'InvalidToken', `<Token-0>${token}</Token-0>`);
+    if (session !== undefined && session.expiresMs <= Date.now() + this.clockAheadMs)
+      return s3Error(400, 'ExpiredToken', `<Token-0>${token}</Token-0>`);
     if (scope.split('/')[1] !== this.region)
       return s3Error(400, 'AuthorizationHeaderMalformed', `<Region>${this.region}</Region>`);
     const time = String(headers['x-amz-date']);
@@ -102,7 +118,9 @@ export class MockS3 {
       names,
       headers['x-amz-content-sha256'],
     ].join('\n');
-    const key = scope.split('/').reduce<Buffer | string>(hmac, `AWS4${credentials.secretKey}`);
+    const key = scope
+      .split('/')
+      .reduce<Buffer | string>(hmac, `AWS4${(session ?? credentials).secretKey}`);
     const expected = hmac(key, ['AWS4-HMAC-SHA256', time, scope, sha256(canonical)].join('\n'));
     const isValid = expected.toString('hex') === signature && names.split(';').includes('host');
     return isValid ? undefined : s3Error(403, 'SignatureDoesNotMatch');

@@ -17,6 +17,7 @@ type Entries = Record<string, string>;
 
 const pem = (name: string): string => `"${join(__PROJECT_ROOT__, 'test/fixtures/tls', name)}.pem"`;
 const pair = { cert_file: pem('server'), key_file: pem('server-key') };
+const tokenFile = `"${join(__PROJECT_ROOT__, 'test/fixtures/web-identity-token')}"`;
 const accountKey = createAccount().getPublicKey();
 const login = { user: 'u', password: 'p' };
 const exporter = 'B { exports: [ { stream: s }, { service: v }, { stream: w }, { service: w } ] }';
@@ -53,6 +54,7 @@ const siblings: Record<string, Entries> = {
     secret_key: 's',
     key: 'of-the-objects',
   },
+  web_identity: { token_file: tokenFile, role_arn: '"arn:a"', sts_url: '"https://127.0.0.1:1"' },
   'accounts.jetstream': {},
   streams: { name: 'S' },
   'streams.consumers': { durable_name: 'C' },
@@ -69,6 +71,7 @@ const replaces: Record<string, string[]> = {
   stream: ['service'],
   prefix: ['service'],
   'imports.allow_trace': ['service'],
+  web_identity: ['access_key', 'secret_key'],
 };
 
 /** The entry of a table for a path, or for the longest end of it that has one. */
@@ -124,6 +127,10 @@ const values: Entries = {
     '{ endpoint: "https://s3.example.com", bucket: logs, access_key: a, secret_key: s, key: k }',
   'offload.endpoint': '"https://s3.example.org"',
   'offload.bucket': 'other',
+  web_identity: `{ token_file: ${tokenFile}, role_arn: "arn:a", sts_url: "https://127.0.0.1:1" }`,
+  'web_identity.token_file': tokenFile.replace('/fixtures/', '/fixtures/./'),
+  role_arn: '"arn:b"',
+  sts_url: '"https://127.0.0.1:2"',
   jwks_url: '"https://127.0.0.1:2"',
   jwks_file: `"${join(__PROJECT_ROOT__, 'test/fixtures/jwks.json')}"`,
   token_file: pem('ca'),

@@ -1,6 +1,8 @@
 /** Says what a failed request to the bucket means, and what the operator can do. */
+import { badTokenFile } from '../../s3/assume-role.ts';
 import type { BucketError } from '../../s3/bucket-error.ts';
 import { listOfBuckets } from '../../s3/listing.ts';
+import { expiredCodes } from '../../s3/s3-errors.ts';
 import type { S3Settings } from '../../s3/s3-settings.ts';
 import { bucketUrl } from '../../s3/sign-request.ts';
 
@@ -24,6 +26,8 @@ export function explainFailure(
   settings: S3Settings,
 ): string {
   switch (error.kind) {
+    case 'no_credentials':
+      return explainNoCredentials(error);
     case 'unreachable':
       return explainUnreachable(error, settings);
     case 'tls':
@@ -55,6 +59,8 @@ export function isDenied(error: BucketError, settings: S3Settings): boolean {
 function explainLogin(error: BucketError, settings: S3Settings): string | undefined {
   const { code, status, region, clockAheadMs = 0 } = error;
   if (status >= 500 || status === 404) return undefined;
+  if (settings.webIdentity !== undefined && (unknownKeyCodes.has(code) || expiredCodes.has(code)))
+    return 'The service does not accept the credentials from STS. Check that sts_url and endpoint belong to the same provider.';
   if (unknownKeyCodes.has(code))
     return 'The service does not know the access key. Check access_key, and that the key is active and belongs to this endpoint.';
   // Some services report a wrong clock as a denial, or as a wrong signature.
@@ -72,6 +78,27 @@ function explainLogin(error: BucketError, settings: S3Settings): string | undefi
   return undefined;
 }
 
+function explainNoCredentials({ code }: BucketError): string {
+  switch (code) {
+    case badTokenFile:
+      return 'Check that token_file is the path of the token, and that this user may read it.';
+    case 'ExpiredToken':
+    case 'ExpiredTokenException':
+      return 'The token has expired. Its file must be replaced in time, as Kubernetes does for a projected token.';
+    case 'InvalidIdentityToken':
+    case 'IDPRejectedClaim':
+      return 'STS does not accept the token. Check its audience, and that its issuer is registered as an identity provider.';
+    case 'IDPCommunicationError':
+      return 'STS cannot reach the issuer of the token. Check that its keys are public.';
+    case 'AccessDenied':
+      return 'The token may not assume the role. Check role_arn, and that the trust policy of the role allows the subject of the token.';
+    case '':
+      return 'Check that sts_url is the final address of the token service, that it can be reached, and that its certificate is trusted, also by ca_file if that is set.';
+    default:
+      return `STS refused the request. Look up ${code} in its documentation or its log.`;
+  }
+}
+
 function explainClock(aheadMs: number): string {
   const minutes = Math.round(Math.abs(aheadMs) / 60_000);
   const direction = aheadMs > 0 ? 'ahead of' : 'behind';
@@ -79,8 +106,9 @@ function explainClock(aheadMs: number): string {
   return `The clock of this machine ${difference} that of the service. Correct the one that is wrong, for example with NTP.`;
 }
 
-function explainPermission(operation: Operation, { bucket, prefix }: S3Settings): string {
-  const lacks = 'The access key lacks the permission';
+function explainPermission(operation: Operation, settings: S3Settings): string {
+  const { bucket, prefix, webIdentity } = settings;
+  const lacks = `The ${webIdentity ? 'role' : 'access key'} lacks the permission`;
   const listing = `s3:ListBucket on arn:aws:s3:::${bucket}`;
   if (operation === 'list') return `${lacks} ${listing}. Add it to its policy.`;
   if (operation === 'get missing')

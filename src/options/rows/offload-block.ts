@@ -5,6 +5,8 @@ import {
   type S3Settings,
   type SettingError,
   s3SettingsError,
+  tokenError,
+  type WebIdentity,
 } from '../../s3/s3-settings.ts';
 import { emptyTls } from '../default-options.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
@@ -15,7 +17,7 @@ import { asChildren, type OptionRow, readBlock } from './option-row.ts';
 import { boolRow, type Facts, factsOf, stringRow } from './row-makers.ts';
 
 type Row = OptionRow<OffloadOptions>;
-type TextField = Exclude<keyof S3Settings, 'pathStyle' | 'insecure'> | 'key';
+type TextField = Exclude<keyof S3Settings, 'pathStyle' | 'insecure' | 'webIdentity'> | 'key';
 
 function textRow(key: string, field: TextField, facts: Facts): Row {
   return stringRow([key], facts, (settings, value) => {
@@ -55,6 +57,37 @@ function timeRow(
   };
 }
 
+function identityRow(key: string, field: keyof WebIdentity, doc: string): OptionRow<WebIdentity> {
+  return stringRow([key], { doc }, (identity, value) => {
+    identity[field] = value;
+  });
+}
+
+const identityRows = [
+  identityRow(
+    'token_file',
+    'tokenFile',
+    'File with the token. It is read for each renewal of the credentials. Required.',
+  ),
+  identityRow('role_arn', 'roleArn', 'ARN of the role. Required.'),
+  identityRow('sts_url', 'stsUrl', 'URL of the token service (STS). Required.'),
+];
+
+const webIdentityRow: Row = {
+  keys: ['web_identity'],
+  shape: 'block',
+  children: asChildren(identityRows),
+  ...factsOf({
+    doc: 'Exchanges a token, such as that of a Kubernetes service account, for the temporary credentials of a role.',
+    shownBy: 'test/offload/web-identity.test.ts: a server offloads with the credentials of a role',
+  }),
+  read(context, node, settings) {
+    const identity = { tokenFile: '', roleArn: '', stsUrl: '' };
+    readBlock(context, node, identityRows, identity, 'Expected a map to define web_identity, got ');
+    settings.webIdentity = identity;
+  },
+};
+
 const offloadRows: Row[] = [
   textRow('endpoint', 'endpoint', {
     doc: 'URL of the S3 service, without the bucket. Required.',
@@ -68,8 +101,15 @@ const offloadRows: Row[] = [
       settings.prefix = value.replace(/\/$/, '');
     },
   ),
-  textRow('access_key', 'accessKey', { doc: 'Id of the access key. Required.', secret: true }),
-  textRow('secret_key', 'secretKey', { doc: 'Secret of the access key. Required.', secret: true }),
+  textRow('access_key', 'accessKey', {
+    doc: 'Id of the access key. Required without `web_identity`.',
+    secret: true,
+  }),
+  textRow('secret_key', 'secretKey', {
+    doc: 'Secret of the access key. Required without `web_identity`.',
+    secret: true,
+  }),
+  webIdentityRow,
   boolRow(
     ['path_style'],
     { doc: 'Name the bucket in the path of requests, not in the host name.', byDefault: 'false' },
@@ -80,7 +120,7 @@ const offloadRows: Row[] = [
   boolRow(
     ['insecure'],
     {
-      doc: 'Allow an `http` endpoint that is not on loopback. Certificates of `https` endpoints are always verified.',
+      doc: 'Allow an `http` endpoint or `sts_url` that is not on loopback. Certificates of `https` endpoints are always verified.',
       byDefault: 'false',
     },
     (settings, value) => {
@@ -88,7 +128,7 @@ const offloadRows: Row[] = [
     },
   ),
   textRow('ca_file', 'caFile', {
-    doc: 'CA certificates (PEM) for verifying the service. The default is the CAs of the system.',
+    doc: 'CA certificates (PEM) for verifying the service and STS. The default is the CAs of the system.',
   }),
   textRow('key', 'key', {
     doc: 'Encrypts new objects. Required if the store is encrypted.',
@@ -121,10 +161,27 @@ function caFileError({ io }: ParseContext, { caFile }: S3Settings): SettingError
   return ['ca_file', `must be a readable file with PEM certificates: ${error}`];
 }
 
-/** The value of an option in the block, or the block if the option is missing. */
-function placeOf(block: ConfNode, option: string): ConfNode {
-  const entries = isConfMap(block.value) ? [...block.value.entries] : [];
-  return entries.findLast(([key]) => key.toLowerCase() === option)?.[1] ?? block;
+/** The error does not name the file, in case the token was written in place of its path. */
+function tokenFileError(
+  { io }: ParseContext,
+  { webIdentity }: S3Settings,
+): SettingError | undefined {
+  if (webIdentity === undefined) return undefined;
+  let error: string | undefined;
+  try {
+    error = tokenError(Buffer.from(io.readFile(webIdentity.tokenFile)).toString().trim());
+  } catch (failure) {
+    error = `must be a readable file: ${(failure as NodeJS.ErrnoException).code}`;
+  }
+  return error === undefined ? undefined : ['web_identity.token_file', error];
+}
+
+/** The value of an option in the block, or the innermost block around it if it is missing. */
+function placeOf(block: ConfNode, path: string): ConfNode {
+  return path.split('.').reduce((node, option) => {
+    const entries = isConfMap(node.value) ? [...node.value.entries] : [];
+    return entries.findLast(([key]) => key.toLowerCase() === option)?.[1] ?? node;
+  }, block);
 }
 
 function readOffload(context: ParseContext, node: ConfNode, { jetstream }: Options): void {
@@ -140,7 +197,10 @@ function readOffload(context: ParseContext, node: ConfNode, { jetstream }: Optio
   readBlock(context, node, offloadRows, settings, 'Expected a map to define offload, got ');
   // An option that could not be read would also be reported as missing.
   if (context.errors.length > errorsBefore) return;
-  const error = s3SettingsError(settings) ?? caFileError(context, settings);
+  const error =
+    s3SettingsError(settings) ??
+    caFileError(context, settings) ??
+    tokenFileError(context, settings);
   if (error !== undefined)
     throw new ConfigError(placeOf(node, error[0]), `offload: ${error.join(' ')}`);
   jetstream.offload = settings;

@@ -39,6 +39,7 @@ export function scriptedBucket(outcomes: readonly Outcome[], limits: Partial<S3L
   let nowMs = Date.UTC(2030, 0, 2, 3, 4, 5);
   const host: { -readonly [Part in keyof S3Host]: S3Host[Part] } = {
     clock: { nowMs: () => nowMs },
+    disk: { readFile: () => Promise.reject(new Error('there are no files')) },
     random: new SimRandom(1),
     turns: { next: () => Promise.resolve() },
     timers: {

@@ -175,8 +175,11 @@ export interface OffloadConfig {
   bucket: string;
   /** The path in the bucket below which all objects are. */
   prefix?: string;
-  accessKey: string;
-  secretKey: string;
+  /** These two are required without `webIdentity`. */
+  accessKey?: string;
+  secretKey?: string;
+  /** The token in the file is exchanged at STS for the temporary credentials of the role. */
+  webIdentity?: { tokenFile: string; roleArn: string; stsUrl: string };
   /** Name the bucket in the path of requests, not in the host name. */
   pathStyle?: boolean;
   /** Allow an `http` endpoint that is not on loopback. */

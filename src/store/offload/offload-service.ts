@@ -12,7 +12,7 @@ import type { OffloadHost, OffloadOwner, OffloadRules } from './offload-context.
 import { StreamOffload, sharedLimits } from './stream-offload.ts';
 
 export interface OffloadServiceParts extends Pick<DeletionsHost, 'marks' | 'isGone'> {
-  readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random'>;
+  readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random' | 'disk'>;
   readonly settings: S3Settings & OffloadRules & DeletionsHost['rules'];
   readonly http: HttpSender & { close(): void };
   readonly logger: Pick<Logger, 'warn'>;
@@ -39,6 +39,7 @@ export class OffloadService {
       clock,
       timers,
       random,
+      disk: platform.disk,
       turns: workTurns(scheduler),
       http: { send: this.send },
     };

@@ -9,7 +9,11 @@ import type { JetStreamConfig, ServerConfig } from '../../src/server/embed/serve
 
 /* Typed options become a text of the configuration language, and nothing is lost on the way. */
 
-const io = { readFile: () => Buffer.alloc(0), env: () => undefined, stat: () => undefined };
+const io = {
+  readFile: (path: string) => Buffer.from(path === '/token' ? 'token' : ''),
+  env: () => undefined,
+  stat: () => undefined,
+};
 
 function read(config: ServerConfig): Options {
   const options = defaultOptions();
@@ -144,8 +148,7 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
 };
 
 test('the offload block takes a web identity in place of the keys', () => {
-  const tokenFile = `${__PROJECT_ROOT__}/test/fixtures/web-identity-token`;
-  const webIdentity = { tokenFile, roleArn: 'arn:a', stsUrl: 'https://sts.example.com' };
+  const webIdentity = { tokenFile: '/token', roleArn: 'arn:a', stsUrl: 'https://sts.example.com' };
   const offload = { endpoint: 'https://s3.example.com', bucket: 'logs', webIdentity };
   assert.deepEqual(read({ jetstream: { offload } }).jetstream.offload?.webIdentity, webIdentity);
 });

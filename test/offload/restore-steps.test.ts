@@ -38,6 +38,8 @@ async function interrupt(rig: RestoreRig, fault: string, step: number): Promise<
     await disk.syncDirectory(folder).catch(() => {});
   if (fault === 'a power cut') disk.crash();
   await world.sleep(100);
+
+  assert.doesNotMatch(output, /failed its check/);
   if (output.endsWith('done')) assert.ok(disk.existsSync(`${home}/S/meta.inf`));
   return count > step;
 }

@@ -2,11 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { overlapsMax } from '../../src/cli/offload/restore/merge-objects.ts';
+import { diskError } from '../../src/platform/sim/sim-disk.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { atOnce } from '../../src/platform/work-turns.ts';
 import { sequenceAt, sizeAt } from '../../src/store/file/record.ts';
 import { endOf, ObjectTable, ObjectWriter } from '../../src/store/offload/object-format.ts';
-import { newObjectKey } from '../../src/store/offload/object-list.ts';
+import { newObjectKey, rangeOfKey } from '../../src/store/offload/object-list.ts';
 import { RecordRun } from '../../src/store/offload/record-run.ts';
 import { s3Error } from './loopback.ts';
 import {
@@ -40,6 +41,7 @@ interface Copy {
   readonly secret?: string;
   readonly without?: readonly number[];
   readonly altered?: number;
+  readonly replicas?: number;
 }
 
 /** Uploads a range once more, as another replica would. Returns the name of the object. */
@@ -63,7 +65,10 @@ function addCopy({ id, old, world }: RestoreRig, copy: Copy): string {
       }
     }
   }
-  world.s3.objects.set(`prod/${key}`, atOnce(writer.finish(description)));
+  const json = description
+    .toString()
+    .replace('"num_replicas":1', `"num_replicas":${copy.replicas ?? 1}`);
+  world.s3.objects.set(`prod/${key}`, atOnce(writer.finish(Buffer.from(json))));
   return key;
 }
 
@@ -305,6 +310,51 @@ test('a stream that max_age would empty is restored only without its limits', ()
     { max_age: 600e9 },
   ));
 
+test('a replicated stream gets one replica, and a member of a cluster a warning', () =>
+  afterLoss(async (rig, world) => {
+    world.s3.objects.delete(rig.keys[4]!);
+    addCopy(rig, { first: 81, last: 100, replicas: 3 });
+    await world.platform.disk.mkdir(`${stoppedStore}/$SYS/_js_/_meta_`, { recursive: true });
+    assert.match(await rig.restore(), /had 3 replicas.*belongs to a cluster.*done$/s);
+    await rig.startServer();
+    assert.equal((await info(world)).config.num_replicas, 1);
+    await world.assertMessages(100);
+  }));
+
+test('a store on a file system of its own gets the stream too', () =>
+  afterLoss(async (rig, world) => {
+    world.platform.disk.mounts.push(stoppedStore);
+    assert.match(await rig.restore(), done);
+    world.platform.disk.mounts.length = 0;
+    await rig.startServer();
+    await world.assertMessages(100);
+  }));
+
+test('a restore continues without a hole after the disk was full for a moment', () =>
+  afterLoss(async (rig, world) => {
+    const { disk } = world.platform;
+    let isFull = false;
+    // The disk fails while the last messages of an object are written, and works when the next object arrives.
+    world.service = async (request, pass) => {
+      if (request.url.includes(rig.keys[2]!) && request.headers.range?.startsWith('bytes=0-')) {
+        await world.sleep(1000);
+        isFull = false;
+      }
+      return pass();
+    };
+    let writes = 0;
+    disk.check = (operation, path) => {
+      if (operation === 'rename' && path.includes('state.tnatsd') && ++writes === 5) isFull = true;
+      if (isFull && operation === 'write' && path.endsWith('.journal'))
+        throw diskError('ENOSPC', operation, path);
+    };
+    assert.match(await rig.restore(), /error: .*ENOSPC/);
+    disk.check = () => {};
+    assert.match(await rig.restore(), /Continuing.*done$/s);
+    await rig.startServer();
+    await world.assertMessages(100);
+  }));
+
 test('a sealed stream stays sealed', () =>
   OffloadWorld.play(async (world) => {
     await world.configure('CREATE', offloaded);
@@ -358,9 +408,16 @@ test('an outage is waited for, and after a longer one the restore continues', ()
     world.service = down;
     assert.match(await rig.restore(), /^error: the bucket cannot be read: status 503/);
     world.platform.timers.after(15_000, () => (world.service = working));
-    assert.match(await rig.restore(), /Continuing the earlier restore after sequence 100.*done$/s);
+    assert.match(
+      await rig.restore(),
+      /Continuing the earlier restore after sequence [6-9]\d.*done$/s,
+    );
     assert.deepEqual(rig.newKeys.slice(0, 2), uploaded);
-    assert.equal(rig.newKeys.length, 5);
+    const ranges = rig.newKeys.map((key) => rangeOfKey(key.slice(5))!);
+    assert.deepEqual(
+      ranges.flatMap(({ first, last }) => upTo(last, first)),
+      upTo(100),
+    );
     assert.doesNotMatch(await rig.list(), /unfinished/);
     await rig.startServer();
     await world.assertMessages(100);

@@ -6,11 +6,12 @@ import { S3Bucket } from '../../../s3/s3-bucket.ts';
 import type { OffloadParts } from '../../../store/file/assemble-store.ts';
 import type { OffloadOwner } from '../../../store/offload/offload-context.ts';
 import { StreamOffload, sharedLimits } from '../../../store/offload/stream-offload.ts';
+import { storeSizes } from '../../../store/sizes.ts';
 import { type Description, encodeDescription } from '../description.ts';
 import type { RestoreContext } from './restore-context.ts';
 
-/** The copying waits while more than this is due to leave the disk. It is enough for two uploads at a time. */
-const backlogBytesMax = 64 << 20;
+/** The copying waits while more than this many objects are due to leave the disk. So many are uploaded at a time. */
+const backlogObjectsMax = 2;
 const lookEveryMs = 20;
 const dayMs = 86_400_000;
 
@@ -50,7 +51,9 @@ export class CopyOffload implements OffloadOwner {
 
   /** Resolves when the disk can take more messages. */
   makeRoom(): Promise<void> {
-    return this.waitWhile(() => this.running.isBehindBy(backlogBytesMax));
+    return this.waitWhile(() =>
+      this.running.isBehindBy(backlogObjectsMax * storeSizes.objectBytes),
+    );
   }
 
   /** Resolves when all messages are uploaded, and only those of `local_bytes` are whole. */

@@ -5,6 +5,7 @@ import { counted } from '../../../monitor/findings/wording.ts';
 import type { FileStreamStore } from '../../../store/file/file-store.ts';
 import { fillMsg } from '../../../store/file/record.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
+import { storeSizes } from '../../../store/sizes.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { SourceBucket } from '../source-bucket.ts';
 import type { CopyOffload } from './copy-offload.ts';
@@ -25,9 +26,7 @@ export interface FillParts {
   readonly offload: CopyOffload;
 }
 
-/** After this much, the state is saved, and the copying waits for the disk and the bucket. */
-const batchBytesMax = 8 << 20;
-/** What a message adds to that beside its own bytes, so that a batch has at most 32,768. */
+/** A batch ends at the size of a block. A message counts this much beside its bytes, so a batch has about 30,000 at most. */
 const recordCostBytes = 256;
 const warningsMax = 20;
 
@@ -37,26 +36,41 @@ export class CopyFiller {
   private readonly msg = new StoredMsg();
   private readonly warned = new Set<string>();
   private batchBytes = 0;
+  /** The store has dropped staged messages, so later ones would leave a hole. */
+  private failure: Error | undefined;
 
   constructor(parts: FillParts) {
     this.parts = parts;
     this.basis = new Basis(parts.plan.objects);
+    parts.store.listener = { ...parts.store.listener, onFailed: (error) => (this.failure = error) };
   }
 
   async run(): Promise<void> {
+    try {
+      await this.copyAll();
+    } catch (error) {
+      // The next attempt may have other options, and must know which objects the stored messages came from.
+      await this.commit().catch(() => {});
+      throw error;
+    }
+    await this.commit();
+  }
+
+  private async copyAll(): Promise<void> {
     const { bucket, plan, state, offload, context } = this.parts;
     const wanted = { first: state.through + 1, last: plan.last };
     for await (const range of mergeObjects(bucket, plan.objects, wanted)) {
       context.host.signal.throwIfAborted();
+      if (this.failure !== undefined) throw this.failure;
       this.checkFaults(range);
       this.take(range);
-      if (this.batchBytes < batchBytesMax) continue;
+      if (this.batchBytes < storeSizes.blockBytes) continue;
       await this.commit();
       await offload.makeRoom();
     }
+    if (this.failure !== undefined) throw this.failure;
     this.skipTo(plan.last + 1);
     state.through = plan.last;
-    await this.commit();
   }
 
   /** Makes the messages durable, and then the state that counts them. */
@@ -64,6 +78,7 @@ export class CopyFiller {
     const { store, state, folder } = this.parts;
     this.batchBytes = 0;
     await store.settled();
+    if (this.failure !== undefined) throw this.failure;
     state.basis = this.basis.through(state.through);
     await folder.save(state);
   }

@@ -21,7 +21,8 @@ test('backups of an offloaded stream', async (t) => {
     join(folder, backups, readdirSync(join(folder, backups))[0]!, name);
   const manifestOf = (backups: string) =>
     JSON.parse(readFileSync(pathIn(backups, 'manifest.json'), 'utf8'));
-  const next = () => server.nc.request('$JS.API.CONSUMER.MSG.NEXT.S.C', '', { timeout: 20_000 });
+  const next = () =>
+    server.nc.request('$JS.API.CONSUMER.MSG.NEXT.S.C', '', { timeout: 20_000, noMux: true });
   const addConsumer = (config: { durable_name: string; deliver_policy?: string }) =>
     server.ask(`CONSUMER.CREATE.S.${config.durable_name}`, {
       stream_name: 'S',

@@ -11,10 +11,15 @@ import { diskOfProcess } from '../../src/platform/files/disk-of-process.ts';
 import { removeTree } from '../../src/platform/files/read-if-there.ts';
 import type { HttpRequest } from '../../src/platform/http-client.ts';
 import { workTurns } from '../../src/platform/work-turns.ts';
+import { rangeOfKey } from '../../src/store/offload/object-list.ts';
 import type { OffloadWorld } from './offload-world.ts';
 
 /** Where the store is while its server is stopped. */
 export const stoppedStore = '/data/jetstream';
+
+/** Of a key with the prefix, or the path of a request. Other objects may lie among those with messages. */
+export const hasMessages = (path: string): boolean =>
+  rangeOfKey(path.slice(path.indexOf('prod/') + 'prod/'.length)) !== undefined;
 
 export class RestoreRig {
   readonly world: OffloadWorld;
@@ -35,8 +40,12 @@ export class RestoreRig {
     await world.until('the uploads', () => world.status.waitingBytes === 0);
     rig.id = world.account.streams.get('S')!.offload!.id;
     await rig.loseStore();
-    rig.old = new Map(world.s3.objects);
+    rig.noteObjects();
     return rig;
+  }
+
+  noteObjects(): void {
+    this.old = new Map([...this.world.s3.objects].filter(([key]) => hasMessages(key)));
   }
 
   async stopServer(): Promise<void> {
@@ -66,7 +75,7 @@ export class RestoreRig {
   }
 
   get newKeys(): string[] {
-    return this.world.keys.filter((key) => !key.startsWith(`prod/${this.id}/`));
+    return this.world.keys.filter((key) => hasMessages(key) && !key.startsWith(`prod/${this.id}/`));
   }
 
   assertOldUnchanged(): void {

@@ -19,7 +19,7 @@ import {
   upTo,
   working,
 } from './offload-world.ts';
-import { RestoreRig, stoppedStore } from './restore-rig.ts';
+import { hasMessages, RestoreRig, stoppedStore } from './restore-rig.ts';
 
 const done = /\ndone$/;
 const random = new SimRandom(1);
@@ -129,7 +129,7 @@ test('a restored stream is the same, and its whole life leaves the old objects a
     await world.ask('STREAM.PURGE.S', { seq: 1050 });
     await world.sleep(20_000);
     await world.ask('STREAM.DELETE.S');
-    await world.until('the deletion', () => rig.newKeys.length === 1);
+    await world.until('the deletion', () => rig.newKeys.length === 0);
     rig.assertOldUnchanged();
     const changes = world.s3.requests.slice(writes).filter(({ method }) => method !== 'GET');
     assert.ok(changes.length > 0 && changes.every(({ url }) => !url.includes(rig.id)));
@@ -140,7 +140,7 @@ test('a stream that was deleted in this store comes back, and its old objects st
     await world.prepare(100);
     const rig = new RestoreRig(world);
     rig.id = world.account.streams.get('S')!.offload!.id;
-    rig.old = new Map(world.s3.objects);
+    rig.noteObjects();
     await rig.stopServer();
     assert.match(await rig.restore(), /^error: the store already has the stream 'A > S'/);
     await rig.startServer();
@@ -393,7 +393,10 @@ test('an outage is waited for, and after a longer one the restore continues', ()
   afterLoss(async (rig, world) => {
     let puts = 0;
     world.service = (request, pass) =>
-      (request.method === 'PUT' && ++puts > 2 ? down : working)(request, pass);
+      (request.method === 'PUT' && hasMessages(request.url) && ++puts > 2 ? down : working)(
+        request,
+        pass,
+      );
     assert.match(await rig.restore(), /error: uploading fails: status 503/);
     const uploaded = rig.newKeys;
     const unfinished = uploaded[0]!.split('/')[1]!;

@@ -113,7 +113,8 @@ async function addReplica(
   const beganMs = performance.now();
   await ask(`STREAM.UPDATE.${name}`, { name, metadata, num_replicas: 2 });
   const hasAll = async ({ ports }: ProcessJsNode): Promise<boolean> =>
-    (await (await fetch(`http://127.0.0.1:${ports.http}/jsz`)).json()).messages === compared;
+    JSON.parse(await (await fetch(`http://127.0.0.1:${ports.http}/jsz`)).text()).messages ===
+    compared;
   const isFilled = async () =>
     (await Promise.all(cluster.others(source).map(hasAll))).includes(true);
   await cluster.until('the new replica', isFilled, 600_000, 20);

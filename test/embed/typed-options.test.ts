@@ -9,7 +9,11 @@ import type { JetStreamConfig, ServerConfig } from '../../src/server/embed/serve
 
 /* Typed options become a text of the configuration language, and nothing is lost on the way. */
 
-const io = { readFile: () => Buffer.alloc(0), env: () => undefined, stat: () => undefined };
+const io = {
+  readFile: (path: string) => Buffer.from(path === '/token' ? 'token' : ''),
+  env: () => undefined,
+  stat: () => undefined,
+};
 
 function read(config: ServerConfig): Options {
   const options = defaultOptions();
@@ -142,6 +146,12 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   pidFile: '/run/x.pid',
   portsFileDir: '/run',
 };
+
+test('the offload block takes a web identity in place of the keys', () => {
+  const webIdentity = { tokenFile: '/token', roleArn: 'arn:a', stsUrl: 'https://sts.example.com' };
+  const offload = { endpoint: 'https://s3.example.com', bucket: 'logs', webIdentity };
+  assert.deepEqual(read({ jetstream: { offload } }).jetstream.offload?.webIdentity, webIdentity);
+});
 
 test('every typed option is an option of the configuration file', () => {
   const defaults = defaultOptions();

@@ -3,12 +3,13 @@ import type { Logger } from '../../platform/logger.ts';
 import type { DeletionMark, DeletionMarks } from '../deletion-marks.ts';
 import { isLeaseKey, leaseKey, readLeases } from './lease-format.ts';
 import { rangeOfKey } from './object-list.ts';
-import type { OffloadHost } from './offload-context.ts';
+import type { LeaseHolder, OffloadHost } from './offload-context.ts';
 
 /** An upload that was cancelled may still arrive, so a mark stays for at least this long. */
 const lateUploadsMs = 3_600_000;
 
-export interface DeletionsHost extends Pick<OffloadHost, 'bucket' | 'clock' | 'rules' | 'holder'> {
+export interface DeletionsHost extends Pick<OffloadHost, 'bucket' | 'clock' | 'rules'> {
+  readonly holder: LeaseHolder;
   readonly marks: DeletionMarks;
   readonly logger: Pick<Logger, 'warn'>;
   /** Whether it is certain that no stream has the mark's id, also after a power cut. */

@@ -5,7 +5,7 @@
  */
 import type { Range } from '../file/damage.ts';
 import { encodeLease, type Lease, leaseKey, readLeases, unusedRangesMax } from './lease-format.ts';
-import type { OffloadContext } from './offload-context.ts';
+import type { LeaseHolder, OffloadContext } from './offload-context.ts';
 
 /** A lease survives the failure of all but one of this many renewals. */
 const renewalsMin = 3;
@@ -29,27 +29,29 @@ export class Leases {
 
   constructor(context: OffloadContext) {
     this.context = context;
-    this.key = leaseKey(context.owner.id, context.host.holder);
+    const { owner, host } = context;
+    this.key = host.holder === undefined ? '' : leaseKey(owner.id, host.holder);
   }
 
   /** Resolves with the time until the next renewal. A server that needs no object has no lease. */
   async renew(): Promise<number> {
     const { host, objects, store, signal } = this.context;
-    const { clock, rules, bucket } = host;
+    const { clock, rules, bucket, holder } = host;
+    if (holder === undefined) return Number.POSITIVE_INFINITY;
     if (clock.monotonicMs() < this.dueMs) return this.dueMs - clock.monotonicMs();
     const everyMs = Math.min(rules.sweepIntervalMs, rules.deleteAfterMs / renewalsMin);
     await store.local.classify();
     if (store.local.mayHaveStubs || objects.all.some((one) => !isUnused(this.context, one))) {
       this.isHeld = true;
-      await bucket.put(this.key, encodeLease(await this.describe(everyMs)), signal);
+      await bucket.put(this.key, encodeLease(await this.describe(holder, everyMs)), signal);
       this.dueMs = clock.monotonicMs() + everyMs;
     } else await this.release(signal);
-    await this.deleteFormer();
+    await this.deleteFormer(holder);
     return everyMs;
   }
 
-  private async describe(everyMs: number): Promise<Lease> {
-    const { clock, rules, holder } = this.context.host;
+  private async describe(holder: LeaseHolder, everyMs: number): Promise<Lease> {
+    const { clock, rules } = this.context.host;
     const unused = await this.unusedRanges();
     const renewedMs = Math.floor(clock.nowMs());
     return {
@@ -85,9 +87,9 @@ export class Leases {
   }
 
   /** An earlier process in this place has handed its store to this one, unless it still renews its lease. */
-  private async deleteFormer(): Promise<void> {
+  private async deleteFormer({ place }: LeaseHolder): Promise<void> {
     const { host, owner, signal } = this.context;
-    const prefix = leaseKey(owner.id, { place: host.holder.place, run: '' });
+    const prefix = leaseKey(owner.id, { place, run: '' });
     for (const { key, overdueMs } of await this.read((one) => one.startsWith(prefix)))
       if (overdueMs < host.clock.nowMs()) await this.delete(key, signal);
   }

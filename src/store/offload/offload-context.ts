@@ -28,7 +28,8 @@ export interface LeaseHolder {
 export interface OffloadHost {
   readonly bucket: Bucket;
   readonly rules: OffloadRules;
-  readonly holder: LeaseHolder;
+  /** Undefined: it takes no leases, because nobody else knows the stream yet. */
+  readonly holder: LeaseHolder | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;

@@ -14,7 +14,7 @@ import { StreamOffload, sharedLimits } from './stream-offload.ts';
 export interface OffloadServiceParts extends Pick<DeletionsHost, 'marks' | 'isGone' | 'logger'> {
   /** The host and the directory of this server's store. */
   readonly place: string;
-  readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random'>;
+  readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random' | 'disk'>;
   readonly settings: S3Settings & OffloadRules;
   readonly http: HttpSender & { close(): void };
 }
@@ -48,6 +48,7 @@ export class OffloadService {
       clock,
       timers,
       random,
+      disk: platform.disk,
       turns: workTurns(scheduler),
       http: { send: this.send },
     };

@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { logged } from '../replication/balance-world.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { folderOf } from '../replication/reconcile-world.ts';
-import { alone, OffloadCluster } from './offload-cluster.ts';
+import { alone, OffloadCluster, rangesOf } from './offload-cluster.ts';
+import { offloaded, upTo } from './offload-world.ts';
 import { isLease } from './sim-s3.ts';
 
 const { play, prepare } = OffloadCluster;
@@ -150,29 +151,41 @@ test('an original that is down for less than delete_after is safe from a copy on
     await cluster.sleep(600_000);
   }));
 
-test('a copy that publishes other messages under the same sequences changes nothing for the original', () =>
-  prepare(
-    async (cluster) => {
-      const [original, copy] = [cluster.node('n1'), cluster.node('n2')];
-      for (const node of cluster.nodes) node.config = alone(node.config);
-      await original.start();
-      await cluster.createFilled({ num_replicas: 1 });
-      await original.stop();
-      await cluster.copyDisk(original, copy);
-      await cluster.startAll();
-      const client = cluster.client(copy);
-      for (let n = 51; n <= 100; n++) await client.store(`s.${n % 7}`, 'x'.repeat(400));
-      await cluster.untilOffloaded([copy]);
-      await cluster.sleep(10_000);
-      await cluster.fill(100, 51);
-      await cluster.untilOffloaded([original]);
-      await cluster.api('STREAM.PURGE.S', '', copy);
-      await cluster.sleep(100_000);
-      await copy.stop();
-      await cluster.assertMessages(100);
-    },
-    { servers: 2 },
-  ));
+for (const last of [55, 70, 100]) {
+  test(`the original uploads its messages up to ${last} although a copy has uploaded others under their sequences`, () =>
+    prepare(
+      async (cluster) => {
+        const [original, copy] = [cluster.node('n1'), cluster.node('n2')];
+        for (const node of cluster.nodes) node.config = alone(node.config);
+        await original.start();
+        await cluster.createFilled({ num_replicas: 1 });
+        await cluster.configure(
+          'UPDATE',
+          { ...offloaded, 'tnatsd.offload.local_bytes': '1MB' },
+          { num_replicas: 1 },
+        );
+        await original.stop();
+        await cluster.copyDisk(original, copy);
+        await copy.start();
+        await cluster.fill(90, 51, () => 'x'.repeat(400));
+        await cluster.sleep(5000);
+        await copy.stop();
+        const before = cluster.bucket.keys;
+        await original.start();
+        await cluster.fill(last, 51);
+        await cluster.sleep(10_000);
+        const own = rangesOf(cluster.bucket.keys.filter((key) => !before.includes(key)));
+        assert.deepEqual(
+          own.flatMap(([first, end]) => upTo(end!, first)),
+          upTo(last, 51),
+        );
+        await cluster.configure('UPDATE', offloaded, { num_replicas: 1 });
+        await cluster.untilOffloaded();
+        await cluster.assertMessages(last);
+      },
+      { servers: 2 },
+    ));
+}
 
 test('a lease that cannot be understood keeps all objects', () =>
   play(async (cluster) => {

@@ -176,3 +176,5 @@ export class OffloadCluster extends SimJsCluster {
 
 export const alone = (config: string): string => config.replace(/^cluster \{[^}]*\}/m, '');
 export const withoutBlock = (config: string): string => config.replace(/offload \{[^}]*\}/, '');
+export const rangesOf = (keys: string[]): number[][] =>
+  keys.map((key) => /(\d{16})-(\d{16})/.exec(key)!.slice(1).map(Number));

@@ -7,15 +7,23 @@ import { logged } from '../replication/balance-world.ts';
 import { streamReplicaOf } from '../replication/harness/replica-of.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { folderOf, onlyOn, quarantined, streamOf } from '../replication/reconcile-world.ts';
-import { alone, OffloadCluster } from './offload-cluster.ts';
+import { alone, OffloadCluster, rangesOf } from './offload-cluster.ts';
 import { offloaded, payloadOf, upTo } from './offload-world.ts';
 import { down, isListing, working } from './sim-s3.ts';
 
 const { play, prepare } = OffloadCluster;
-const rangesOf = (keys: string[]): number[][] =>
-  keys.map((key) => /(\d{16})-(\d{16})/.exec(key)!.slice(1).map(Number));
 const blocksOf = ({ disk }: SimJsNode): string[] =>
   disk.filesBelow('/data').filter((path) => /\/S\/msgs\/\d+\.blk$/.test(path));
+/** A new leader looks at the last message of the newest object, which takes two requests. Nobody reads another object. */
+function assertNoDownload(cluster: OffloadCluster, leaders: number): void {
+  const gets = cluster.requests('GET');
+  assert.deepEqual(
+    gets.filter((url) => !url.endsWith(cluster.bucket.keys.at(-1)!)),
+    [],
+  );
+  assert.ok(gets.length <= 2 * leaders, gets.join('\n'));
+}
+
 const assertNoDifference = (cluster: OffloadCluster): void =>
   assert.deepEqual(logged(cluster, / differs |fewer messages|damaged/), []);
 
@@ -226,10 +234,8 @@ test('a stream is scaled and moved without a download, and keeps its objects', (
         assert.equal(cluster.holders.length, place.num_replicas);
         await cluster.untilOffloaded();
       }
-      assert.deepEqual(
-        [cluster.holders, cluster.requests('GET'), cluster.bucket.keys],
-        [[cluster.node('n2')], [], keys],
-      );
+      assert.deepEqual([cluster.holders, cluster.bucket.keys], [[cluster.node('n2')], keys]);
+      assertNoDownload(cluster, places.length);
       assert.equal(cluster.bucket.s3.objects.size, keys.length + 1, 'only one lease is left');
       await cluster.assertMessages(50);
       await cluster.node('n2').stop();
@@ -284,7 +290,7 @@ test('a cluster adopts the offloaded stream of a single server', () =>
     await cluster.leaderOf('S');
     assert.equal(await cluster.configure('UPDATE', offloaded), undefined);
     await cluster.untilOffloaded(cluster.nodes);
-    assert.deepEqual(cluster.requests('GET'), []);
+    assertNoDownload(cluster, 1);
     await single.wipe();
     await cluster.assertMessages(50);
   }));

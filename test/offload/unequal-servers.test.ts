@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { withOffloadId } from '../../src/jetstream/config/asset-metadata.ts';
 import { offloadIdOf } from '../../src/jetstream/config/offload-keys.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
-import { found } from '../replication/balance-world.ts';
+import { found, logged } from '../replication/balance-world.ts';
 import { streamOf } from '../replication/reconcile-world.ts';
 import { MockS3 } from './mock-s3.ts';
 import { OffloadCluster, withoutBlock } from './offload-cluster.ts';
@@ -197,4 +197,105 @@ test('replicas keep the id if a meta leader that checks nothing drops it', () =>
     const ids = new Set(cluster.others(fresh!).map((node) => streamOf(node, 'S')!.offload?.id));
     assert.deepEqual([...ids], [offloadIdOf(known.config)]);
     await cluster.assertMessages(100);
+  }));
+
+test('a key that a meta leader without the feature has accepted is reported, and takes effect with an update', () =>
+  prepare(async (cluster) => {
+    await cluster.begin();
+    await cluster.configure('CREATE', {});
+    await cluster.fill(50);
+    const { meta } = clusterOf((await cluster.metaLeader()).jetstream)!;
+    const known = meta.applied.stream('A', 'S')!;
+    const config = { ...known.config, metadata: new Map(Object.entries(offloaded)) };
+    meta.propose({ op: 'update', assignment: { ...known, reply: undefined, config } });
+    await cluster.until(
+      'the warning',
+      () => logged(cluster, /'A > S' is not offloaded/).length > 0,
+    );
+    assert.equal(await cluster.configure('UPDATE', offloaded), undefined);
+    await cluster.untilOffloaded();
+    await cluster.assertMessages(50);
+  }));
+
+for (const isOnAgain of [false, true]) {
+  test(`a replica that has missed the way back gives up its stubs${isOnAgain ? ', and gets those of the next offloading' : ''}`, () =>
+    play(async (cluster) => {
+      const [stale] = await cluster.followers();
+      const spare = cluster.add();
+      await stale!.stop();
+      await cluster.copyDisk(stale!, spare);
+      await stale!.start();
+      await cluster.leaderOf('S');
+      await cluster.until(
+        'the update',
+        async () => !(await cluster.configure('UPDATE', { 'tnatsd.offload': 'none' })),
+      );
+      await cluster.until('the way back', async () => !(await cluster.configure('UPDATE', {})));
+      await cluster.until('an empty bucket', () => cluster.bucket.s3.objects.size === 0);
+      if (isOnAgain) await cluster.configure('UPDATE', offloaded);
+      if (isOnAgain) await cluster.untilOffloaded();
+      await cluster.snapshot();
+      await stale!.wipe();
+      await cluster.copyDisk(spare, stale!);
+      await stale!.start();
+      await cluster.until(
+        'the repair',
+        () => logged(cluster, /was repaired from its peers/).length > 0,
+      );
+      assert.equal(logged(cluster, /has stopped offloading while this server was away/).length, 1);
+      assert.equal(
+        new Set(cluster.holders.map((node) => streamOf(node, 'S')!.offload?.id)).size,
+        1,
+      );
+      assert.equal(isOnAgain, (streamOf(stale!, 'S')!.offload?.status().offloadedBytes ?? 0) > 0);
+      await cluster.makeLeader(stale!);
+      await cluster.configure('UPDATE', isOnAgain ? offloaded : {}, { num_replicas: 1 });
+      await cluster.sleep(60_000);
+      assert.deepEqual(cluster.holders, [stale]);
+      await cluster.assertMessages(50);
+    }));
+}
+
+test('a replica that was down while the stream was scaled down, brought back and scaled up has all messages', () =>
+  play(async (cluster) => {
+    const [stale] = await cluster.followers();
+    const update = (metadata: object, num_replicas: number) =>
+      cluster.until(
+        'the update',
+        async () => !(await cluster.configure('UPDATE', metadata, { num_replicas })),
+        200_000,
+        1000,
+      );
+    await stale!.kill();
+    await update({ 'tnatsd.offload': 'none' }, 1);
+    await update({}, 1);
+    await update({}, 3);
+    await cluster.until('an empty bucket', () => cluster.bucket.keys.length === 0);
+    for (const node of cluster.others(stale!)) {
+      await node.stop();
+      await node.start();
+      await cluster.sleep(10_000);
+    }
+    await stale!.start();
+    await cluster.sleep(60_000);
+    assert.deepEqual(
+      cluster.holders.map((node) => streamOf(node, 'S')!.offload?.id),
+      [undefined, undefined, undefined],
+    );
+    await cluster.assertMessages(50);
+  }));
+
+test('a follower that finds no uploads of its leader says so', () =>
+  prepare(async (cluster) => {
+    const odd = cluster.node('n3');
+    cluster.bucket.serve(odd, new MockS3());
+    await cluster.begin();
+    await cluster.configure('CREATE', offloaded);
+    await cluster.makeLeader(cluster.node('n1'));
+    await cluster.fill(100);
+    await cluster.untilOffloaded();
+    assert.match(
+      `${(await found(cluster, 'offload_failing'))?.cause}`,
+      /on n3 .*finds no uploads of the leader/,
+    );
   }));

@@ -120,3 +120,30 @@ test('what the test or the program names overrides the file', async (t) => {
     }
   }
 });
+
+test('declared streams of the file do without its bucket, its placement and its other servers', async (t) => {
+  const { configFile } = fileFor(
+    t,
+    `jetstream {
+      offload { endpoint: "http://127.0.0.1:1", path_style: true, bucket: logs, access_key: a, secret_key: b }
+      streams: [{
+        name: S, num_replicas: 3, placement: { cluster: east, tags: [ssd] }
+        metadata: { owner: shop, "tnatsd.offload": s3, "tnatsd.offload.local_bytes": "1MB" }
+        consumers: [{ durable_name: C, num_replicas: 3 }]
+      }]
+    }`,
+  );
+  const cluster = await startTestCluster({ configFile, servers: 3 });
+  t.after(() => cluster.close());
+  const single = await serverFor(t, { configFile });
+  for (const [url, replicas] of [
+    [single.url, 1],
+    [cluster.urls[0]!, 3],
+  ] as const) {
+    const { jsm } = await clientFor(t, url);
+    const { num_replicas, metadata = {} } = (await jsm.streams.info('S')).config;
+    const keys = Object.keys(metadata).filter((key) => !key.startsWith('_nats.'));
+    assert.deepEqual([num_replicas, keys], [replicas, ['owner']]);
+    assert.equal((await jsm.consumers.info('S', 'C')).name, 'C');
+  }
+});

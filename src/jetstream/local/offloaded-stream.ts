@@ -56,16 +56,19 @@ export function offloadRefusal(
 }
 
 /**
- * The configuration that a stream takes in place of `wanted`. Without its id it could not read its stubs, so it keeps the id until its
- * messages are back. A request to drop the id earlier is refused, but an old nats-server that leads the meta group checks nothing, and
- * the files of a replica may be older than its assignment.
+ * The configuration that a stream aims at if it is assigned `wanted`. Without its id it could not read its stubs, so it keeps the id
+ * until its messages are back. A request to drop the id earlier is refused, but an old nats-server that leads the meta group checks
+ * nothing, and files that were put back may be older than their assignment.
  */
 export function keepingOffloadId(
-  { offload }: { readonly offload: OffloadedStream | undefined },
+  {
+    offload,
+    config,
+  }: { readonly offload: OffloadedStream | undefined; readonly config: StreamConfig },
   wanted: StreamConfig,
 ): StreamConfig {
-  const isKept = offload !== undefined && offload.id !== offloadIdOf(wanted) && offload.needsId;
-  return isKept ? withOffloadId(wanted, offload.id) : wanted;
+  if (offload === undefined || offload.id === offloadIdOf(wanted)) return wanted;
+  return wantsOffload(config) || offload.mayHaveStubs ? withOffloadId(wanted, offload.id) : wanted;
 }
 
 export class OffloadedStream implements OffloadOwner {
@@ -76,6 +79,7 @@ export class OffloadedStream implements OffloadOwner {
   private readonly running: StreamOffload | undefined;
   /** A single server runs it, and its cluster may still need the objects. */
   private isDetached = false;
+  private isPaused = false;
 
   constructor(stream: StreamView, id: string, store: OffloadParts, server: ServerView) {
     this.id = id;
@@ -123,14 +127,25 @@ export class OffloadedStream implements OffloadOwner {
     return server.deletionMarks.around(mark, change, (write) => stream.insistOn(write));
   }
 
-  /** Makes `needsId` exact. */
-  findStubs(): Promise<void> {
-    return this.stream.insistOn(() => this.local.classify());
+  /** It is exact once the blocks of an earlier run have been looked at. */
+  get mayHaveStubs(): boolean {
+    return this.local.mayHaveStubs;
   }
 
-  /** It has stubs, or may be making some. */
-  get needsId(): boolean {
-    return wantsOffload(this.stream.config) || this.local.mayHaveStubs;
+  /** Has `change` set a configuration with another id or with none. If there are stubs, it gets that configuration with this id. */
+  async changeId(
+    wanted: StreamConfig,
+    change: (config: StreamConfig) => Promise<void>,
+  ): Promise<void> {
+    this.isPaused = true;
+    try {
+      await this.stream.insistOn(() => this.local.settle());
+      if (this.mayHaveStubs) await change(withOffloadId(wanted, this.id));
+      else await this.givingUp(() => change(wanted));
+    } finally {
+      this.isPaused = false;
+      this.wake();
+    }
   }
 
   private get refusal(): string | undefined {
@@ -173,6 +188,7 @@ export class OffloadedStream implements OffloadOwner {
   // ---- OffloadOwner ----
 
   get direction(): OffloadOwner['direction'] {
+    if (this.isPaused) return 'nowhere';
     if (!wantsOffload(this.stream.config)) return 'disk';
     return this.refusal === undefined ? 'bucket' : 'nowhere';
   }

@@ -28,7 +28,6 @@ import { certainTime, extendsMaxAge } from '../stream/expiry-time.ts';
 import { StreamIngest } from '../stream/ingest.ts';
 import { IngestRules } from '../stream/ingest-rules.ts';
 import type { JsAccount } from './js-account.ts';
-import { keepingOffloadId } from './offloaded-stream.ts';
 import { Stream, storeConfigOf } from './stream.ts';
 
 /** Of a stream that a cluster has assigned. */
@@ -220,36 +219,42 @@ export async function changeConfig(
   wanted: StreamConfig,
   alongside?: WriteMeta,
 ): Promise<() => Promise<void>> {
-  const { account, consumers, offload } = stream;
-  if (offload !== undefined && offload.id !== offloadIdOf(wanted)) await offload.findStubs();
-  const config = keepingOffloadId(stream, wanted);
+  const { consumers, offload } = stream;
   const { retention } = stream.config;
-  checkParts(stream, config);
-  let collect: WriteMeta = () => {};
-  if (config.storage === 'file') {
-    const parts = account.storeParts(config.name);
-    collect = await encodeStreamMeta(parts, definitionOf(stream, config));
-  }
+  checkParts(stream, wanted);
   // A follower may be passing through configurations of the past.
   const cleanUp = stream.replica?.group.leads === false ? undefined : prepareCleanup(stream);
-  const update = (): Promise<void> =>
-    stream.store.updateConfig(storeConfigOf(config), {
-      collect(batch) {
-        collect(batch);
-        alongside?.(batch);
-      },
-      apply() {
-        stream.applyConfig(config);
-        followMirror(stream);
-      },
-    });
-  await (offload && offload.id !== offloadIdOf(config) ? offload.givingUp(update) : update());
+  const write = (config: StreamConfig): Promise<void> => writeConfig(stream, config, alongside);
+  if (offload === undefined || offload.id === offloadIdOf(wanted)) await write(wanted);
+  else await offload.changeId(wanted, write);
   return async () => {
     // Sources that are new are followed once it is known where they were left: the answer tells of them.
     await stream.sources.recover();
     cleanUp?.();
-    if (retention !== config.retention) await consumers.retention.onChanged();
+    if (retention !== wanted.retention) await consumers.retention.onChanged();
   };
+}
+
+async function writeConfig(
+  stream: Stream,
+  config: StreamConfig,
+  alongside?: WriteMeta,
+): Promise<void> {
+  let collect: WriteMeta = () => {};
+  if (config.storage === 'file') {
+    const parts = stream.account.storeParts(config.name);
+    collect = await encodeStreamMeta(parts, definitionOf(stream, config));
+  }
+  await stream.store.updateConfig(storeConfigOf(config), {
+    collect(batch) {
+      collect(batch);
+      alongside?.(batch);
+    },
+    apply() {
+      stream.applyConfig(config);
+      followMirror(stream);
+    },
+  });
 }
 
 /** Throws for what a part would choke on: once the change is durable it is too late. */

@@ -25,7 +25,7 @@ import type {
   StoreListener,
   StreamStore,
 } from '../../store/stream-store.ts';
-import { offloadIdOf } from '../config/offload-keys.ts';
+import { offloadIdOf, wantsOffload } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
@@ -119,7 +119,7 @@ export class Stream implements StreamContext, StoreListener {
 
   private notifyLeader(leads: boolean): void {
     for (const part of this.parts) part.onLeader?.(leads);
-    if (leads) this.offload?.start();
+    if (leads) this.startOffload();
     if (leads) this.account.js.upstreams.onStream(this);
   }
 
@@ -158,7 +158,15 @@ export class Stream implements StreamContext, StoreListener {
       this.offload =
         id === undefined ? undefined : new OffloadedStream(this, id, parts, account.js);
     }
-    if (this.leads || this.replica !== undefined) this.offload?.start();
+    if (this.leads || this.replica !== undefined) this.startOffload();
+  }
+
+  private startOffload(): void {
+    if (this.offload !== undefined) this.offload.start();
+    else if (this.leads && wantsOffload(this.config))
+      this.account.js.warnOfLimits(
+        `Stream ${this.label} is not offloaded, because a server without that feature has accepted its metadata: update the stream when all servers have it`,
+      );
   }
 
   publishInternal(msg: InternalMsg): void {

@@ -259,3 +259,6 @@ export interface Report {
 /** The longest that any list inside the facts may be. */
 export const listedMax = 32;
 export const inboxesMax = 8;
+
+export const hasOffloadProblem = ({ offload }: StreamFacts): boolean =>
+  offload !== undefined && (offload.error !== '' || offload.missing !== '');

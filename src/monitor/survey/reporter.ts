@@ -9,7 +9,7 @@ import { workTurns } from '../../platform/work-turns.ts';
 import type { MonitorContext } from '../context.ts';
 import { lastProgressMs, stalledAfterMs } from '../findings/progress.ts';
 import { Backlogs } from './backlogs.ts';
-import type { AssetFacts, ConsumerFacts, Report } from './facts.ts';
+import { type ConsumerFacts, hasOffloadProblem, type Report, type StreamFacts } from './facts.ts';
 import { inTurns, itemsPerTurn } from './in-turns.ts';
 import { consumerFacts, streamFacts } from './own-assets.ts';
 import { serverFacts } from './own-server.ts';
@@ -110,16 +110,19 @@ function* consumersOf(context: MonitorContext): Generator<Consumer> {
 }
 
 /** A follower has nothing to add to its leader's facts, unless something is wrong. */
-const isWorthSending = (facts: AssetFacts): boolean =>
+const isWorthSending = (facts: StreamFacts | ConsumerFacts): boolean =>
   facts.leads ||
   facts.differs ||
   !facts.group?.leader ||
-  ('isDamaged' in facts && facts.isDamaged === true);
+  ('isDamaged' in facts && (facts.isDamaged || hasOffloadProblem(facts)));
 
 /** Numbered, so that a gap is noticed. The last one has `facts`. */
 function* partsOf({ server, streams, consumers }: Report): Generator<object> {
   let part = 0;
-  for (const [name, all] of Object.entries<AssetFacts[]>({ streams, consumers })) {
+  for (const [name, all] of Object.entries<(StreamFacts | ConsumerFacts)[]>({
+    streams,
+    consumers,
+  })) {
     const sent = all.filter(isWorthSending);
     for (let at = 0; at < sent.length; at += itemsPerTurn)
       yield { part: part++, [name]: sent.slice(at, at + itemsPerTurn) };

@@ -8,7 +8,14 @@ import { accountOf } from '../../jetstream/meta/group/assignment.ts';
 import { holdersOf } from '../../jetstream/meta/place/peer-sets.ts';
 import type { MonitorContext } from '../context.ts';
 import { bareConsumer, bareStream } from './bare-facts.ts';
-import type { AssetFacts, ConsumerFacts, Report, ServerFacts, StreamFacts } from './facts.ts';
+import {
+  type AssetFacts,
+  type ConsumerFacts,
+  hasOffloadProblem,
+  type Report,
+  type ServerFacts,
+  type StreamFacts,
+} from './facts.ts';
 import { inTurns } from './in-turns.ts';
 import { type Member, peerName } from './roll-call.ts';
 import type { AssetRow, ConsumerRow, Rate, ServerRow, StreamRow } from './rows.ts';
@@ -123,8 +130,7 @@ export class Survey {
 
   private addStream(facts: StreamFacts, source: Source): StreamRow {
     const row = Object.assign(rowOf(facts, source), { consumers: 0, lag: 0 });
-    if (row.offload?.error || row.offload?.missing)
-      this.notOffloading.push({ server: row.server, facts: row });
+    if (hasOffloadProblem(row)) this.notOffloading.push({ server: row.server, facts: row });
     if (row.isDamaged) this.damaged.push({ server: row.server, facts: row });
     return this.keepBetter(this.streams, streamKey(facts.account, facts.name), row);
   }

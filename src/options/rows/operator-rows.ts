@@ -152,7 +152,7 @@ export const operatorRows: OptionRow<Options>[] = [
     keys: ['allowed_algorithms'],
     shape: 'strings',
     ...factsOf({
-      doc: 'Algorithms that keys and JWTs may have: `ML-DSA-44`, `ML-DSA-65`, `ML-DSA-87`, `ed25519-nkey`, or `ed25519` for version 1 as well.',
+      doc: 'Algorithms that keys and JWTs may have: `ML-DSA-44`, `ML-DSA-65`, `ML-DSA-87`, `ed25519-nkey`, or `ed25519` which also allows JWTs of version 1.',
       byDefault: 'all',
       reload: 'hot',
       fields: ['allowedAlgorithms'],

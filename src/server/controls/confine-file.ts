@@ -2,14 +2,32 @@
  * A test may be given the configuration file of a real server. This removes all that would touch that server's data, take its
  * ports or join its peers. It runs before `config` and the typed options are read, so what the test itself names is used.
  */
+import { localBytesKey, offloadKey } from '../../jetstream/config/offload-keys.ts';
 import { emptyCluster, emptyGateway } from '../../options/default-options.ts';
-import type { Options } from '../../options/types.ts';
+import type { DeclaredStream, Options } from '../../options/types.ts';
 import type { TestDirectory } from '../../platform/files/test-directory.ts';
 
-export function confineFile(options: Options, directory: TestDirectory): void {
+/** Returns what to call when the other options have been read too. */
+export function confineFile(options: Options, directory: TestDirectory): () => void {
   confineData(options, directory);
   confineListeners(options);
   dropPeers(options);
+  const ofAccounts = options.accounts.flatMap(({ declared }) => declared ?? []);
+  const declared = [...options.jetstream.declared, ...ofAccounts];
+  return () => {
+    for (const stream of declared) fitDeclared(stream, options);
+  };
+}
+
+/** A declaration of the file must not ask for the bucket and the servers that were taken away. */
+function fitDeclared({ config, consumers }: DeclaredStream, { cluster, jetstream }: Options): void {
+  const { metadata } = config;
+  delete config.placement;
+  if (jetstream.offload === undefined && metadata instanceof Map)
+    for (const { name } of [offloadKey, localBytesKey]) metadata.delete(name);
+  if (cluster.port !== 0) return;
+  for (const one of [config, ...consumers.map((consumer) => consumer.config)])
+    delete one.num_replicas;
 }
 
 /** The library never opens a log file or syslog. */

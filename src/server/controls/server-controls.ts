@@ -17,8 +17,8 @@ export interface ServerControls {
   createPipe(target: ServerNetwork['readBuffer']): readonly [Stream, Stream];
   /** The clock for JetStream, which the test can move. */
   shift(clock: Clock): Clock;
-  /** Called when only the configuration file has been read. Removes what would reach outside the test. */
-  confineFile(options: Options): void;
+  /** Called when only the configuration file has been read. Removes what would reach outside the test, and returns what to call after the other options. */
+  confineFile(options: Options): (() => void) | undefined;
   /** Where the options ask for any free port, this puts in the port that the server had before its restart. */
   keepPorts(options: Options): void;
   /** The directory for JetStream if the options name none. It outlasts a restart. */

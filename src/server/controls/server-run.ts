@@ -83,8 +83,8 @@ export class ServerRun implements ServerControls {
     return this.parts.directory.path;
   }
 
-  confineFile(options: Options): void {
-    if (this.parts.confinesFile) confineFile(options, this.parts.directory);
+  confineFile(options: Options): (() => void) | undefined {
+    return this.parts.confinesFile ? confineFile(options, this.parts.directory) : undefined;
   }
 
   keepPorts(options: Options): void {

@@ -40,10 +40,9 @@ function* readOptions(
   const report = ({ warnings }: ConfigResult) => {
     for (const { line } of warnings) warn(line);
   };
-  if (configFile !== undefined) {
+  if (configFile !== undefined)
     report(yield* processConfigFileInPieces(configFile, nodeConfigFiles, options));
-    controls?.confineFile(options);
-  }
+  const finishConfining = configFile === undefined ? undefined : controls?.confineFile(options);
   if (config !== undefined)
     report(
       yield* overriding(options, processConfigStringInPieces(config, nodeConfigFiles, options)),
@@ -56,6 +55,7 @@ function* readOptions(
   dropReplacedUsers(options, typed);
   report(yield* overriding(options, readTyped(withDefaults, options)));
   inheritHost(options, withDefaults);
+  finishConfining?.();
   return options;
 }
 

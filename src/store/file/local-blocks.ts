@@ -70,6 +70,12 @@ export class LocalBlocks {
     return this.remover.isDrained && this.core.blocks.every(isWhole);
   }
 
+  /** Resolves when `mayHaveStubs` is exact, unless another conversion begins. Rejects as `classify`. */
+  async settle(): Promise<void> {
+    await this.classify();
+    await Promise.all(this.core.blocks.flatMap(({ swapping }) => swapping ?? []));
+  }
+
   /** Sets `isOffloaded` of the blocks of an earlier run. Rejects with the error of the disk. */
   async classify(): Promise<void> {
     if (this.isClassified) return;

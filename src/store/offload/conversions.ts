@@ -49,7 +49,8 @@ export function* toStubs(
   return records;
 }
 
-function isEqual(msg: StoredMsg, run: RecordRun, at: number): boolean {
+/** Whether the record at `at` is this whole message. */
+export function isEqual(msg: StoredMsg, run: RecordRun, at: number): boolean {
   const start = recordStart(msg);
   return (
     sizeAt(run.view, at) === recordLength(msg) &&

@@ -16,6 +16,8 @@ export interface StreamObject extends Readonly<Range> {
   isListed: boolean;
   /** It has failed a comparison, so its messages are uploaded again. Stubs that exist may still need it. */
   isRejected: boolean;
+  /** This server has uploaded it, or has found its last message there. */
+  isOwn: boolean;
 }
 
 const padded = (sequence: number): string => String(sequence).padStart(16, '0');
@@ -101,6 +103,7 @@ export class ObjectList {
       size,
       isListed: true,
       isRejected: false,
+      isOwn: false,
     };
     object.size = size;
     object.isListed = true;
@@ -109,7 +112,7 @@ export class ObjectList {
   }
 
   add(uploaded: ListedObject): void {
-    this.take(uploaded);
+    this.take(uploaded)!.isOwn = true;
     this.sort();
   }
 

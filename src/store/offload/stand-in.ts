@@ -7,16 +7,26 @@ import { storeSizes } from '../sizes.ts';
 import { isAccepted } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
 
+/** A follower of a quiet stream may upload once or twice, because its blocks need not end where those of the leader do. */
+const ordinaryUploadsMax = 2;
 const listings: Backoff = { first: 250, most: 8000 };
 
 export class StandIn {
   private readonly context: OffloadContext;
   /** The message that it waits for, and until when. The sequence is 0 after an upload of its own. */
   private waited: { readonly sequence: number; readonly untilMs: number } | undefined;
+  /** How often it has uploaded since it last found an object of another server. */
+  private uploads = 0;
   private nextListing = { atMs: 0, pauseMs: 0 };
 
   constructor(context: OffloadContext) {
     this.context = context;
+  }
+
+  get error(): string | undefined {
+    return this.uploads > ordinaryUploadsMax
+      ? 'it finds no uploads of the leader, and uploads by itself: check that all servers have the same offload block'
+      : undefined;
   }
 
   /**
@@ -35,6 +45,8 @@ export class StandIn {
     const sequence = firstDue();
     const nowMs = host.clock.monotonicMs();
     const isServed = waited === undefined || objects.covering(waited.sequence).some(isAccepted);
+    const newest = objects.covering(objects.lastSequence).find(isAccepted);
+    if (newest?.isOwn === false) this.uploads = 0;
     const pauseMs = nextBackoffMs(listings, isServed ? 0 : this.nextListing.pauseMs);
     if (wanted > 0) this.nextListing = { atMs: nowMs + pauseMs, pauseMs };
     if (sequence === 0) return Number.POSITIVE_INFINITY;
@@ -46,6 +58,7 @@ export class StandIn {
   }
 
   onUploaded(): void {
+    this.uploads++;
     this.waited &&= { sequence: 0, untilMs: this.waited.untilMs };
     this.nextListing = { atMs: 0, pauseMs: 0 };
   }

@@ -111,9 +111,14 @@ export class StreamOffload {
   status(): BucketStatus {
     const { objects, owner } = this.context;
     const { missing } = this.reads;
-    const errors = [...this.moving, this.reads, this.moves, this.sweeping, this.leasing].map(
-      ({ error }) => error,
-    );
+    const errors = [
+      ...this.moving,
+      this.reads,
+      this.moves,
+      this.sweeping,
+      this.leasing,
+      this.uploads,
+    ].map(({ error }) => error);
     return {
       bucketBytes: objects.bytes,
       waitingBytes: owner.direction === 'disk' ? 0 : this.uploads.waitingBytes,

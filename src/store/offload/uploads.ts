@@ -3,6 +3,7 @@
  * block is due to leave the disk. What to upload follows from the blocks and the listing alone, so a crash or a purge confuses nothing.
  * That is the job of the leader. stand-in.ts says when a follower does it.
  */
+
 import { secondsOf } from '../../base/nanos.ts';
 import { nextBackoffMs } from '../../platform/backoff.ts';
 import { inTurns } from '../../platform/work-turns.ts';
@@ -12,6 +13,7 @@ import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { dueBlocks } from './block-moves.ts';
 import { copyMessages } from './copy-messages.ts';
+import { rejectForeignObjects } from './foreign-objects.ts';
 import { makeDurable } from './make-durable.ts';
 import { ObjectWriter, segmentsMax } from './object-format.ts';
 import { firstUncovered, isAccepted, newObjectKey } from './object-list.ts';
@@ -34,6 +36,7 @@ export class Uploads {
   private readonly context: OffloadContext;
   private readonly standIn: StandIn;
   private isFollowing = false;
+  private checking: Promise<void> | undefined;
   private readonly underWay = new Set<Range>();
   /** Since when messages wait. Undefined before the first look, and Infinity while none do. */
   private waitingSinceMs: number | undefined;
@@ -59,6 +62,10 @@ export class Uploads {
     return bytes;
   }
 
+  get error(): string | undefined {
+    return this.context.owner.role === 'leader' ? undefined : this.standIn.error;
+  }
+
   /** A bucket that spoils what it gets must not be filled with more and more copies. */
   onCompared(isEqual: boolean): void {
     const { clock, rules } = this.context.host;
@@ -78,6 +85,9 @@ export class Uploads {
     if (owner.role !== 'leader') return this.follow();
     if (!objects.isKnown || this.mustList) await objects.refresh();
     this.mustList = false;
+    await (this.checking ??= rejectForeignObjects(this.context).finally(
+      () => (this.checking = undefined),
+    ));
     this.waitingSinceMs ??= await this.findWaitingSince();
     const batch = this.nextBatch();
     const waitMs = this.waitMsOf(batch);
@@ -165,10 +175,13 @@ export class Uploads {
 
   private firstWaiting(block: Block, claimed: readonly Range[]): number {
     if (block.isOffloaded !== false) return 0;
+    const { objects, owner, store } = this.context;
+    // A leader has every message that its own group can have uploaded.
+    const reach = owner.role === 'leader' ? store.core.lastSequence : Number.POSITIVE_INFINITY;
     return firstUncovered(
       block,
       (sequence) =>
-        this.context.objects.covering(sequence).find(isAccepted) ??
+        objects.covering(sequence).find((one) => isAccepted(one) && one.last <= reach) ??
         claimed.find(({ first, last }) => first <= sequence && sequence <= last),
     );
   }

@@ -187,10 +187,14 @@ export class SimJsNode implements JsNode {
     const { network } = this.world.platform;
     const alive = (): Promise<void> =>
       new Promise((resolve) => network.whenRunning(this.address, () => life.isOver || resolve()));
-    const send: HttpSender['send'] = (request, limits) =>
-      alive()
-        .then(() => this.http!.send(request, limits))
-        .finally(alive);
+    const send: HttpSender['send'] = async (request, limits) => {
+      await alive();
+      try {
+        return await this.http!.send(request, limits);
+      } finally {
+        await alive();
+      }
+    };
     return { send, get: () => Promise.reject(new Error('not simulated')), close() {} };
   }
 

@@ -1,6 +1,7 @@
 /** What the meta leader checks before a stream begins or ends to be offloaded. */
 
 import { invalidConfig } from '../../config/check-stream-config.ts';
+import { isOffloaded } from '../../config/feature-keys.ts';
 import { offloadKey, wantsOffload } from '../../config/offload-keys.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import type { ClusterContext } from '../cluster-context.ts';
@@ -17,7 +18,7 @@ export function checkClusterOffloads(
   old: StreamConfig | undefined,
   next: StreamConfig,
 ): void {
-  if (!wantsOffload(next) || (old !== undefined && wantsOffload(old))) return;
+  if (!wantsOffload(next) || (old !== undefined && wantsOffload(old) && isOffloaded(old))) return;
   const lacking = meta.group.core.members.peers
     .filter((peer) => !table.hasFeature(peer, 'offload'))
     .map((peer) => table.nameOf(peer) || peer)

@@ -5,9 +5,11 @@
  * A leader that is no tnatsd proposes no configuration. Then a member takes what the meta group has assigned, before it
  * applies the next entry of that leader.
  */
+
 import { decodeStrictly } from '../../../base/go-struct-decode.ts';
 import { streamConfigShape } from '../../config/config-shapes.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
+import { offloadIdOf } from '../../config/offload-keys.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import type { Stream } from '../../local/stream.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
@@ -32,6 +34,8 @@ export interface AppliedConfigParts {
   readonly source: ConfigSource;
   /** After a start the store has messages that the log has not reached yet. */
   isStoreAhead(): boolean;
+  /** `hasOrphanedStubs` may have become true. */
+  onChanged?(): void;
 }
 
 const metaWaitMs = 2000;
@@ -44,6 +48,8 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
   protected readonly parts: Parts;
   /** What holds where the log is applied. */
   protected logged: LoggedConfig | undefined;
+  /** The configuration in `logged`. */
+  private ordered: StreamConfig | undefined;
   /** What was compared last under a leader that orders nothing. */
   private compared: StreamConfig | undefined;
   private waitsForMeta = true;
@@ -84,6 +90,7 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
   applyAnnex(annex: Buffer, index: number): Promise<void> | undefined {
     const logged = decodeLoggedConfig(annex);
     this.logged = undefined;
+    this.ordered = undefined;
     return logged ? this.applyLogged(logged, index) : this.beforeEntry(0, index);
   }
 
@@ -95,10 +102,31 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
   ): Promise<void> | undefined {
     const config = own ?? streamConfigOf(decodeStrictly(logged.json, streamConfigShape));
     this.logged = logged;
+    this.ordered = config;
     this.parts.source.onPosition?.();
     this.compared = undefined;
-    if (own === undefined && (this.hasSeen(index) || this.files.has(config))) return undefined;
+    const isSame = !this.keepsOtherId && this.files.has(config);
+    if (own === undefined && (this.hasSeen(index) || isSame)) return undefined;
     return this.use(config, index);
+  }
+
+  private get keepsOtherId(): boolean {
+    const { offload } = this.parts.stream;
+    const { ordered } = this;
+    return offload !== undefined && ordered !== undefined && offload.id !== offloadIdOf(ordered);
+  }
+
+  /**
+   * It has stubs, but the group has brought its messages back without this member, so their objects may be gone. Ask only when the
+   * log is applied as far as the store.
+   */
+  get hasOrphanedStubs(): boolean {
+    return this.keepsOtherId && this.parts.stream.offload?.mayHaveStubs === true;
+  }
+
+  /** Call it when the store was emptied. It gives up an offload id that it has kept for its stubs. */
+  async onEmptied(): Promise<void> {
+    if (this.keepsOtherId) await this.use(this.ordered!, this.files.index);
   }
 
   private hasSeen(index: number): boolean {
@@ -109,6 +137,7 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
   private async use(config: StreamConfig, index: number): Promise<void> {
     await this.parts.store.local.settled();
     await this.files.change(config, index);
+    this.parts.onChanged?.();
   }
 
   /** Before the operations of an entry. Undefined: they may be applied. */
@@ -143,6 +172,7 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
     const { config, position } = assigned;
     this.compared = config;
     if (this.files.has(config)) return undefined;
+    this.ordered = config;
     this.logged = { term: 0, position, json: Buffer.from(configText(config)) };
     return this.use(config, Math.max(index, this.files.index));
   }

@@ -11,6 +11,7 @@
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import { keepingOffloadId } from '../../local/offloaded-stream.ts';
 import { certainTime, extendsMaxAge } from '../../stream/expiry-time.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
@@ -145,7 +146,7 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     const { assigned } = this;
     const position = assigned?.position ?? this.position;
     this.isPositionDue = assigned === undefined;
-    const config = assigned?.config ?? stream.config;
+    const config = keepingOffloadId(stream, assigned?.config ?? stream.config);
     const json = Buffer.from(configText(config));
     const logged = { term: group.core.term, position, json };
     group.propose(encodeLoggedConfig(logged), entryTypes.config);

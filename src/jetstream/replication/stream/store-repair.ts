@@ -6,6 +6,7 @@
  * Nothing is changed before another member leads. After damage only the lost messages are fetched (lost-messages.ts). If
  * that does not do, or the replica differs, it begins empty; what a replica had that differed stays in the quarantine.
  */
+
 import { errorText } from '../../../base/error-text.ts';
 import { nextBackoffMs } from '../../../platform/backoff.ts';
 import { removeIfThere, removeTree } from '../../../platform/files/read-if-there.ts';
@@ -24,6 +25,7 @@ import {
   markDamaged,
   outvotedMarkName,
 } from '../../stream/damage-mark.ts';
+import type { AppliedConfig } from './applied-config.ts';
 import { searchDamage } from './damage-search.ts';
 import type { FetchHost } from './fetch-messages.ts';
 import { keepOutvoted } from './keep-outvoted.ts';
@@ -32,6 +34,7 @@ import type { ApplierHost } from './stream-applier.ts';
 import { SyncRounds } from './sync-round.ts';
 
 export interface RepairHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
+  readonly config: Pick<AppliedConfig, 'hasOrphanedStubs' | 'onEmptied'>;
   /** `isDamaged` has changed. */
   onRepair(): void;
 }
@@ -124,6 +127,16 @@ export class StoreRepair {
     this.begin();
   }
 
+  /** Its stubs would compare equal to the messages of the others, so the comparison of replicas cannot find this. */
+  checkStubs(): void {
+    const { stream, config } = this.host;
+    if (!config.hasOrphanedStubs || !this.mayBegin) return;
+    stream.host.logger.warn(
+      `JetStream stream ${stream.label} has stopped offloading while this server was away. It fetches all messages from another replica, so keep the other servers running`,
+    );
+    this.onOutvoted();
+  }
+
   private begin(): void {
     const { store, stream } = this.host;
     this.releaseReads = store.holdReads();
@@ -154,7 +167,8 @@ export class StoreRepair {
     const { host } = this;
     const { stream, store } = host;
     const through = store.local.tailSequence;
-    const patched = this.cause === 'difference' ? undefined : await this.patch(through);
+    const isUseless = this.cause === 'difference' || host.config.hasOrphanedStubs;
+    const patched = isUseless ? undefined : await this.patch(through);
     if (this.isClosed) throw new Error('the stream was closed');
     const how =
       patched === undefined ? await this.refill(through) : `${patched} messages were fetched`;
@@ -209,6 +223,7 @@ export class StoreRepair {
       else await this.quarantine(quarantined);
       if (store.storage === 'file') await this.removeMarks();
     });
+    await host.config.onEmptied();
     await host.fetch(through, group.applied);
     await host.applier.correct(group.applied);
     await host.committer.whenDurable();

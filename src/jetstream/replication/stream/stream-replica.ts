@@ -127,7 +127,16 @@ export class StreamReplica implements Replica, StateMachine {
     const { stream, store, group, committer } = this;
     const { source, hasFeature } = this.parts;
     const isStoreAhead = (): boolean => this.applier.isStoreAhead;
-    this.config = new OrderedConfig({ stream, store, group, source, hasFeature, isStoreAhead });
+    const onChanged = (): void => this.repair.checkStubs();
+    this.config = new OrderedConfig({
+      stream,
+      store,
+      group,
+      source,
+      hasFeature,
+      isStoreAhead,
+      onChanged,
+    });
     this.checks = this.makeChecks();
     this.unreadable = new UnreadableBlocks(stream, group);
     await this.stopServingAlone();
@@ -294,6 +303,7 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   onCurrent(): void {
+    this.repair.checkStubs();
     void this.config.follow();
     this.checks.member.onCurrent();
   }
@@ -404,6 +414,7 @@ export class StreamReplica implements Replica, StateMachine {
       this.standIn = undefined;
     }
     this.watchUnwanted();
+    if (group.isCurrent) this.repair.checkStubs();
     if (!this.isEnding) this.parts.onChange();
   }
 

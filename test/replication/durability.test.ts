@@ -357,8 +357,8 @@ test('sabotage: without the doubt after a reboot, that loses messages', async (t
 });
 
 /** One follower is away while the others acknowledge a message, and then these two lose power. */
-async function cutMajority(): Promise<number[]> {
-  const world = await World.start();
+async function cutMajority(seed: number): Promise<number[]> {
+  const world = await World.start({ seed });
   const [away, other] = world.followers as [SimJsNode, SimJsNode];
   world.cluster.partition(away);
   await world.publish(1);
@@ -369,8 +369,15 @@ async function cutMajority(): Promise<number[]> {
   return world.lost();
 }
 
+/** A power cut keeps unsynced data by chance, so one seed cannot show that something was synced. */
+async function lostByCutMajority(): Promise<number[]> {
+  const lost: number[] = [];
+  for (let seed = 1; seed <= 6; seed++) lost.push(...(await cutMajority(seed)));
+  return lost;
+}
+
 test('what is acknowledged while a member is away is synced', async () => {
-  assert.deepEqual(await cutMajority(), []);
+  assert.deepEqual(await lostByCutMajority(), []);
 });
 
 test('sabotage: a commit when a majority has written loses messages', async (t) => {
@@ -381,7 +388,7 @@ test('sabotage: a commit when a majority has written loses messages', async (t) 
       return receive({ ...incoming, message: { ...incoming.message, isEarly: undefined } }, nowMs);
     }),
   );
-  assert.notDeepEqual(await cutMajority(), []);
+  assert.notDeepEqual(await lostByCutMajority(), []);
 });
 
 /** All lose power, but one of them has synced before. */

@@ -219,7 +219,7 @@ async function restoreBeside(t: TestContext, follower: Follower, isForeign = fal
   t.mock.method(infos, 'storeEnds', async (_: unknown, asked: readonly string[]) => {
     await delays.wait(1000);
     const answering = asked.filter((peer) => viewOf(peer).end !== undefined);
-    return new Map(answering.map((peer) => [peer, viewOf(peer).end!]));
+    return new Map(answering.map((peer) => [peer, { lastSequence: viewOf(peer).end! }]));
   });
   return { cluster, sent, seconds };
 }

@@ -205,6 +205,9 @@ await withCleanup(async (t) => {
   proxy.faultOf = () => undefined;
   proxy.delayMs = 50;
   await eventually('the listing', async () => (await server.metric('bucket_bytes')) > 0);
+  // After its first listing, the server looks into the newest object.
+  await pause(2000);
+  proxy.requests.length = 0;
   await server.ask('STREAM.MSG.GET.S', { seq: count / 2 });
   print('requests for a get', `${proxy.requests.filter(({ headers }) => headers.range).length}`);
   const { rate, waits } = await replay(server, 'S');

@@ -7,6 +7,7 @@ import { logged } from '../replication/balance-world.ts';
 import { streamReplicaOf } from '../replication/harness/replica-of.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { folderOf, onlyOn, quarantined, streamOf } from '../replication/reconcile-world.ts';
+import { messagesOf } from '../sim/replication/replicas.ts';
 import { alone, OffloadCluster, rangesOf } from './offload-cluster.ts';
 import { offloaded, payloadOf, upTo } from './offload-world.ts';
 import { down, isListing, working } from './sim-s3.ts';
@@ -403,4 +404,27 @@ test('an outage of ten minutes with killed leaders fails no publish and skips no
     );
     await cluster.assertMessages(350);
     assertNoDifference(cluster);
+  }));
+
+test('a follower that has not heard of a removal yet uses the object without that message later', () =>
+  play(async (cluster) => {
+    const [follower] = await cluster.followers();
+    const leader = await cluster.leaderOf('S');
+    cluster.bucket.service = down;
+    await cluster.fill(80, 51);
+    await cluster.sleep(1000);
+    cluster.partition(follower!);
+    await cluster.api('STREAM.MSG.DELETE.S', { seq: 55, no_erase: true }, leader);
+    cluster.bucket.service = working;
+    await cluster.sleep(20_000);
+    assert.equal(cluster.statusOn(follower!).error, undefined);
+    const held = await cluster.time.drive(messagesOf(streamOf(follower!, 'S')!));
+    assert.equal(held.length, 80);
+    cluster.heal();
+    await cluster.untilOffloaded();
+    assertNoDifference(cluster);
+    assert.deepEqual(
+      cluster.requests('PUT').filter((url) => url.startsWith(follower!.name)),
+      [],
+    );
   }));

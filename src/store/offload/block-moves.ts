@@ -37,6 +37,8 @@ export class BlockMoves {
   private readonly underWay = new Set<Block>();
   /** These have had their turn, so that one which fails does not hold up the others. */
   private tried = new WeakSet<Block>();
+  /** Objects without a message that this follower has. The leader may have removed it, and the follower not know that yet. */
+  private readonly lacking = new Map<StreamObject, number>();
 
   constructor(context: OffloadContext, onCompared: (isEqual: boolean) => void) {
     this.context = context;
@@ -59,6 +61,7 @@ export class BlockMoves {
     const { store, owner, shared, signal } = this.context;
     await store.local.classify();
     await this.keepReserve();
+    this.acceptAfterRemovals();
     const { direction } = owner;
     const block = this.nextBlock();
     if (block === undefined) return Number.POSITIVE_INFINITY;
@@ -128,8 +131,26 @@ export class BlockMoves {
       const fault = object && describeFault(object.key, error);
       if (object === undefined || fault === undefined) throw error;
       // A sweep deletes the objects of messages that were removed meanwhile.
-      if (!block.removed) this.reject(block, object, fault);
+      if (block.removed) return false;
+      if (error instanceof MismatchError && error.isAbsent && this.context.owner.role !== 'leader')
+        this.rejectUntilRemoval(object, error.sequence);
+      else this.reject(block, object, fault);
       return false;
+    }
+  }
+
+  /** If the message stays, the follower uploads it by itself. */
+  private rejectUntilRemoval(object: StreamObject, sequence: number): void {
+    object.isRejected = true;
+    this.lacking.set(object, sequence);
+    this.onCompared(false);
+  }
+
+  private acceptAfterRemovals(): void {
+    for (const [object, sequence] of this.lacking) {
+      if (this.context.store.core.nextLive(sequence) === sequence) continue;
+      object.isRejected = false;
+      this.lacking.delete(object);
     }
   }
 

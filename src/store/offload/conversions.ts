@@ -14,10 +14,13 @@ import type { RecordRun } from './record-run.ts';
 
 export class MismatchError extends BadObjectError {
   readonly sequence: number;
+  /** The object does not have the message at all. */
+  readonly isAbsent: boolean;
 
-  constructor(sequence: number) {
+  constructor(sequence: number, isAbsent: boolean) {
     super(`differs from the stream at message ${sequence}`);
     this.sequence = sequence;
+    this.isAbsent = isAbsent;
   }
 }
 
@@ -37,7 +40,7 @@ export function* toStubs(
 ): Pieces<BlockRecords> {
   const records = yield* convert(block, chunks, copies, (msg, to, run, at) => {
     if (run === undefined || !isEqual(msg, run, at)) {
-      if (block.holds(msg.sequence)) throw new MismatchError(msg.sequence);
+      if (block.holds(msg.sequence)) throw new MismatchError(msg.sequence, run === undefined);
       return undefined;
     }
     if (stubLength(msg) >= recordLength(msg)) return undefined;

@@ -45,5 +45,5 @@ async function compareLast(context: OffloadContext, object: StreamObject): Promi
   while (heads.read(sequence, msg) === 'cold') await heads.warm(sequence);
   if (heads.read(sequence, msg) !== 'ok' || msg.isStub) return;
   const at = runs[0]!.find(sequence);
-  if (at < 0 || !isEqual(msg, runs[0]!, at)) throw new MismatchError(sequence);
+  if (at < 0 || !isEqual(msg, runs[0]!, at)) throw new MismatchError(sequence, at < 0);
 }

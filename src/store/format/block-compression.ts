@@ -11,7 +11,6 @@ import { ByteWriter } from './byte-writer.ts';
 const magic = Buffer.from('cmp\x01', 'latin1');
 /** A block with stubs names an algorithm that no other program knows, so that none takes its records for messages. */
 const offloadedMagic = Buffer.from('cmpS', 'latin1');
-export const magicBytes = magic.length;
 /** The last bytes of a block, which stay uncompressed. */
 export const checksumBytes = 8;
 /** nats-server puts 1 MiB into a chunk and accepts any; less keeps the steps short. */

@@ -1,8 +1,7 @@
 import type { Committer } from '../committer.ts';
-import { DeferredCommitter } from '../raft/deferred-committer.ts';
 
 /** Resolves when a power cut cannot take back what the store shows now. A replica shows its changes before they are written. */
 export async function makeDurable(committer: Committer): Promise<void> {
-  if (committer instanceof DeferredCommitter) await committer.whenDurable();
+  if (committer.whenDurable) await committer.whenDurable();
   if (committer.mode === 'interval') await committer.syncAll?.();
 }

@@ -93,6 +93,17 @@ export class OlderStore {
     return true;
   }
 
+  /** Older nats-servers accept subscribers before they have read the retained messages from their stream. tnatsd gets no such time. */
+  private async untilRetainedIsRead(round: number): Promise<void> {
+    const { client, received } = await this.device('probe');
+    await this.cluster.until('the retained messages of nats-server', async () => {
+      await client.subscribeAsync('state');
+      await client.unsubscribeAsync('state');
+      return received.includes(`state ${round}`);
+    });
+    await client.endAsync();
+  }
+
   private device(clientId: string) {
     return this.cluster.until('MQTT', () => lastingDevice(this.mqttPort, clientId));
   }
@@ -143,12 +154,11 @@ export class OlderStore {
     const copied = async () => (await client.tryApi('STREAM.INFO.COPY'))?.state?.messages;
     await cluster.until('the copy', async () => (await copied()) >= this.round + 2);
     assert.equal(await copied(), this.round + 2);
+    if (cluster.nodes.at(-1)!.kind === 'nats-server') await this.untilRetainedIsRead(before);
     const { client: device, received } = await this.device('reader');
     await device.subscribeAsync('state');
-    await cluster.until(
-      'queue and retained message',
-      () => received.includes(`job ${before}`) && received.includes(`state ${before}`),
-    );
+    for (const text of [`job ${before}`, `state ${before}`])
+      await cluster.until(`the MQTT message "${text}"`, () => received.includes(text));
     await device.endAsync();
     await this.publishByMqtt();
     for (const { storeDir } of cluster.nodes)

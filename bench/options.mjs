@@ -28,7 +28,9 @@ export const help = `npm run bench -- [rows or groups…] [options]
 npm run bench -- large [options]: large requests and large data
 
   --scale N        multiplies the sizes; it may be a fraction (1)
-  --only TEXT      only the rows whose name contains this text`;
+  --only TEXT      only the rows whose name contains this text
+
+npm run bench -- spread [options]: 24 streams on three servers and on twelve; takes --scale too`;
 
 const options = {
   pairs: { type: 'string' },

@@ -10,6 +10,7 @@ import { help, parseCommandLine } from '../bench/options.mjs';
 import { summarizeProfiles } from '../bench/profile.mjs';
 import { rows, selectRows } from '../bench/rows.mjs';
 import { checkStoreParent, scratch } from '../bench/servers.mjs';
+import { compareSpread } from '../bench/spread.mjs';
 import { printStoreCosts } from '../bench/store.mjs';
 import { renderTable, renderThreads, summarize, verdict } from '../bench/table.mjs';
 import {
@@ -244,6 +245,13 @@ async function offload({ quick, scale, node }) {
   );
 }
 
+async function spread(options) {
+  if (process.platform !== 'linux') throw new SetupError('the spread rows need Linux');
+  const context = await prepare({ ...options, 'no-noise': true });
+  await compareSpread({ ...context, scale: options.scale });
+  return 0;
+}
+
 async function main() {
   const options = parseCommandLine(process.argv.slice(2));
   if (options.help) return console.log(help);
@@ -255,7 +263,7 @@ async function main() {
     return;
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
-  const ownRun = new Map(Object.entries({ large, offload })).get(options.names.join());
+  const ownRun = new Map(Object.entries({ large, offload, spread })).get(options.names.join());
   if (ownRun !== undefined) {
     process.exitCode = await ownRun(options);
     return;

@@ -88,6 +88,7 @@ var kinds = map[string]func(*load) (result, error){
 	"js-purge":     runJsPurge,
 	"js-subjects":  runJsManySubjects,
 	"js-consumers": runJsConsumers,
+	"js-spread":    runJsSpread,
 	"js-idle":      runJsIdle,
 	"js-fill":      runJsFill,
 	"js-trickle":   runJsTrickle,

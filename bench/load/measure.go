@@ -23,6 +23,8 @@ type result struct {
 	OtherThreads []float64 `json:"other_threads_ns,omitempty"`
 	AllThreads   float64   `json:"all_threads_ns,omitempty"`
 	Written      float64   `json:"written_bytes,omitempty"`
+	// Servers has the first server and then its peers.
+	Servers []serverUse `json:"servers,omitempty"`
 	// OthersCPU is how many cores neither the server nor the generator used: the disturbance.
 	OthersCPU float64 `json:"others_cpu"`
 	// Cores is what each server used while it had nothing to do.

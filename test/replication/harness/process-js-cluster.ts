@@ -150,11 +150,11 @@ export class ProcessJsCluster extends JsCluster<ProcessJsNode> {
     for (const client of clients) client.close();
   }
 
-  /** Nothing is started. Servers and stores end with the test. */
+  /** Nothing is started. Servers and stores end with the test. With `seeds`, the routes name only so many servers. */
   static async prepare(
     t: Cleanup,
     kinds: readonly TargetKind[],
-    options: JsClusterOptions = {},
+    options: JsClusterOptions & { readonly seeds?: number } = {},
   ): Promise<ProcessJsCluster> {
     const cluster = new ProcessJsCluster();
     const { nodes } = cluster;
@@ -171,7 +171,7 @@ export class ProcessJsCluster extends JsCluster<ProcessJsNode> {
         index,
         storeDir: node.storeDir,
         listen: routes[index]!,
-        routes,
+        routes: routes.slice(0, options.seeds),
       });
     }
     return cluster;

@@ -1,7 +1,13 @@
 /** The end of a soak: what each server holds is read as a client would, and held against the clients' history. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Held, idOf, replacedIn } from '../../sim/replication/stream-history.ts';
+import type { Findings } from '../../sim/replication/findings.ts';
+import {
+  type Held,
+  idOf,
+  replacedIn,
+  type StreamHistory,
+} from '../../sim/replication/stream-history.ts';
 import type { Json, Received } from '../harness/js-client.ts';
 import type { JsCluster, JsNode } from '../harness/js-cluster.ts';
 import { objectStream } from './object-load.ts';
@@ -43,6 +49,24 @@ const heldOf = ({ reply, subject, payload }: Received): Held => ({
   id: idOf(payload.toString()),
 });
 
+/** Each of these servers must have what the history promises, and all must have the same. */
+export async function checkCopies(
+  cluster: JsCluster,
+  nodes: readonly JsNode[],
+  history: StreamHistory,
+  findings: Findings,
+): Promise<void> {
+  await cluster.leaderOf(history.name);
+  let first: Held[] | undefined;
+  for (const node of nodes) {
+    const held = (await readCopy(cluster, node, history.name)).map(heldOf);
+    history.check(held, history.name.startsWith('KV_') ? replacedIn(held) : undefined);
+    first ??= held;
+    if (!isDeepStrictEqual(held, first))
+      findings.add('replicas', `${history.name} differs on ${node.name}`);
+  }
+}
+
 /** Of its own copy. */
 export async function messagesOn(
   cluster: JsCluster,
@@ -73,17 +97,8 @@ export async function judgeSoak(cluster: JsCluster, load: SoakLoad): Promise<voi
   }
   await load.promises?.judge(cluster);
   await load.end('reading');
-  for (const history of [load.log, load.keys]) {
-    await cluster.leaderOf(history.name);
-    let first: Held[] | undefined;
-    for (const node of cluster.nodes) {
-      const held = (await readCopy(cluster, node, history.name)).map(heldOf);
-      history.check(held, history === load.keys ? replacedIn(held) : undefined);
-      first ??= held;
-      if (!isDeepStrictEqual(held, first))
-        load.findings.add('replicas', `${history.name} differs on ${node.name}`);
-    }
-  }
+  for (const history of [load.log, load.keys])
+    await checkCopies(cluster, cluster.nodes, history, load.findings);
   await cluster.leaderOf(objectStream);
   for (const node of cluster.nodes)
     load.objects.checkCopy(node.name, await readCopy(cluster, node, objectStream, 100));

@@ -28,6 +28,13 @@ interface PendingWrite {
   readonly bytes: Buffer;
 }
 
+/** A read that waits for the disk, and copies of what was committed to its range meanwhile. */
+interface OpenRead {
+  readonly position: number;
+  readonly length: number;
+  readonly later: PendingWrite[];
+}
+
 /** Adjacent pending bytes go out in one write up to this. */
 const joinBytesMax = 1 << 20;
 
@@ -67,6 +74,7 @@ export class JournaledFile implements CommitFile {
   private inWrite = 0;
   /** Reads that wait for the disk, and then copy from buffers that were pending. */
   private overlaidReads = 0;
+  private readonly openReads: OpenRead[] = [];
   private steps = 0;
   private whenStill: (() => void) | undefined;
 
@@ -131,6 +139,10 @@ export class JournaledFile implements CommitFile {
     if (bytes.length === 0) return;
     if (this.end >= 0) this.end = Math.max(this.end, position + bytes.length);
     this.add({ position, bytes });
+    for (const read of this.openReads) {
+      if (position < read.position + read.length && read.position < position + bytes.length)
+        read.later.push({ position, bytes: Buffer.from(bytes) });
+    }
   }
 
   addReplace(bytes: Buffer): void {
@@ -387,20 +399,20 @@ export class JournaledFile implements CommitFile {
     const whole = overlay.findLastIndex((piece) => piece.position < 0);
     const isOverlaid = overlay.length > 0;
     let count = 0;
+    const read: OpenRead = { position, length, later: [] };
     if (isOverlaid) this.overlaidReads++;
+    this.openReads.push(read);
     try {
       if (whole < 0) count = await this.readFile(buffer, offset, length, position, isOverlaid);
     } finally {
       if (isOverlaid) this.overlaidReads--;
+      this.openReads.splice(this.openReads.indexOf(read), 1);
     }
-    for (const piece of overlay.slice(Math.max(0, whole))) {
-      const from = Math.max(piece.position, 0);
-      const start = Math.max(position, from);
-      const end = Math.min(position + length, from + piece.bytes.length);
-      if (start >= end) continue;
-      piece.bytes.copy(buffer, offset + start - position, start - from, end - from);
-      count = Math.max(count, end - position);
-    }
+    for (const piece of overlay.slice(Math.max(0, whole)))
+      count = Math.max(count, copyOver(buffer.subarray(offset, offset + length), position, piece));
+    // The disk may have returned a part of such a write, which would look like a damaged record.
+    for (const piece of read.later)
+      copyOver(buffer.subarray(offset, offset + count), position, piece);
     return count;
   }
 
@@ -473,4 +485,14 @@ async function readAll(
 function isDiskError(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code !== 'ENOENT' && code !== 'ENOTDIR' && !isOutOfDescriptors(error);
+}
+
+/** `target` has the bytes of the file from `position` on. Returns where the write ends in it, or 0 if it lies outside. */
+function copyOver(target: Buffer, position: number, write: PendingWrite): number {
+  const from = Math.max(write.position, 0);
+  const start = Math.max(position, from);
+  const end = Math.min(position + target.length, from + write.bytes.length);
+  if (start >= end) return 0;
+  write.bytes.copy(target, start - position, start - from, end - from);
+  return end - position;
 }

@@ -19,3 +19,7 @@ test('a block comes back although every fifth request fails', async () => {
 test('a block that comes back with the length of its stubs is readable after a crash', async () => {
   assert.ok((await playOffloadedOverlaps(8_200_082)) > 0);
 });
+
+test('a read that overlaps an erasure does not take the half-written record for damage', async () => {
+  await assert.doesNotReject(playOffloadedOverlaps(9_401_065));
+});

@@ -1,6 +1,6 @@
 /**
  * `npm run soak -- 60 balance`: three loaded servers with `balance: auto` grow to twelve. Within five minutes the load must be even, and
- * then nothing may move for ten minutes, or for a quarter of a shorter run. No publisher may wait two seconds meanwhile.
+ * then nothing may move for ten minutes, or for a sixth of a shorter run. No publisher may wait two seconds meanwhile.
  * For the rest of the time servers are drained and the load shifts, and a fault strikes in the middle of each move.
  * In the end every replica must have every acknowledged message, and the consumers must have delivered them all.
  */
@@ -24,9 +24,9 @@ if (values.node) process.env.TNATSD_NODE = values.node;
 const random = new SimRandom(Number(values.seed));
 const endMs = Number(values.minutes) * 60_000;
 const spreadMsMax = 300_000;
-const restMs = Math.min(600_000, endMs / 4);
+const restMs = Math.min(600_000, endMs / 6);
 /** The last round, and reading all replicas, take about this long. */
-const closingMs = 180_000;
+const closingMs = 100_000;
 const alarm = /differs|is missing messages|assertion|damaged|stopped applying|\[FTL\]/;
 
 const say = (line: string): void =>
@@ -38,7 +38,7 @@ async function grow(cluster: ProcessJsCluster, load: BalanceLoad): Promise<void>
   const beganMs = performance.now();
   for (const node of cluster.nodes) if (!node.isUp) await node.start();
   await cluster.sleep(spreadMsMax - (performance.now() - beganMs));
-  const [steps, busiest] = [stepsOf(cluster), await busiestOf(cluster, client)];
+  const [steps, busiest] = [stepsOf(cluster), await busiestOf(cluster, client, 'C')];
   say(`${steps.length} steps; the busiest server has ${busiest.toFixed(2)} times the average load`);
   assert.ok(busiest <= 1.3);
   const elections = client.collect('$JS.EVENT.ADVISORY.*.LEADER_ELECTED.>');

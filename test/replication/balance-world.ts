@@ -108,12 +108,24 @@ export function steadyLoad(
   };
 }
 
-/** The load of the busiest server as a multiple of the average, if all streams have the same load. */
-export async function busiestOf({ nodes }: JsCluster, client: JsClient): Promise<number> {
+/**
+ * The load of the busiest server as a multiple of the average, if all streams have the same load. `consumer` names a consumer
+ * of each stream that delivers all its messages.
+ */
+export async function busiestOf(
+  { nodes }: JsCluster,
+  client: JsClient,
+  consumer?: string,
+): Promise<number> {
   const loads = new Map(nodes.map(({ name }) => [name, 0]));
-  for (const { cluster } of (await client.api('STREAM.LIST')).streams) {
+  const count = ({ cluster }: Json, followerShare: number): void => {
     loads.set(cluster.leader, loads.get(cluster.leader)! + 1);
-    for (const { name } of cluster.replicas ?? []) loads.set(name, loads.get(name)! + 0.6);
+    for (const { name } of cluster.replicas ?? [])
+      loads.set(name, loads.get(name)! + followerShare);
+  };
+  for (const stream of (await client.api('STREAM.LIST')).streams) {
+    count(stream, 0.6);
+    if (consumer) count(await client.api(`CONSUMER.INFO.${stream.config.name}.${consumer}`), 0.4);
   }
   return (Math.max(...loads.values()) * nodes.length) / [...loads.values()].reduce((a, b) => a + b);
 }

@@ -17,6 +17,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as tlsConnect } from 'node:tls';
+import { eventually } from '../patience.ts';
 import { type Cut, whole } from './chunking.ts';
 import { type MaskOptions, maskOutput } from './masks.ts';
 import { fillPlaceholders } from './placeholders.ts';
@@ -206,14 +207,22 @@ export class SessionRun {
     }
   }
 
+  /** The bytes of the next step could overtake a signal, so this waits until a server that keeps running has handled it. */
+  private async signal(name: NodeJS.Signals): Promise<void> {
+    const { target } = this;
+    if (name === 'SIGHUP') return void (await target.reload());
+    target.signal(name);
+    if (name === 'SIGUSR2')
+      await eventually('lame duck mode', () => target.log().includes('Entering lame duck mode'));
+  }
+
   /** Performs one action; the answers arrive later. */
   async act(action: Action): Promise<void> {
     this.lastActivity = Date.now();
     this.arrivals = 0;
     const [verb, argument, times = 1] = action;
     if (verb === '!wait') return await sleep(Number(argument));
-    if (verb === '!signal' && argument === 'SIGHUP') return void (await this.target.reload());
-    if (verb === '!signal') return this.target.signal(argument as NodeJS.Signals);
+    if (verb === '!signal') return await this.signal(argument as NodeJS.Signals);
     if (verb === '!config') return this.target.rewriteConfig(String(argument));
     if (verb === '!reload') {
       this.verdict = await this.target.reload(String(argument));

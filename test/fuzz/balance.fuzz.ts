@@ -44,8 +44,9 @@ async function grow(cluster: ProcessJsCluster, load: BalanceLoad): Promise<void>
   const elections = client.collect('$JS.EVENT.ADVISORY.*.LEADER_ELECTED.>');
   await cluster.sleep(restMs);
   assert.deepEqual([stepsOf(cluster), elections.map(({ subject }) => subject)], [steps, []]);
-  say(`nothing has moved since; the longest wait was ${Math.round(load.longestWaitMs)} ms`);
-  assert.ok(load.longestWaitMs < 2000);
+  const { ms, story } = load.longestWait;
+  say(`nothing has moved since; the longest wait was ${ms} ms (${story})`);
+  assert.ok(ms < 2000);
   client.close();
 }
 

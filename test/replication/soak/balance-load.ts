@@ -18,7 +18,7 @@ export class BalanceLoad {
   /** The messages a second of each stream. */
   readonly rates: number[];
   /** From the first attempt to the acknowledgement. */
-  longestWaitMs = 0;
+  longestWait = { ms: 0, story: '' };
   private readonly connections: NatsConnection[] = [];
   private readonly loops = { writing: [] as Promise<void>[], reading: [] as Promise<void>[] };
   private readonly goesOn = { writing: true, reading: true };
@@ -63,11 +63,19 @@ export class BalanceLoad {
   private async publish(js: JetStreamClient, history: StreamHistory): Promise<void> {
     const { id, subject } = history.attempt(history.name);
     const beganMs = performance.now();
+    const errors = new Set<string>();
     while (this.goesOn.reading) {
       const ack = await js
         .publish(subject, id.padEnd(payloadBytes), { msgID: id })
-        .catch(() => pause(100));
-      this.longestWaitMs = Math.max(this.longestWaitMs, performance.now() - beganMs);
+        .catch((error: Error) => {
+          errors.add(error.message);
+          return pause(100);
+        });
+      const ms = Math.round(performance.now() - beganMs);
+      if (ms > this.longestWait.ms) {
+        const story = [`${subject} until ${new Date().toISOString()}`, ...errors].join(', ');
+        this.longestWait = { ms, story };
+      }
       if (ack) return history.saw(id, ack.seq);
     }
   }

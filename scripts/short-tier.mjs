@@ -43,6 +43,7 @@ export const shortTier = [
   'test/replication/streams.test.ts',
   'test/replication/consumers.test.ts',
   'test/replication/failover.test.ts',
+  'test/replication/handover.test.ts',
   'test/replication/can-stop.test.ts',
   'test/replication/long-changes.test.ts',
   'test/replication/lost-log-end.test.ts',

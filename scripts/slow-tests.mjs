@@ -24,6 +24,7 @@ export const slowTests = [
   'test/replication/balance.test.ts',
   'replication/balance-growth.test.ts',
   'replication/drain.test.ts',
+  'replication/handover.test.ts',
   'sim/replication/balance.test.ts',
   'release/instances.test.ts',
   'offload/check.test.ts',

@@ -13,7 +13,9 @@ import { accountOf } from './group/assignment.ts';
 const noPayload = Buffer.alloc(0);
 /** How long a response waits for a server that hangs: for the client's own server, and for any other. */
 const announcedMs = { own: 1000, others: 100 } as const;
-const withdrawnMs = 500;
+/** How long a leader waits for the last messages over a route. A server that has sent something lately is probably only slow. */
+const withdrawnMs = { active: 1500, silent: 500 } as const;
+const activeMs = 5000;
 
 interface ResponseParts {
   readonly js: JetStream;
@@ -72,8 +74,14 @@ export class ClusterResponses {
   /** Resolves when they know of subscriptions that have ended, so that nothing more is on its way to those. */
   async whenWithdrawn(account: string): Promise<void> {
     const { host, js } = this.cluster;
-    const trips = [...host.routesOf(account)].map(({ pings }) => pings.roundTrip());
     // Use the host's timers, because those of the cluster have ended when a stopping server transfers leadership.
-    await within(js.host.timers, withdrawnMs, Promise.all(trips));
+    const { timers } = js.host;
+    await Promise.all(
+      [...host.routesOf(account)].map((route) => {
+        const isActive = route.host.clock.nowMs() - route.lastInMs < activeMs;
+        const ms = isActive ? withdrawnMs.active : withdrawnMs.silent;
+        return within(timers, ms, route.pings.roundTrip());
+      }),
+    );
   }
 }

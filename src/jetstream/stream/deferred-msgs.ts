@@ -34,6 +34,8 @@ export class DeferredMsgs {
   private msgs: DeferredMsg[] = [];
   private gate: Promise<void> | undefined;
   bytes = 0;
+  /** Resolves when no message waits any more. */
+  emptied: Promise<void> = Promise.resolve();
 
   constructor(host: LateHost) {
     this.host = host;
@@ -63,7 +65,7 @@ export class DeferredMsgs {
     if (this.msgs.length === 0) {
       const cold = this.attempt(msg);
       if (cold === undefined) return;
-      void this.run(cold);
+      this.emptied = this.run(cold);
     }
     this.msgs.push(msg);
     this.bytes += sizeOf(msg);

@@ -144,6 +144,11 @@ export class StreamIngest implements StreamPart, IngestContext {
     return this.deferred.hold();
   }
 
+  /** Resolves when all messages that have arrived are staged or refused. */
+  whenChecked(): Promise<void> {
+    return this.deferred.emptied;
+  }
+
   /** Another leader decides the fate of the proposed messages, so their publishers get no response. */
   abandon(): void {
     this.validator.atomic.clear();

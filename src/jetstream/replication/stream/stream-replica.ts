@@ -27,6 +27,7 @@ import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
 import type { ConfigSource } from './applied-config.ts';
 import { CensusTaker } from './census-taker.ts';
+import { drainStream } from './drain-stream.ts';
 import { MessageFetch } from './fetch-messages.ts';
 import { isChangedBy, lacksMessagesOf } from './lost-messages.ts';
 import { OrderedConfig } from './ordered-config.ts';
@@ -173,10 +174,12 @@ export class StreamReplica implements Replica, StateMachine {
   private async stopServingAlone(): Promise<void> {
     const { stream, store, committer } = this;
     while (store.local.isLagging) await store.local.settled().catch(() => {});
-    const wasServing = stream.leads;
-    stream.setLeads(false);
-    if (wasServing) await committer.settled().catch(() => {});
-    while (store.local.stagedCount > 0) await store.local.settled().catch(() => {});
+    if (stream.leads) {
+      await drainStream(stream, this.parts.whenWithdrawn);
+      await committer.settled().catch(() => {});
+    }
+    while (store.local.stagedCount > 0 || store.local.isLagging)
+      await store.local.settled().catch(() => {});
     stream.ingest.abandon();
   }
 
@@ -362,15 +365,12 @@ export class StreamReplica implements Replica, StateMachine {
     if (!this.isEnding) parts.onLeader(true);
   }
 
-  /** Every publisher gets an answer: an acknowledgement, or at once "no responders". */
-  private async drain(): Promise<void> {
+  /** A replica with an error may never confirm its messages, so it waits only briefly. */
+  private drain(): Promise<void> {
     const { stream } = this;
-    if (stream.leads && this.error === undefined) {
-      stream.ingest.withdraw();
-      await this.parts.whenWithdrawn();
-    }
+    if (this.error === undefined) return drainStream(stream, this.parts.whenWithdrawn);
     stream.setLeads(false);
-    await settledSoon(stream);
+    return settledSoon(stream);
   }
 
   private becomeFollower(): void {

@@ -21,6 +21,8 @@ const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });
 if (values.server) process.env.TNATSD_PROGRAM = values.server;
 if (values.node) process.env.TNATSD_NODE = values.node;
+// The harness has an exit listener for each server.
+process.setMaxListeners(20);
 const random = new SimRandom(Number(values.seed));
 const endMs = Number(values.minutes) * 60_000;
 const spreadMsMax = 300_000;

@@ -65,6 +65,7 @@ export class BalanceLoad {
     const beganMs = performance.now();
     const errors = new Set<string>();
     while (this.goesOn.reading) {
+      const sentMs = performance.now();
       const ack = await js
         .publish(subject, id.padEnd(payloadBytes), { msgID: id })
         .catch((error: Error) => {
@@ -73,7 +74,8 @@ export class BalanceLoad {
         });
       const ms = Math.round(performance.now() - beganMs);
       if (ms > this.longestWait.ms) {
-        const story = [`${subject} until ${new Date().toISOString()}`, ...errors].join(', ');
+        const last = `the last attempt took ${Math.round(performance.now() - sentMs)} ms`;
+        const story = [`${subject} until ${new Date().toISOString()}`, ...errors, last].join(', ');
         this.longestWait = { ms, story };
       }
       if (ack) return history.saw(id, ack.seq);

@@ -50,7 +50,7 @@ function request(
     peer: (id) => known.get(id),
     isOnline: () => true,
     isCaughtUp: () => true,
-    loadOf: () => ({ streams: 0, ha: 0, file: 0, memory: 0 }),
+    loadOf: () => ({ streams: 0, ha: 0, leaders: 0, file: 0, memory: 0 }),
     ...rules,
   };
   return {

@@ -35,7 +35,7 @@ function chosen(
     },
     isOnline: (id) => !servers[id]!.offline,
     isCaughtUp: () => true,
-    loadOf: (id) => ({ streams: 0, ha: 0, file: 0, memory: 0, ...servers[id] }),
+    loadOf: (id) => ({ streams: 0, ha: 0, leaders: 0, file: 0, memory: 0, ...servers[id] }),
   };
   const config = { storage: 'file', max_bytes: -1n, num_replicas: count, ...own } as const;
   const refusals = new Refusals();

@@ -15,6 +15,8 @@ export interface Load {
   streams: number;
   /** Streams and consumers with more than one replica. */
   ha: number;
+  /** The streams whose first leader it was. */
+  leaders: number;
   /** What its streams reserve. */
   file: number;
   memory: number;

@@ -15,12 +15,12 @@ import { consumerHaPeers, targetPeers } from './peer-sets.ts';
 
 export class Loads extends Map<PeerId, Load> {
   of(id: PeerId): Load {
-    return this.get(id) ?? { streams: 0, ha: 0, file: 0, memory: 0 };
+    return this.get(id) ?? { streams: 0, ha: 0, leaders: 0, file: 0, memory: 0 };
   }
 
   add(id: PeerId, load: Partial<Load>, times = 1): void {
     const sum = { ...this.of(id) };
-    for (const key of ['streams', 'ha', 'file', 'memory'] as const)
+    for (const key of ['streams', 'ha', 'leaders', 'file', 'memory'] as const)
       sum[key] += times * (load[key] ?? 0);
     this.set(id, sum);
   }
@@ -39,6 +39,7 @@ export function loadsOfStream(
     [storage]: Math.max(0, Number(reservedBytesOf(stream.config))),
   };
   for (const id of targetPeers(stream.group)) loads.add(id, own);
+  if (stream.group.preferred) loads.add(stream.group.preferred, { leaders: 1 });
   for (const consumer of consumers) {
     for (const id of consumerHaPeers(stream, consumer)) loads.add(id, { ha: 1 });
   }

@@ -116,8 +116,16 @@ export function placeStream(
   return {
     name: newGroupName(planner, 'stream', group),
     ...group,
-    preferred: presentFirst(planner, group.peers)[0],
+    preferred: firstLeaderOf(planner, group.peers),
   };
+}
+
+/** A leader has more work than a follower, so the servers take turns. */
+function firstLeaderOf(topology: Topology, peers: Peers): PeerId | undefined {
+  const leadersOf = (id: PeerId): number => topology.loadOf(id).leaders;
+  return shuffled(peers, topology.random).sort(
+    (a, b) => absence(topology, a) - absence(topology, b) || leadersOf(a) - leadersOf(b),
+  )[0];
 }
 
 /** On servers of its stream. Throws JSInsufficientResources. */

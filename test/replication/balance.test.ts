@@ -14,6 +14,7 @@ import {
   steadyLoad,
   untilFound,
 } from './balance-world.ts';
+import type { Json } from './harness/js-client.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { assertWhole, errorOf, serversOf, settled, tagged } from './peers-world.ts';
@@ -43,6 +44,17 @@ test('by default no data moves and a finding has the plan, and a reload to auto 
   assert.ok((await busiestOf(cluster, client)) <= 1.3);
   assert.equal(await found(cluster, 'load_uneven'), undefined);
   await endLoad();
+});
+
+test('the servers take turns as the first leaders of new streams', async () => {
+  const { client } = await busyCluster(plainStreams(12));
+  const leaders = (await client.api('STREAM.LIST')).streams.map(
+    ({ cluster }: Json) => cluster.leader,
+  );
+  assert.deepEqual(
+    leaders.sort(),
+    ['n1', 'n2', 'n3'].flatMap((name) => Array(4).fill(name)),
+  );
 });
 
 test('a small load on idle threads causes neither a finding nor a move', async () => {
@@ -124,6 +136,30 @@ test('the old replica stays if the new server dies while it fetches the messages
   await untilFound(cluster, 'move_failed');
   assert.equal((await settled(cluster, 'S0', ['n1', 'n2', 'n3'])).state.messages, 20);
 });
+
+for (const returns of [false, true]) {
+  test(`a stream with one replica keeps working if its new server dies, and ${returns ? 'returns' : 'stays away'}`, async () => {
+    const { cluster, client } = await busyCluster([{ num_replicas: 1 }]);
+    await grow(cluster, 4);
+    for (let i = 0; i < 10; i++) await client.store('S0', Buffer.alloc(500_000));
+    await cluster.sleep(5000);
+    const [{ name }, n4] = [await cluster.leaderOf('S0'), cluster.node('n4')];
+    const move = { server: name, tnatsd_to: 'n4' };
+    await cluster.client(undefined, 'SYS').api('ACCOUNT.STREAM.MOVE.A.S0', move);
+    n4.disk.costMs = { read: 0, sync: 5 };
+    const isFetching = (): boolean => {
+      const { lastSequence = 0 } = streamsOf(n4)[0]?.store.state() ?? {};
+      return lastSequence > 12 && lastSequence < 20;
+    };
+    await cluster.until('the fetch', isFetching, 10_000, 0.2);
+    await n4.kill();
+    assert.equal(await client.store('S0', 'x', { timeoutMs: 4000 }), 21);
+    await cluster.sleep(30_000);
+    assert.equal(await client.store('S0'), 22);
+    await (returns ? n4.start() : untilFound(cluster, 'move_failed'));
+    assert.equal((await assertWhole(cluster, 'S0', [returns ? 'n4' : name])).state.messages, 22);
+  });
+}
 
 test('a move to a named server is checked, and that server succeeds the leader', async () => {
   const { cluster, client } = await busyCluster([{ placement: { tags: ['!n5'] } }], tagged);

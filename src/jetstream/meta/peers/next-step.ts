@@ -95,6 +95,7 @@ export function nextStep(now: Standing): Step {
   if (!now.canChangeMembers) return wait('membership', 'for membership change to commit');
   return (
     removeEvicted(now) ??
+    removeSilentHeir(now) ??
     awaitReplacement(now, desired) ??
     addLearner(now, desired) ??
     notifyMetaLeader(now, desired) ??
@@ -121,6 +122,21 @@ function removeEvicted(now: Standing): Step | undefined {
   return successor === undefined
     ? undefined
     : change(now, 'handOver', successor, 'stepping down to');
+}
+
+/**
+ * A stream with one replica has two members while it moves, and needs both to commit. If the new one falls silent, it becomes a
+ * learner again, before the leader steps down for lack of a majority.
+ */
+function removeSilentHeir(now: Standing): Step | undefined {
+  const { heir, members, live, replicas } = now;
+  if (heir === undefined || !members.includes(heir) || live.includes(heir)) return undefined;
+  const present = among(members, live).length;
+  const isInTheWay =
+    present < majorityOf(members.length) && present >= majorityOf(members.length - 1);
+  return isInTheWay && members.length > replicas
+    ? change(now, 'remove', heir, 'removing unresponsive peer')
+    : undefined;
 }
 
 /** The meta leader keeps removed servers as desired peers if it finds no others. */

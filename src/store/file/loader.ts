@@ -113,6 +113,7 @@ export class Loader {
     for (let tries = 0; tries < triesMax && block.generation === generation; tries++) {
       await this.alone(block, () => this.loadSegment(block, index));
       if (block.segments[index] !== undefined || index >= block.starts.length) break;
+      if (!block.isReadable) break;
     }
     return block.segments[index];
   }
@@ -304,6 +305,8 @@ export class Loader {
       return 0;
     });
     if (block.swapping !== undefined || block.generation !== generation) throw new BlockReplaced();
+    // A caller that reads one segment after the other may have begun this read after the removal.
+    if (!block.isReadable) throw new BlockReplaced();
     if (count === length) return bytes;
     if (this.core.closed) throw cutOff(block);
     this.host.onDamaged(block);

@@ -138,3 +138,16 @@ test('a start does not rewrite blocks that cannot be compressed', async (t) => {
   await world.wait(world.store.maintain());
   assert.equal(rename.mock.callCount(), 0);
 });
+
+test('a block that is removed while it is being read is not suspected of damage', async () => {
+  const world = await setUp({});
+  await world.put('a', kilobyte, 100);
+  const { core, loader } = world.store['parts'];
+  const block = core.blocks[0]!;
+  const suspects: string[] = [];
+  core.listener.onSuspect = (file) => suspects.push(file);
+  await world.wait(world.store.purge({ filter: '', below: 0, keep: 1 }));
+  await world.wait(world.store['parts'].remover.idle());
+  assert.equal(await world.wait(loader.segmentAt(block, 0)), undefined);
+  assert.deepEqual(suspects, []);
+});

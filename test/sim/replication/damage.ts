@@ -5,6 +5,9 @@ import { kindOfPath, patternOf, type StoreFileKind } from '../../../src/store/st
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { simStoreDir } from '../../replication/harness/sim-js-node.ts';
 
+/** Only the servers of these may report damaged messages. */
+export const damagedDisks = new WeakSet<SimJsNode['disk']>();
+
 /** Files that peers can make up for. */
 export const damageable = {
   log: /\/_js_\/[SC]-.*\.blk$/,
@@ -101,6 +104,7 @@ export function damageFile(
   damage: Damage,
   older: StoreCopy,
 ): void {
+  damagedDisks.add(disk);
   const usedBytes = usedBytesOf(disk.readFileSync(path));
   const before = older.get(path);
   if (damage === 'bit flip') disk.flipBit(path, drawBit(disk, path, usedBytes));
@@ -119,6 +123,7 @@ export function flipBit({ disk }: SimJsNode, kind: keyof typeof damageable): str
   if (paths.length === 0) return undefined;
   const path = disk.random.pick(paths);
   const bit = drawBit(disk, path, sizeOf(path));
+  damagedDisks.add(disk);
   disk.flipBit(path, bit);
   return `byte ${bit >> 3} of ${sizeOf(path)} in ${path}`;
 }

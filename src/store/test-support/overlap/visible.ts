@@ -79,6 +79,11 @@ export class Visible implements StoreListener {
     this.errors.push(error.message);
   }
 
+  /** A replica stops serving at this first sign of damage. */
+  onSuspect(file: string): void {
+    this.errors.push(`${file}: suspected of damage`);
+  }
+
   onDamage({ file, what }: DamageReport): void {
     this.errors.push(`${file}: ${what}`);
   }

@@ -148,6 +148,6 @@ test('a block that is removed while it is being read is not suspected of damage'
   core.listener.onSuspect = (file) => suspects.push(file);
   await world.wait(world.store.purge({ filter: '', below: 0, keep: 1 }));
   await world.wait(world.store['parts'].remover.idle());
-  assert.equal(await world.wait(loader.segmentAt(block, 0)), undefined);
+  assert.ok((await world.wait(loader.segmentAt(block, 0))) === undefined);
   assert.deepEqual(suspects, []);
 });

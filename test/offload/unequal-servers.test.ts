@@ -298,4 +298,7 @@ test('a follower that finds no uploads of its leader says so', () =>
       `${(await found(cluster, 'offload_failing'))?.cause}`,
       /on n3 .*finds no uploads of the leader/,
     );
+    // The finding expires when there is nothing more to upload.
+    await cluster.sleep(120_000);
+    assert.equal(await found(cluster, 'offload_failing'), undefined);
   }));

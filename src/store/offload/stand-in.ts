@@ -17,14 +17,18 @@ export class StandIn {
   private waited: { readonly sequence: number; readonly untilMs: number } | undefined;
   /** How often it has uploaded since it last found an object of another server. */
   private uploads = 0;
+  private uploadedMs = 0;
   private nextListing = { atMs: 0, pauseMs: 0 };
 
   constructor(context: OffloadContext) {
     this.context = context;
   }
 
+  /** It expires, because the leader of a quiet stream has nothing to upload with which it could show that it works again. */
   get error(): string | undefined {
-    return this.uploads > ordinaryUploadsMax
+    const { clock, rules } = this.context.host;
+    const lastsMs = 2 * (rules.sweepIntervalMs + storeSizes.standInMs);
+    return this.uploads > ordinaryUploadsMax && clock.monotonicMs() - this.uploadedMs < lastsMs
       ? 'it finds no uploads of the leader, and uploads by itself: check that all servers have the same offload block'
       : undefined;
   }
@@ -59,6 +63,7 @@ export class StandIn {
 
   onUploaded(): void {
     this.uploads++;
+    this.uploadedMs = this.context.host.clock.monotonicMs();
     this.waited &&= { sequence: 0, untilMs: this.waited.untilMs };
     this.nextListing = { atMs: 0, pauseMs: 0 };
   }

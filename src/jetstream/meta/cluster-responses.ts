@@ -13,8 +13,8 @@ import { accountOf } from './group/assignment.ts';
 const noPayload = Buffer.alloc(0);
 /** How long a response waits for a server that hangs: for the client's own server, and for any other. */
 const announcedMs = { own: 1000, others: 100 } as const;
-/** How long a leader waits for the last messages over a route. A server that has sent something lately is probably only slow. */
-const withdrawnMs = { active: 1500, silent: 500 } as const;
+/** How long a leader waits for the last messages over its routes. A server that has sent something lately is probably only slow, and gets more time. */
+const withdrawnMs = { first: 500, more: 1000 } as const;
 const activeMs = 5000;
 
 interface ResponseParts {
@@ -76,12 +76,14 @@ export class ClusterResponses {
     const { host, js } = this.cluster;
     // Use the host's timers, because those of the cluster have ended when a stopping server transfers leadership.
     const { timers } = js.host;
-    await Promise.all(
-      [...host.routesOf(account)].map((route) => {
-        const isActive = route.host.clock.nowMs() - route.lastInMs < activeMs;
-        const ms = isActive ? withdrawnMs.active : withdrawnMs.silent;
-        return within(timers, ms, route.pings.roundTrip());
-      }),
-    );
+    const routes = [...host.routesOf(account)];
+    const inputMs = routes.map(({ lastInMs }) => lastInMs);
+    const trips = routes.map(({ pings }) => pings.roundTrip());
+    if (await within(timers, withdrawnMs.first, Promise.all(trips))) return;
+    const isCutOff = routes.every((route, i) => route.lastInMs === inputMs[i]);
+    if (isCutOff) return;
+    const silentMs = routes.map((route) => route.host.clock.nowMs() - route.lastInMs);
+    const slow = trips.filter((_, i) => silentMs[i]! < activeMs);
+    await within(timers, withdrawnMs.more, Promise.all(slow));
   }
 }

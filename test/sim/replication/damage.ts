@@ -5,8 +5,8 @@ import { kindOfPath, patternOf, type StoreFileKind } from '../../../src/store/st
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { simStoreDir } from '../../replication/harness/sim-js-node.ts';
 
-/** Only the servers of these may report damaged messages. */
-export const damagedDisks = new WeakSet<SimJsNode['disk']>();
+/** Only these servers may report damaged messages. */
+export const damagedNodes = new WeakSet<SimJsNode>();
 
 /** Files that peers can make up for. */
 export const damageable = {
@@ -98,13 +98,9 @@ function drawBit(disk: SimJsNode['disk'], path: string, bytes: number): number {
 }
 
 /** The server is down. A file that `older` does not have yet is missing in that copy. */
-export function damageFile(
-  { disk }: SimJsNode,
-  path: string,
-  damage: Damage,
-  older: StoreCopy,
-): void {
-  damagedDisks.add(disk);
+export function damageFile(node: SimJsNode, path: string, damage: Damage, older: StoreCopy): void {
+  const { disk } = node;
+  damagedNodes.add(node);
   const usedBytes = usedBytesOf(disk.readFileSync(path));
   const before = older.get(path);
   if (damage === 'bit flip') disk.flipBit(path, drawBit(disk, path, usedBytes));
@@ -115,7 +111,8 @@ export function damageFile(
 }
 
 /** Flips a bit in one such file of a server that is down. Returns where; undefined: it has none. */
-export function flipBit({ disk }: SimJsNode, kind: keyof typeof damageable): string | undefined {
+export function flipBit(node: SimJsNode, kind: keyof typeof damageable): string | undefined {
+  const { disk } = node;
   const sizeOf = (path: string): number => disk.readFileSync(path).length;
   const paths = disk
     .filesBelow(`${simStoreDir}/jetstream`)
@@ -123,7 +120,7 @@ export function flipBit({ disk }: SimJsNode, kind: keyof typeof damageable): str
   if (paths.length === 0) return undefined;
   const path = disk.random.pick(paths);
   const bit = drawBit(disk, path, sizeOf(path));
-  damagedDisks.add(disk);
+  damagedNodes.add(node);
   disk.flipBit(path, bit);
   return `byte ${bit >> 3} of ${sizeOf(path)} in ${path}`;
 }

@@ -15,7 +15,7 @@ import {
 } from '../../replication/harness/sim-js-cluster.ts';
 import type { Costs, SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { workersOfSeed } from '../sim-workers.ts';
-import { damagedDisks } from './damage.ts';
+import { damagedNodes } from './damage.ts';
 import { type Checker, Findings } from './findings.ts';
 import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
 import { offloadAilmentOf } from './offloading.ts';
@@ -152,11 +152,12 @@ export class Trial {
 
   /** Servers mend by themselves what the other checkers look for. That they had to is a finding. */
   private checkLogs({ mayDiffer }: TrialSetup): void {
-    for (const { name, log, disk } of this.cluster.nodes) {
+    for (const node of this.cluster.nodes) {
+      const { name, log } = node;
       for (const line of log) {
         if (/assertion failed|cannot follow its leader/.test(line))
           this.findings.add('raft', `${name} ${line}`);
-        if (!damagedDisks.has(disk) && line.includes('is damaged on this server'))
+        if (!damagedNodes.has(node) && line.includes('is damaged on this server'))
           this.findings.add('replicas', `${name} ${line}`);
         if (mayDiffer !== true && / differs (from|between) /.test(line))
           this.findings.add('replicas', `${name} ${line}`);

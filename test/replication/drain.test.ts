@@ -61,3 +61,26 @@ test('a stream does not move while its account has no room for another replica',
   await client.api('STREAM.MSG.DELETE.S0', { seq });
   await untilFound(cluster, 'server_drained');
 });
+
+test('a drained meta leader steps down, because the CLI does not remove a leader', async () => {
+  const { cluster } = await busyCluster(plainStreams(1));
+  await grow(cluster, 4);
+  const { name } = await cluster.metaLeader();
+  await setOption(cluster.nodes, 'drain', `[${name}]`);
+  await untilFound(cluster, 'server_drained');
+  await cluster.sleep(3000);
+  assert.notEqual((await cluster.metaLeader()).name, name);
+});
+
+test('a drain names the server that gets no replicas for now', async () => {
+  const { cluster } = await busyCluster(plainStreams(1));
+  await grow(cluster, 4);
+  await cluster.sleep(5000);
+  await cluster.node('n4').kill();
+  const move = { server: 'n2', tnatsd_to: 'n4' };
+  await cluster.client(undefined, 'SYS').api('ACCOUNT.STREAM.MOVE.A.S0', move);
+  await untilFound(cluster, 'move_failed');
+  await cluster.startAll();
+  await setOption(cluster.nodes, 'drain', '[n2]');
+  await untilFound(cluster, 'server_draining', /no replicas go to n4 for 10 minutes/);
+});

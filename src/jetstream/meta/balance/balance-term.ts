@@ -139,7 +139,7 @@ export class BalanceTerm {
       const load = yield* this.loadOf(look, name);
       const allowed = { isAuto: this.isAuto, isPaused, movesMax: movesLeft };
       const { steps, stuck } = yield* balance.plan(look, load, allowed);
-      for (const [peer, stream] of stuck) this.drainErrors.set(peer, stuckText(stream));
+      for (const [peer, stream] of stuck) this.drainErrors.set(peer, this.stuckText(stream));
       for (const step of steps) {
         if (!takeStep(this.cluster, step, history.assignmentOf(step.group))) continue;
         history.noteStep(step, look.nowMs);
@@ -170,8 +170,13 @@ export class BalanceTerm {
     const targets = servers.filter((peer) => isOpen(peer) && !cluster.clockWatch.isWrongOn(peer));
     return { topology: planner, servers, targets, draining, streams };
   }
-}
 
-function stuckText({ groups, obstacle = 'no other server can take it' }: LoadedStream): string {
-  return `${nameOfGroup(groups[0]!)} cannot move: ${obstacle}`;
+  private stuckText({ groups, obstacle }: LoadedStream): string {
+    const text = `${nameOfGroup(groups[0]!)} cannot move: ${obstacle ?? 'no other server can take it'}`;
+    const spared = this.planner.members.filter((peer) => this.moves.isSpared(peer));
+    if (obstacle !== undefined || spared.length === 0) return text;
+    const names = spared.map((peer) => this.cluster.peers.table.nameOf(peer)).join(', ');
+    const minutes = balanceRules.sparedMs / 60_000;
+    return `${text} (no replicas go to ${names} for ${minutes} minutes after a failed move or an evacuation)`;
+  }
 }

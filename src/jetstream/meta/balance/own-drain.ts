@@ -34,13 +34,19 @@ export class OwnDrain {
   /** The balancer has asked for a report, and has said what is in the way. */
   onLook(error: string): void {
     const isEmpty = this.state?.streams === 0;
-    if (isEmpty && !this.wasEmpty)
-      this.cluster.js.host.logger.notice(
-        'JetStream is drained: this server has no streams, and can be removed from the cluster',
-      );
+    if (isEmpty && !this.wasEmpty) this.onEmptied();
     this.wasEmpty = isEmpty;
     this.error = error;
     this.checkNames();
+  }
+
+  private onEmptied(): void {
+    const { js, meta } = this.cluster;
+    js.host.logger.notice(
+      'JetStream is drained: this server has no streams, and can be removed from the cluster',
+    );
+    // The CLI does not remove the meta leader.
+    if (meta.leads) void meta.group.stepDown();
   }
 
   private checkNames(): void {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { streamsOf } from '../sim/replication/replicas.ts';
 import { busyCluster } from './balance-world.ts';
 import type { JsClient, Json } from './harness/js-client.ts';
-import { settled } from './peers-world.ts';
+import { serversOf, settled } from './peers-world.ts';
 
 const timeoutMs = 5000;
 
@@ -70,3 +70,19 @@ test('a message that is under way gets a response when a stream with one replica
   await settled(cluster, 'S0', [target]);
   await near.store('S0');
 });
+
+for (const replicas of [1, 2]) {
+  test(`a waiting pull is told to ask again when its consumer with ${replicas} replicas has moved`, async () => {
+    const { cluster, far } = await scene({ num_replicas: replicas });
+    const responses = far.collect('pulled');
+    far.publish('$JS.API.CONSUMER.MSG.NEXT.S0.C', { batch: 100, expires: 600e9 }, {}, 'pulled');
+    await cluster.sleep(1000);
+    const info = await settled(cluster, 'S0.C', replicas);
+    const target = cluster.nodes.find(({ name }) => !serversOf(info).includes(name))!;
+    const move = { server: info.cluster.leader, tnatsd_to: target.name };
+    await cluster.client(undefined, 'SYS').api('ACCOUNT.STREAM.MOVE.A.S0', move);
+    await cluster.sleep(4000);
+    assert.equal((await cluster.leaderOf('S0', 'C')).name, target.name);
+    assert.equal(responses.filter(({ header }) => /409 Leadership Change/.test(header)).length, 1);
+  });
+}

@@ -87,7 +87,10 @@ export class ConsumerReplica implements Replica, StateMachine {
       throw new Error('consumer closed');
     }
     replica.checks = replica.makeChecks();
-    group.drain = () => replica.drain();
+    group.drain = () => {
+      replica.log?.repeatWaiting();
+      return replica.drain();
+    };
     consumer.replica = replica;
     if (!replica.isOnlyMember || group.core.lastIndex > 0) replica.becomeFollower();
     group.start();

@@ -213,6 +213,12 @@ export class RaftCommitLog implements CommitLog, Proposer {
     else this.changed.add(reply);
   }
 
+  /** A snapshot does not have the waiting pull requests, so a successor that began with one learns of them only in this way. */
+  repeatWaiting(): void {
+    for (const reply of this.requests.keys())
+      if (this.reported.has(reply)) this.propose(encodeRequest('waits', reply));
+  }
+
   onIdle(): void {
     if (this.changed.size === 0 || this.isOverrun) return;
     for (const reply of this.changed) {

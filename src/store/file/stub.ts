@@ -65,7 +65,8 @@ export function messageSizeOf({ subject, header, payload, isStub }: Content): nu
 export function isValidStub(stub: Content): boolean {
   if (stub.subject === '' || stub.payload.length !== stubPayloadBytes) return false;
   const size = messageSizeOf(stub);
-  return size > messageSizeOf({ ...stub, isStub: false }) && size <= recordBytesMax;
+  const ownSize = recordSize(stub.subject.length, stub.header?.length ?? 0, stubPayloadBytes);
+  return size > ownSize && size <= recordBytesMax;
 }
 
 /** Where the record of a message from a file store begins. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { balanceRules } from '../../src/jetstream/meta/balance/balance-rules.ts';
+import { findingsOf } from '../dashboard/sim-findings.ts';
 import { blocksOf } from '../documents/blocks.ts';
 import { streamsOf } from '../sim/replication/replicas.ts';
 import {
@@ -156,6 +157,13 @@ for (const returns of [false, true]) {
     assert.equal(await client.store('S0', 'x', { timeoutMs: 4000 }), 21);
     await cluster.sleep(30_000);
     assert.equal(await client.store('S0'), 22);
+    for (const node of cluster.running) {
+      const { findings } = await findingsOf(cluster, node);
+      assert.deepEqual(
+        findings.filter(({ kind }) => kind === 'no_leader'),
+        [],
+      );
+    }
     await (returns ? n4.start() : untilFound(cluster, 'move_failed'));
     assert.equal((await assertWhole(cluster, 'S0', [returns ? 'n4' : name])).state.messages, 22);
   });

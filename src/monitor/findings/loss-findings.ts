@@ -45,7 +45,8 @@ export function* streamLosses(
 ): Generator<Finding> {
   const place = { account: row.account, stream: row.name };
   const asset = assetText(place);
-  const copies = row.holders.length;
+  const joining = row.group?.replicas.filter(({ name }) => !row.holders.includes(name)) ?? [];
+  const copies = row.holders.length + joining.length;
   if (copies < row.replicas && lasting.hasSettled(`copies ${asset}`)) {
     yield finding(
       'replicas_missing',

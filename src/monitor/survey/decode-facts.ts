@@ -50,6 +50,7 @@ const replica = record<ReplicaFacts>({
   name: text,
   current: flag,
   offline: flag,
+  pending: flag,
   lag: amount,
   position: amount,
 });

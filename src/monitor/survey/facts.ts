@@ -9,6 +9,8 @@ export interface ReplicaFacts {
   name: string;
   current: boolean;
   offline: boolean;
+  /** It is assigned, but not a member yet, so a majority does not need it. */
+  pending: boolean;
   lag: number;
   /** Changes when the replica makes progress. */
   position: number;

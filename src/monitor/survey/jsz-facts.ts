@@ -72,10 +72,11 @@ function consumerOf(facts: ConsumerFacts, info: Json, server: string): ConsumerF
 /** How far a replica is in the log is not told: `position` is that of its leader. */
 export function groupOf(cluster: unknown, position: number): Group | undefined {
   const { leader, replicas: told } = objectOf(cluster);
-  const replicas = objectsOf(told).map(({ name, current, offline, lag }) => ({
+  const replicas = objectsOf(told).map(({ name, current, offline, pending, lag }) => ({
     name: textOf(name),
     current: current === true,
     offline: offline === true,
+    pending: pending === true,
     lag: amountOf(lag),
     position,
   }));

@@ -76,13 +76,16 @@ function groupOf(
   member: GroupMembership | undefined,
 ): Group | undefined {
   if (info === undefined || member === undefined) return undefined;
-  const replicas = (info.replicas ?? []).map(({ name, current, offline, lag = 0, peer }) => ({
-    name,
-    current,
-    offline: offline === true,
-    lag,
-    position: member.group.core.progressOf(peer)?.matchIndex ?? 0,
-  }));
+  const replicas = (info.replicas ?? []).map(
+    ({ name, current, offline, pending, lag = 0, peer }) => ({
+      name,
+      current,
+      offline: offline === true,
+      pending: pending === true,
+      lag,
+      position: member.group.core.progressOf(peer)?.matchIndex ?? 0,
+    }),
+  );
   return { leader: info.leader ?? '', replicas };
 }
 

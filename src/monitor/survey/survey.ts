@@ -188,7 +188,9 @@ function serverRow(name: string, loss: string | undefined): ServerRow {
 /** The facts become the row: each report is made for one survey. */
 function rowOf<Facts extends AssetFacts>(facts: Facts, source: Source): Facts & AssetRow {
   const { server, reportedMs } = source;
-  const others = (facts.group?.replicas ?? []).map(({ name }) => name);
+  const others = (facts.group?.replicas ?? [])
+    .filter(({ pending }) => !pending)
+    .map(({ name }) => name);
   return Object.assign(facts, {
     server,
     presence: 'reported' as AssetRow['presence'],

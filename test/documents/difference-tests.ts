@@ -264,6 +264,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ["A consumer's new leader counts `ack_wait`", 'test/replication/consumers.test.ts', 'the next leader counts ack_wait from the delivery, however old the message is'],
   ['After a failover, a `last_per_subject` consumer', 'test/jetstream/option-effects/in-the-middle.test.ts', 'last_per_subject goes on after a failover'],
   ['Status messages of a replicated consumer', 'test/replication/consumers.test.ts', 'messages, the statuses behind them, and answers to acks wait for a quorum'],
+  ['Waiting pull requests survive the move', 'test/replication/handover.test.ts', 'a pull keeps its heartbeats and its time limit across a move, and keeps its consumer alive'],
   ["A consumer's old leader sends `409 Leadership Change`", 'test/replication/consumers.test.ts', 'a deposed leader tells the pull requests that its group has not heard of'],
   ['An interest stream keeps its messages', 'test/replication/consumers.test.ts', 'nothing is removed or refused for lack of interest while a consumer may be unknown'],
   ['The preferred leader of a new', 'test/sim/replication/replication.test.ts', 'a preferred leader that was cut off is not elected by a member that lost its disk'],

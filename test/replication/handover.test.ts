@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { streamsOf } from '../sim/replication/replicas.ts';
-import { busyCluster } from './balance-world.ts';
+import { busyCluster, grow } from './balance-world.ts';
 import type { JsClient, Json } from './harness/js-client.ts';
-import { serversOf, settled } from './peers-world.ts';
+import { addConsumer, settled } from './peers-world.ts';
 
 const timeoutMs = 5000;
 
@@ -71,18 +71,78 @@ test('a message that is under way gets a response when a stream with one replica
   await near.store('S0');
 });
 
-for (const replicas of [1, 2]) {
-  test(`a waiting pull is told to ask again when its consumer with ${replicas} replicas has moved`, async () => {
-    const { cluster, far } = await scene({ num_replicas: replicas });
-    const responses = far.collect('pulled');
-    far.publish('$JS.API.CONSUMER.MSG.NEXT.S0.C', { batch: 100, expires: 600e9 }, {}, 'pulled');
-    await cluster.sleep(1000);
-    const info = await settled(cluster, 'S0.C', replicas);
-    const target = cluster.nodes.find(({ name }) => !serversOf(info).includes(name))!;
-    const move = { server: info.cluster.leader, tnatsd_to: target.name };
-    await cluster.client(undefined, 'SYS').api('ACCOUNT.STREAM.MOVE.A.S0', move);
-    await cluster.sleep(4000);
-    assert.equal((await cluster.leaderOf('S0', 'C')).name, target.name);
-    assert.equal(responses.filter(({ header }) => /409 Leadership Change/.test(header)).length, 1);
+/** Starts pull requests on a consumer that has nothing to deliver, and moves its leader away. */
+async function pullsAcrossMove(replicas: number, pulls: Json[], config: Json = {}) {
+  const { cluster, far } = await scene({ num_replicas: replicas });
+  await grow(cluster, 4);
+  await addConsumer(far, 'S0', {
+    durable_name: 'P',
+    deliver_policy: 'new',
+    ack_wait: 600e9,
+    ...config,
+  });
+  await cluster.sleep(5000);
+  const info = await settled(cluster, 'S0.P', replicas);
+  const responses = far.collect('pulled');
+  for (const pull of pulls) far.publish('$JS.API.CONSUMER.MSG.NEXT.S0.P', pull, {}, 'pulled');
+  await far.store('S0', 'before');
+  const move = { server: info.cluster.leader, tnatsd_to: 'n4' };
+  await cluster.client(undefined, 'SYS').api('ACCOUNT.STREAM.MOVE.A.S0', move);
+  await cluster.sleep(4000);
+  assert.equal((await cluster.leaderOf('S0', 'P')).name, 'n4');
+  const after = async (ms: number, ...payloads: string[]) => {
+    for (const payload of payloads) await far.store('S0', payload);
+    await cluster.sleep(ms);
+    return responses.map(({ header, payload }) => `${payload}` || header.split(' ')[1]);
+  };
+  return { far, responses, after };
+}
+
+for (const replicas of [1, 2, 3]) {
+  test(`waiting pulls get the rest of their batches when a consumer with ${replicas} replicas has moved`, async () => {
+    const { after } = await pullsAcrossMove(replicas, [{ batch: 2 }, { batch: 1 }, { batch: 1 }]);
+    assert.deepEqual(await after(1000, 'a', 'b', 'c', 'd'), ['before', 'a', 'b', 'c']);
   });
 }
+
+test('a pull keeps its heartbeats and its time limit across a move, and keeps its consumer alive', async () => {
+  const pull = { batch: 5, expires: 20e9, idle_heartbeat: 8e9 };
+  const { after, responses } = await pullsAcrossMove(3, [pull], { inactive_threshold: 8e9 });
+  assert.deepEqual(await after(15_500), ['before', '100', '100']);
+  assert.deepEqual(await after(600), ['before', '100', '100', '408']);
+  assert.match(responses[3]!.header, /Nats-Pending-Messages: 4/);
+});
+
+test('a pull keeps its limit of bytes across a move', async () => {
+  const { after } = await pullsAcrossMove(3, [{ batch: 5, max_bytes: 500 }]);
+  assert.deepEqual(await after(1000, 'a', 'x'.repeat(380)), ['before', 'a', '409']);
+});
+
+test('a pull that was handed over is not served again by the next leader', async () => {
+  const { after, far } = await pullsAcrossMove(3, [{ batch: 3 }]);
+  await after(100, 'a');
+  await far.api('CONSUMER.LEADER.STEPDOWN.S0.P');
+  await after(1000);
+  assert.deepEqual(await after(1000, 'b'), ['before', 'a', '409']);
+});
+
+for (const replicas of [1, 2]) {
+  test(`a pinned client is told to ask again when its consumer with ${replicas} replicas has moved`, async () => {
+    const config = { priority_policy: 'pinned_client', priority_groups: ['g'] };
+    const { after } = await pullsAcrossMove(replicas, [{ batch: 5, group: 'g' }], config);
+    assert.deepEqual(await after(1000, 'a'), ['before', '409']);
+  });
+}
+
+test('a client cannot pass its reply subject off as a request that was handed over', async () => {
+  const { cluster, far } = await scene();
+  await addConsumer(far, 'S0', { durable_name: 'P', deliver_policy: 'new' });
+  const forged = '_tnatsd.pull.0_0_0_0_0_9_0_0_0_0_0_0.elsewhere';
+  const [, elsewhere] = [far.collect(forged), far.collect('elsewhere')];
+  far.publish('$JS.API.CONSUMER.MSG.NEXT.S0.P', '1', {}, forged);
+  await cluster.sleep(100);
+  await far.api('CONSUMER.LEADER.STEPDOWN.S0.P');
+  await far.store('S0');
+  await cluster.sleep(2000);
+  assert.equal(elsewhere.length, 0);
+});

@@ -186,6 +186,11 @@ export class PullTarget {
       pinId: body.id,
       priority: body.formal ? body.priority : Number.MAX_SAFE_INTEGER,
     });
+    this.add(request, nowMs);
+  }
+
+  /** Takes a request that this leader or its predecessor has accepted. */
+  add(request: WaitingRequest, nowMs: number): void {
     if (this.consumer.settings.priority === 'prioritized') this.waiting.addByPriority(request);
     else this.waiting.add(request);
     this.lastActivityMs = nowMs;

@@ -24,6 +24,7 @@ import {
   restoreState,
 } from '../../consumer/state/recovered-state.ts';
 import type { Condition } from '../../context/condition.ts';
+import type { Handover } from '../../context/membership.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import { ConsumerChecks } from '../check/consumer-checks.ts';
 import type { FormerLog } from '../driver/former-log.ts';
@@ -31,9 +32,10 @@ import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
 import { MemberFeatures } from '../member-features.ts';
 import type { Assigned, Replica, ReplicaParts } from '../replica.ts';
+import { decodeCarried, encodeCarried } from './carried-pulls.ts';
 import { recordLog } from './consumer-log.ts';
 import { ConsumerMachine } from './consumer-machine.ts';
-import { encodePosition } from './consumer-ops.ts';
+import { encodePosition, encodeRequest } from './consumer-ops.ts';
 import { LoggedSettings } from './logged-settings.ts';
 import { RaftCommitLog } from './raft-commit-log.ts';
 import { resumeSkipList } from './resume-skip-list.ts';
@@ -50,6 +52,8 @@ const leadershipChange = statusHeader(409, 'Leadership Change');
 /** The log has every change: o.dat counts only without it (consumer-log.ts). */
 const writeWithinMs = 2000;
 const drainMsMax = 500;
+/** Clients get this time to respond to the last deliveries, because a pull request that arrives between two leaders is not served. */
+const lastPullsMs = 100;
 /** How long a new consumer waits for a leader of its stream that does not say which consumers it knows. */
 const knownMsMax = 1000;
 /** How long a new leader waits for the meta group to tell it of settings that its predecessor had. */
@@ -87,10 +91,7 @@ export class ConsumerReplica implements Replica, StateMachine {
       throw new Error('consumer closed');
     }
     replica.checks = replica.makeChecks();
-    group.drain = () => {
-      replica.log?.repeatWaiting();
-      return replica.drain();
-    };
+    group.drain = (manner) => replica.prepareHandover(manner);
     consumer.replica = replica;
     if (!replica.isOnlyMember || group.core.lastIndex > 0) replica.becomeFollower();
     group.start();
@@ -223,10 +224,46 @@ export class ConsumerReplica implements Replica, StateMachine {
     if (this.log !== log) return;
     if (!consumer.leads) {
       consumer.leader?.serve();
-      for (const reply of machine.waiting) consumer.leader?.sendStatus(reply, leadershipChange);
+      this.inheritPulls(log);
     }
     this.isAnnounced = true;
     this.parts.onLeader(true);
+  }
+
+  /** Serves the pull requests that the last leader has handed over, and tells the others to ask again. */
+  private inheritPulls(log: RaftCommitLog): void {
+    const { consumer } = this;
+    const ended = new Set(this.machine.waiting);
+    for (const subject of this.machine.waiting) {
+      const request = decodeCarried(subject, consumer);
+      if (request === undefined) continue;
+      consumer.leader?.pull?.add(request, consumer.steadyMs);
+      ended.delete(subject);
+      ended.delete(request.reply);
+    }
+    for (const reply of ended) consumer.leader?.sendStatus(reply, leadershipChange);
+    // They leave the log before the first delivery, so that no later leader serves them again.
+    log.onIdle();
+  }
+
+  private async prepareHandover(manner: Handover): Promise<void> {
+    const { consumer, log } = this;
+    const pull = consumer.leader?.pull;
+    log?.repeatWaiting();
+    // A pin ends with its leader, and the client has to learn of that.
+    if (manner !== 'unnoticed' || !log || !pull || consumer.settings.priority === 'pinned_client')
+      return this.drain();
+    const release = consumer.hold();
+    await this.drain();
+    await this.group.changes.until(() => this.log !== log, lastPullsMs);
+    await this.drain();
+    if (this.log === log && !log.held.hasMessages) {
+      log.onIdle();
+      for (let request = pull.waiting.head, i = 0; request !== null; request = request.next)
+        log.propose(encodeRequest('waits', encodeCarried(request, i++, consumer)));
+      pull.waiting.clear();
+    }
+    release();
   }
 
   /** Rejects with LeadershipLost. If the settings do not arrive in time, it transfers leadership. */

@@ -12,6 +12,7 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
+import { carriedPrefix } from './carried-pulls.ts';
 import { encodeAcked, encodeDelivered, encodePosition, encodeRequest } from './consumer-ops.ts';
 import type { LoggedSettings } from './logged-settings.ts';
 import type { Proposer } from './proposing-state.ts';
@@ -206,6 +207,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
   }
 
   onWaiting(reply: string, by: 1 | -1): void {
+    if (reply.startsWith(carriedPrefix)) return;
     const count = (this.requests.get(reply) ?? 0) + by;
     if (count > 0) this.requests.set(reply, count);
     else this.requests.delete(reply);

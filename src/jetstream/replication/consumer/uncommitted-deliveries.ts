@@ -79,6 +79,10 @@ export class UncommittedDeliveries implements Outlet {
     this.queue = settings.deliverGroup;
   }
 
+  get hasMessages(): boolean {
+    return this.messages > 0;
+  }
+
   get isFull(): boolean {
     return this.messages >= uncommittedMax.messages || this.bytes >= uncommittedMax.bytes;
   }

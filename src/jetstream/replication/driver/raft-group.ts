@@ -12,6 +12,7 @@ import type { Rest } from '../../../raft/rest.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
 import { Condition } from '../../context/condition.ts';
+import type { Handover } from '../../context/membership.ts';
 import { type Reason, Standing } from '../../context/standing.ts';
 import { ApplyPace } from './apply-pace.ts';
 import { ApplyQueue } from './apply-queue.ts';
@@ -69,7 +70,7 @@ export class RaftGroup implements Sleeper {
   /** Since when this follower has been current without a break; Infinity while it is not. */
   currentSinceMs = Number.POSITIVE_INFINITY;
   /** Runs before leadership is transferred, so that requests under way get their responses. It never rejects, and ends soon. */
-  drain: (() => Promise<void>) | undefined;
+  drain: ((manner: Handover) => Promise<void>) | undefined;
   private readonly host: RaftGroupHost;
   private readonly rules: RaftGroupRules;
   private readonly files: GroupFiles;
@@ -315,8 +316,8 @@ export class RaftGroup implements Sleeper {
   }
 
   /** Transfers leadership, to `preferred` if that peer is reachable. */
-  async stepDown(preferred: PeerId = ''): Promise<void> {
-    if (this.leads && this.drain !== undefined) await this.drain();
+  async stepDown(preferred: PeerId = '', manner: Handover = 'announced'): Promise<void> {
+    if (this.leads && this.drain !== undefined) await this.drain(manner);
     this.flush();
     this.act((core, nowMs) => core.stepDown(preferred, nowMs, this.rules.mayLead));
   }

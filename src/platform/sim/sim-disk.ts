@@ -258,7 +258,7 @@ export class SimDisk implements Disk {
   /** Throws ENOSPC when the file may not grow to `length`. */
   reserve(file: SimFile, length: number, path: string): void {
     if (this.capacityBytes === Number.POSITIVE_INFINITY) return;
-    const growth = length - file.content.length;
+    const growth = length - file.length;
     if (growth > 0 && this.usedBytes + growth > this.capacityBytes) {
       throw diskError('ENOSPC', 'write', path);
     }
@@ -360,7 +360,7 @@ export class SimDisk implements Disk {
       const node = this.nodeAt(splitPath(path));
       if (node === undefined) return undefined;
       if (node instanceof SimDirectory) return { size: 4096, isDirectory: true, mtimeMs: 0 };
-      return { size: node.content.length, isDirectory: false, mtimeMs: node.modifiedMs };
+      return { size: node.length, isDirectory: false, mtimeMs: node.modifiedMs };
     });
   }
 
@@ -397,7 +397,10 @@ export class SimDisk implements Disk {
 
   readFileSync(path: string): Buffer {
     this.check('read', path);
-    return Buffer.from(this.fileAt(path, 'open').content);
+    const file = this.fileAt(path, 'open');
+    const content = Buffer.allocUnsafe(file.length);
+    file.read(0, content);
+    return content;
   }
 
   writeFileSync(path: string, data: Uint8Array | string): void {
@@ -435,7 +438,7 @@ export class SimDisk implements Disk {
 }
 
 function usedBytes(node: SimNode): number {
-  if (node instanceof SimFile) return node.content.length;
+  if (node instanceof SimFile) return node.length;
   let sum = 0;
   for (const child of node.entries.values()) sum += usedBytes(child);
   return sum;

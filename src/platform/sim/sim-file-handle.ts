@@ -42,9 +42,7 @@ export class SimFileHandle implements FileHandle {
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.later(() => {
       this.disk.check('read', this.path);
-      const { content } = this.file;
-      if (position >= content.length) return 0;
-      return content.copy(buffer, offset, position, position + length);
+      return this.file.read(position, buffer.subarray(offset, offset + length));
     }, this.disk.costMs.read);
   }
 
@@ -68,7 +66,7 @@ export class SimFileHandle implements FileHandle {
     disk.check('write', this.path);
     const short = length > 1 && disk.random.chance(disk.shortWrites);
     const count = short ? disk.random.between(1, length - 1) : length;
-    const at = this.mode === 'a' ? file.content.length : position;
+    const at = this.mode === 'a' ? file.length : position;
     disk.reserve(file, at + count, this.path);
     file.write(at, Buffer.from(bytes.buffer, bytes.byteOffset, count), disk.time.nowMs());
     if (this.durable) this.syncLast();
@@ -117,7 +115,7 @@ export class SimFileHandle implements FileHandle {
   }
 
   size(): Promise<number> {
-    return this.later(() => this.file.content.length);
+    return this.later(() => this.file.length);
   }
 
   close(): Promise<void> {

@@ -6,6 +6,7 @@
  * After a failed sync its changes count as written and are never covered by a later one, as on
  * Linux: the descriptor must not be trusted again.
  */
+import { frozenCopy, SimBytes } from './sim-bytes.ts';
 import type { SimRandom } from './sim-random.ts';
 
 type Change =
@@ -22,44 +23,15 @@ interface Numbered {
 /** Torn writes break at these borders: a sector is written whole or not at all. */
 const sectorBytes = 512;
 
-/** Bytes that are written to in place; room is doubled. */
-class Bytes {
-  private room: Buffer = Buffer.alloc(0);
-  private length = 0;
-
-  get view(): Buffer {
-    return this.room.subarray(0, this.length);
-  }
-
-  apply(change: Change): void {
-    if (change.kind === 'truncate') this.resize(change.length);
-    else {
-      const { at, bytes } = change;
-      if (at + bytes.length > this.length) this.resize(at + bytes.length);
-      bytes.copy(this.room, at);
-    }
-  }
-
-  private resize(length: number): void {
-    if (length > this.room.length) {
-      const grown = Buffer.alloc(Math.max(length, 2 * this.room.length));
-      this.room.copy(grown, 0, 0, this.length);
-      this.room = grown;
-    } else if (length < this.length) this.room.fill(0, length, this.length);
-    this.length = length;
-  }
-
-  /** A copy of other bytes. */
-  set(bytes: Buffer): void {
-    this.room = Buffer.from(bytes);
-    this.length = bytes.length;
-  }
+function apply(change: Change, to: SimBytes): void {
+  if (change.kind === 'truncate') to.resize(change.length);
+  else to.write(change.at, change.bytes);
 }
 
 export class SimFile {
   modifiedMs: number;
-  private readonly seen = new Bytes();
-  private readonly durable = new Bytes();
+  private readonly seen = new SimBytes();
+  private readonly durable = new SimBytes();
   private changes: Numbered[] = [];
   /** Number of the last change. */
   changeCount = 0;
@@ -68,13 +40,16 @@ export class SimFile {
     this.modifiedMs = nowMs;
   }
 
-  /** What programs see. Changes with the next write. */
-  get content(): Buffer {
-    return this.seen.view;
+  get length(): number {
+    return this.seen.length;
+  }
+
+  read(at: number, into: Uint8Array): number {
+    return this.seen.read(at, into);
   }
 
   write(at: number, bytes: Buffer, nowMs: number): void {
-    this.change({ kind: 'write', at, bytes: Buffer.from(bytes) }, nowMs);
+    this.change({ kind: 'write', at, bytes: frozenCopy(bytes) }, nowMs);
   }
 
   truncate(length: number, nowMs: number): void {
@@ -82,14 +57,14 @@ export class SimFile {
   }
 
   private change(change: Change, nowMs: number): void {
-    this.seen.apply(change);
+    apply(change, this.seen);
     this.changes.push({ number: ++this.changeCount, change, sure: false });
     this.modifiedMs = nowMs;
   }
 
   /** Changes up to `number` (`changeCount` when the sync was asked for) are durable. */
   sync(number: number): void {
-    for (const { change } of this.takeUpTo(number)) this.durable.apply(change);
+    for (const { change } of this.takeUpTo(number)) apply(change, this.durable);
   }
 
   /** The last change is durable by itself, as one by a descriptor with O_DSYNC: Linux syncs only its range. */
@@ -111,24 +86,21 @@ export class SimFile {
   }
 
   flipBit(bit: number): void {
-    const at = bit >> 3;
-    for (const content of [this.seen.view, this.durable.view]) {
-      if (at < content.length) content[at]! ^= 1 << (bit & 7);
-    }
+    this.seen.flipBit(bit);
+    this.durable.flipBit(bit);
   }
 
   /** Everything behind `length` is gone, as after damage to a file system. */
   cut(length: number, nowMs: number): void {
-    if (length < this.content.length) this.truncate(length, nowMs);
+    if (length < this.length) this.truncate(length, nowMs);
     this.sync(this.changeCount);
   }
 
   /** The power goes: what was not covered by a sync is kept, lost or torn, each by lot. */
   crash(random: SimRandom): void {
-    if (this.changes.length === 0 && this.seen.view.equals(this.durable.view)) return;
     this.leaveToChance(this.changes, random);
     this.changes = [];
-    this.seen.set(this.durable.view);
+    this.seen.copyFrom(this.durable);
   }
 
   private leaveToChance(changes: readonly Numbered[], random: SimRandom): void {
@@ -136,21 +108,21 @@ export class SimFile {
       const fate = sure ? 3 : random.below(4);
       if (fate === 0) continue;
       if (fate === 1 && change.kind === 'write') this.tear(change.at, change.bytes, random);
-      else this.durable.apply(change);
+      else apply(change, this.durable);
     }
   }
 
   /** Some sectors of the write reach the disk. The size may have grown for all of them. */
   private tear(at: number, bytes: Buffer, random: SimRandom): void {
     const grows = random.chance(0.5);
-    if (grows && this.durable.view.length < at + bytes.length) {
-      this.durable.apply({ kind: 'truncate', length: at + bytes.length });
+    if (grows && this.durable.length < at + bytes.length) {
+      this.durable.resize(at + bytes.length);
     }
     let from = 0;
     while (from < bytes.length) {
       const end = Math.min(bytes.length, from + sectorBytes - ((at + from) % sectorBytes));
       if (random.chance(0.5)) {
-        this.durable.apply({ kind: 'write', at: at + from, bytes: bytes.subarray(from, end) });
+        this.durable.write(at + from, bytes.subarray(from, end));
       }
       from = end;
     }

@@ -119,7 +119,7 @@ export class SimNetwork implements StreamWorld {
   }
 
   reachable(from: string, to: string): boolean {
-    return !this.partitions.has(`${from} ${to}`);
+    return this.partitions.size === 0 || !this.partitions.has(`${from} ${to}`);
   }
 
   /** From now on nothing passes between the two hosts, in both directions, until `heal`. */

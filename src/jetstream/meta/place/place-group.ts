@@ -54,10 +54,14 @@ export function newGroupName(
   return `${kind === 'stream' ? 'S' : 'C'}-${shape}-${nameHash(planner.newId())}`;
 }
 
-/** In random order, but those that answer before those that do not. */
-export function presentFirst(topology: Topology, peers: Peers): PeerId[] {
+/** In random order, but those that answer before those that do not, and then those with a lower cost. */
+export function presentFirst(
+  topology: Topology,
+  peers: Peers,
+  costOf = (_id: PeerId): number => 0,
+): PeerId[] {
   return shuffled(peers, topology.random).sort(
-    (a, b) => absence(topology, a) - absence(topology, b),
+    (a, b) => absence(topology, a) - absence(topology, b) || costOf(a) - costOf(b),
   );
 }
 
@@ -122,10 +126,7 @@ export function placeStream(
 
 /** A leader has more work than a follower, so the servers take turns. */
 function firstLeaderOf(topology: Topology, peers: Peers): PeerId | undefined {
-  const leadersOf = (id: PeerId): number => topology.loadOf(id).leaders;
-  return shuffled(peers, topology.random).sort(
-    (a, b) => absence(topology, a) - absence(topology, b) || leadersOf(a) - leadersOf(b),
-  )[0];
+  return presentFirst(topology, peers, (id) => topology.loadOf(id).leaders)[0];
 }
 
 /** On servers of its stream. Throws JSInsufficientResources. */

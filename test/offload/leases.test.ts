@@ -40,6 +40,22 @@ test('purged messages and deleted streams leave the bucket, also after restarts'
     assert.deepEqual(logged(cluster, /copy of/), []);
   }));
 
+test('an unused object that has disappeared raises no alarm about a copy', () =>
+  play(async (cluster) => {
+    const key = cluster.bucket.keys[1]!;
+    const [first, last] = rangesOf([key])[0]!;
+    for (const seq of upTo(last!, first))
+      await cluster.api('STREAM.MSG.DELETE.S', { seq, no_erase: true });
+    assert.ok(cluster.bucket.s3.objects.delete(key));
+    // They will never hear of that object, so their leases cannot list it as unused.
+    for (const node of await cluster.followers()) {
+      await node.kill();
+      await node.start();
+    }
+    await cluster.sleep(60_000);
+    assert.deepEqual(logged(cluster, /copy of/), []);
+  }));
+
 test('a leader that is cut off deletes nothing, and raises no false alarm', () =>
   play(async (cluster) => {
     hideLeases(cluster);

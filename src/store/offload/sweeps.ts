@@ -55,15 +55,14 @@ export class Sweeps {
     await store.local.classify();
     await objects.refresh();
     await this.lookForMissing();
+    // Other servers may not know such an object, so their leases would seem to need it for ever.
+    objects.remove(objects.all.filter((one) => !one.isListed && isUnused(this.context, one)));
     const { lastSequence } = objects;
     if (await owner.confirmLeader()) {
       // This holds until a restart, because new messages will soon take those sequences.
       this.isOldCopy ||= lastSequence > store.core.lastSequence;
       if (!this.isOldCopy) await this.deleteUnused();
-    } else {
-      this.otherUser = undefined;
-      objects.remove(objects.all.filter((one) => !one.isListed && isUnused(this.context, one)));
-    }
+    } else this.otherUser = undefined;
     if (this.pause !== undefined) owner.warn(this.pause);
     return host.rules.sweepIntervalMs;
   }

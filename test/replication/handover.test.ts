@@ -146,3 +146,33 @@ test('a client cannot pass its reply subject off as a request that was handed ov
   await cluster.sleep(2000);
   assert.equal(elsewhere.length, 0);
 });
+
+for (const replicas of [1, 3]) {
+  test(`each pull that is sent during the move of ${replicas} replicas gets one response`, async () => {
+    const { cluster, far } = await scene({ num_replicas: replicas });
+    await grow(cluster, 4);
+    await addConsumer(far, 'S0', { durable_name: 'P', max_ack_pending: -1 });
+    await Promise.all(Array.from({ length: 1500 }, () => far.store('S0')));
+    await cluster.sleep(5000);
+    const leader = await cluster.leaderOf('S0', 'P');
+    const stalling = cluster.others(leader, await cluster.metaLeader())[0]!;
+    const client = await cluster.connect(stalling);
+    const move = { server: leader.name, tnatsd_to: 'n4' };
+    const moving = cluster.client(leader, 'SYS').api('ACCOUNT.STREAM.MOVE.A.S0', move);
+    const inboxes = [];
+    for (let i = 0; i < 1500; i++) {
+      if (i % 10 === 1) stalling.pause();
+      if (i % 10 === 9) stalling.resume();
+      inboxes.push(client.collect(`pulled.${i}`));
+      client.publish('$JS.API.CONSUMER.MSG.NEXT.S0.P', '1', {}, `pulled.${i}`);
+      await cluster.sleep(1.5);
+    }
+    await moving;
+    assert.equal((await cluster.leaderOf('S0', 'P')).name, 'n4');
+    await cluster.sleep(1000);
+    assert.deepEqual(
+      inboxes.flatMap(({ length }, i) => (length === 1 ? [] : `${i}: ${length}`)),
+      [],
+    );
+  });
+}

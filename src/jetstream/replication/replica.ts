@@ -40,6 +40,8 @@ export interface ReplicaParts {
   readonly isKnown: (peer: PeerId) => boolean;
   /** One of its servers is known to be no tnatsd. */
   readonly isMixed: () => boolean;
+  /** See `ClusterResponses.whenWithdrawn`. */
+  readonly whenWithdrawn: () => Promise<void>;
   /** It has begun to serve clients, or has ended. */
   onLeader(leads: boolean): void;
   /** See `StateMachine.onChange`. */

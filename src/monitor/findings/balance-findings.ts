@@ -12,8 +12,8 @@ export function* balanceFindings(name: string, facts: ServerFacts): Generator<Fi
     yield finding(
       'move_failed',
       { server: to, account, stream },
-      `The move of ${assetText({ account, stream })} to ${to} made no progress and was given up, so the stream stays on its servers.`,
-      'Check the log, the disk and the routes of the new server.',
+      `The move of ${assetText({ account, stream })} to ${to} made no progress and was given up.`,
+      'Check the log, the disk and the routes of the new server. A stream with one replica may need that server to finish or undo the move.',
     );
   for (const place of balance.saturated)
     yield finding(

@@ -11,11 +11,16 @@
  * monotonic clock: when somebody sets the clock of the machine, no request ends early or stays.
  */
 
+import type { InternalHandler } from '../../../deliver/internal-client.ts';
 import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
-import type { Subscription } from '../../../subject/subscription.ts';
+import {
+  type Subscription,
+  type SubscriptionScope,
+  scopes,
+} from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import { backPressureMs } from '../commit-log.ts';
@@ -85,13 +90,25 @@ export class PullTarget {
 
   open(): void {
     this.lastActivityMs = this.consumer.steadyMs;
+    this.subscribe(scopes.everybody);
+  }
+
+  /** Other servers send no more requests, but those that are on their way are still taken. */
+  withdraw(): void {
+    if (this.sub === undefined) return;
+    this.consumer.account.client.unsubscribe(this.sub);
+    this.subscribe(scopes.here);
+  }
+
+  private subscribe(scope: SubscriptionScope): void {
     const { account, stream, name } = this.consumer;
     const subject = `$JS.API.CONSUMER.MSG.NEXT.${wireSubject(stream.name)}.${wireSubject(name)}`;
-    this.sub = account.client.subscribe(subject, (_subject, reply, header, payload) => {
+    const take: InternalHandler = (_subject, reply, header, payload) => {
       if (reply === '' || !this.leader.isServing) return;
       if (requiresHigherApiLevel(header)) this.status(reply, 412, 'Required Api Level');
       else this.request(reply, payload);
-    });
+    };
+    this.sub = account.client.subscribe(subject, take, '', scope);
   }
 
   /** `deleted`: those who wait are told. */

@@ -140,6 +140,7 @@ export class RunningAsset implements LocalAsset {
       hasFeature: (peer, feature) => peers.table.hasFeature(peer, feature),
       isKnown: (peer) => peers.table.nameOf(peer) !== '',
       isMixed: () => this.assignment.group.peers.some((peer) => peers.table.isForeign(peer)),
+      whenWithdrawn: () => responses.whenWithdrawn(stream.account.name),
       onLeader: (leads) => this.onLeader(leads),
       onChange: () => this.onChange(),
     };
@@ -150,12 +151,10 @@ export class RunningAsset implements LocalAsset {
     this.logName = rules.name;
     if (assignment.kind === 'stream') {
       const source = streamConfigSource(this.record.cluster, () => this.assignment);
-      const whenWithdrawn = () => responses.whenWithdrawn(stream.account.name);
       await StreamReplica.open(stream, {
         ...parts,
         syncSubject: assignment.sync,
         source,
-        whenWithdrawn,
         isForeign: (peer) => peers.table.isForeign(peer),
         hasAssignmentsOf: (ms) =>
           meta.state === 'current' &&

@@ -52,7 +52,7 @@ const leadershipChange = statusHeader(409, 'Leadership Change');
 /** The log has every change: o.dat counts only without it (consumer-log.ts). */
 const writeWithinMs = 2000;
 const drainMsMax = 500;
-/** Clients get this time to respond to the last deliveries, because a pull request that arrives between two leaders is not served. */
+/** Clients get this time to respond to the last deliveries, because pull requests and acknowledgements fail between two leaders. */
 const lastPullsMs = 100;
 /** How long a new consumer waits for a leader of its stream that does not say which consumers it knows. */
 const knownMsMax = 1000;
@@ -257,6 +257,8 @@ export class ConsumerReplica implements Replica, StateMachine {
     await this.drain();
     await this.group.changes.until(() => this.log !== log, lastPullsMs);
     await this.drain();
+    pull.withdraw();
+    await this.parts.whenWithdrawn();
     if (this.log === log && !log.held.hasMessages) {
       log.onIdle();
       for (let request = pull.waiting.head, i = 0; request !== null; request = request.next)

@@ -50,8 +50,6 @@ export interface StreamReplicaParts extends ReplicaParts {
   readonly hasAssignmentsOf: UnwantedMessagesParts['hasAssignmentsOf'];
   /** Whether the peer is known not to be a tnatsd. */
   readonly isForeign: (peer: PeerId) => boolean;
-  /** See `ClusterResponses.whenWithdrawn`. */
-  readonly whenWithdrawn: () => Promise<void>;
 }
 
 /** How often a follower checks whether it may answer direct gets, as in nats-server. */

@@ -84,3 +84,13 @@ test('a drain names the server that gets no replicas for now', async () => {
   await setOption(cluster.nodes, 'drain', '[n2]');
   await untilFound(cluster, 'server_draining', /no replicas go to n4 for 10 minutes/);
 });
+
+test('a server that was removed and then stopped is not reported as offline', async () => {
+  const { cluster } = await busyCluster([], { servers: 4 }, 0);
+  await cluster.client(cluster.node('n1'), 'SYS').api('SERVER.REMOVE', { peer: 'n4' });
+  await cluster.sleep(12_000);
+  assert.equal(await found(cluster, 'server_offline'), undefined);
+  await cluster.node('n4').stop();
+  await cluster.sleep(12_000);
+  assert.equal(await found(cluster, 'server_offline'), undefined);
+});

@@ -91,12 +91,14 @@ export class RollCall {
     const cluster = clusterOf(this.context.jetstream?.());
     if (cluster === undefined) return;
     const { table } = cluster.peers;
-    const routed = cluster.host.routedServers().map(({ name }) => name);
+    const routed = cluster.host.routedServers();
+    // This includes a server that was removed, and is about to be stopped.
+    for (const { name, hasJetStream } of routed) if (hasJetStream) this.routedMs.delete(name);
     for (const peer of cluster.meta.group.core.members.peers) {
       if (peer === cluster.self) continue;
       const known = table.get(peer) as ReportedPeer | undefined;
       const name = peerName(
-        table.nameOf(peer) || routed.find((one) => nameHash(one) === peer),
+        table.nameOf(peer) || routed.find((one) => nameHash(one.name) === peer)?.name,
         peer,
       );
       const isFar = known !== undefined && known.cluster !== cluster.name;

@@ -26,6 +26,8 @@ const v8Flags = {
     '--invocation-count-for-maglev=100',
     '--minimum-invocations-after-ic-update=100',
     '--invocation-count-for-turbofan=30000',
+    // Otherwise V8 collects a small heap for every 8 MiB of new buffers, which is a fifth of the work in `bench -- spread`.
+    '--heap-growing-percent=100',
   ],
 };
 

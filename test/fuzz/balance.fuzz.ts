@@ -27,8 +27,8 @@ const random = new SimRandom(Number(values.seed));
 const endMs = Number(values.minutes) * 60_000;
 const spreadMsMax = 300_000;
 const restMs = Math.min(600_000, endMs / 6);
-/** The last round, and reading all replicas, take about this long. */
-const closingMs = 100_000;
+/** The last round, and reading all replicas, take about this long. An hour leaves 6 GB to read. */
+const closingMs = 100_000 + endMs / 10;
 const alarm = /differs|is missing messages|assertion|damaged|stopped applying|\[FTL\]/;
 
 const say = (line: string): void =>

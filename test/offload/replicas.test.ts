@@ -428,3 +428,16 @@ test('a follower that has not heard of a removal yet uses the object without tha
       [],
     );
   }));
+
+test('a conversion that is repeated on a full disk does not take its stubs for a difference', () =>
+  play(async (cluster) => {
+    const [node] = await cluster.followers();
+    cluster.bucket.service = down;
+    await cluster.fill(80, 51);
+    await cluster.sleep(10_000);
+    node!.disk.fail('syncDirectory', 'ENOSPC', { times: 1 });
+    cluster.bucket.service = working;
+    await cluster.untilOffloaded();
+    await cluster.assertMessages(80);
+    assertNoDifference(cluster);
+  }));

@@ -39,6 +39,8 @@ export function* toStubs(
   copies: readonly RecordRun[],
 ): Pieces<BlockRecords> {
   const records = yield* convert(block, chunks, copies, (msg, to, run, at) => {
+    // An earlier attempt has replaced the file, and failed to sync its folder.
+    if (msg.isStub) return undefined;
     if (run === undefined || !isEqual(msg, run, at)) {
       if (block.holds(msg.sequence)) throw new MismatchError(msg.sequence, run === undefined);
       return undefined;

@@ -37,7 +37,7 @@ export const findingKinds = {
     severity: 'warning',
     title: 'server offline',
     about: 'servers',
-    when: 'A member has no route, or has sent nothing for two seconds. A member behind a gateway or leaf connection has not responded for two seconds. Without JetStream, an offline server is remembered for ten minutes. Without `monitor_cluster`, it counts only unavailable streams that have a replica here',
+    when: 'A member has no route, or has sent nothing for two seconds. A member behind a gateway or leaf connection has not responded for two seconds. Without JetStream, an offline server is remembered for ten minutes. Without `monitor_cluster`, the finding counts only unavailable streams with a replica on the server that is asked',
     alert: {
       summary: `The server ${server} is offline`,
       description:

@@ -11,7 +11,6 @@ export class WaitingRequest {
   delivered = 0;
   /** Bytes still to come; 0: any number, or none any more. */
   bytesLeft: number;
-  readonly receivedMs: number;
   /** 0: never. */
   readonly expiresMs: number;
   readonly noWait: boolean;
@@ -33,7 +32,6 @@ export class WaitingRequest {
     this.reply = fields.reply;
     this.left = fields.batch;
     this.bytesLeft = fields.maxBytes;
-    this.receivedMs = fields.receivedMs;
     this.expiresMs = fields.expiresMs;
     this.noWait = fields.noWait;
     this.heartbeatMs = fields.heartbeatMs;

@@ -7,10 +7,11 @@ import { offloadIdOf } from '../../src/jetstream/config/offload-keys.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { found, logged } from '../replication/balance-world.ts';
 import { streamOf } from '../replication/reconcile-world.ts';
+import { s3Error } from './loopback.ts';
 import { MockS3 } from './mock-s3.ts';
 import { OffloadCluster, withoutBlock } from './offload-cluster.ts';
 import { offloaded } from './offload-world.ts';
-import { down } from './sim-s3.ts';
+import { down, isListing } from './sim-s3.ts';
 
 const { play, prepare } = OffloadCluster;
 
@@ -285,20 +286,50 @@ test('a replica that was down while the stream was scaled down, brought back and
     await cluster.assertMessages(50);
   }));
 
-test('a follower that finds no uploads of its leader says so', () =>
-  prepare(async (cluster) => {
-    const odd = cluster.node('n3');
-    cluster.bucket.serve(odd, new MockS3());
-    await cluster.begin();
-    await cluster.configure('CREATE', offloaded);
-    await cluster.makeLeader(cluster.node('n1'));
-    await cluster.fill(100);
-    await cluster.untilOffloaded();
-    assert.match(
-      `${(await found(cluster, 'offload_failing'))?.cause}`,
-      /on n3 .*finds no uploads of the leader/,
-    );
-    // The finding expires when there is nothing more to upload.
-    await cluster.sleep(120_000);
-    assert.equal(await found(cluster, 'offload_failing'), undefined);
-  }));
+for (const what of ['bucket', 'key']) {
+  test(`a follower with another ${what} says that it finds no uploads of its leader`, () =>
+    prepare(async (cluster) => {
+      const odd = cluster.node('n3');
+      if (what === 'bucket') cluster.bucket.serve(odd, new MockS3());
+      else
+        for (const node of cluster.nodes)
+          node.config = node.config.replace(
+            'prefix: prod',
+            `$&, key: ${node === odd ? 'wrong' : 'right'}`,
+          );
+      await cluster.begin();
+      await cluster.configure('CREATE', offloaded);
+      await cluster.makeLeader(cluster.node('n1'));
+      await cluster.fill(100);
+      await cluster.untilOffloaded();
+      assert.match(
+        `${(await found(cluster, 'offload_failing'))?.cause}`,
+        /on n3 .*finds no uploads of the leader/,
+      );
+      // The finding expires when there is nothing more to upload.
+      await cluster.sleep(120_000);
+      assert.equal(await found(cluster, 'offload_failing'), undefined);
+    }));
+}
+
+for (const fault of ['missing', 'altered']) {
+  test(`a follower that replaces ${fault} objects does not blame its configuration`, () =>
+    prepare(async (cluster) => {
+      await cluster.begin();
+      await cluster.configure('CREATE', offloaded);
+      await cluster.makeLeader(cluster.node('n1'));
+      cluster.bucket.services.set(cluster.node('n3'), (request, pass) => {
+        const reply = pass();
+        if (request.method !== 'GET' || isListing(request)) return reply;
+        return fault === 'missing'
+          ? s3Error(404, 'NoSuchKey')
+          : { ...reply, body: Buffer.from(reply.body!).reverse() };
+      });
+      await cluster.fill(100);
+      await cluster.sleep(20_000);
+      cluster.bucket.services.clear();
+      await cluster.untilOffloaded();
+      assert.ok(cluster.requests('PUT').filter((url) => url.startsWith('n3')).length > 2);
+      assert.equal(await found(cluster, 'offload_failing'), undefined);
+    }));
+}

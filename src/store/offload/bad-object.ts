@@ -3,6 +3,9 @@ import { BucketError } from '../../s3/bucket-error.ts';
 /** An object is not what it should be. The message continues a sentence that begins with its name. */
 export class BadObjectError extends Error {}
 
+/** An encrypted object does not open, which can be a fault of the configuration. */
+export class UnknownKeyError extends BadObjectError {}
+
 /** Says what is wrong with the object. Undefined: the error tells nothing about the object, as in an outage. */
 export function describeFault(key: string, error: unknown): string | undefined {
   if (error instanceof BadObjectError) return `the object ${key} ${error.message}`;

@@ -6,7 +6,7 @@ import { inTurns } from '../../platform/work-turns.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
 import type { Block } from '../file/block.ts';
 import { storeSizes } from '../sizes.ts';
-import { describeFault } from './bad-object.ts';
+import { describeFault, UnknownKeyError } from './bad-object.ts';
 import { MismatchError, toMessages, toStubs } from './conversions.ts';
 import { copyMessages } from './copy-messages.ts';
 import { DiskReserve } from './disk-reserve.ts';
@@ -132,6 +132,7 @@ export class BlockMoves {
       if (object === undefined || fault === undefined) throw error;
       // A sweep deletes the objects of messages that were removed meanwhile.
       if (block.removed) return false;
+      object.hasUnknownKey = error instanceof UnknownKeyError;
       if (error instanceof MismatchError && error.isAbsent && this.context.owner.role !== 'leader')
         this.rejectUntilRemoval(object, error.sequence);
       else this.reject(block, object, fault);

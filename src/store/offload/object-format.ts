@@ -13,7 +13,7 @@ import { decodeS2Block, encodeS2Block, S2Error } from '../../codec/s2-block.ts';
 import type { Pieces } from '../../platform/work-turns.ts';
 import type { ByteRange } from '../../s3/bucket.ts';
 import { recordBytesMax } from '../file/record.ts';
-import { BadObjectError } from './bad-object.ts';
+import { BadObjectError, UnknownKeyError } from './bad-object.ts';
 import { type ObjectSeal, objectSeal } from './object-seal.ts';
 import { PieceMeter } from './piece-meter.ts';
 import { RecordRun } from './record-run.ts';
@@ -104,11 +104,9 @@ export class ObjectTable {
       const rows = seal.open(partNumbers.table, end.subarray(start, footer));
       if (rows !== undefined) return new ObjectTable(seal, rows, end.length - start);
     }
-    throw new BadObjectError(
-      isEncrypted
-        ? 'is altered, or needs a key that is neither in "key" nor in "old_keys"'
-        : 'is altered, or is a copy of another object',
-    );
+    throw isEncrypted
+      ? new UnknownKeyError('is altered, or needs a key that is neither in "key" nor in "old_keys"')
+      : new BadObjectError('is altered, or is a copy of another object');
   }
 
   private constructor(seal: ObjectSeal, rows: Buffer, tailBytes: number) {

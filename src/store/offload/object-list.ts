@@ -16,6 +16,8 @@ export interface StreamObject extends Readonly<Range> {
   isListed: boolean;
   /** It has failed a comparison, so its messages are uploaded again. Stubs that exist may still need it. */
   isRejected: boolean;
+  /** It was rejected because no key of this server opens it. */
+  hasUnknownKey: boolean;
   /** This server has uploaded it, or has found its last message there. */
   isOwn: boolean;
 }
@@ -103,6 +105,7 @@ export class ObjectList {
       size,
       isListed: true,
       isRejected: false,
+      hasUnknownKey: false,
       isOwn: false,
     };
     object.size = size;

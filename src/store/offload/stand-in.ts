@@ -61,9 +61,13 @@ export class StandIn {
     return untilMs <= nowMs ? 0 : pauseMs;
   }
 
-  onUploaded(): void {
-    this.uploads++;
-    this.uploadedMs = this.context.host.clock.monotonicMs();
+  /** An upload that replaces a missing or damaged object says nothing about the configuration, so it does not count. */
+  onUploaded(first: number): void {
+    const { host, objects } = this.context;
+    if (!objects.covering(first).some((one) => one.isRejected && !one.hasUnknownKey)) {
+      this.uploads++;
+      this.uploadedMs = host.clock.monotonicMs();
+    }
     this.waited &&= { sequence: 0, untilMs: this.waited.untilMs };
     this.nextListing = { atMs: 0, pauseMs: 0 };
   }

@@ -117,7 +117,7 @@ export class Uploads {
       owner.role === 'behind' ? behindMs : this.pause.untilMs - host.clock.monotonicMs();
     if (restMs > 0) return restMs;
     await this.send(batch);
-    this.standIn.onUploaded();
+    this.standIn.onUploaded(batch.first);
     return 0;
   }
 

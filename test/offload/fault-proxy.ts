@@ -50,7 +50,7 @@ export class FaultProxy {
   readonly requests: Omit<SeenRequest, 'body'>[] = [];
   private readonly targetPort: number;
   private readonly injected: Fault[] = [];
-  private readonly idle = new Set<Socket>();
+  private readonly lastResponses = new Map<Socket, http.ServerResponse>();
   private readonly stale = new WeakSet<Socket>();
 
   private constructor(targetPort: number) {
@@ -63,7 +63,9 @@ export class FaultProxy {
     const server = http.createServer({ keepAliveTimeout: 0 }, (request, response) => {
       proxy.serve(request, response).catch(() => response.destroy());
     });
-    server.on('connection', (socket) => socket.on('close', () => proxy.idle.delete(socket)));
+    server.on('connection', (socket) =>
+      socket.on('close', () => proxy.lastResponses.delete(socket)),
+    );
     proxy.url = `http://127.0.0.1:${await listenOnLoopback(t, server)}`;
     return proxy;
   }
@@ -75,9 +77,12 @@ export class FaultProxy {
 
   /** Returns their number. With `unnoticed`, the client finds a connection closed only when it sends its next request on it. */
   closeIdleConnections(how: 'noticed' | 'unnoticed'): number {
-    const sockets = [...this.idle];
-    this.idle.clear();
+    // The event 'finish' of a large response can come after the client has read all of it.
+    const sockets = [...this.lastResponses].flatMap(([socket, last]) =>
+      last.writableEnded ? [socket] : [],
+    );
     for (const socket of sockets) {
+      this.lastResponses.delete(socket);
       if (how === 'noticed') socket.destroy();
       else this.stale.add(socket);
     }
@@ -87,8 +92,7 @@ export class FaultProxy {
   private async serve(incoming: http.IncomingMessage, response: http.ServerResponse) {
     const { socket } = incoming;
     if (this.stale.has(socket)) return void socket.resetAndDestroy();
-    this.idle.delete(socket);
-    response.on('finish', () => this.idle.add(socket));
+    this.lastResponses.set(socket, response);
     const request = await readRequest(incoming);
     this.requests.push({ method: request.method, url: request.url, headers: request.headers });
     const fault = this.injected.shift() ?? this.faultOf(request) ?? {};

@@ -14,3 +14,9 @@ export function describeFault(key: string, error: unknown): string | undefined {
   const isShort = error.status === 416 || (error.kind === 'invalid' && !error.isTransient);
   return isShort ? `the object ${key} is truncated` : undefined;
 }
+
+/** No key of this server opens the object, or its content is missing, damaged or different. */
+export type Rejection = 'key' | 'content';
+
+export const rejectionFor = (error: unknown): Rejection =>
+  error instanceof UnknownKeyError ? 'key' : 'content';

@@ -6,7 +6,7 @@ import { inTurns } from '../../platform/work-turns.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
 import type { Block } from '../file/block.ts';
 import { storeSizes } from '../sizes.ts';
-import { describeFault, UnknownKeyError } from './bad-object.ts';
+import { describeFault, rejectionFor } from './bad-object.ts';
 import { MismatchError, toMessages, toStubs } from './conversions.ts';
 import { copyMessages } from './copy-messages.ts';
 import { DiskReserve } from './disk-reserve.ts';
@@ -132,17 +132,16 @@ export class BlockMoves {
       if (object === undefined || fault === undefined) throw error;
       // A sweep deletes the objects of messages that were removed meanwhile.
       if (block.removed) return false;
-      object.hasUnknownKey = error instanceof UnknownKeyError;
+      object.rejection = rejectionFor(error);
       if (error instanceof MismatchError && error.isAbsent && this.context.owner.role !== 'leader')
-        this.rejectUntilRemoval(object, error.sequence);
-      else this.reject(block, object, fault);
+        this.waitForRemoval(object, error.sequence);
+      else this.reportMismatch(block, fault);
       return false;
     }
   }
 
   /** If the message stays, the follower uploads it by itself. */
-  private rejectUntilRemoval(object: StreamObject, sequence: number): void {
-    object.isRejected = true;
+  private waitForRemoval(object: StreamObject, sequence: number): void {
     this.lacking.set(object, sequence);
     this.onCompared(false);
   }
@@ -150,7 +149,7 @@ export class BlockMoves {
   private acceptAfterRemovals(): void {
     for (const [object, sequence] of this.lacking) {
       if (this.context.store.core.nextLive(sequence) === sequence) continue;
-      object.isRejected = false;
+      object.rejection = undefined;
       this.lacking.delete(object);
     }
   }
@@ -172,8 +171,7 @@ export class BlockMoves {
     }
   }
 
-  private reject(block: Block, object: StreamObject, fault: string): void {
-    object.isRejected = true;
+  private reportMismatch(block: Block, fault: string): void {
     this.mismatch = {
       block,
       text: `${fault}, so its messages stay on disk and are uploaded again`,

@@ -4,10 +4,10 @@
  * object, from the newest one on, until one is equal. That usually takes two requests after a start or a change of leader.
  */
 import { StoredMsg } from '../stored-msg.ts';
-import { describeFault } from './bad-object.ts';
+import { describeFault, rejectionFor } from './bad-object.ts';
 import { isEqual, MismatchError } from './conversions.ts';
 import { downloadSegments, downloadTable } from './download.ts';
-import type { StreamObject } from './object-list.ts';
+import { isAccepted, type StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
 import type { RecordRun } from './record-run.ts';
 
@@ -17,7 +17,7 @@ export async function rejectForeignObjects(context: OffloadContext): Promise<voi
   const { all } = objects;
   for (let i = all.length - 1; i >= 0 && !all[i]!.isOwn; i--) {
     const object = all[i]!;
-    if (object.isRejected || object.last > store.core.lastSequence) continue;
+    if (!isAccepted(object) || object.last > store.core.lastSequence) continue;
     try {
       await compareLast(context, object);
       object.isOwn = true;
@@ -25,7 +25,7 @@ export async function rejectForeignObjects(context: OffloadContext): Promise<voi
     } catch (error) {
       const fault = describeFault(object.key, error);
       if (fault === undefined) throw error;
-      object.isRejected = true;
+      object.rejection = rejectionFor(error);
       owner.warn(`${fault}, so its messages are uploaded again`);
     }
   }

@@ -7,6 +7,7 @@ import type { Random } from '../../platform/clock.ts';
 import { eachInPieces, inTurns, type Turns } from '../../platform/work-turns.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
 import type { Range } from '../file/damage.ts';
+import type { Rejection } from './bad-object.ts';
 import { isLeaseKey } from './lease-format.ts';
 
 export interface StreamObject extends Readonly<Range> {
@@ -14,10 +15,8 @@ export interface StreamObject extends Readonly<Range> {
   size: number;
   /** The last listing had it, or it was uploaded since that began. */
   isListed: boolean;
-  /** It has failed a comparison, so its messages are uploaded again. Stubs that exist may still need it. */
-  isRejected: boolean;
-  /** It was rejected because no key of this server opens it. */
-  hasUnknownKey: boolean;
+  /** Why it has failed a comparison. Its messages are uploaded again, but stubs that exist may still need it. */
+  rejection: Rejection | undefined;
   /** This server has uploaded it, or has found its last message there. */
   isOwn: boolean;
 }
@@ -38,7 +37,7 @@ export function rangeOfKey(key: string): Range | undefined {
   return first > 0 && first <= last && last < Number.MAX_SAFE_INTEGER ? { first, last } : undefined;
 }
 
-export const isAccepted = (object: StreamObject): boolean => !object.isRejected;
+export const isAccepted = (object: StreamObject): boolean => object.rejection === undefined;
 
 export class ObjectList {
   /** A listing has succeeded. */
@@ -104,8 +103,7 @@ export class ObjectList {
       last: range.last,
       size,
       isListed: true,
-      isRejected: false,
-      hasUnknownKey: false,
+      rejection: undefined,
       isOwn: false,
     };
     object.size = size;
@@ -142,7 +140,7 @@ export class ObjectList {
     ) {
       const object = all[i]!;
       if (object.last < sequence) continue;
-      if (object.isListed && !object.isRejected) found.unshift(object);
+      if (object.isListed && isAccepted(object)) found.unshift(object);
       else found.push(object);
     }
     return found;

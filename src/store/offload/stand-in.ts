@@ -64,7 +64,7 @@ export class StandIn {
   /** An upload that replaces a missing or damaged object says nothing about the configuration, so it does not count. */
   onUploaded(first: number): void {
     const { host, objects } = this.context;
-    if (!objects.covering(first).some((one) => one.isRejected && !one.hasUnknownKey)) {
+    if (!objects.covering(first).some((one) => one.rejection === 'content')) {
       this.uploads++;
       this.uploadedMs = host.clock.monotonicMs();
     }

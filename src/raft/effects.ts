@@ -84,7 +84,7 @@ export class Effects {
    * committed.
    */
   leads: boolean | undefined;
-  /** It was the leader, was removed from the group, and has transferred leadership. It does nothing any more. */
+  /** It was the leader, was removed from the group, and has transferred leadership. */
   isRemoved = false;
 
   /** Starts new lists, so the caller may keep the old ones. That also costs less than emptying them. */

@@ -188,8 +188,8 @@ function commit(state: RaftState, index: number): void {
   state.commitTo(index);
   const removedAt = state.members.removedAt(state.self);
   if (removedAt > 0 && removedAt <= index) {
+    // It goes on as a follower, because a move that is cancelled adds it again.
     transferLeadership(state, '');
-    state.isRemoved = true;
     state.effects.isRemoved = true;
     return;
   }

@@ -184,14 +184,13 @@ export class RaftCore {
   /** When to call `tick`. Changes with every call. */
   get dueMs(): number {
     const { leadership, electionMs } = this.state;
-    if (this.state.isRemoved) return Number.POSITIVE_INFINITY;
     if (leadership === undefined) return Math.min(electionMs, this.askAgainMs);
     return Math.min(leadership.heartbeatMs, leadership.quorumCheckMs);
   }
 
   tick(nowMs: number): void {
     const { state } = this;
-    if (!this.advance(nowMs)) return;
+    this.advance(nowMs);
     checkCatchUps(state);
     if (state.leadership !== undefined) tickLeader(state);
     else if (state.electionMs <= nowMs) onElectionTimeout(state);
@@ -212,15 +211,13 @@ export class RaftCore {
     this.askAgainMs = this.state.nowMs + this.askAgainAfterMs;
   }
 
-  /** False: this member does nothing any more. */
-  private advance(nowMs: number): boolean {
+  private advance(nowMs: number): void {
     this.state.nowMs = nowMs;
     endRescue(this.state);
-    return !this.state.isRemoved;
   }
 
   receive(incoming: Incoming, nowMs: number): void {
-    if (!this.advance(nowMs)) return;
+    this.advance(nowMs);
     const { state } = this;
     const { message, reply, inbox, round } = incoming;
     if (message.kind === 'appendEntry') {
@@ -244,7 +241,8 @@ export class RaftCore {
     if (entries.length === 0)
       throw new RangeError('an append entry without entries is a heartbeat');
     const { state } = this;
-    if (!this.advance(nowMs) || !state.leadership?.isComplete) return 0;
+    this.advance(nowMs);
+    if (!state.leadership?.isComplete) return 0;
     const { log, commitIndex, applied } = state;
     const pending = Math.max(log.lastIndex - commitIndex, commitIndex - applied);
     if (state.isTooMuch(pending, { rested: false })) {
@@ -259,7 +257,8 @@ export class RaftCore {
   /** False: it does not lead, another change is under way, or there is nothing to change. */
   changeMember(change: 'add' | 'remove', peer: PeerId, nowMs: number): boolean {
     const type = change === 'add' ? entryTypes.addPeer : entryTypes.removePeer;
-    return this.advance(nowMs) && changeMember(this.state, type, peer);
+    this.advance(nowMs);
+    return changeMember(this.state, type, peer);
   }
 
   /** Whether a learner may be made a member, or a member counted on. Only leaders know. */
@@ -275,13 +274,14 @@ export class RaftCore {
 
   /** Stops leading. `preferred` takes over if it was heard lately, else another one. */
   stepDown(preferred: PeerId, nowMs: number, mayLead?: (peer: PeerId) => boolean): void {
-    if (this.advance(nowMs) && this.state.role === 'leader')
-      transferLeadership(this.state, preferred, mayLead);
+    this.advance(nowMs);
+    if (this.state.role === 'leader') transferLeadership(this.state, preferred, mayLead);
   }
 
   /** Called if the creator of a new group wants this member to be its first leader. */
   campaignFirst(nowMs: number): void {
-    if (!this.advance(nowMs) || this.state.role !== 'follower') return;
+    this.advance(nowMs);
+    if (this.state.role !== 'follower') return;
     this.state.isPreferred = true;
     this.state.trustsEmptyUntilMs = nowMs + raftTimes.electionMin;
     this.state.electionMs = nowMs + raftTimes.preferred;
@@ -291,12 +291,14 @@ export class RaftCore {
   /** All peers have the new group, so its preferred leader need not give them more time. */
   onPeersReady(nowMs: number): void {
     const { state } = this;
-    if (this.advance(nowMs) && state.isPreferred && state.term === 0) onElectionTimeout(state);
+    this.advance(nowMs);
+    if (state.isPreferred && state.term === 0) onElectionTimeout(state);
   }
 
   /** Shortens the wait for an election to less than a second, unless a leader is known. */
   campaignSoon(nowMs: number): void {
-    if (this.advance(nowMs) && this.state.leader === '') this.state.campaignSoon();
+    this.advance(nowMs);
+    if (this.state.leader === '') this.state.campaignSoon();
   }
 
   /**
@@ -304,23 +306,26 @@ export class RaftCore {
    * elect.ts.
    */
   onLeaderGone(turn: number, nowMs: number): void {
-    if (this.advance(nowMs)) onLeaderGone(this.state, turn);
+    this.advance(nowMs);
+    onLeaderGone(this.state, turn);
   }
 
   /** See elect.ts. */
   expectMembers(size: number, nowMs: number): boolean {
-    return this.advance(nowMs) && expectMembers(this.state, size);
+    this.advance(nowMs);
+    return expectMembers(this.state, size);
   }
 
   /** A leader asks everybody how far they are, without waiting for the next heartbeat. */
   heartbeat(nowMs: number): void {
-    if (this.advance(nowMs) && this.state.leadership !== undefined)
-      appendOwn(this.state, EntryList.none);
+    this.advance(nowMs);
+    if (this.state.leadership !== undefined) appendOwn(this.state, EntryList.none);
   }
 
   /** This and the next one: see read-rounds.ts. */
   beginRound(nowMs: number): number {
-    return this.advance(nowMs) ? beginRound(this.state) : 0;
+    this.advance(nowMs);
+    return beginRound(this.state);
   }
 
   isRoundConfirmed(round: number): boolean {
@@ -330,7 +335,8 @@ export class RaftCore {
   // These four have no effects. See rest.ts.
 
   isDueAtRest(nowMs: number): boolean {
-    return this.advance(nowMs) && isDueAtRest(this.state);
+    this.advance(nowMs);
+    return isDueAtRest(this.state);
   }
 
   skipHeartbeat(): void {
@@ -338,11 +344,13 @@ export class RaftCore {
   }
 
   followAtRest(rest: Rest, nowMs: number): boolean {
-    return this.advance(nowMs) && followAtRest(this.state, rest);
+    this.advance(nowMs);
+    return followAtRest(this.state, rest);
   }
 
   hearAtRest(peer: PeerId, term: number, nowMs: number): void {
-    if (this.advance(nowMs)) hearAtRest(this.state, peer, term);
+    this.advance(nowMs);
+    hearAtRest(this.state, peer, term);
   }
 
   /** A peer has applied this entry. Without a leader nobody else says that it is committed. */
@@ -362,19 +370,22 @@ export class RaftCore {
 
   /** Returns the peers that were removed. See rescue.ts. */
   evict(eviction: Eviction, nowMs: number): PeerId[] {
-    return this.advance(nowMs) ? evictPeers(this.state, eviction) : [];
+    this.advance(nowMs);
+    return evictPeers(this.state, eviction);
   }
 
   /** Returns an error if it is not possible. See rescue.ts. */
   rescue(quorum: number, nowMs: number): string | undefined {
-    return this.advance(nowMs) ? rescueQuorum(this.state, quorum) : 'raft: node is closed';
+    this.advance(nowMs);
+    return rescueQuorum(this.state, quorum);
   }
 
   /** An observer stores and votes, and does not lead. For caretakers see elect.ts. */
   observe(isObserver: boolean, nowMs: number, mayBeCaretaker = false): void {
     const { state } = this;
     state.mayBeCaretaker = mayBeCaretaker;
-    if (!this.advance(nowMs) || isObserver === state.isObserver) return;
+    this.advance(nowMs);
+    if (isObserver === state.isObserver) return;
     state.isObserver = isObserver;
     if (isObserver) {
       state.preVotes = undefined;
@@ -391,13 +402,14 @@ export class RaftCore {
    * writes. A leader's vote was stored after all its earlier writes, so for a leader this is about its own entries.
    */
   onStored(index: number, nowMs: number): void {
-    if (this.advance(nowMs) && this.state.leadership !== undefined) countOwnLog(this.state, index);
+    this.advance(nowMs);
+    if (this.state.leadership !== undefined) countOwnLog(this.state, index);
   }
 
   /** Like `onStored`, but the log is only written. This and the next two: see early-commit.ts. */
   onWritten(index: number, nowMs: number): void {
-    if (this.advance(nowMs) && this.state.leadership !== undefined)
-      countOwnWrite(this.state, index);
+    this.advance(nowMs);
+    if (this.state.leadership !== undefined) countOwnWrite(this.state, index);
   }
 
   get mayConfirmEarly(): boolean {
@@ -415,7 +427,7 @@ export class RaftCore {
 
   onApplied(index: number, nowMs: number): void {
     const { state } = this;
-    if (!this.advance(nowMs)) return;
+    this.advance(nowMs);
     const { leadership, members } = state;
     state.applied = Math.max(state.applied, Math.min(index, state.commitIndex));
     members.forgetBefore(state.applied);

@@ -116,7 +116,6 @@ export class RaftState {
   hurriesUntilMs = 0;
   /** Too much is not applied; see `raftLimits`. */
   isResting = false;
-  isRemoved = false;
   /** Who was taken out of an open group, and when. */
   readonly removed = new Map<PeerId, number>();
 

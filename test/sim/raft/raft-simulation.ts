@@ -186,9 +186,10 @@ class World implements Surroundings {
     return this.members.filter(({ id }) => peers.includes(id)).map(({ disk }) => disk.durable);
   };
 
-  /** A leader that took itself out: all its files go, its vote too. It comes back as a learner that is in doubt. */
+  /** A leader that removed itself keeps running in even terms. Otherwise it loses all files, and returns as a learner in doubt. */
   onRemoved = (member: RaftMember): void => {
     this.note(() => `${member.id} is out`);
+    if (member.core.term % 2 === 0) return;
     member.crash((writes) => writes);
     const peers = this.someLeader()?.core.members.peers ?? [];
     const files = { ...emptyFiles(peers, false), isInDoubt: true };

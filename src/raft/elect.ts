@@ -1,11 +1,12 @@
 /**
  * Elections. A member asks in a pre-vote first (pre-vote.ts), and members that hear their leader ignore vote requests.
  *
- * Votes from empty logs count only if all members give theirs, so that members which lost their disks cannot elect one of
+ * Votes from empty logs count only in a unanimous election, so that members which lost their disks cannot elect one of
  * them while somebody still has the data.
  *
  * An observer whose log is longer than a candidate's must refuse its vote. If nobody else can lead, the group would never
- * have a leader again. So it is elected as a _caretaker_, which passes its log on and hands over.
+ * have a leader again. So it is elected as a _caretaker_, which passes its log on and hands over. A member that is still joining
+ * campaigns for the same reason, and only then.
  */
 
 import { hasCaughtUp, isStalled } from './catch-up.ts';
@@ -21,7 +22,8 @@ import {
   needsPreVote,
 } from './pre-vote.ts';
 import type { RaftState } from './raft-state.ts';
-import { raftTimes } from './rules.ts';
+import { raftLimits, raftTimes } from './rules.ts';
+import type { PeerId } from './words.ts';
 
 function isUpTo(
   { lastTerm, lastIndex }: Pick<VoteRequest, 'lastTerm' | 'lastIndex'>,
@@ -74,15 +76,16 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
     voter: self,
     granted,
     empty,
+    ...(!granted && !mayCampaign(state) && { abstains: true }),
   });
 }
 
 /** It has refused a candidate that knows less, and knows of no leader. */
 function offerLongerLog(state: RaftState): void {
   const { electionMs } = state;
-  if (!state.isObserver) state.campaignSoon();
-  else if (state.mayBeCaretaker) {
-    state.isCaretakerDue = true;
+  if (!state.isObserver && !state.isJoining) state.campaignSoon();
+  else if (!state.isObserver || state.mayBeCaretaker) {
+    state.isLogNeeded = true;
     waitFor(state, raftTimes.caretaker);
   }
   state.electionMs = Math.min(state.electionMs, electionMs);
@@ -125,23 +128,31 @@ export function processVoteResponse(state: RaftState, vote: VoteResponse): void 
     state.enterTerm(vote.term);
     return;
   }
-  const { members, votes } = state;
-  if (state.role !== 'candidate' || vote.term < state.term || !vote.granted) return;
-  if (!members.has(vote.voter) && !members.isGathering) return;
-  votes.set(vote.voter, vote.empty && !trustsEmptyLogs(state));
-  const grantedWithLog = [...votes.values()].filter((isEmpty) => !isEmpty).length;
-  // A voter with an empty log may have lost committed entries: it counts only in a unanimous vote.
-  const isUnanimous = votes.size >= unanimousCount(state);
-  if (grantedWithLog >= members.quorum || isUnanimous) becomeLeader(state);
+  const { members, votes, outsiders } = state;
+  if (state.role !== 'candidate' || vote.term < state.term) return;
+  if (vote.granted && (members.has(vote.voter) || members.isGathering))
+    votes.set(vote.voter, vote.empty && !trustsEmptyLogs(state));
+  else if ((vote.granted || vote.abstains) && outsiders.size < raftLimits.outsiders)
+    outsiders.add(vote.voter);
+  countVotes(state);
+}
+
+export function countVotes(state: RaftState): void {
+  if (state.role !== 'candidate') return;
+  const grantedWithLog = [...state.votes.values()].filter((isEmpty) => !isEmpty).length;
+  if (grantedWithLog >= state.members.quorum || isUnanimous(state)) becomeLeader(state);
 }
 
 /**
- * Before its first entry, an open group knows its size only from the configuration. As many new servers as that may join a
- * running cluster at once, and they must not elect one of them. So all servers that are there have to agree.
+ * The entries that a voter has lost may include a change of membership, so the candidate's list of members does not say who
+ * else has them. Every server that runs the group has to agree. A member of a managed group that no longer runs it has nothing to add.
  */
-function unanimousCount({ members, rules, log }: RaftState): number {
-  const present = log.lastIndex === 0 ? (rules.presentCount?.() ?? 0) : 0;
-  return Math.max(members.current.size, present);
+function isUnanimous({ members, rules, votes, outsiders, self }: RaftState): boolean {
+  const { size, peers } = members.current;
+  if (votes.size < (members.isGathering ? size : members.majority)) return false;
+  const agrees = (peer: PeerId): boolean => peer === self || votes.has(peer) || outsiders.has(peer);
+  const servers = rules.servers === undefined ? peers : rules.servers();
+  return servers?.every(agrees) === true && (rules.isManaged || peers.every(agrees));
 }
 
 /**
@@ -170,10 +181,11 @@ function waitFor(state: RaftState, ms: number): void {
 
 /** No leader was heard for too long. */
 export function onElectionTimeout(state: RaftState): void {
-  const { commitIndex, applied } = state;
-  const isCaretaker = state.isObserver && state.mayBeCaretaker && state.isCaretakerDue;
-  state.isCaretakerDue = false;
-  if ((state.isObserver && !isCaretaker) || state.isJoining) waitFor(state, raftTimes.observer);
+  const { commitIndex, applied, isLogNeeded } = state;
+  const isCaretaker = state.isObserver && state.mayBeCaretaker && isLogNeeded;
+  state.isLogNeeded = false;
+  if ((state.isObserver && !isCaretaker) || (state.isJoining && !isLogNeeded))
+    waitFor(state, raftTimes.observer);
   else if (state.catchUp !== undefined && !hasCaughtUp(state)) {
     if (isStalled(state)) state.catchUp = undefined;
     state.awaitLeader();
@@ -201,6 +213,7 @@ function campaign(state: RaftState): void {
   state.role = 'candidate';
   state.term++;
   state.votes.clear();
+  state.outsiders.clear();
   state.saveVote(self);
   requestVotes(state);
   // Who is in doubt wins by the others alone, or by all. If it kept still, a group of such members would never elect.

@@ -199,7 +199,7 @@ function followTransfer(state: RaftState, entry: AppendEntry): void {
     if (!state.mayBeCaretaker || state.nowMs - state.caretakerMs < raftTimes.electionMax) return;
     state.predecessor = entry.leader;
     state.caretakerMs = state.nowMs;
-    state.isCaretakerDue = true;
+    state.isLogNeeded = true;
   }
   state.isSuccessor = true;
   state.electionMs = state.nowMs + raftTimes.transfer;

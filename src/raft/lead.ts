@@ -53,6 +53,7 @@ export function becomeLeader(state: RaftState): void {
   state.leader = self;
   state.isSuccessor = false;
   state.isInDoubt = false;
+  state.isJoining = false;
   state.hurriesUntilMs = 0;
   state.leadership = new Leadership(state.log.lastIndex + 1, state.nowMs);
   state.leadership.isCaretaker = state.isObserver && members.current.peers.length > 1;
@@ -158,6 +159,8 @@ function confirm(
   if (isEarly) state.leadership!.takesEarly = true;
   commitWritten(state);
   if (isEarly || index <= state.commitIndex) return;
+  // A new member that lacks the entry which adds it would abstain in an election, so it cannot protect earlier entries.
+  if (!state.members.at(index).peers.includes(peer)) return;
   const peers = acks.get(index);
   if (peers === undefined) acks.set(index, [peer]);
   else if (!peers.includes(peer)) peers.push(peer);

@@ -54,14 +54,16 @@ export interface VoteResponse {
   readonly term: number;
   readonly voter: PeerId;
   readonly granted: boolean;
-  /** The voter's log is empty, or it cannot vouch for it: the vote counts only if all members grant theirs. */
+  /** The voter's log is empty, or it cannot vouch for it: the vote counts only in a unanimous election. */
   readonly empty: boolean;
   /** It answers a pre-vote (pre-vote.ts). Only a member that has asked for one is sent this flag. */
   readonly isPreVote?: true;
+  /** The voter refuses, but is no member and cannot be elected itself. It does not prevent a unanimous election. */
+  readonly abstains?: true;
 }
 
 const voteResponseBytes = 17;
-const voteFlags = { granted: 1, empty: 2, preVote: 4 } as const;
+const voteFlags = { granted: 1, empty: 2, preVote: 4, abstains: 8 } as const;
 
 export function encodeVoteResponse(vote: VoteResponse): Buffer {
   const to = Buffer.allocUnsafe(voteResponseBytes);
@@ -70,7 +72,8 @@ export function encodeVoteResponse(vote: VoteResponse): Buffer {
   to[16] =
     (vote.granted ? voteFlags.granted : 0) |
     (vote.empty ? voteFlags.empty : 0) |
-    (vote.isPreVote ? voteFlags.preVote : 0);
+    (vote.isPreVote ? voteFlags.preVote : 0) |
+    (vote.abstains ? voteFlags.abstains : 0);
   return to;
 }
 
@@ -84,6 +87,7 @@ export function decodeVoteResponse(from: Buffer): VoteResponse {
     granted: (flags & voteFlags.granted) !== 0,
     empty: (flags & voteFlags.empty) !== 0,
     ...((flags & voteFlags.preVote) !== 0 && { isPreVote: true }),
+    ...((flags & voteFlags.abstains) !== 0 && { abstains: true }),
   };
 }
 

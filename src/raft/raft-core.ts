@@ -13,6 +13,7 @@ import { checkCatchUps, noteSent, noteSnapshotSent, processProgress, workOf } fr
 import { mayConfirmEarly, writtenBy } from './early-commit.ts';
 import type { CatchUpWork, Effects, Incoming } from './effects.ts';
 import {
+  countVotes,
   expectMembers,
   onElectionTimeout,
   onLeaderGone,
@@ -366,6 +367,12 @@ export class RaftCore {
       'only a log that contradicts its leader is given up',
     );
     this.state.forgetLog();
+  }
+
+  /** `RaftRules.servers` may have changed since the last vote arrived. */
+  recountVotes(nowMs: number): void {
+    this.advance(nowMs);
+    countVotes(this.state);
   }
 
   /** Returns the peers that were removed. See rescue.ts. */

@@ -77,6 +77,8 @@ export class RaftState {
   electionMs = 0;
   /** Votes in this term, and whether they come with an empty log. */
   readonly votes = new Map<PeerId, boolean>();
+  /** The servers that do not object to its election in this term, but are not members according to its log or their own. */
+  readonly outsiders = new Set<PeerId>();
   /** Who has consented to its pre-vote. Undefined: none is under way. */
   preVotes: Set<PeerId> | undefined;
   /** Until then a follower takes its leader for alive, and does not help to elect another. */
@@ -98,8 +100,8 @@ export class RaftState {
   isObserver = false;
   /** Of an observer: it may be elected as a caretaker, which only passes its log on (elect.ts). */
   mayBeCaretaker = false;
-  /** Its next election timeout makes it one. */
-  isCaretakerDue = false;
+  /** Others need its log, so it campaigns at its next election timeout even as an observer or while joining. */
+  isLogNeeded = false;
   /** Who last handed over to it as a caretaker, and when. */
   predecessor: PeerId = '';
   caretakerMs = Number.NEGATIVE_INFINITY;
@@ -222,7 +224,7 @@ export class RaftState {
     this.leaderLivesUntilMs = this.nowMs + raftTimes.live;
     this.preVotes = undefined;
     if (this.isSuccessor) return;
-    this.isCaretakerDue = false;
+    this.isLogNeeded = false;
     this.awaitLeader();
   }
 

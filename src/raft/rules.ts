@@ -1,3 +1,5 @@
+import type { PeerId } from './words.ts';
+
 /** Times and limits of nats-server 2.15.2, in ms. All members of a group should have the same. */
 export const raftTimes = {
   heartbeat: 1000,
@@ -40,6 +42,8 @@ export const raftLimits = {
   restedBytes: 128 * 2 ** 20,
   /** Sent to a member that catches up, and not confirmed. */
   catchUpBytes: 2 * 2 ** 20,
+  /** A candidate remembers the answers of so many servers that are not members. */
+  outsiders: 10_000,
 } as const;
 
 export interface RaftRules {
@@ -48,6 +52,9 @@ export interface RaftRules {
    * takes in everybody whom its leader hears.
    */
   readonly isManaged: boolean;
-  /** Of an open group: how many servers are known to be there, including this one. */
-  readonly presentCount?: () => number;
+  /**
+   * The servers that run the group, as known from outside its log. A unanimous election needs all of them, and waits while this
+   * returns undefined. The default is the members.
+   */
+  readonly servers?: () => readonly PeerId[] | undefined;
 }

@@ -22,6 +22,7 @@ export interface Surroundings {
   readonly promises: Promises;
   readonly luck: Randomness;
   readonly isManaged: boolean;
+  readonly servers: () => readonly PeerId[];
   nowMs(): number;
   after(ms: number, run: () => void): void;
   diskMs(): number;
@@ -85,8 +86,8 @@ export class RaftMember {
       snapshot: { term: snapshot?.term ?? 0, index: snapshot?.index ?? 0 },
       ...(snapshot && { peers: decodePeerState(snapshot.peerState) }),
     };
-    const { luck: random, isManaged } = world;
-    const given = { rules: { isManaged }, random, nowMs: world.nowMs() };
+    const { luck: random, isManaged, servers } = world;
+    const given = { rules: { isManaged, servers }, random, nowMs: world.nowMs() };
     this.core = new RaftCore(this.id, restored, given);
     this.flush();
   }

@@ -107,6 +107,8 @@ class World implements Surroundings {
 
   // ---- surroundings ----
 
+  servers = (): string[] => this.members.map(({ id }) => id);
+
   nowMs = (): number => this.queue.nowMs;
 
   after = (ms: number, run: () => void): void => this.queue.after(ms, run);

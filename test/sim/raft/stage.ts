@@ -59,6 +59,7 @@ function showMessage({ message }: Outgoing): string {
   }
   if (message.kind === 'voteResponse') {
     const { granted, empty, term } = message;
+    if (message.abstains) return `abstains in term ${term}`;
     if (message.isPreVote) return `I would${granted ? '' : ' not'}, and am in term ${term}`;
     return `${granted ? 'yes' : 'no'} in term ${term}${empty ? ', with an empty log' : ''}`;
   }
@@ -77,6 +78,7 @@ export class Stage {
   private lines: string[] = [];
   private nowMs = 0;
   private isManaged = true;
+  private assigned: string[] | undefined;
 
   /** One line of a script; returns what happened. Throws for a command that it does not know. */
   run(line: string): string {
@@ -100,6 +102,10 @@ export class Stage {
     /** For the next group: its members are known when they are heard. */
     open: () => {
       this.isManaged = false;
+    },
+    /** `assign abc`: these servers run the group, whatever the logs say. */
+    assign: (letters) => {
+      this.assigned = [...letters];
     },
     /** `log a 1,1,2 3`: entries of these terms, or `-` for a lost log, and the term in which it is now. */
     log: (letter, terms, term) => {
@@ -182,10 +188,12 @@ export class Stage {
     },
     /** `forget b 1`: its last entry is gone, and it knows that something may be. */
     forget: (letter, count) => {
-      const { files } = this.actor(letter);
+      const { files, core } = this.actor(letter);
       files.log.length -= Number(count);
-      this.start(letter, { ...files, isInDoubt: true });
+      this.start(letter, { ...files, term: core.term, vote: core.votedFor, isInDoubt: true });
     },
+    /** `joining b`: it restarts without ever having been level with a leader. */
+    joining: (letter) => this.start(letter, { ...this.actor(letter).files, isJoining: true }),
     /** Everything under way comes twice. */
     double: () => {
       this.letters = this.letters.flatMap((letter) => [letter, letter]);
@@ -254,7 +262,8 @@ export class Stage {
       peers: files.peers,
       snapshot: { term: 0, index: 0 },
     };
-    const given = { rules: { isManaged: this.isManaged }, random, nowMs: this.nowMs };
+    const servers = () => this.assigned?.map(nameOf) ?? core.members.peers;
+    const given = { rules: { isManaged: this.isManaged, servers }, random, nowMs: this.nowMs };
     const core = new RaftCore(nameOf(letter), restored, given);
     const actor = {
       letter,

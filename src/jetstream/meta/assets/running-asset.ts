@@ -172,7 +172,7 @@ export class RunningAsset implements LocalAsset {
   }
 
   private rules(): RaftGroupRules {
-    const { self, transports } = this.record.cluster;
+    const { self, transports, meta } = this.record.cluster;
     const { name, store, preferred, desired } = this.assignment.group;
     const peers = this.firstMembers();
     const isMember = peers.includes(self);
@@ -181,6 +181,8 @@ export class RunningAsset implements LocalAsset {
     return {
       name,
       isManaged: true,
+      servers: () =>
+        meta.group.isCurrent ? meta.applied.current(this.assignment)?.group.peers : undefined,
       isNew: isMember && (this.record.newGroup === name || (isOnly && this.leads)),
       peers: { size: peers.length, peers, extension: 0 },
       isPreferred: isOnly || (isMember && (desired?.preferred ?? preferred) === self),

@@ -7,6 +7,7 @@
  */
 
 import { invariant } from '../../../base/invariant.ts';
+import { nameHash } from '../../../base/name-hash.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import {
   atOnce,
@@ -27,6 +28,7 @@ import type { StateMachine } from '../../replication/driver/state-machine.ts';
 import { type MetaPosition, noPosition } from '../../replication/replica.ts';
 import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { ClusterPart } from '../cluster-part.ts';
+import type { Peer } from '../place/peer.ts';
 import type { Questions } from '../questions.ts';
 import { createdNsOf } from './asset-id.ts';
 import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
@@ -51,7 +53,13 @@ export interface MetaGroupParts {
   readonly groups: RaftGroups;
   readonly groupsPath: string;
   readonly assets: AssignmentFollower;
-  readonly peers: { readonly table: { isInside(peer: PeerId): boolean; remember(): void } };
+  readonly peers: {
+    readonly table: {
+      get(peer: PeerId): Peer | undefined;
+      isInside(peer: PeerId): boolean;
+      remember(): void;
+    };
+  };
   readonly changes: Condition;
   readonly isStopped: boolean;
   notify(event: (part: ClusterPart) => void): void;
@@ -106,14 +114,29 @@ export class MetaGroup implements StateMachine {
         isManaged: false,
         isNew: false,
         peers,
-        presentCount: () =>
-          1 + this.cluster.host.routedServers().filter((one) => one.hasJetStream).length,
+        servers: () => this.presentServers(),
         mayLead: (peer) => this.cluster.peers.table.isInside(peer),
       },
       this,
     );
     this.replayedThrough = this.group.core.lastIndex;
     await this.keeper.open();
+  }
+
+  /**
+   * Several new servers may join a running cluster at once, and they must not elect one of them. A server that was removed has turned
+   * JetStream off since its route connected, and does not vote.
+   */
+  private presentServers(): PeerId[] {
+    const { host, peers } = this.cluster;
+    const ids = host
+      .routedServers()
+      .flatMap((one) => (one.hasJetStream ? [nameHash(one.name)] : []));
+    if (this.group.core.lastIndex === 0) return ids;
+    return ids.filter((id) => {
+      const peer = peers.table.get(id);
+      return peer === undefined || peer.free !== undefined;
+    });
   }
 
   get leads(): boolean {

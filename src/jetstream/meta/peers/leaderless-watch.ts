@@ -48,6 +48,9 @@ export class LeaderlessWatch implements ClusterPart {
       this.timer = undefined;
       for (const [asset, notifyMs] of this.leaderless) {
         this.evictRemoved(asset);
+        // A unanimous election may have waited for current assignments.
+        asset.replica?.group.act((core, nowMs) => core.recountVotes(nowMs));
+        if (!this.leaderless.has(asset)) continue;
         if (clock.monotonicMs() < notifyMs) continue;
         this.leaderless.set(asset, clock.monotonicMs() + notifyAgainMs);
         const { assignment } = asset;

@@ -1,14 +1,12 @@
 /** The settings with which its owner starts a Raft group, and how the group communicates. */
 
 import type { PeerState } from '../../../raft/peer-state.ts';
+import type { RaftRules } from '../../../raft/rules.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftTransport } from './raft-transport.ts';
 
-export interface RaftGroupRules {
+export interface RaftGroupRules extends RaftRules {
   readonly name: string;
-  readonly isManaged: boolean;
-  /** See `RaftRules`. */
-  readonly presentCount?: () => number;
   /**
    * The group was just created, and no server has any data of it. Never true for a group found by a start or a catch-up.
    */

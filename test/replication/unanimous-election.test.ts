@@ -5,7 +5,7 @@ import { firstSeed as seed } from '../../src/base/test-support/seeds.ts';
 import { RaftCore } from '../../src/raft/raft-core.ts';
 import { streamReplicaOf } from './harness/replica-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
-import { patchesOf, streamOn } from './healing-steps.ts';
+import { ailmentOf, patchesOf, streamOn } from './healing-steps.ts';
 import { assertWhole, filled, settled, tagged } from './peers-world.ts';
 
 const odd = ['n1', 'n3', 'n5', 'n7', 'n9'];
@@ -60,4 +60,24 @@ test('two intact and two wiped replicas elect a leader once the fifth is removed
   await cluster.client(cluster.node('n2'), 'SYS').api('SERVER.REMOVE', { peer: 'n9' });
   await cluster.sleep(30_000);
   assert.equal(await client.store('S'), 11);
+});
+
+test('a memory stream that restarts during a move waits for its target, and names it', async () => {
+  const cluster = await SimJsCluster.start({ seed, servers: 4, ...tagged });
+  const client = cluster.client(cluster.node('n1'));
+  const [source, target] = [cluster.node('n2'), cluster.node('n3')];
+  const config = { name: 'S', storage: 'memory' };
+  await client.api('STREAM.CREATE.S', { ...config, placement: { tags: ['n2'] } });
+  await target.kill();
+  await cluster.sleep(5000);
+  await client.api('STREAM.UPDATE.S', { ...config, placement: { tags: ['n3'] } });
+  await cluster.sleep(5000);
+  await source.stop();
+  await source.start();
+  await cluster.sleep(30_000);
+  assert.match(ailmentOf(source) ?? 'healthy', /is waiting for a leader among n3$/);
+
+  await cluster.client(cluster.node('n1'), 'SYS').api('SERVER.REMOVE', { peer: 'n3' });
+  await cluster.sleep(20_000);
+  assert.equal(await client.store('S'), 1);
 });

@@ -110,13 +110,15 @@ export class ClusterStatus {
     if (replica.group.faults.error !== undefined)
       return `${kind} write error: ${replica.group.faults.error}`;
     const error = replica.error ?? (replica.group.isCurrent ? undefined : 'group node unhealthy');
-    return error && `${error}${this.waitOf(replica.group, replica.error !== undefined)}`;
+    return (
+      error && `${error}${this.waitOf(replica.group, replica.error !== undefined, group.peers)}`
+    );
   }
 
   /** Why a majority of running servers may not be enough to have a leader. Empty: that is not the reason. */
-  private waitOf({ core }: RaftGroup, isDamaged = false): string {
+  private waitOf({ core }: RaftGroup, isDamaged = false, assigned = core.members.peers): string {
     if (!(core.isInDoubt || isDamaged) || core.leader !== '' || core.term === 0) return '';
-    const others = without(core.members.peers, [this.cluster.self]);
+    const others = without(assigned, [this.cluster.self]);
     // So begins every server of a new cluster.
     if (others.length === 0 && core.lastIndex === 0) return '';
     const names = others

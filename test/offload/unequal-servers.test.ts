@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { withOffloadId } from '../../src/jetstream/config/asset-metadata.ts';
 import { offloadIdOf } from '../../src/jetstream/config/offload-keys.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { storeSizes } from '../../src/store/sizes.ts';
 import { found, logged } from '../replication/balance-world.ts';
 import { streamOf } from '../replication/reconcile-world.ts';
 import { s3Error } from './loopback.ts';
@@ -99,6 +100,24 @@ test('followers upload in place of a leader with wrong credentials, and a follow
       /on n1 has a problem: .*SignatureDoesNotMatch/,
     );
     await cluster.assertMessages(200);
+  }));
+
+test('only one follower uploads when the waits of both end between the same two listings', () =>
+  prepare(async (cluster) => {
+    const odd = cluster.node('n1');
+    odd.config = odd.config.replace('TestSecret', 'Wrong');
+    await cluster.begin();
+    await cluster.configure('CREATE', offloaded);
+    await cluster.makeLeader(odd);
+    for (const [i, node] of cluster.others(odd).entries()) {
+      const { random } = streamOf(node, 'S')!.host;
+      const below = random.below.bind(random);
+      random.below = (limit) => (limit === storeSizes.standInMs ? 4000 + 2000 * i : below(limit));
+    }
+    await cluster.fill(200);
+    await cluster.untilOffloaded(cluster.others(odd));
+    const uploaders = cluster.requests('PUT').map((one) => one.slice(0, 2));
+    assert.deepEqual([...new Set(uploaders)], ['n2']);
   }));
 
 for (const what of ['bucket', 'key']) {

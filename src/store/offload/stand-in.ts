@@ -58,7 +58,10 @@ export class StandIn {
     const { standInMs } = storeSizes;
     const untilMs = isServed ? nowMs + standInMs + host.random.below(standInMs) : waited.untilMs;
     this.waited = { sequence, untilMs };
-    return untilMs <= nowMs ? 0 : pauseMs;
+    if (untilMs <= nowMs) return 0;
+    // The followers list at the same times, so waiting for the next listing would make them begin together.
+    this.nextListing = { atMs: Math.min(nowMs + pauseMs, untilMs), pauseMs };
+    return this.nextListing.atMs - nowMs;
   }
 
   /** An upload that replaces a missing or damaged object says nothing about the configuration, so it does not count. */

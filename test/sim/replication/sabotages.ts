@@ -126,7 +126,10 @@ export const sabotages: readonly Sabotage[] = [
   {
     checker: 'replicas',
     when: 'a damaged block is not repaired',
-    spoil: (patches) => patches.around(StoreRepair, 'onDamage', () => {}),
+    spoil: (patches) => {
+      for (const cause of ['onDamage', 'onLacking', 'onOutvoted'] as const)
+        patches.around(StoreRepair, cause, () => {});
+    },
     play: scripts['J2: a flipped bit in a block is repaired from peers'],
   },
   {

@@ -62,6 +62,31 @@ test('two intact and two wiped replicas elect a leader once the fifth is removed
   assert.equal(await client.store('S'), 11);
 });
 
+test('one intact and two wiped replicas wait for a meta leader, and then elect a leader at once', async () => {
+  const cluster = await SimJsCluster.start({ seed, servers: 9, ...tagged });
+  await filled(cluster.client(cluster.node('n2')), { name: 'S', num_replicas: 3 });
+  const { leader, replicas } = (await settled(cluster, 'S', 3)).cluster;
+  const intact = cluster.node(leader);
+  const wiped = replicas.map(({ name }) => cluster.node(name));
+  const others = cluster.others(intact, ...wiped);
+  await intact.kill();
+  for (const node of wiped) await node.wipe();
+  for (const node of wiped) await node.start();
+  await cluster.sleep(30_000);
+  for (const node of others) await node.kill();
+  await cluster.sleep(30_000);
+  await intact.start();
+  await cluster.sleep(60_000);
+  const client = cluster.client(intact);
+  assert.equal((await client.ask('S', 'too early', { timeoutMs: 2000 }))?.seq, undefined);
+
+  for (const node of others) await node.start();
+  await cluster.metaLeader();
+  await cluster.sleep(2000);
+  assert.equal((await client.ask('S', 'in time', { timeoutMs: 500 }))?.seq, 11);
+  await assertWhole(cluster, 'S', 3);
+});
+
 test('a memory stream that restarts during a move waits for its target, and names it', async () => {
   const cluster = await SimJsCluster.start({ seed, servers: 4, ...tagged });
   const client = cluster.client(cluster.node('n1'));

@@ -62,6 +62,8 @@ class Actor {
         // Of several steps some may be done.
         if (operation.name === 'create' || operation.name === 'delete') return;
         if (operation.name === 'publish') this.refused++;
+        // An erasure that could not overwrite the content still promises that the message is gone.
+        if (answer.includes('the message is deleted, but')) this.state = operation.after;
         this.underWay = undefined;
         continue;
       }

@@ -67,7 +67,7 @@ test('one intact and two wiped replicas wait for a meta leader, and then elect a
   await filled(cluster.client(cluster.node('n2')), { name: 'S', num_replicas: 3 });
   const { leader, replicas } = (await settled(cluster, 'S', 3)).cluster;
   const intact = cluster.node(leader);
-  const wiped = replicas.map(({ name }) => cluster.node(name));
+  const wiped = replicas.map(({ name }: { name: string }) => cluster.node(name));
   const others = cluster.others(intact, ...wiped);
   await intact.kill();
   for (const node of wiped) await node.wipe();

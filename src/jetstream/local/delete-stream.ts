@@ -1,9 +1,12 @@
 /** How a stream ends for good. */
 import { dirname } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
+import { type Backoff, backoffMs } from '../../platform/backoff.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { reopenStream } from './recover-account.ts';
 import type { Stream } from './stream.ts';
+
+const reopenings: Backoff = { first: 1000, most: 30_000 };
 
 /**
  * Removes the stream, its consumers and its files, durably. When the disk does not let them go the stream is there again, as after
@@ -27,6 +30,8 @@ async function removeStream(stream: Stream): Promise<void> {
   } catch (error) {
     if ((await disk.stat(directory)) !== undefined) {
       await reopenStream(stream);
+      // In a cluster the assignment is gone, so the stream is not needed again.
+      if (!account.js.isClustered) void reopenWhileOffline(stream);
       throw error;
     }
     // It is gone; a start removes the rest of its files.
@@ -39,4 +44,18 @@ async function removeStream(stream: Stream): Promise<void> {
   const parent = dirname(directory);
   if (stream.config.storage === 'file' && (await disk.stat(parent)) !== undefined)
     await disk.syncDirectory(parent);
+}
+
+/** The disk that refused the deletion may also refuse to open the stream for a while. A purge of the account ends the attempts. */
+async function reopenWhileOffline(stream: Stream): Promise<void> {
+  const { offline, delays, life } = stream.account;
+  const { name } = stream;
+  const attempt = async (): Promise<void> => {
+    if (offline.has(name)) await reopenStream(stream);
+  };
+  for (let attempts = 0; offline.has(name); attempts++) {
+    if (!(await delays.wait(backoffMs(reopenings, attempts)))) return;
+    // It rejects when the account has closed.
+    await life.change(name, attempt).catch(() => {});
+  }
 }

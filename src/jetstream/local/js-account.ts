@@ -11,6 +11,7 @@ import { InternalClient } from '../../deliver/internal-client.ts';
 import { StoredDelivery } from '../../deliver/stored-delivery.ts';
 import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { pacedJobs } from '../../platform/paced-jobs.ts';
+import { Waits } from '../../platform/waits.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
 import type { DamageReport } from '../../store/stream-store.ts';
 import { anyCollide } from '../../subject/any-collide.ts';
@@ -37,6 +38,8 @@ export class JsAccount implements AccountContext {
   readonly host: JetStreamHost;
   readonly account: Account;
   readonly life: AccountLife;
+  /** They end when the account closes. */
+  readonly delays: Waits;
   /** What its limits promise is taken from what the server has. */
   admitted = false;
   readonly client: InternalClient;
@@ -72,6 +75,7 @@ export class JsAccount implements AccountContext {
     this.reservations = new Reservations(js.reserved);
     this.streams = new StreamTable(this.reservations);
     this.life = new AccountLife((begin) => pacedJobs(js.host.scheduler).run(account.name, begin));
+    this.delays = new Waits(js.host.timers);
     this.client = new InternalClient(js.host.deliverer, account, true);
     this.delivery = new StoredDelivery(js.host.deliverer, account);
     this.interest = new InterestWatch(account);
@@ -183,6 +187,7 @@ export class JsAccount implements AccountContext {
    */
   async close(): Promise<void> {
     const { js, life, streams } = this;
+    this.delays.stop();
     await life.close(async () => {
       await Promise.all([...this.restores].map((session) => session.cancel()));
     });

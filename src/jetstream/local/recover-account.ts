@@ -126,6 +126,8 @@ export async function reopenStream({ account, config, createdNs, name }: Stream)
   const definition = { name, config, createdNs, error: undefined };
   const stream = await recoverStream(account, definition);
   if (stream === undefined) return;
+  account.offline.delete(name);
+  account.offlineConsumers.delete(name);
   account.streams.set(name, stream);
   await prepare(stream);
   if (!stream.closed) beginOrNot(stream);

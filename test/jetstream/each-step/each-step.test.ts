@@ -15,6 +15,7 @@ const always = [
   ...rowsOf('the disk fails, and then the server is stopped', 'in the files', [
     'TTLs are turned on',
   ]),
+  ...rowsOf('the disk fails for a while', 'in the files', ['a stream is deleted']),
   ...rowsOf('one operation fails', 'in the files', [
     'max_msgs_per_subject is lowered',
     'a subject is rolled up',

@@ -87,8 +87,9 @@ const streamRows: readonly Row[] = [
   [{ subjects: ['@.b'] }, [a, b], [undefined, 1]],
   [
     { retention: 'interest' },
-    [a, addConsumer('C'), a, b, consumeOne, stored],
-    [1, 0, 2, 3, true, 'b'],
+    // While other trials create consumers, a leader may keep the first message until its assignments are current.
+    [a, stored, addConsumer('C'), a, b, consumeOne, stored],
+    [1, '', 0, 2, 3, true, 'b'],
   ],
   [{ retention: 'workqueue' }, [a, b, addConsumer('C'), consumeOne, stored], [1, 2, 0, true, 'b']],
   [{ max_consumers: 1 }, [addConsumer('C'), addConsumer('D')], [0, 10_026]],

@@ -63,7 +63,7 @@ const receiverIn = (cluster: SimJsCluster): Promise<SimJsNode> =>
 /** Each is true on the receiver from that step on. */
 const steps: Record<string, (node: SimJsNode) => unknown> = {
   assigned: () => true,
-  receiving: (node) => accountOn(node).restoring.has('S'),
+  receiving: (node) => accountOn(node).restoring.has('S') || accountOn(node).streams.has('S'),
   received: (node) => accountOn(node).streams.has('S'),
   leading: (node) => accountOn(node).streams.get('S')?.leads,
   'consumers assigned': (node) => metaOf(node).applied.consumerCount('A', 'S') > 0,

@@ -42,6 +42,7 @@ for (const end of ['stop', 'powerCut'] as const) {
     await cluster.startAll();
     await cluster.metaLeader();
     await cluster.leaderOf('S', 'C');
+    await cluster.leaderOf('S');
     const again = cluster.client();
     assert.deepEqual((await again.api('STREAM.NAMES')).streams, ['S', 'T']);
     assert.equal((await again.fetch('S', 'C'))[0]?.payload.toString(), 'old');

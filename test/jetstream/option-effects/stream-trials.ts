@@ -181,6 +181,7 @@ export function streamTrials(history: History): Trial[] {
       (storage): Trial => ({
         name: `${JSON.stringify(options)} / ${storage}`,
         consumer: '',
+        hasOrigin: (options.mirror ?? options.sources) !== undefined,
         prepare: (place) => prepare(place, { ...options, storage }, history === 'update'),
         async check(place) {
           const results: unknown[] = [];

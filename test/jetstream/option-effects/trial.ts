@@ -15,6 +15,8 @@ export interface Trial {
   readonly name: string;
   /** The consumer whose leader changes in a failover, or '' for the stream's. */
   readonly consumer: string;
+  /** The stream mirrors or sources another, whose name is its own with an O in front. */
+  readonly hasOrigin?: boolean;
   prepare(place: Place): Promise<void>;
   /** Rejects if the option does not have its effect. */
   check(place: Place): Promise<void>;
@@ -67,8 +69,9 @@ export async function playTrials(
     await cluster.startAll();
   }
   if (cluster.nodes.length > 1) {
-    await each(async ({ consumer }, { stream }) => {
+    await each(async ({ consumer, hasOrigin }, { stream }) => {
       for (const name of new Set(['', consumer])) await cluster.leaderOf(stream, name);
+      if (hasOrigin) await cluster.leaderOf(`O${stream}`);
     });
   }
   await cluster.sleep(500);

@@ -90,6 +90,7 @@ class CrashRun {
       openFileStore(
         {
           ...machine,
+          disk: this.committer.disk ?? machine.disk,
           committer: this.committer,
           cache: new BlockCache(100_000),
           name: 'S',
@@ -303,3 +304,6 @@ for (const [name, faulty] of [
     await eachSeed(12, (seed) => new CrashRun(seed, faulty).run());
   });
 }
+
+test('a block that a full disk refuses at the start is read from the journal', () =>
+  new CrashRun(806_965_382, true).run());

@@ -90,6 +90,8 @@ class ContractRun {
   private readonly calls: RecordedCalls;
   private readonly model: StreamStoreModel;
   private ns = start;
+  /** A commit has failed, so the next message may have to wait for all limits. */
+  private hasFailed = false;
   private readonly waiting: Promise<unknown>[] = [];
 
   constructor(kind: StoreKind, config: StoreConfig, rig: StoreRig, calls: RecordedCalls) {
@@ -183,7 +185,10 @@ class ContractRun {
     for (const filter of filters) {
       const { store } = this;
       const isSubject = filter !== '' && isLiteral(filter);
-      const found = isSubject ? store.stagedSubjectSequence(filter) : store.stagedMatch(filter);
+      // Only `stagedMatch` promises to take a purge into account that still waits.
+      const isPurging = this.model.staged.some(({ kind }) => kind === 'purge');
+      const found =
+        isSubject && !isPurging ? store.stagedSubjectSequence(filter) : store.stagedMatch(filter);
       // That it is found later is for `readLast` to show.
       if (found === undefined) continue;
       const last = (model: StreamStoreModel): number =>
@@ -283,11 +288,15 @@ class ContractRun {
     const { calls, model, rig } = this;
     const commits = calls.commits;
     const asked = model.staged.length > 0;
+    const kinds = new Set(model.staged.map(({ kind }) => kind));
+    const mayWait = this.hasFailed || kinds.has('purge') || kinds.has('config');
+    if (kinds.has('message')) this.hasFailed = false;
     await rig.until(Promise.all([this.store.settled(), ...this.waiting.splice(0)]));
     model.commit();
     assert.ok(!asked || calls.commits > commits, 'nobody heard of the commit');
     assert.deepEqual(calls.failures, []);
-    assert.deepEqual(normal(calls.heard), normal(model.heard));
+    if (mayWait) assertOnlyOvertaken(normal(calls.heard), normal(model.heard));
+    else assert.deepEqual(normal(calls.heard), normal(model.heard));
     assert.deepEqual([...calls.markers].sort(), [...model.markers].sort());
     this.forget();
     await this.compare();
@@ -304,6 +313,7 @@ class ContractRun {
     const { rig, calls, model, store } = this;
     if (rig.failNext === undefined || model.staged.length === 0) return;
     rig.failNext();
+    this.hasFailed = true;
     const waiting = [...this.waiting.splice(0), store.settled()];
     const ends = await rig.until(Promise.allSettled(waiting));
     assert.ok(ends.every((end) => end.status === 'rejected'));
@@ -527,6 +537,19 @@ function normal(heard: readonly string[]): string[] {
   }
   flush();
   return result;
+}
+
+/** New messages do not wait for a change (changes/stream-changes.ts). So a removal may come later than in the model, but never earlier. */
+function assertOnlyOvertaken(heard: readonly string[], expected: readonly string[]): void {
+  const isRemoval = (line: string): boolean => line.startsWith('removed');
+  const others = (lines: readonly string[]): string[] => lines.filter((line) => !isRemoval(line));
+  assert.deepEqual(others(heard), others(expected));
+  assert.deepEqual(heard.filter(isRemoval).sort(), expected.filter(isRemoval).sort());
+  for (const line of expected.filter(isRemoval)) {
+    const placeIn = (lines: readonly string[]): number =>
+      others(lines.slice(0, lines.indexOf(line))).length;
+    assert.ok(placeIn(heard) >= placeIn(expected), `too early: ${line}`);
+  }
 }
 
 /** Declares the tests. */

@@ -35,7 +35,7 @@ const fromHeaders =
 // biome-ignore format: a table
 export const storeFiles = {
   journal: { folder: 'store', names: ['.tnatsd/<n>.journal'], holds: 'the newest changes', format: 'binary', hasChecksum: true,
-    effect: 'The lost changes are logged. In a cluster, the members of all groups are in doubt.' },
+    effect: 'The lost changes are logged. Removed messages may return. In a cluster, the members of all groups are in doubt.' },
   'damaged journal': { folder: 'store', names: ['.tnatsd/<n>.journal.damaged'], holds: 'a damaged journal, for inspection', format: 'binary', hasChecksum: true,
     effect: 'Nothing happens, because it is never read.' },
   witness: { folder: 'store', names: ['journal.tnatsd'], holds: 'where the journal ends', format: 'binary', hasChecksum: true,

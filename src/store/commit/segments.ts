@@ -22,8 +22,8 @@ const zeros = Buffer.alloc(1 << 18);
 /** Recycled segments beyond this many are deleted: as many as fill between two checkpoints under load. */
 const sparesMax = 5;
 const reserveBytes = 256 << 10;
-/** Enough to say that everything is void. */
-const leastBytes = 32 << 10;
+/** Enough to say that everything is void, which frees the other segments. A longer batch extends the file. */
+const leastBytes = 4 << 10;
 const retryDelayMs = 250;
 
 /** How large segments are on a disk with so much room. */

@@ -28,7 +28,9 @@ export const shortTier = [
   'store/file/front-cut.test.ts',
   'store/file/index-file.test.ts',
   'offload/replicas.test.ts',
-  'offload/leases.test.ts',
+  'offload/copies.test.ts',
+  'offload/histories.test.ts',
+  'sim/replication/histories.test.ts',
 
   // Models.
   'store/file/file-store-contract.test.ts',

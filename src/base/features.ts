@@ -36,6 +36,8 @@ const features = [
   'balance',
   /** Streams can be offloaded. Only a server with an `offload` block announces it. */
   'offload',
+  /** Replicas follow the lineage of an offloaded stream (store/lineage.ts). */
+  'offload_history',
 ] as const;
 
 export type Feature = (typeof features)[number];

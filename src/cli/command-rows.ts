@@ -59,8 +59,8 @@ export const commandRows = [
   {
     name: 'offload',
     synopsis: '<command> -c <file>',
-    words: ['check', 'list', 'restore', '-c'],
-    doc: 'Test the S3 bucket of the offload block, list the streams in it, or restore one from it',
+    words: ['check', 'list', 'restore', 'discard', '-c'],
+    doc: 'Test the S3 bucket of the offload block, list the streams in it, or restore or discard one',
   },
   {
     name: 'completion',

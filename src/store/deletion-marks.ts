@@ -2,6 +2,7 @@
  * Remembers the offloaded streams that were deleted or have come back to the disk, until their objects are deleted too
  * (offload/deletions.ts). A mark is written before the change, so it does not prove that the change took place.
  */
+
 import { countOf, textOf } from '../base/foreign-json.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
@@ -9,16 +10,22 @@ import { namesIn, removeIfThere } from '../platform/files/read-if-there.ts';
 import { makeDirectory } from '../platform/files/replace-file.ts';
 import { isOutOfSpace } from './commit/write-all.ts';
 import { directoryPermissions } from './file/store-parts.ts';
+import { decodeLineage, isOffloadId, type Lineage } from './lineage.ts';
 import { SmallFile } from './small-file.ts';
 
 export interface DeletionMark {
+  /** The history that was given up. */
   readonly id: string;
   readonly account: string;
   readonly stream: string;
   readonly atMs: number;
+  /** It says which objects the stream took for its own. The marks of version 0.8.0 have none. */
+  readonly lineage?: Lineage | undefined;
+  /** The last sequence of a stream that had not heard from a leader since its start, and so may be an old copy. */
+  readonly through?: number | undefined;
+  /** See offload/old-histories.ts. */
+  readonly nameKey?: string | undefined;
 }
-
-export const isOffloadId = (text: string): boolean => /^[\da-f]{32}$/.test(text);
 
 const fileOf = (id: string): SmallFile<DeletionMark | undefined> =>
   new SmallFile<DeletionMark | undefined>({
@@ -32,6 +39,9 @@ const fileOf = (id: string): SmallFile<DeletionMark | undefined> =>
             account: textOf(json.account),
             stream: textOf(json.stream),
             atMs: countOf(json.atMs),
+            lineage: decodeLineage(json.lineage),
+            through: json.through === undefined ? undefined : countOf(json.through),
+            nameKey: textOf(json.nameKey),
           }
         : undefined,
   });

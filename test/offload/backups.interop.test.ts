@@ -1,8 +1,10 @@
 /** `tnatsd backup` with an offloaded stream, and the real `nats` CLI. */
+
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { rangeOfKey } from '../../src/store/offload/bucket-keys.ts';
 import { MockS3 } from './mock-s3.ts';
 import { contentOf, metadata, OffloadServer } from './offload-server.ts';
 import { loseStore, offloadIdOf, runBeside } from './restore-program.ts';
@@ -39,28 +41,33 @@ test('backups of an offloaded stream', async (t) => {
   const id = await offloadIdOf(server, 'S');
   const advice = `"tnatsd offload restore -c <file> ${id}"`;
 
-  await t.test('by default nothing is downloaded, and all say what is left out', async () => {
-    assert.match(await run('backup create alone app'), /is complete, without.*\nexit 0$/);
-    await server.ask('STREAM.CREATE.P', { name: 'P', subjects: ['P'] });
-    await server.fill('P', 50);
-    const downloads = () => mock.requests.filter(({ headers }) => headers.range).length;
-    const before = downloads();
-    const created = await run('backup create nightly app');
-    assert.equal(downloads(), before);
-    assert.match(created, /is complete, without the messages of 1 offloaded stream\.\nexit 0$/);
-    const verified = await run('backup verify nightly');
-    assert.match(verified, /2 streams of 1 account, without the messages of 1 .*\nexit 0$/);
-    const { format, streams, offloaded } = manifestOf('nightly');
-    assert.deepEqual([format, streams.length, offloaded[0].offloadId], [2, 1, id]);
-    for (const text of [created, verified, offloaded[0].note])
-      assert.ok(
-        text.includes('Its messages are not in this backup') && text.includes(advice),
-        text,
-      );
-    appendFileSync(pathIn('alone', '$G/S/offloaded.json'), ' ');
-    for (const words of ['verify alone', 'restore alone app'])
-      assert.match(await run(`backup ${words}`), /offloaded\.json is missing or damaged.*exit 1$/s);
-  });
+  await t.test(
+    'by default the bucket gets all messages, and all say what is left out',
+    async () => {
+      assert.match(await run('backup create alone app'), /is complete, without.*\nexit 0$/);
+      await server.ask('STREAM.CREATE.P', { name: 'P', subjects: ['P'] });
+      await server.fill('P', 50);
+      const created = await run('backup create nightly app');
+      assert.ok([...mock.objects.keys()].some((key) => rangeOfKey(key.slice(5))?.last === 600));
+      assert.deepEqual(readdirSync(pathIn('nightly', '$G/S')), ['offloaded.json']);
+      assert.match(created, /is complete, without the messages of 1 offloaded stream\.\nexit 0$/);
+      const verified = await run('backup verify nightly');
+      assert.match(verified, /2 streams of 1 account, without the messages of 1 .*\nexit 0$/);
+      const { format, streams, offloaded } = manifestOf('nightly');
+      assert.deepEqual([format, streams.length, offloaded[0].offloadId], [2, 1, id]);
+      for (const text of [created, verified, offloaded[0].note])
+        assert.ok(
+          text.includes('Its messages are not in this backup') && text.includes(advice),
+          text,
+        );
+      appendFileSync(pathIn('alone', '$G/S/offloaded.json'), ' ');
+      for (const words of ['verify alone', 'restore alone app'])
+        assert.match(
+          await run(`backup ${words}`),
+          /offloaded\.json is missing or damaged.*exit 1$/s,
+        );
+    },
+  );
 
   await t.test('a flag saves everything, in the format of earlier versions', async () => {
     assert.match(await run('backup create --include-offloaded all app'), /is complete\.\nexit 0$/);

@@ -3,7 +3,7 @@ import type { SimPlatform } from '../../src/platform/sim/sim.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { credentials } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
-import { isLease, type Service, sendTo, simEndpoint, working } from './sim-s3.ts';
+import { isBookkeeping, type Service, sendTo, simEndpoint, working } from './sim-s3.ts';
 
 /** The lines of `jetstream`. `more` goes into the block, and may repeat a key. */
 export const offloadBlock = (more = ''): string => `offload {
@@ -38,8 +38,8 @@ export class ClusterBucket {
     node.http = { send: (request) => sendTo({ s3, service, clock, sleep }, request) };
   }
 
-  /** The keys of all objects but leases. */
+  /** The keys of the objects with messages. */
   get keys(): string[] {
-    return [...this.s3.objects.keys()].filter((key) => !isLease(key)).sort();
+    return [...this.s3.objects.keys()].filter((key) => !isBookkeeping(key)).sort();
   }
 }

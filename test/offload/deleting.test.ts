@@ -34,9 +34,10 @@ const doubts: Record<string, (world: OffloadWorld) => unknown> = {
     world.s3.objects.set(world.keys[2]!.replace('0050-', '0090-'), Buffer.alloc(100)),
   'a backup still needs the messages': (world) =>
     world.account.streams.get('S')!.store.snapshot(['>'], 50),
-  'the stream has lost a block': async (world) => {
+  'the stream has lost a block of each object': async (world) => {
     await world.js.close();
-    world.platform.disk.unlinkSync(world.files.find((path) => path.endsWith('/2.blk'))!);
+    for (const path of world.files.filter((one) => /\/[23]\.blk$/.test(one)))
+      world.platform.disk.unlinkSync(path);
     await world.start();
     await world.restart();
   },

@@ -7,7 +7,7 @@ import { blockOf, OffloadProcesses } from './offload-processes.ts';
 import { metadata } from './offload-server.ts';
 import { upTo } from './offload-world.ts';
 import { runBeside } from './restore-program.ts';
-import { isLease } from './sim-s3.ts';
+import { isBookkeeping } from './sim-s3.ts';
 
 test('every uploaded message is restored into one store, adopted and replicated', async (t) => {
   const s3 = await MockS3.start(t);
@@ -25,7 +25,7 @@ test('every uploaded message is restored into one store, adopted and replicated'
     async () => (await world.metric(leader, 'waiting_bytes')) === 0,
   );
   for (const node of cluster.nodes) await node.wipe();
-  const old = new Map([...s3.objects].filter(([key]) => !isLease(key)));
+  const old = new Map([...s3.objects].filter(([key]) => !isBookkeeping(key)));
 
   const { config, storeDir } = cluster.node('n2');
   const named = `server_name: n2\n${config}`;
@@ -51,5 +51,5 @@ test('every uploaded message is restored into one store, adopted and replicated'
   await cluster.until('the deletion', () =>
     [...s3.objects.keys()].every((key) => key.includes(id)),
   );
-  assert.deepEqual(new Map([...s3.objects].filter(([key]) => !isLease(key))), old);
+  assert.deepEqual(new Map([...s3.objects].filter(([key]) => !isBookkeeping(key))), old);
 });

@@ -1,6 +1,5 @@
 /** A simulated cluster with a bucket, and its stream S. Ten messages fill a block. Each server has its name as a tag. */
 import assert from 'node:assert/strict';
-import { dirname } from 'node:path';
 import { firstSeed } from '../../src/base/test-support/seeds.ts';
 import { withSizes } from '../../src/store/test-support/shrink-sizes.ts';
 import type { JsClient, Json } from '../replication/harness/js-client.ts';
@@ -10,8 +9,9 @@ import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { streamOf } from '../replication/reconcile-world.ts';
 import { copiesOf, differenceOf, messagesOf } from '../sim/replication/replicas.ts';
 import { ClusterBucket, offloadBlock } from './cluster-bucket.ts';
+import { imageOf } from './disk-image.ts';
 import { offloaded, payloadOf, upTo } from './offload-world.ts';
-import { isLease, isListing } from './sim-s3.ts';
+import { isBookkeeping, isListing } from './sim-s3.ts';
 
 const sizes = { blockBytes: 4500, objectBytes: 8000, objectSegmentBytes: 1500, indexedBytesMin: 1 };
 
@@ -158,19 +158,13 @@ export class OffloadCluster extends SimJsCluster {
   /** The requests of a method for objects with messages, since `bucket.requests` was emptied. */
   requests(method: 'GET' | 'PUT' | 'DELETE'): string[] {
     return this.bucket.requests.filter(
-      (url) => url.includes(` ${method} `) && !isLease(url) && !isListing({ url }),
+      (url) => url.includes(` ${method} `) && !isBookkeeping(url) && !isListing({ url }),
     );
   }
 
   /** As a snapshot of its volume would. */
   async copyDisk(from: SimJsNode, to: SimJsNode): Promise<void> {
-    const files = from.disk
-      .filesBelow('/data')
-      .map((path) => [path, from.disk.readFileSync(path)] as const);
-    for (const [path, bytes] of files) {
-      await this.time.drive(to.disk.mkdir(dirname(path), { recursive: true }));
-      to.disk.writeFileSync(path, bytes);
-    }
+    await this.time.drive(imageOf(from.disk, '/data')(to.disk));
   }
 }
 

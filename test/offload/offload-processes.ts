@@ -99,7 +99,7 @@ export class OffloadProcesses {
   /** What no server may have logged. */
   get alarms(): string[] {
     const isAlarm = (line: string): boolean =>
-      /differs|assertion|damaged|panic|\[FTL\]|copy of/.test(line);
+      /differs|assertion|damaged|panic|\[FTL\]|copy of|new history/.test(line);
     return this.cluster.nodes.flatMap(({ name, log }) =>
       log.filter(isAlarm).map((line) => `${name} ${line}`),
     );

@@ -10,7 +10,7 @@ import type { storeSizes } from '../../src/store/sizes.ts';
 import { withSizes } from '../../src/store/test-support/shrink-sizes.ts';
 import { settingsFor } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
-import { isLease, sendTo, simEndpoint, working } from './sim-s3.ts';
+import { isBookkeeping, sendTo, simEndpoint, working } from './sim-s3.ts';
 
 export const offloaded = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1KB' };
 export const payloadOf = (sequence: number): string =>
@@ -112,9 +112,9 @@ export class OffloadWorld extends ApiWorld {
     return this.account.streams.get('S')!.offload!.status();
   }
 
-  /** The keys of all objects but leases. */
+  /** The keys of the objects with messages. */
   get keys(): string[] {
-    return [...this.s3.objects.keys()].filter((key) => !isLease(key)).sort();
+    return [...this.s3.objects.keys()].filter((key) => !isBookkeeping(key)).sort();
   }
 
   get files(): string[] {

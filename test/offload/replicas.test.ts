@@ -237,7 +237,11 @@ test('a stream is scaled and moved without a download, and keeps its objects', (
       }
       assert.deepEqual([cluster.holders, cluster.bucket.keys], [[cluster.node('n2')], keys]);
       assertNoDownload(cluster, places.length);
-      assert.equal(cluster.bucket.s3.objects.size, keys.length + 1, 'only one lease is left');
+      assert.equal(
+        cluster.bucket.s3.objects.size,
+        keys.length + 3,
+        'one record, the owner and the name',
+      );
       await cluster.assertMessages(50);
       await cluster.node('n2').stop();
       await cluster.sleep(60_000);

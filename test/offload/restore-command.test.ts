@@ -22,7 +22,9 @@ test('a restore survives Ctrl-C and a kill, and never has the whole stream on di
   const old = new Map(mock.objects);
   assert.match(
     await runBeside(t, server, 'offload list -c server.conf').output,
-    new RegExp(`^ID .*\n${id} +\\$G +S +\\S+ +1 +6000 +\\d+ +11\\d\\.?\\d? MiB\nexit 0$`),
+    new RegExp(
+      `^ID .*\n${id} +\\$G +S +\\S+ +1 +6000 +\\d+ +11\\d\\.?\\d? MiB\n +last used at .*\nexit 0$`,
+    ),
   );
 
   // While no upload ends, the copying must come to a halt.

@@ -1,7 +1,9 @@
 /** Runs `offload list` and `offload restore` in an `OffloadWorld`, as processes of their own beside its server. */
+
 import assert from 'node:assert/strict';
 import { errorText } from '../../src/base/error-text.ts';
 import type { CommandHost } from '../../src/cli/offload/command-host.ts';
+import { type DiscardRequest, discardHistory } from '../../src/cli/offload/discard-history.ts';
 import { listStreams } from '../../src/cli/offload/list-streams.ts';
 import type { RestoreRequest } from '../../src/cli/offload/restore/restore-context.ts';
 import { restoreFromBucket } from '../../src/cli/offload/restore/restore-from-bucket.ts';
@@ -11,7 +13,7 @@ import { diskOfProcess } from '../../src/platform/files/disk-of-process.ts';
 import { removeTree } from '../../src/platform/files/read-if-there.ts';
 import type { HttpRequest } from '../../src/platform/http-client.ts';
 import { workTurns } from '../../src/platform/work-turns.ts';
-import { rangeOfKey } from '../../src/store/offload/object-list.ts';
+import { rangeOfKey } from '../../src/store/offload/bucket-keys.ts';
 import type { OffloadWorld } from './offload-world.ts';
 import { sendTo } from './sim-s3.ts';
 
@@ -93,6 +95,8 @@ export class RestoreRig {
       allowsGaps: false,
       skipsDamaged: false,
       liftsLimits: false,
+      appliesLimits: false,
+      includesRemoved: false,
       until: undefined,
       excluded: [],
       timeoutMs: 30_000,
@@ -103,6 +107,17 @@ export class RestoreRig {
 
   list(): Promise<string> {
     return this.run((host) => listStreams(new SourceBucket(this.world.settings, host, 0), host));
+  }
+
+  discard(more: Partial<DiscardRequest> = {}): Promise<string> {
+    const request = { id: this.id, isConfirmed: true, isForced: false, timeoutMs: 0, ...more };
+    return this.run((host) => discardHistory(host, this.world.settings, request));
+  }
+
+  /** Makes the bucket look like one of version 0.8.0. */
+  dropRecords(): void {
+    const { objects } = this.world.s3;
+    for (const key of objects.keys()) if (!hasMessages(key)) objects.delete(key);
   }
 
   private async run(command: (host: CommandHost) => Promise<unknown>): Promise<string> {

@@ -6,8 +6,8 @@ import { diskError } from '../../src/platform/sim/sim-disk.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { atOnce } from '../../src/platform/work-turns.ts';
 import { sequenceAt, sizeAt } from '../../src/store/file/record.ts';
+import { padded, rangeOfKey } from '../../src/store/offload/bucket-keys.ts';
 import { endOf, ObjectTable, ObjectWriter } from '../../src/store/offload/object-format.ts';
-import { newObjectKey, rangeOfKey } from '../../src/store/offload/object-list.ts';
 import { RecordRun } from '../../src/store/offload/record-run.ts';
 import { s3Error } from './loopback.ts';
 import {
@@ -44,9 +44,9 @@ interface Copy {
   readonly replicas?: number;
 }
 
-/** Uploads a range once more, as another replica would. Returns the name of the object. */
+/** Uploads a range once more, as a replica with version 0.8.0 would. Returns the name of the object. */
 function addCopy({ id, old, world }: RestoreRig, copy: Copy): string {
-  const key = newObjectKey(id, copy, random);
+  const key = `${id}/${padded(copy.first)}-${padded(copy.last)}-${random.bytes(12).toString('hex')}`;
   const writer = new ObjectWriter(key, copy.secret ?? '');
   let description: Buffer = Buffer.alloc(0);
   for (const [name, bytes] of [...old].sort(([a], [b]) => (a < b ? -1 : 1))) {
@@ -109,7 +109,7 @@ test('a restored stream is the same, and its whole life leaves the old objects a
     world.s3.objects.set(`prod/${rig.id}/lease`, Buffer.from('x'));
     world.s3.objects.set('prod/tnatsd-check-1/object', Buffer.from('x'));
     const listed = new RegExp(
-      `^ID .*\n${rig.id} +A +S +\\S+Z +1001 +1095 +\\d+ +[\\d.]+ KiB\ndone$`,
+      `^ID .*\n${rig.id} +A +S +\\S+Z +1001 +1095 +\\d+ +[\\d.]+ KiB\n +last used at \\S+ by the server at sim:/store\ndone$`,
     );
     assert.match(await rig.list(), listed);
     const writes = world.s3.requests.length;
@@ -202,6 +202,8 @@ test('too many overlapping objects are refused', () =>
 test('a missing range is named, and needs consent', () =>
   afterLoss(async (rig, world) => {
     for (const i of [0, 2]) world.s3.objects.delete(rig.keys[i]!);
+    assert.match(await rig.restore(), /^error: no object has the sequences 1 to 20, 41 to 60 /);
+    rig.dropRecords();
     assert.match(await rig.list(), / 21 +100 .*\n {4}no object has the sequences 41 to 60 /);
     assert.match(await rig.restore(), /^error: no object has the sequences 41 to 60 .*allow-gaps/s);
     assert.match(await rig.restore({ until: 50 }), /^error: no object has the sequences 41 to 50 /);
@@ -261,7 +263,7 @@ test('an encrypted store needs its key, and the objects need theirs', () =>
     await world.assertMessages(100);
   }));
 
-test('limits, rollups and TTLs remove again what they had removed', () =>
+test('without a record, limits, rollups and TTLs remove again what they had removed', () =>
   OffloadWorld.play(async (world) => {
     const config = { max_msgs_per_subject: 20, allow_rollup_hdrs: true, allow_msg_ttl: true };
     await world.prepare(100, { ...config, discard: 'new', max_msgs: 110 });
@@ -272,7 +274,9 @@ test('limits, rollups and TTLs remove again what they had removed', () =>
     await world.publish('s.ttl', 'expires', 'Nats-TTL: 1000');
     const [before, messages] = [await info(world), await storedOf(world, upTo(112))];
     const rig = await RestoreRig.afterLoss(world);
-    assert.match(await rig.restore(), /have removed 20 messages.*done$/s);
+    rig.dropRecords();
+    assert.match(await rig.restore(), /exceeds max_msgs_per_subject/);
+    assert.match(await rig.restore({ appliesLimits: true }), /have removed 20 messages.*done$/s);
     await rig.startServer();
     assert.deepEqual((await info(world)).state, before.state);
     assert.deepEqual(await storedOf(world, upTo(112)), messages);
@@ -280,16 +284,20 @@ test('limits, rollups and TTLs remove again what they had removed', () =>
     assert.equal(await world.get(112), '404');
   }));
 
-test('max_msgs is applied, but not to a stream that refuses new messages instead', async () => {
+test('max_msgs pushes out no message, unless the operator says so', async () => {
   for (const discard of ['old', 'new']) {
     await OffloadWorld.play(async (world) => {
       await world.prepare(100, { discard, max_msgs: 100 });
       for (const seq of [50, 51]) await world.ask('STREAM.MSG.DELETE.S', { seq, no_erase: true });
       await world.fill(102, 101);
       const rig = await RestoreRig.afterLoss(world);
-      const output = await rig.restore();
-      assert.match(output, discard === 'old' ? done : /would lose its oldest.*--no-limits/s);
-      if (discard === 'new') assert.match(await rig.restore({ liftsLimits: true }), /Continuing/);
+      assert.match(await rig.restore(), /100 messages .* sequences 1 to 102.*done$/s);
+      await rig.startServer();
+      await rig.loseStore();
+      rig.dropRecords();
+      assert.match(await rig.restore(), /would lose its oldest.*--no-limits/s);
+      const choice = discard === 'new' ? { liftsLimits: true } : { appliesLimits: true };
+      assert.match(await rig.restore(choice), /Continuing/);
       await rig.startServer();
       await world.assertMessages(102, discard === 'old' ? 3 : 1);
     });
@@ -314,6 +322,7 @@ test('a replicated stream gets one replica, and a member of a cluster a warning'
   afterLoss(async (rig, world) => {
     world.s3.objects.delete(rig.keys[4]!);
     addCopy(rig, { first: 81, last: 100, replicas: 3 });
+    rig.dropRecords();
     await world.platform.disk.mkdir(`${stoppedStore}/$SYS/_js_/_meta_`, { recursive: true });
     assert.match(await rig.restore(), /had 3 replicas.*belongs to a cluster.*done$/s);
     await rig.startServer();

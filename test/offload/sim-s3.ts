@@ -13,7 +13,9 @@ export type Service = (request: SeenRequest, pass: () => Reply) => Reply | Promi
 export const working: Service = (_request, pass) => pass();
 export const down: Service = () => s3Error(503, 'SlowDown');
 export const isListing = ({ url }: { url: string }): boolean => url.includes('list-type');
-export const isLease = (keyOrUrl: string): boolean => keyOrUrl.includes('/lease-');
+/** Records, claims and all other small objects that have no messages. */
+export const isBookkeeping = (keyOrUrl: string): boolean =>
+  /\/(lease-|record-|owner$|discarded$|names\/)/.test(keyOrUrl);
 
 /** Nothing listens there. */
 export const simEndpoint = 'http://127.0.0.1:1';

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { s3Error } from './loopback.ts';
 import { down, OffloadWorld, offloaded, payloadOf, working } from './offload-world.ts';
+import { isBookkeeping } from './sim-s3.ts';
 
 const { play } = OffloadWorld;
 
@@ -69,7 +70,8 @@ test('a few messages are uploaded after upload_after, also across a restart', ()
 
 test('a block stays whole if the bucket confirms an upload and drops it', () =>
   play(async (world) => {
-    world.service = ({ method }, pass) => (method === 'PUT' ? { status: 200 } : pass());
+    world.service = ({ method, url }, pass) =>
+      method === 'PUT' && !isBookkeeping(url) ? { status: 200 } : pass();
     await world.configure('CREATE', offloaded);
     await world.fill(50);
     await world.sleep(60_000);
@@ -125,22 +127,23 @@ test('the limits of the stream count whole messages, and those of the server wha
     await world.assertMessages(300, 101);
   }));
 
-test('a disk that has filled up during an outage is freed afterwards', () =>
-  play(async (world) => {
-    const { disk } = world.platform;
-    await world.prepare();
-    world.service = down;
-    disk.capacityBytes = disk.usedBytes + 300_000;
-    let last = 50;
-    while ((await world.publish(`s.${(last + 1) % 7}`, payloadOf(last + 1))).seq === last + 1)
-      last++;
-    await world.sleep(10_000);
-    disk.capacityBytes = disk.usedBytes;
-    world.service = working;
-    await world.until('stubs', () => world.status.offloadedBytes > (last - 30) * 433);
-    await world.assertMessages(last);
-    await world.until('room', async () => (await world.publish('s.0')).error === undefined);
-  }));
+for (const free of [290_000, 300_000])
+  test(`a disk whose last ${free} bytes have filled up during an outage is freed afterwards`, () =>
+    play(async (world) => {
+      const { disk } = world.platform;
+      await world.prepare();
+      world.service = down;
+      disk.capacityBytes = disk.usedBytes + free;
+      let last = 50;
+      while ((await world.publish(`s.${(last + 1) % 7}`, payloadOf(last + 1))).seq === last + 1)
+        last++;
+      await world.sleep(10_000);
+      disk.capacityBytes = disk.usedBytes;
+      world.service = working;
+      await world.until('stubs', () => world.status.offloadedBytes > (last - 30) * 433);
+      await world.assertMessages(last);
+      await world.until('room', async () => (await world.publish('s.0')).error === undefined);
+    }));
 
 test('objects are encrypted, and a former key stays readable', () =>
   play(async (world) => {

@@ -9,6 +9,7 @@ import { serveTries, shrinkPlan } from './admin/shrink-plan.ts';
 import { simulateCluster } from './cluster/cluster-simulation.ts';
 import { type Topology, topologies } from './cluster/topology.ts';
 import { playRaft } from './raft/play-raft.ts';
+import { simulateHistories } from './replication/history-simulation.ts';
 import { simulateOffload, simulateReplication } from './replication/replication-simulation.ts';
 import { type Arguments, type Kind, parseArguments, usage } from './run-arguments.ts';
 import { simulate } from './simulation.ts';
@@ -51,6 +52,7 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
     replication: () => simulateReplication(seed, onLine),
     durability: () => simulateReplication(seed, onLine, 'replicated'),
     balance: () => simulateReplication(seed, onLine, 'balanced'),
+    histories: () => simulateHistories(seed),
     offload: () => simulateOffload(seed, onLine),
   };
   return players[kind]().finally(() => log?.end());
@@ -71,6 +73,7 @@ function again(
     durability: '',
     balance: '',
     offload: '',
+    histories: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

@@ -15,7 +15,7 @@ import { runNats } from './nats-cli.ts';
 import {
   bucketIdOf,
   leftOutText,
-  saveDefinitions,
+  saveOffloaded,
   withoutOffloadedText,
 } from './offloaded-streams.ts';
 import { openLogins } from './open-logins.ts';
@@ -68,9 +68,15 @@ export async function createBackup(
     const name = `${placeText(login)} > ${stream}`;
     const responds = await forStream(login, stream, errors, async () => {
       if (offloadId !== undefined) {
-        const files = await saveDefinitions(login, stream, streamFolder(folder, place));
-        offloaded.push({ ...place, files, offloadId, note: leftOutText(offloadId) });
-        return say(`Warning: ${name} is offloaded. ${leftOutText(offloadId)}`);
+        const uploading = saveOffloaded(login, stream, streamFolder(folder, place));
+        const { files, history } = await withProgress(`uploading ${name}`, say, uploading);
+        const note = leftOutText(history ?? offloadId);
+        offloaded.push({ ...place, files, offloadId: history ?? offloadId, note });
+        if (history === undefined)
+          say(
+            `Warning: the newest messages of ${name} may not be in the bucket. Upgrade its servers, which cannot upload them on request.`,
+          );
+        return say(`Warning: ${name} is offloaded. ${note}`);
       }
       const saving = saveStream(login, stream, streamFolder(folder, place));
       const files = await withProgress(`saving ${name}`, say, saving);

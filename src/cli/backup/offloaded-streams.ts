@@ -1,9 +1,12 @@
 /**
- * Offloaded streams in a backup. Their messages may be terabytes, so only the infos of the stream and its consumers are saved, in a file
+ * Offloaded streams in a backup. Their messages may be terabytes, so the server uploads those that the bucket lacks, and only the infos of the stream and its consumers are saved, in a file
  * that the `nats` CLI does not take for a backup. When `tnatsd offload restore` has brought the stream back, a restore adds the consumers.
  */
+
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { errorText } from '../../base/error-text.ts';
 import {
   countOf,
   type Json,
@@ -30,23 +33,52 @@ export function bucketIdOf({ metadata }: Json): string | undefined {
 }
 
 export const leftOutText = (id: string): string =>
-  `Its messages are not in this backup, only its definition and its consumers. "tnatsd offload restore -c <file> ${id}" gets back those that are in the bucket. "backup create --include-offloaded" saves all.`;
+  `Its messages are not in this backup, only its definition and its consumers. "tnatsd offload restore -c <file> ${id}" gets them back from the bucket. "backup create --include-offloaded" saves all.`;
 
 export const withoutOffloadedText = ({ length }: readonly unknown[]): string =>
   length === 0 ? '' : `, without the messages of ${counted(length, 'offloaded stream')}`;
 
-/** Resolves with the checksums. The consumers are read first, so that none is ahead of the stream. */
-export async function saveDefinitions(
+export interface SavedOffloaded {
+  readonly files: SavedStream['files'];
+  /** The id under which the bucket has all its messages. Undefined: its leader runs version 0.8.0, which cannot upload on request. */
+  readonly history: string | undefined;
+}
+
+/** The consumers are read first, so that none is ahead of the stream. Rejects if the bucket does not get all messages. */
+export async function saveOffloaded(
   login: Login,
   stream: string,
   folder: string,
-): Promise<SavedStream['files']> {
+): Promise<SavedOffloaded> {
   const consumers = await whenAvailable(login, () => login.consumerInfos(stream));
   const { config, created, state } = await login.api(`STREAM.INFO.${stream}`);
+  const history = await uploadThrough(login, stream, countOf(objectOf(state).last_seq));
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const json = JSON.stringify({ config, created, state, consumers }, null, 2);
   await writeFile(join(folder, fileName), `${json}\n`);
-  return checksums(folder);
+  return { files: await checksums(folder), history };
+}
+
+/** It gives up when attempts have failed for as long as the timeout. */
+async function uploadThrough(
+  login: Login,
+  stream: string,
+  through: number,
+): Promise<string | undefined> {
+  for (let endMs = Number.POSITIVE_INFINITY; ; ) {
+    try {
+      const response = await login.api(`STREAM.SNAPSHOT.${stream}`, {
+        tnatsd_upload_through: through,
+      });
+      if (response.uploaded === true) return textOf(response.history);
+    } catch (error) {
+      if (/unknown field|deliver subject/.test(errorText(error))) return undefined;
+      endMs = Math.min(endMs, performance.now() + login.timeoutMs);
+      if (performance.now() > endMs)
+        throw new Error(`the bucket does not have all its messages: ${errorText(error)}`);
+      await pause(1000);
+    }
+  }
 }
 
 /** Adds the missing durable consumers to a stream that exists. Rejects if it is not the one that was saved. */

@@ -1,4 +1,5 @@
 /** The description that ends each object: the account and the definition of its stream at the time of the upload. */
+
 import { errorText } from '../../base/error-text.ts';
 import { countOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
@@ -9,8 +10,9 @@ import { streamConfigShape } from '../../jetstream/config/config-shapes.ts';
 import { streamConfigOf } from '../../jetstream/config/decode-config.ts';
 import type { StreamConfig } from '../../jetstream/config/stream-config.ts';
 import { BadObjectError } from '../../store/offload/bad-object.ts';
+import type { HistoryRecord } from '../../store/offload/record-format.ts';
 import { Fault, orFault, type SourceBucket } from './source-bucket.ts';
-import type { SourceObject } from './source-objects.ts';
+import { lastOf, type SourceObject } from './source-objects.ts';
 
 export interface Description {
   readonly account: string;
@@ -27,7 +29,7 @@ export function encodeDescription({ account, createdNs, config, restore }: Descr
 }
 
 /** Throws for a configuration with unknown fields, because a restore would lose them. */
-function decodeDescription(json: Buffer): Description {
+export function decodeDescription(json: Buffer): Description {
   const { account, created, restore } = parseObject(json.toString()) ?? {};
   const createdNs = parseRfc3339(textOf(created));
   const config = decodeConfig(json);
@@ -51,12 +53,15 @@ function decodeConfig(json: Buffer): StreamConfig {
   }
 }
 
-/** Reads it from the object with the newest messages that has a readable one. Otherwise it resolves with the first fault. */
+/** Reads it from the record, or from the object with the newest messages that has a readable one. Otherwise it resolves with the first fault. */
 export async function newestDescription(
   bucket: SourceBucket,
   objects: readonly SourceObject[],
-  triesMax = objects.length,
+  record: HistoryRecord | undefined,
+  triesMax: number,
 ): Promise<Description | Fault> {
+  if (record !== undefined && record.last >= lastOf(objects))
+    return decodeDescription(Buffer.from(record.description));
   let fault: Fault | undefined;
   for (const object of objects.toSorted((a, b) => b.last - a.last).slice(0, triesMax)) {
     const found = await orFault(object, async () => {

@@ -1,11 +1,14 @@
-/** `tnatsd offload list`. It reads the listing, and the description in the newest object of each stream. */
+/** `tnatsd offload list`. It reads the listing, and the record and the owner of each history. */
+
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { digits, sizeText } from '../../monitor/findings/wording.ts';
+import { isOffloadId } from '../../store/lineage.ts';
 import type { CommandHost } from './command-host.ts';
 import { NewerStreamError, newestDescription, unfinishedText } from './description.ts';
 import { Fault, type SourceBucket } from './source-bucket.ts';
-import { gapsIn, gapsText, lastOf, type SourceObject, sizeOf } from './source-objects.ts';
+import { readHistory, type SourceHistory, unexplainedGaps } from './source-history.ts';
+import { gapsText, lastOf, sizeOf } from './source-objects.ts';
 
 interface Row {
   readonly cells: readonly string[];
@@ -21,10 +24,16 @@ const triesMax = 5;
 /** A stream that cannot be read is listed with the reason, and is no failure. */
 export async function listStreams(bucket: SourceBucket, host: CommandHost): Promise<boolean> {
   host.showProgress('Listing the bucket');
-  const streams = [...(await bucket.listAll())];
-  const rows = await mapConcurrently(streams, readTogether, ([id, objects]) =>
-    rowOf(bucket, id, objects),
+  const folders = await bucket.listAll();
+  const found = await mapConcurrently(
+    [...folders.keys()].filter(isOffloadId),
+    readTogether,
+    async (id) => {
+      const history = await readHistory(bucket, id, (one) => folders.get(one) ?? []);
+      return history.objects.length === 0 ? undefined : rowOf(bucket, id, history);
+    },
   );
+  const rows = found.filter((row) => row !== undefined);
   const nameOf = ({ cells }: Row): string => cells.slice(1).join(' ');
   rows.sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
   if (rows.length === 0) host.say('The bucket has no offloaded streams below this prefix.');
@@ -32,11 +41,16 @@ export async function listStreams(bucket: SourceBucket, host: CommandHost): Prom
   return true;
 }
 
-async function rowOf(bucket: SourceBucket, id: string, objects: SourceObject[]): Promise<Row> {
-  const found = await newestDescription(bucket, objects, triesMax).catch((error: unknown) =>
-    error instanceof NewerStreamError ? new Fault(error.message) : Promise.reject(error),
+async function rowOf(bucket: SourceBucket, id: string, history: SourceHistory): Promise<Row> {
+  const { objects, record, folder, fault } = history;
+  const owner = await bucket.ownerOf(id, folder);
+  const found = await newestDescription(bucket, objects, record, triesMax).catch(
+    (error: unknown) =>
+      error instanceof NewerStreamError ? new Fault(error.message) : Promise.reject(error),
   );
-  const [gaps, last] = [gapsIn(objects), lastOf(objects)];
+  const last = lastOf(objects);
+  const gaps = unexplainedGaps(history, objects, Math.max(last, record?.uploaded ?? 0));
+  const earlier = record?.lineage.ancestors.map((one) => one.history) ?? [];
   const names =
     found instanceof Fault
       ? ['?', '?', '?']
@@ -45,11 +59,23 @@ async function rowOf(bucket: SourceBucket, id: string, objects: SourceObject[]):
   const notes = [
     found instanceof Fault ? found.text : unfinishedText(found, last),
     gaps.length > 0 ? gapsText(gaps) : undefined,
+    found instanceof Fault ? undefined : fault?.text,
+    owner && `last used at ${timeText(owner.renewedMs)} by ${owner.name}`,
+    earlier.length > 0 ? `it comes after ${earlier.join(', ')}` : undefined,
+    ...folder.claims.map(
+      ({ by, through }) =>
+        `the later history ${by} needs ${through > 0 ? `its objects up to sequence ${through}` : 'none of its objects'}`,
+    ),
+    folder.isDiscarded ? 'it is discarded' : undefined,
   ];
   return {
     cells: [id, ...names, ...numbers.map(String)],
     notes: notes.filter((note) => note !== undefined),
   };
+}
+
+export function timeText(ms: number): string {
+  return new Date(ms).toJSON()?.replace(/\.\d+/, '') ?? 'an unknown time';
 }
 
 function tableOf(rows: readonly Row[]): string[] {

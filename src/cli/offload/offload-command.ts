@@ -1,13 +1,15 @@
 /** `tnatsd offload`: what an operator does with the bucket of the `offload` block. It needs no running server. */
+
 import { errorText } from '../../base/error-text.ts';
 import type { OffloadOptions, Options } from '../../options/types.ts';
-import { isOffloadId } from '../../store/deletion-marks.ts';
+import { isOffloadId } from '../../store/lineage.ts';
 import { readOptions } from '../check-config.ts';
 import { asksForHelp, type CommandLine, durationFlag, parseCommandLine } from '../command-line.ts';
 import { printable } from '../doctor-verdict.ts';
 import { print } from '../print.ts';
 import { BucketCheck } from './bucket-check.ts';
 import { type CommandHost, withCommandHost } from './command-host.ts';
+import { discardHistory } from './discard-history.ts';
 import { listStreams } from './list-streams.ts';
 import { restoreFromBucket } from './restore/restore-from-bucket.ts';
 import { SourceBucket } from './source-bucket.ts';
@@ -20,13 +22,14 @@ const exitCodes = { works: 0, failed: 1, misused: 2 };
 const usageOf = (program: string): string => `Usage: ${program} offload check -c <file>
        ${program} offload list -c <file>
        ${program} offload restore -c <file> [options] <id>
+       ${program} offload discard -c <file> [--yes] [--force] <id>
 
     -c, --config <file>     The configuration file with the offload block
-    --timeout <time>        list, restore: how long to keep trying while the bucket fails (default: 1m)
+    --timeout <time>        How long to keep trying while the bucket fails (default: 1m)
 
 check writes, reads, lists and deletes a small object in the bucket, and explains what fails.
 
-list shows the streams that have objects in the bucket, with their ids.
+list shows each history of each stream in the bucket, with its id and the server that used it last.
 
 restore copies a stream from the bucket into the store of a stopped server. The copy gets objects of
 its own, and the old ones are only read. Repeat the command to continue an interrupted restore.
@@ -37,6 +40,12 @@ its own, and the old ones are only read. Repeat the command to continue an inter
     --until <sequence>      Leave out later messages
     --exclude <names>       Ignore these objects, separated by commas
     --no-limits             Remove max_age, max_msgs and max_bytes from the configuration
+    --apply-limits          Let the limits remove the oldest messages, if there are too many
+    --include-removed       Also restore deleted and purged messages that the objects still have
+
+discard deletes an old history from the bucket, except for the objects that a later one needs.
+    --yes                   Delete it. Without this flag, the command only says what it would do
+    --force                 Do so even if a server has used it within the last sweep interval
 
 Exit code: 0 success, 1 failure, 2 invalid command or configuration.
 `;
@@ -75,8 +84,8 @@ export async function offloadCommand(args: readonly string[], program: string): 
 
 /** Returns the job, and the path of the configuration file. */
 function jobOf([verb, ...args]: readonly string[]): [Job, string] {
-  if (verb !== 'check' && verb !== 'list' && verb !== 'restore')
-    throw new Error('offload needs one of the commands check, list and restore');
+  if (verb !== 'check' && verb !== 'list' && verb !== 'restore' && verb !== 'discard')
+    throw new Error('offload needs one of the commands check, list, restore and discard');
   const { switches, valued, words, parse } = verbs[verb];
   const line = parseCommandLine(args, { switches, valued: ['c', 'config', ...valued] });
   const path = line.flags.get('c') ?? line.flags.get('config');
@@ -90,11 +99,12 @@ const verbs = {
   check: { switches: [], valued: [], words: 0, parse: checkJob },
   list: { switches: [], valued: ['timeout'], words: 0, parse: listJob },
   restore: {
-    switches: ['allow-gaps', 'skip-damaged', 'no-limits'],
+    switches: ['allow-gaps', 'skip-damaged', 'no-limits', 'apply-limits', 'include-removed'],
     valued: ['timeout', 'sd', 'store_dir', 'account', 'until', 'exclude'],
     words: 1,
     parse: restoreJob,
   },
+  discard: { switches: ['yes', 'force'], valued: ['timeout'], words: 1, parse: discardJob },
 } as const;
 
 function checkJob(): Job {
@@ -110,17 +120,33 @@ function listJob(line: CommandLine): Job {
   return (host, settings) => listStreams(new SourceBucket(settings, host, timeoutMs), host);
 }
 
-function restoreJob(line: CommandLine): Job {
-  const { flags, words } = line;
-  const [id = ''] = words;
+function idOf({ words: [id = ''] }: CommandLine): string {
   if (!isOffloadId(id)) throw new Error(`"${id}" is not an id: "offload list" shows the ids`);
+  return id;
+}
+
+function discardJob(line: CommandLine): Job {
+  const { flags } = line;
   const request = {
-    id,
+    id: idOf(line),
+    isConfirmed: flags.has('yes'),
+    isForced: flags.has('force'),
+    timeoutMs: timeoutFlag(line),
+  };
+  return (host, settings) => discardHistory(host, settings, request);
+}
+
+function restoreJob(line: CommandLine): Job {
+  const { flags } = line;
+  const request = {
+    id: idOf(line),
     storeDir: flags.get('sd') ?? flags.get('store_dir'),
     account: flags.get('account'),
     allowsGaps: flags.has('allow-gaps'),
     skipsDamaged: flags.has('skip-damaged'),
     liftsLimits: flags.has('no-limits'),
+    appliesLimits: flags.has('apply-limits'),
+    includesRemoved: flags.has('include-removed'),
     until: untilFlag(line),
     excluded: flags.get('exclude')?.split(',') ?? [],
     timeoutMs: timeoutFlag(line),

@@ -1,14 +1,19 @@
 /** Reads the objects of streams that no store has. It has no way to write or delete one. */
+
 import { errorText } from '../../base/error-text.ts';
 import type { OffloadOptions } from '../../options/types.ts';
-import type { Bucket, ByteRange } from '../../s3/bucket.ts';
+import type { Bucket, ByteRange, ListedObject } from '../../s3/bucket.ts';
 import { BucketError } from '../../s3/bucket-error.ts';
 import { S3Bucket } from '../../s3/s3-bucket.ts';
 import { describeFault } from '../../store/offload/bad-object.ts';
+import type { Folder } from '../../store/offload/bucket-keys.ts';
 import { endOf, ObjectTable } from '../../store/offload/object-format.ts';
+import { readLeases } from '../../store/offload/old-leases.ts';
+import { type HistoryOwner, readOwner } from '../../store/offload/owner-object.ts';
+import { downloadRecord, type HistoryRecord } from '../../store/offload/record-format.ts';
 import type { CommandHost } from './command-host.ts';
 import { explainFailure } from './explain-failure.ts';
-import { objectsById, type SourceObject } from './source-objects.ts';
+import type { SourceObject } from './source-objects.ts';
 
 /** The listing of a whole bucket has the objects of many streams. This many take about 500 MB. */
 const limits = { attemptsMax: 3, listedObjectsMax: 2_000_000, listedPagesMax: 20_000 };
@@ -24,7 +29,7 @@ export class Fault {
 
 /** Turns the error of a damaged or missing object into a `Fault`. An outage still rejects. */
 export async function orFault<Result>(
-  { key }: SourceObject,
+  { key }: ListedObject,
   read: () => Promise<Result>,
 ): Promise<Result | Fault> {
   try {
@@ -50,13 +55,36 @@ export class SourceBucket {
     this.bucket = new S3Bucket(settings, host, limits);
   }
 
-  async listAll(): Promise<Map<string, SourceObject[]>> {
-    return objectsById(await this.request('list', (signal) => this.bucket.list('', signal)));
+  /** All keys, by their folder. */
+  async listAll(): Promise<Map<string, ListedObject[]>> {
+    const folders = new Map<string, ListedObject[]>();
+    for (const one of await this.request('list', (signal) => this.bucket.list('', signal))) {
+      const [name = ''] = one.key.split('/', 1);
+      if (!folders.has(name)) folders.set(name, []);
+      folders.get(name)!.push(one);
+    }
+    return folders;
   }
 
-  async list(id: string): Promise<SourceObject[]> {
-    const listed = await this.request('list', (signal) => this.bucket.list(`${id}/`, signal));
-    return objectsById(listed).get(id) ?? [];
+  list(id: string): Promise<ListedObject[]> {
+    return this.request('list', (signal) => this.bucket.list(`${id}/`, signal));
+  }
+
+  recordOf(listed: ListedObject): Promise<HistoryRecord> {
+    return this.request('get', (signal) =>
+      downloadRecord(this.bucket, listed, this.settings, signal),
+    );
+  }
+
+  /** The server that has used a history last. */
+  ownerOf(id: string, { leases }: Folder): Promise<HistoryOwner | undefined> {
+    return this.request('get', async (signal) => {
+      const users = [
+        await readOwner(this.bucket, id, signal),
+        ...(await readLeases(this.bucket, leases, signal)),
+      ];
+      return users.filter((one) => one !== undefined).sort((a, b) => b.renewedMs - a.renewedMs)[0];
+    });
   }
 
   get({ key }: SourceObject, range: ByteRange): Promise<Buffer> {

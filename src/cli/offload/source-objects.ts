@@ -1,27 +1,21 @@
 /** What the listing alone says about the objects of a stream. */
 import { counted, digits } from '../../monitor/findings/wording.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
-import { isOffloadId } from '../../store/deletion-marks.ts';
 import type { Range } from '../../store/file/damage.ts';
-import { rangeOfKey } from '../../store/offload/object-list.ts';
+import { rangeOfKey } from '../../store/offload/bucket-keys.ts';
 
 export interface SourceObject extends ListedObject, Readonly<Range> {}
 
 const shownRangesMax = 10;
 
-/** The objects of each id, by their first sequence. Anything without messages is left out. */
-export function objectsById(listed: readonly ListedObject[]): Map<string, SourceObject[]> {
-  const found = new Map<string, SourceObject[]>();
-  for (const { key, size } of listed) {
-    const [id = ''] = key.split('/', 1);
+/** The objects with messages in one folder, by their first sequence. */
+export function objectsOf(listed: readonly ListedObject[]): SourceObject[] {
+  const objects = listed.flatMap(({ key, size }) => {
     const range = rangeOfKey(key);
-    if (range === undefined || !isOffloadId(id)) continue;
-    if (!found.has(id)) found.set(id, []);
-    found.get(id)!.push({ key, size, first: range.first, last: range.last });
-  }
+    return range === undefined ? [] : { key, size, first: range.first, last: range.last };
+  });
   // The sequences in a key are padded with zeros.
-  for (const objects of found.values()) objects.sort((a, b) => (a.key < b.key ? -1 : 1));
-  return found;
+  return objects.sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
 export const lastOf = (objects: readonly Range[]): number =>

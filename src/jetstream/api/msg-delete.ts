@@ -9,6 +9,7 @@ import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import { afterLongChanges } from '../stream/settled-soon.ts';
 import type { ApiHandler } from './api-handler.ts';
+import { giveUp } from './offload-requests.ts';
 import { type MsgDeleteBody, shapes } from './request-shapes.ts';
 
 export const msgDelete: ApiHandler = {
@@ -18,9 +19,14 @@ export const msgDelete: ApiHandler = {
   alongside: besideOtherDeletes,
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
-    const { seq = 0n, no_erase = false } = call.decode(shapes.msgDelete) as MsgDeleteBody;
+    const {
+      seq = 0n,
+      no_erase = false,
+      tnatsd_give_up,
+    } = call.decode(shapes.msgDelete) as MsgDeleteBody;
     const stream = call.stream(call.token(3));
     if (stream.store.isLagging) await afterLongChanges(stream);
+    if (tnatsd_give_up) return giveUp(stream, tnatsd_give_up);
     const { config, store } = stream;
     if (config.sealed) throw apiError('JSStreamSealed');
     if (config.deny_delete) {

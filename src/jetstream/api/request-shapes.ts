@@ -20,7 +20,11 @@ export const shapes = {
     field('filter', 'string'),
     field('keep', 'uint64'),
   ]),
-  msgDelete: shape('JSApiMsgDeleteRequest', [field('seq', 'uint64'), field('no_erase', 'bool')]),
+  msgDelete: shape('JSApiMsgDeleteRequest', [
+    field('seq', 'uint64'),
+    field('no_erase', 'bool'),
+    field('tnatsd_give_up', { list: 'uint64' }),
+  ]),
   msgGet: shape('JSApiMsgGetRequest', [
     field('seq', 'uint64'),
     field('last_by_subj', 'string'),
@@ -58,6 +62,7 @@ export interface PurgeBody {
 export interface MsgDeleteBody {
   readonly seq?: bigint;
   readonly no_erase?: boolean;
+  readonly tnatsd_give_up?: readonly bigint[];
 }
 
 export interface MsgGetBody {

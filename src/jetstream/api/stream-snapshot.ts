@@ -19,6 +19,7 @@ import type { Stream } from '../local/stream.ts';
 import { type StreamStateInfo, streamState } from '../local/stream-info.ts';
 import { type ApiCall, advisedClient } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
+import { uploadThrough } from './offload-requests.ts';
 
 const snapshotsMax = 64;
 
@@ -29,7 +30,10 @@ export const streamSnapshot: ApiHandler = {
   async handle(call) {
     if (call.isEmpty) throw apiError('JSBadRequest');
     const stream = await call.caughtUpStream(call.token(2));
-    const request = decodeSnapshotRequest(call);
+    const body = call.decode(requestShape) as RequestBody;
+    if (body.tnatsd_upload_through !== undefined)
+      return uploadThrough(stream, Number(body.tnatsd_upload_through));
+    const request = snapshotRequestOf(body);
     if (call.account.snapshots >= snapshotsMax) {
       throw apiError('JSStreamSnapshot', 'too many concurrent backups');
     }
@@ -49,6 +53,7 @@ const requestShape = {
     field('chunk_size', 'int'),
     field('window_size', 'int'),
     field('jsck', 'bool'),
+    field('tnatsd_upload_through', 'uint64'),
   ],
 };
 
@@ -57,11 +62,11 @@ interface RequestBody {
   readonly no_consumers?: boolean;
   readonly chunk_size?: number;
   readonly window_size?: number;
+  readonly tnatsd_upload_through?: bigint;
 }
 
 /** Throws ApiError. */
-function decodeSnapshotRequest(call: ApiCall): SnapshotRequest {
-  const body = call.decode(requestShape) as RequestBody;
+function snapshotRequestOf(body: RequestBody): SnapshotRequest {
   const deliverSubject = wireSubject(body.deliver_subject ?? '');
   if (!isValidPublishSubject(deliverSubject) || isClosedDestination(deliverSubject))
     throw apiError('JSSnapshotDeliverSubjectInvalid');

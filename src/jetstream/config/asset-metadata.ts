@@ -15,6 +15,7 @@ const activeKey = '_nats.tnatsd.active';
 
 interface ReportedStream {
   readonly config: StreamConfig;
+  readonly offload?: { readonly lineage: { readonly history: string } } | undefined;
   readonly replica:
     | { hasMemberWithout(feature: Feature, evenSilent: boolean): boolean }
     | undefined;
@@ -94,8 +95,11 @@ export function reported<Config extends StreamConfig | ConsumerConfig>(
 }
 
 /** Any member answers reads, so a stream keeps a promise only if all its members have the feature. */
-export function reportedOfStream({ config, replica }: ReportedStream): StreamConfig {
-  return reported(config, (feature) => replica?.hasMemberWithout(feature, false) === true);
+export function reportedOfStream({ config, replica, offload }: ReportedStream): StreamConfig {
+  const shown = reported(config, (feature) => replica?.hasMemberWithout(feature, false) === true);
+  // Operators and backups need the id under which the stream is in the bucket now.
+  if (offload !== undefined) shown.metadata?.set(offloadIdKey, offload.lineage.history);
+  return shown;
 }
 
 /** Takes over what another configuration says of levels, to compare the two without it. */

@@ -1,6 +1,6 @@
 /** The metadata of a stream whose old messages move to a bucket. */
 import type { Random } from '../../platform/clock.ts';
-import { isOffloadId } from '../../store/deletion-marks.ts';
+import { isOffloadId } from '../../store/lineage.ts';
 import { type FeatureKey, valueIn } from './feature-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
 

@@ -1,29 +1,32 @@
 /** Connects a stream to its offloading (store/offload/). Without an `offload` block it only reports what is wrong. */
+
+import { createHash } from 'node:crypto';
 import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { goJson } from '../../base/go-json.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import type { DeletionMarks } from '../../store/deletion-marks.ts';
 import type { OffloadParts } from '../../store/file/assemble-store.ts';
 import { noOffloadBlock } from '../../store/file/whole-reads.ts';
+import type { Lineage } from '../../store/lineage.ts';
 import type { OffloadOwner } from '../../store/offload/offload-context.ts';
 import type { OffloadService } from '../../store/offload/offload-service.ts';
 import type { BucketStatus, StreamOffload } from '../../store/offload/stream-offload.ts';
+import { RangeSet } from '../../store/range-set.ts';
 import { withOffloadId } from '../config/asset-metadata.ts';
 import { localBytesOf, offloadIdOf, wantsOffload } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { JetStreamContext } from '../context/jetstream-context.ts';
 import { ownerFile } from '../context/owner-file.ts';
 import type { StreamMembership } from '../stream/stream-context.ts';
+import { type HistoryStream, StreamHistory } from './stream-history.ts';
 
-interface StreamView {
+interface StreamView extends HistoryStream {
   readonly account: { readonly name: string; storeParts(stream: string): { directory: string } };
   readonly label: string;
   readonly config: StreamConfig;
   readonly createdNs: bigint;
   readonly closed: boolean;
-  readonly hasLostMessages: boolean;
-  readonly leads: boolean;
-  readonly replica: Pick<StreamMembership, 'lag' | 'differs' | 'passBarrier'> | undefined;
+  readonly replica: StreamMembership | undefined;
   countUsage(): void;
   insistOn<T>(work: () => Promise<T>): Promise<T>;
 }
@@ -71,14 +74,19 @@ export function keepingOffloadId(
   return wantsOffload(config) || offload.mayHaveStubs ? withOffloadId(wanted, offload.id) : wanted;
 }
 
+/** The most ranges of removals in one entry of the Raft log. */
+const passedOnMax = 100_000;
+
 export class OffloadedStream implements OffloadOwner {
   readonly id: string;
   private readonly stream: StreamView;
   private readonly server: ServerView;
   private readonly local: OffloadParts['local'];
-  private readonly running: StreamOffload | undefined;
-  /** A single server runs it, and its cluster may still need the objects. */
-  private isDetached = false;
+  /** Undefined without an `offload` block. */
+  readonly running: StreamOffload | undefined;
+  readonly history: StreamHistory;
+  readonly ledger: OffloadParts['ledger'];
+  private isGivingUp = false;
   private isPaused = false;
 
   constructor(stream: StreamView, id: string, store: OffloadParts, server: ServerView) {
@@ -86,6 +94,16 @@ export class OffloadedStream implements OffloadOwner {
     this.stream = stream;
     this.server = server;
     this.local = store.local;
+    this.ledger = store.ledger;
+    this.history = new StreamHistory({
+      id,
+      stream,
+      file: store.lineage,
+      random: server.host.random,
+      place: server.offload?.server.place,
+      onChanged: () => this.running?.onLineage(),
+      warn: (text) => this.warn(text),
+    });
     this.running = server.offload?.attach(store, this);
   }
 
@@ -94,18 +112,20 @@ export class OffloadedStream implements OffloadOwner {
     const { server, stream } = this;
     const { directory } = stream.account.storeParts(stream.config.name);
     // Its deletion has failed, or its files were put back.
-    await server.deletionMarks.remove(this.id);
+    await server.deletionMarks.remove(this.lineage.history);
     if (server.isClustered) return;
-    this.isDetached = (await ownerFile.read(server.host.disk, directory)).owner === 'detached';
+    this.history.isDetached =
+      (await ownerFile.read(server.host.disk, directory)).owner === 'detached';
   }
 
-  /** It is also called after each change of the configuration. */
+  /** It is also called when the stream begins to lead, and after each change of the configuration. */
   start(): void {
     const { refusal, running } = this;
     if (this.server.host.options.onlyFolds === true) return;
     if (refusal !== undefined) this.warn(refusal);
     // A block that cannot be read keeps counting as one that may have stubs.
     if (running === undefined) this.local.classify().catch(() => {});
+    if (this.stream.leads) this.history.lead();
     running?.start();
     running?.wake();
   }
@@ -114,17 +134,41 @@ export class OffloadedStream implements OffloadOwner {
     this.running?.wake();
   }
 
-  /** `isForGood`: this server gives up the stream, or its offloading. */
-  async stop(isForGood: boolean): Promise<void> {
-    await (isForGood ? this.running?.leave() : this.running?.stop());
+  /** A leader that steps down may leave the group next. Replicas that were filled after a removal get it from the log if the bucket lacks it. */
+  passOnRemovals(): void {
+    const { replica } = this.stream;
+    if (replica?.group.leads !== true || this.role === 'behind') return;
+    const removed = new RangeSet();
+    for (const { first, last } of this.running?.unrecorded() ?? this.ledger.removed) {
+      removed.add(first, last);
+      if (removed.size === passedOnMax) break;
+    }
+    if (removed.size > 0) replica.config.proposeRemovals(removed);
+  }
+
+  /** `isSound`: the store is not about to be repaired, so what it has removed is worth recording. */
+  async stop(isSound: boolean): Promise<void> {
+    await (isSound && !this.isGivingUp ? this.running?.leave() : this.running?.stop());
   }
 
   /** Runs a change after which the stream does not need its objects, and has them deleted later. */
-  givingUp(change: () => Promise<void>): Promise<void> {
-    const { id, stream, server } = this;
-    if (this.isDetached) return change();
-    const mark = { id, account: stream.account.name, stream: stream.config.name };
-    return server.deletionMarks.around(mark, change, (write) => stream.insistOn(write));
+  async givingUp(change: () => Promise<void>): Promise<void> {
+    const { history, lineage, nameKey, stream, server } = this;
+    if (history.isCopy) return change();
+    const isSigned = history.isKnown && !lineage.isAssumed;
+    const through = isSigned ? undefined : stream.store.tailSequence;
+    const mark = {
+      id: lineage.history,
+      account: stream.account.name,
+      stream: stream.config.name,
+      lineage,
+      through,
+      nameKey,
+    };
+    this.isGivingUp = true;
+    await server.deletionMarks
+      .around(mark, change, (write) => stream.insistOn(write))
+      .finally(() => (this.isGivingUp = false));
   }
 
   /** It is exact once the blocks of an earlier run have been looked at. */
@@ -164,7 +208,15 @@ export class OffloadedStream implements OffloadOwner {
 
   status(): OffloadStatus {
     const { localBytes, offloadedBytes } = this.local;
-    const { bucketBytes = 0, waitingBytes = 0, error, missing } = this.running?.status() ?? {};
+    const {
+      bucketBytes = 0,
+      waitingBytes = 0,
+      error,
+      missing,
+      missingRange,
+      oldHistories = [],
+      kept,
+    } = this.running?.status() ?? {};
     return {
       localBytes,
       offloadedBytes,
@@ -172,6 +224,9 @@ export class OffloadedStream implements OffloadOwner {
       waitingBytes,
       error: this.refusal ?? error,
       missing,
+      missingRange,
+      oldHistories,
+      kept,
     };
   }
 
@@ -203,8 +258,30 @@ export class OffloadedStream implements OffloadOwner {
     return leads ? 'leader' : 'follower';
   }
 
-  get keepsAllObjects(): boolean {
-    return this.stream.hasLostMessages || this.isDetached;
+  get lineage(): Lineage {
+    return this.history.lineage;
+  }
+
+  /** Streams of other clusters and servers may have the same name and use the same bucket. */
+  get nameKey(): string {
+    const { account, config, createdNs } = this.stream;
+    const { host, offload } = this.server;
+    const home = offload?.server.cluster || host.options.serverName || offload?.server.place;
+    const hash = createHash('sha256').update(JSON.stringify([home, account.name, config.name]));
+    return `names/${hash.digest('hex').slice(0, 20)}-${createdNs / 1_000_000n}-${this.lineage.history}`;
+  }
+
+  get replacesMessages(): boolean {
+    const { max_msgs_per_subject, allow_rollup_hdrs } = this.stream.config;
+    return max_msgs_per_subject > 0n || allow_rollup_hdrs;
+  }
+
+  mayWrite(): boolean {
+    return this.role !== 'behind' && this.history.mayWrite();
+  }
+
+  changeLineage(next: Lineage, reason?: string): void {
+    this.history.change(next, reason);
   }
 
   confirmLeader(): Promise<boolean> {

@@ -120,6 +120,7 @@ export class Stream implements StreamContext, StoreListener {
   private notifyLeader(leads: boolean): void {
     for (const part of this.parts) part.onLeader?.(leads);
     if (leads) this.startOffload();
+    else this.offload?.passOnRemovals();
     if (leads) this.account.js.upstreams.onStream(this);
   }
 
@@ -154,7 +155,7 @@ export class Stream implements StreamContext, StoreListener {
     const id = offloadIdOf(this.config);
     const { offloadParts: parts, account } = this;
     if (id !== this.offload?.id && parts !== undefined) {
-      void this.offload?.stop(true);
+      void this.offload?.stop(false);
       this.offload =
         id === undefined ? undefined : new OffloadedStream(this, id, parts, account.js);
     }
@@ -198,7 +199,7 @@ export class Stream implements StreamContext, StoreListener {
     if (this.closed) return;
     this.closed = true;
     await runAll([
-      ...(this.offload === undefined ? [] : [() => this.offload?.stop(deleted)]),
+      ...(this.offload === undefined ? [] : [() => this.offload?.stop(true)]),
       ...[...this.parts].reverse().map((part) => () => part.stop?.(deleted)),
       () => this.countUsage(0),
       () => (deleted ? this.store.destroy() : this.store.close()),

@@ -2,6 +2,8 @@
 
 import type { PeerId } from '../../raft/words.ts';
 import type { Committer } from '../../store/committer.ts';
+import type { Lineage } from '../../store/lineage.ts';
+import type { RangeSet } from '../../store/range-set.ts';
 import type {
   DamageReport,
   PurgeRequest,
@@ -57,7 +59,12 @@ export interface StreamMembership extends GroupMembership {
   readonly isDamaged: boolean;
   /** Stands in front of the stream's own, and proposes what is staged. */
   readonly store: StreamStore;
-  readonly config: { readonly expiresByClock: boolean };
+  readonly config: {
+    readonly expiresByClock: boolean;
+    readonly term: number;
+    proposeRemovals(removed: RangeSet): void;
+    proposeLineage(lineage: Lineage): void;
+  };
   /** Sequences that are still to be fetched; not 0 while the store is damaged. */
   readonly lag: number;
   /** The same of a follower, as its leader knows it. */

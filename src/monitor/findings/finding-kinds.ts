@@ -114,6 +114,26 @@ export const findingKinds = {
         'Read the log of the server, run tnatsd offload check, and watch the free disk space.',
     },
   },
+  offload_old_history: {
+    severity: 'warning',
+    title: 'old history in the bucket',
+    about: 'streams',
+    when: 'A stream has begun again, empty or from a copy, and the bucket has its [earlier history](OFFLOAD.md#histories)',
+    alert: {
+      summary: `The bucket has an earlier history of ${stream}`,
+      description: 'Run tnatsd offload list, and restore or discard that history.',
+    },
+  },
+  offload_kept: {
+    severity: 'warning',
+    title: 'objects are kept',
+    about: 'streams',
+    when: 'A stream has no messages of some objects, but [may not delete them](OFFLOAD.md#deleting)',
+    alert: {
+      summary: `The bucket keeps objects whose messages are not in ${stream}`,
+      description: 'Run tnatsd doctor, which says how to restore or delete them.',
+    },
+  },
   stream_damaged: {
     severity: 'critical',
     title: 'damaged',

@@ -1,6 +1,11 @@
 import type { StreamFacts } from '../survey/facts.ts';
 import { type Finding, finding } from './finding.ts';
-import { assetText } from './wording.ts';
+import { assetText, counted } from './wording.ts';
+
+/** The name of a stream may have characters that a shell would interpret. */
+function giveUpCommand(stream: string, { first, last }: { first: number; last: number }): string {
+  return `nats request '$JS.API.STREAM.MSG.DELETE.${stream.replaceAll("'", "'\\''")}' '{"tnatsd_give_up":[${first},${last}]}'`;
+}
 
 /** Each replica offloads by itself, so each has its own findings. */
 export function* offloadFindings(
@@ -10,11 +15,36 @@ export function* offloadFindings(
   const place = { server, account, stream: name };
   const stream = group === undefined ? assetText(place) : `${assetText(place)} on ${server}`;
   if (offload?.missing) {
+    const range = offload.missingRange;
+    const remedy = range
+      ? `remove only the unreadable messages from ${range.first} to ${range.last} with: ${giveUpCommand(name, range)}`
+      : 'delete the messages of that object.';
     yield finding(
       'offload_missing',
       place,
       `In the ${stream}, ${offload.missing}.`,
-      'Check bucket, prefix and keys in the offload block, or restore an earlier version of the object. Consumers wait at that message. To accept the loss, purge the stream up to the end of the object.',
+      `Check bucket, prefix and keys in the offload block, or restore an earlier version of the object. Consumers wait at that message. To accept the loss, ${remedy}`,
+    );
+  }
+  const [old] = offload?.oldHistories ?? [];
+  if (old !== undefined) {
+    yield finding(
+      'offload_old_history',
+      place,
+      `The ${stream} has begun again, empty or from a copy of its store. The bucket keeps its old history, which may have messages that the stream lacks: ${offload?.oldHistories.join(', ')}.`,
+      `To get those messages, run "tnatsd offload restore -c <file> ${old}". If no other server uses that history and you do not need it, run "tnatsd offload discard -c <file> ${old}", which keeps the objects that this stream needs.`,
+    );
+  }
+  if (offload?.kept) {
+    const { count, first, last, claimant } = offload.kept;
+    const why = claimant ? `${claimant} still needs them` : 'nothing says that they were removed';
+    yield finding(
+      'offload_kept',
+      place,
+      `The ${stream} has none of the messages in ${counted(count, 'object')} between the sequences ${first} and ${last}. They stay in the bucket, because ${why}.`,
+      claimant
+        ? 'That is a copy of this store, or a replica with an older version. If the copy is gone, delete its history with "tnatsd offload discard".'
+        : `If they were lost, "tnatsd offload restore" gets them back. If they were removed, for example by an older version, delete the objects with: ${giveUpCommand(name, offload.kept)}`,
     );
   }
   if (offload?.error) {

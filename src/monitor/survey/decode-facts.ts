@@ -96,6 +96,9 @@ export const decodeStream = record<StreamFacts>({
       waitingBytes: amount,
       error: text,
       missing: text,
+      missingRange: optional(record({ first: amount, last: amount })),
+      oldHistories: list(text),
+      kept: optional(record({ first: amount, last: amount, count: amount, claimant: text })),
     }),
   ),
   copiers: list(

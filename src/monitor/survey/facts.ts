@@ -94,6 +94,11 @@ export interface StreamFacts extends AssetFacts {
         waitingBytes: number;
         error: string;
         missing: string;
+        /** The sequences of the object that should have the missing message. */
+        missingRange: { first: number; last: number } | undefined;
+        oldHistories: readonly string[];
+        /** Objects that no sweep deletes. Without a claimant, nothing says that their messages were removed. */
+        kept: { first: number; last: number; count: number; claimant: string } | undefined;
       }
     | undefined;
 }
@@ -263,4 +268,8 @@ export const listedMax = 32;
 export const inboxesMax = 8;
 
 export const hasOffloadProblem = ({ offload }: StreamFacts): boolean =>
-  offload !== undefined && (offload.error !== '' || offload.missing !== '');
+  offload !== undefined &&
+  (offload.error !== '' ||
+    offload.missing !== '' ||
+    offload.oldHistories.length > 0 ||
+    offload.kept !== undefined);

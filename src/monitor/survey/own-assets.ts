@@ -46,8 +46,26 @@ export function streamFacts(stream: Stream): StreamFacts {
 
 function offloadOf({ offload }: Stream): StreamFacts['offload'] {
   if (offload === undefined) return undefined;
-  const { localBytes, offloadedBytes, waitingBytes, error = '', missing = '' } = offload.status();
-  return { localBytes, offloadedBytes, waitingBytes, error, missing };
+  const {
+    localBytes,
+    offloadedBytes,
+    waitingBytes,
+    error = '',
+    missing = '',
+    missingRange,
+    oldHistories,
+    kept,
+  } = offload.status();
+  return {
+    localBytes,
+    offloadedBytes,
+    waitingBytes,
+    error,
+    missing,
+    missingRange,
+    oldHistories,
+    kept,
+  };
 }
 
 /** With consumers, to discard what none of their filters matches is the purpose of an interest stream. */

@@ -1,10 +1,12 @@
 /** Loads the S3 client and the rest of offloading, only for a server that has an `offload` block. */
+
 import type { ServerNetwork } from '../../connection/server-network.ts';
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DeletionMark } from '../../store/deletion-marks.ts';
 import { streamFolders } from '../../store/format/meta-files.ts';
+import { historiesOf } from '../../store/lineage.ts';
 
 /** It sends no request. Call it before the streams are opened. */
 export async function openOffload(
@@ -24,7 +26,10 @@ export async function openOffload(
     settings,
     http,
     logger,
-    place: `${platform.machine.hostName()}:${js.storeDir}`,
+    server: {
+      place: `${platform.machine.hostName()}:${js.storeDir}`,
+      cluster: js.isClustered ? options.cluster.name || 'without a name' : '',
+    },
     marks: js.deletionMarks,
     isGone: (mark) => isGone(js, mark),
   });
@@ -37,7 +42,7 @@ export async function openOffload(
 async function isGone(js: JetStream, { id, account, stream }: DeletionMark): Promise<boolean> {
   const { disk } = js.host;
   const open = js.account(account)?.streams.get(stream);
-  if (open?.offload?.id === id) return false;
+  if (open?.offload && historiesOf(open.offload.lineage).includes(id)) return false;
   for (const name of streamFolders) {
     const folder = `${js.storeDir}/${account}/${name}`;
     if ((await disk.stat(folder)) === undefined) continue;

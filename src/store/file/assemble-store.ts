@@ -19,6 +19,7 @@ import { Expiry } from './expiry.ts';
 import { FrontCut } from './front-cut.ts';
 import { GoneKeeper } from './gone-keeper.ts';
 import { KeptBlocks } from './kept-block.ts';
+import { LineageFile } from './lineage-file.ts';
 import { Loader } from './loader.ts';
 import { LocalBlocks } from './local-blocks.ts';
 import { LostSubjects } from './lost-subjects.ts';
@@ -28,6 +29,7 @@ import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
 import { readMissingTtls } from './recovery.ts';
 import { Remains } from './remains.ts';
+import { RemovalLedger } from './removal-ledger.ts';
 import { RemovalRetry } from './removal-retry.ts';
 import { Remover } from './remover.ts';
 import { Searches } from './searches.ts';
@@ -46,7 +48,7 @@ export type StoreAssembly = Readonly<ReturnType<typeof assembleStore>>;
 /** The parts that store/offload/ works with. */
 export type OffloadParts = Pick<
   StoreAssembly,
-  'core' | 'loader' | 'heads' | 'whole' | 'local' | 'maintenance'
+  'core' | 'loader' | 'heads' | 'whole' | 'local' | 'maintenance' | 'changes' | 'ledger' | 'lineage'
 >;
 
 /** `core` has been recovered. Parts that need each other get a function, which is not called before all of them exist. */
@@ -100,6 +102,8 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     keep: (block, sequence) => kept.keep(block, sequence, sequence),
   });
   const gone = new GoneKeeper(core, stream);
+  const ledger = new RemovalLedger(core, stream);
+  const lineage = new LineageFile(core, stream);
   const unfinished = new UnfinishedNote(core.parts, keys);
 
   // ---- the files of blocks ----
@@ -170,7 +174,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
   });
 
   const writing = { core, loader, keyFiles, tail, staging, markers, applier, gone, unfinished };
-  const parts = { ...writing, indexer, life, maintenance, expiry, changes };
+  const parts = { ...writing, indexer, life, maintenance, expiry, changes, ledger, lineage };
   const commits: StoreCommits = new StoreCommits(parts);
   const reading = { reader, heads, whole, local, queries, pages };
   return { ...parts, ...reading, commits, remover, remains, retry, lostSubjects, damage };

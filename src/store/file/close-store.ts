@@ -28,6 +28,7 @@ export async function closeStore(parts: StoreAssembly, store: Settling): Promise
     () => maintenance.stop(),
     () => store.settled().catch(() => {}),
     () => (complete ? parts.gone.catchUp() : undefined),
+    () => (complete ? parts.ledger.catchUp() : undefined),
     () => parts.remover.idle(),
     () => remains.dropNotes(),
     () => indexer.stop(),

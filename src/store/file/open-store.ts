@@ -33,6 +33,10 @@ export async function openFileStore(
   const gone = isNew ? undefined : await recoverStore(core, keys);
   const assembly = assembleStore(core, keys);
   const store = new FileStreamStore(assembly);
+  if (!isNew && config.mayHaveStubs === true) {
+    await assembly.ledger.open();
+    await assembly.lineage.open();
+  }
   await begin(store, assembly, gone);
   const census = parts.committer.takeNotes(censusKey(parts.path)).at(-1);
   const loss = census && checkCensus(store, census.toString(), parts.path);

@@ -10,9 +10,11 @@ import type { BlockLife, KeyFile } from './block-life.ts';
 import type { Expiry } from './expiry.ts';
 import type { GoneKeeper } from './gone-keeper.ts';
 import { HeadReader } from './head-reader.ts';
+import type { LineageFile } from './lineage-file.ts';
 import type { Loader } from './loader.ts';
 import type { Maintenance } from './maintenance.ts';
 import type { MarkerOffers } from './marker-offers.ts';
+import type { RemovalLedger } from './removal-ledger.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
 import type { Tail } from './tail.ts';
@@ -28,6 +30,8 @@ export interface StoreCommitsParts {
   readonly markers: MarkerOffers;
   readonly applier: Applier;
   readonly gone: GoneKeeper;
+  readonly ledger: RemovalLedger;
+  readonly lineage: LineageFile;
   readonly unfinished: UnfinishedNote;
   readonly indexer: Pick<Indexer, 'onCommitted'>;
   readonly life: Pick<BlockLife, 'sweep' | 'dropStaged'>;
@@ -67,6 +71,8 @@ export class StoreCommits implements CommitParticipant {
     // A stream that has only ever had one block has no index.
     if (core.highestBlock > 1) core.openNote.collect(batch);
     gone.collect(batch);
+    this.parts.ledger.collect(batch);
+    this.parts.lineage.collect(batch);
     unfinished.collect(batch, changes.unfinished());
     staging.collectOthers(batch);
     if (queue.collected === queue.tail) tail.collect(batch);
@@ -81,6 +87,8 @@ export class StoreCommits implements CommitParticipant {
     tail.committed();
     changes.onCommitted();
     this.applyCollected();
+    this.parts.ledger.onCommitted();
+    this.parts.lineage.onCommitted();
     if (applier.limitedBytes > 0) this.head.follow(applier.limitedBytes);
     applier.limitedBytes = 0;
     if (applier.markersDue.size > 0) markers.afterBatch(applier.markersDue);
@@ -130,6 +138,7 @@ export class StoreCommits implements CommitParticipant {
     life.dropStaged();
     core.openNote.onFailed();
     gone.onFailed();
+    this.parts.ledger.onFailed();
     unfinished.onFailed();
     markers.expiring.clear();
     staging.onDropped();

@@ -1,10 +1,18 @@
 /** Turns the records of a block into stubs, and back. This is the one place that gives up the local copy of a message. */
+import { invariant } from '../../base/invariant.ts';
 import { sealRecord } from '../../codec/highway-hash.ts';
 import type { Pieces } from '../../platform/work-turns.ts';
 import type { Block } from '../file/block.ts';
 import type { BlockRecords } from '../file/compaction.ts';
-import { fillMsg, kindAt, recordKinds, sizeAt, viewOf } from '../file/record.ts';
-import { encodeStub, recordLength, recordStart, stubLength } from '../file/stub.ts';
+import { fillMsg, kindAt, recordKinds, sequenceAt, sizeAt, viewOf } from '../file/record.ts';
+import {
+  encodeStub,
+  isMessageOf,
+  recordLength,
+  recordStart,
+  stubLength,
+  stubOf,
+} from '../file/stub.ts';
 import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { BadObjectError } from './bad-object.ts';
@@ -38,6 +46,7 @@ export function* toStubs(
   chunks: readonly Buffer[],
   copies: readonly RecordRun[],
 ): Pieces<BlockRecords> {
+  const stub = new StoredMsg();
   const records = yield* convert(block, chunks, copies, (msg, to, run, at) => {
     // An earlier attempt has replaced the file, and failed to sync its folder.
     if (msg.isStub) return undefined;
@@ -48,6 +57,11 @@ export function* toStubs(
     if (stubLength(msg) >= recordLength(msg)) return undefined;
     const start = to.reserve(stubLength(msg));
     encodeStub(msg, to, start);
+    fillMsg(to, start, stub);
+    invariant(
+      stub.sequence === sequenceAt(run.view, at) && isMessageOf(stubOf(stub), run, at),
+      'a reader finds the message of a new stub in the object',
+    );
     return start;
   });
   records.isOffloaded = true;

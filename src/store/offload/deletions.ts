@@ -1,56 +1,99 @@
-/** Deletes the objects of streams that have given them up, `delete_after` later, unless another server has a lease on them. */
+/** Deletes the history of a stream that has given it up, `delete_after` later, unless anything shows that it is not only that stream's. */
 import type { Logger } from '../../platform/logger.ts';
+import type { Bucket, ListedObject } from '../../s3/bucket.ts';
 import type { DeletionMark, DeletionMarks } from '../deletion-marks.ts';
-import { isLeaseKey, leaseKey, readLeases } from './lease-format.ts';
-import { rangeOfKey } from './object-list.ts';
-import type { LeaseHolder, OffloadHost } from './offload-context.ts';
+import { isOfLineage } from '../lineage.ts';
+import { folderOf, isOurKey, rangeOfKey, stampOf } from './bucket-keys.ts';
+import type { OffloadHost } from './offload-context.ts';
+import { readLeases } from './old-leases.ts';
+import { readOwner } from './owner-object.ts';
 
 /** An upload that was cancelled may still arrive, so a mark stays for at least this long. */
 const lateUploadsMs = 3_600_000;
 
 export interface DeletionsHost extends Pick<OffloadHost, 'bucket' | 'clock' | 'rules'> {
-  readonly holder: LeaseHolder;
   readonly marks: DeletionMarks;
   readonly logger: Pick<Logger, 'warn'>;
-  /** Whether it is certain that no stream has the mark's id, also after a power cut. */
+  /** Whether it is certain that no stream uses the mark's history, also after a power cut. */
   readonly isGone: (mark: DeletionMark) => Promise<boolean>;
 }
 
 /** Resolves with the time until it has to run again. */
 export async function deleteMarked(host: DeletionsHost, signal: AbortSignal): Promise<number> {
-  const { clock, marks, rules } = host;
+  const { bucket, clock, marks, rules } = host;
   let nextMs = Number.POSITIVE_INFINITY;
   for await (const mark of marks) {
     let restMs = mark.atMs + rules.deleteAfterMs - clock.nowMs();
-    if (restMs <= 0 && (await host.isGone(mark))) restMs = await deleteObjects(host, mark, signal);
+    if (await host.isGone(mark)) {
+      // A new stream of that name should not report it as lost.
+      if (mark.nameKey) await bucket.delete(mark.nameKey, signal);
+      if (restMs <= 0) restMs = await deleteHistory(host, mark, signal);
+    }
     nextMs = Math.min(nextMs, rules.sweepIntervalMs, restMs > 0 ? restMs : nextMs);
   }
   return nextMs;
 }
 
 /** Resolves with the time for which a lease prevents it, or with 0. */
-async function deleteObjects(
-  { bucket, clock, marks, rules, holder, logger }: DeletionsHost,
-  { id, atMs, account, stream }: DeletionMark,
+async function deleteHistory(
+  { bucket, clock, marks, rules, logger }: DeletionsHost,
+  mark: DeletionMark,
   signal: AbortSignal,
 ): Promise<number> {
-  const keys = (await bucket.list(`${id}/`, signal)).map(({ key }) => key);
-  const others = keys.filter((key) => isLeaseKey(key) && key !== leaseKey(id, holder));
-  const leases = await readLeases(bucket, others, signal);
+  const { id, atMs, account, stream, lineage } = mark;
+  const listed = (await bucket.list(`${id}/`, signal)).filter(({ key }) => isOurKey(key));
   const nowMs = clock.nowMs();
-  const valid = leases.filter(({ expiresMs }) => expiresMs > nowMs);
-  const user = valid.find(({ renewedMs }) => renewedMs > atMs + rules.deleteAfterMs / 2);
-  if (user !== undefined) {
-    // That server deletes the objects when it gives the stream up.
+  const leases = (await readLeases(bucket, folderOf(listed).leases, signal)).filter(
+    ({ expiresMs }) => expiresMs > nowMs,
+  );
+  const users = [await readOwner(bucket, id, signal), ...leases];
+  const user = users.find((one) => one && one.renewedMs > atMs + rules.deleteAfterMs / 2);
+  const objection = user
+    ? `${user.name} still uses them. This store may be a copy of that server's`
+    : objectionTo(mark, listed);
+  if (objection !== undefined) {
     logger.warn(
-      `The objects of the former stream '${account} > ${stream}' are not deleted, because ${user.holder} still uses them. This store may be a copy of that server's`,
+      `The objects of the former stream '${account} > ${stream}' are not deleted, because ${objection}. "tnatsd offload list" shows them as ${id}`,
     );
     await marks.remove(id);
     return 0;
   }
-  if (valid.length > 0) return Math.max(...valid.map(({ expiresMs }) => expiresMs - nowMs));
-  const ours = keys.filter((key) => rangeOfKey(key) !== undefined || isLeaseKey(key));
-  for (const key of ours) await bucket.delete(key, signal);
-  if (ours.length === 0 && nowMs - atMs > lateUploadsMs) await marks.remove(id);
+  if (leases.length > 0) return Math.max(...leases.map(({ expiresMs }) => expiresMs - nowMs));
+  for (const { key } of listed) await bucket.delete(key, signal);
+  for (const { history } of lineage?.ancestors ?? [])
+    await releaseClaims(bucket, history, id, signal);
+  if (listed.length === 0 && nowMs - atMs > lateUploadsMs) await marks.remove(id);
   return 0;
+}
+
+/** A stream that was wiped or rolled back may be deleted before it has looked into the bucket. */
+function objectionTo(
+  { lineage, through }: DeletionMark,
+  listed: readonly ListedObject[],
+): string | undefined {
+  const { claims, records } = folderOf(listed);
+  if (claims[0] !== undefined) return `the history ${claims[0].by} has branched off from them`;
+  const stamps = [
+    ...records,
+    ...listed.flatMap(({ key }) => (rangeOfKey(key) ? stampOf(key) : [])),
+  ];
+  const isForeign =
+    lineage && stamps.some((one) => !isOfLineage(lineage, one) || one.last > (through ?? one.last));
+  return isForeign ? 'they have messages that this store never had' : undefined;
+}
+
+/** The history `by` no longer needs an earlier one. If that was discarded and nobody else needs it, its remains are deleted. */
+export async function releaseClaims(
+  bucket: Bucket,
+  history: string,
+  by: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const listed = await bucket.list(`${history}/`, signal);
+  const { claims, isDiscarded } = folderOf(listed);
+  const own = claims.filter((one) => one.by === by);
+  const gone =
+    isDiscarded && own.length === claims.length ? listed.filter(({ key }) => isOurKey(key)) : own;
+  // In this order the messages go first, so an interrupted deletion still finds the mark `discarded`.
+  for (const key of gone.map((one) => one.key).sort()) await bucket.delete(key, signal);
 }

@@ -1,4 +1,5 @@
-/** Reads parts of an object from the bucket, past the cache. Both reject with a BucketError or a BadObjectError. */
+/** Reads parts of an object from the bucket, past the cache. Downloads reject with a BucketError or a BadObjectError. */
+import { describeFault } from './bad-object.ts';
 import { endOf, ObjectTable } from './object-format.ts';
 import type { StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
@@ -28,5 +29,26 @@ export async function downloadSegments(
     const run = table.decodeSegment(index, bytes, first);
     onSegment(run, index);
     mustWait = meter.add(run.memoryBytes);
+  }
+}
+
+const comparedBytes = 8 << 20;
+
+/** Whether the bucket returns these bytes. Rejects in an outage. */
+export async function isStoredAs(
+  { host, signal }: OffloadContext,
+  key: string,
+  body: Buffer,
+): Promise<boolean> {
+  try {
+    for (let offset = 0; offset < body.length; offset += comparedBytes) {
+      const piece = body.subarray(offset, offset + comparedBytes);
+      if (!piece.equals(await host.bucket.get(key, { offset, length: piece.length }, signal)))
+        return false;
+    }
+    return true;
+  } catch (error) {
+    if (describeFault(key, error) === undefined) throw error;
+    return false;
   }
 }

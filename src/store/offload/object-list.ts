@@ -1,51 +1,40 @@
 /**
- * The objects of one stream. The bucket's listing is the only catalog: an object's key, `<id>/<first>-<last>-<random>`, says which
+ * The objects in the folders of a stream's histories. The bucket's listing is the only catalog: an object's key, described in bucket-keys.ts, says which
  * sequences it is for. Ranges may overlap. An object stays known when a listing lacks it, so a stale listing takes nothing away.
  */
 import { firstAtLeast } from '../../base/first-at-least.ts';
-import type { Random } from '../../platform/clock.ts';
 import { eachInPieces, inTurns, type Turns } from '../../platform/work-turns.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
 import type { Range } from '../file/damage.ts';
+import { historiesOf, isOfLineage, type Lineage, type Stamp } from '../lineage.ts';
 import type { Rejection } from './bad-object.ts';
-import { isLeaseKey } from './lease-format.ts';
+import { padded, rangeOfKey, stampOf } from './bucket-keys.ts';
 
-export interface StreamObject extends Readonly<Range> {
+export interface StreamObject extends Readonly<Range>, Stamp {
   readonly key: string;
   size: number;
   /** The last listing had it, or it was uploaded since that began. */
   isListed: boolean;
   /** Why it has failed a comparison. Its messages are uploaded again, but stubs that exist may still need it. */
   rejection: Rejection | undefined;
-  /** This server has uploaded it, or has found its last message there. */
-  isOwn: boolean;
+  /** The stream's history has written or inherited it. Other objects are only read. */
+  isOurs: boolean;
+  /** It was read back after its upload, as far as this server knows. */
+  isChecked: boolean;
 }
 
-const padded = (sequence: number): string => String(sequence).padStart(16, '0');
+/** `after` is the beginning of a key, without the folder. */
+type List = (history: string, after?: string) => Promise<ListedObject[]>;
 
-/** `after` is the beginning of a key, without the id. */
-type List = (after?: string) => Promise<ListedObject[]>;
-
-export function newObjectKey(id: string, { first, last }: Range, random: Random): string {
-  return `${id}/${padded(first)}-${padded(last)}-${random.bytes(12).toString('hex')}`;
-}
-
-/** Undefined: tnatsd has not written this object. */
-export function rangeOfKey(key: string): Range | undefined {
-  const [first = 0, last = 0] =
-    /^[^/]+\/(\d{16})-(\d{16})-[\da-f]{24}$/.exec(key)?.slice(1).map(Number) ?? [];
-  return first > 0 && first <= last && last < Number.MAX_SAFE_INTEGER ? { first, last } : undefined;
-}
-
-export const isAccepted = (object: StreamObject): boolean => object.rejection === undefined;
+export const isAccepted = ({ isOurs, rejection }: StreamObject): boolean =>
+  isOurs && rejection === undefined;
 
 export class ObjectList {
   /** A listing has succeeded. */
   isKnown = false;
   /** By their first sequence. */
   all: readonly StreamObject[] = [];
-  /** The keys of the leases that listings have had. */
-  readonly leases = new Set<string>();
+  private lineage: Lineage;
   /** The highest sequence of each object and those before it. */
   private reaches: number[] = [];
   private readonly byKey = new Map<string, StreamObject>();
@@ -54,18 +43,39 @@ export class ObjectList {
   private readonly turns: Turns;
   private readonly onChange: () => void;
 
-  constructor(list: List, turns: Turns, onChange: () => void) {
+  constructor(lineage: Lineage, list: List, turns: Turns, onChange: () => void) {
+    this.lineage = lineage;
     this.onChange = onChange;
     this.list = list;
     this.turns = turns;
   }
 
   get bytes(): number {
-    return this.all.reduce((sum, { isListed, size }) => sum + (isListed ? size : 0), 0);
+    return this.all.reduce(
+      (sum, { isListed, isOurs, size }) => sum + (isListed && isOurs ? size : 0),
+      0,
+    );
   }
 
+  /** The end of the newest object that counts as an upload. */
   get lastSequence(): number {
-    return this.reaches.at(-1) ?? 0;
+    const newest = this.all.findLast(isAccepted);
+    return newest
+      ? Math.max(
+          ...this.covering(newest.last)
+            .filter(isAccepted)
+            .map(({ last }) => last),
+        )
+      : 0;
+  }
+
+  /** Call it when the lineage has changed. */
+  follow(lineage: Lineage): void {
+    const histories = historiesOf(lineage);
+    if (histories.join() !== historiesOf(this.lineage).join()) this.isKnown = false;
+    this.lineage = lineage;
+    for (const object of this.byKey.values()) object.isOurs = isOfLineage(lineage, object);
+    this.remove(this.all.filter(({ history }) => !histories.includes(history)));
   }
 
   /** Rejects with the error of the bucket, and changes nothing then. */
@@ -82,39 +92,53 @@ export class ObjectList {
 
   private async takeListing(after?: string): Promise<void> {
     const unlisted = new Set<StreamObject | undefined>(after === undefined ? this.all : []);
-    const listed = await this.list(after);
+    const { history } = this.lineage;
+    const histories = after === undefined ? historiesOf(this.lineage) : [history];
+    const listed = (await Promise.all(histories.map((one) => this.list(one, after)))).flat();
+    if (history !== this.lineage.history) return this.takeListing();
     await inTurns(
       this.turns,
       eachInPieces(listed, 1000, (one) => unlisted.delete(this.take(one))),
     );
-    for (const object of unlisted) object!.isListed = false;
+    for (const object of unlisted) object!.isListed = object!.isChecked = false;
     this.sort();
     this.isKnown = true;
   }
 
   private take({ key, size }: ListedObject): StreamObject | undefined {
     const range = rangeOfKey(key);
-    if (isLeaseKey(key)) this.leases.add(key);
     if (range === undefined) return undefined;
     // A piece of a listing's text would keep all of that text in memory.
-    const object = this.byKey.get(key) ?? {
-      key: Buffer.from(key).toString(),
-      first: range.first,
-      last: range.last,
-      size,
-      isListed: true,
-      rejection: undefined,
-      isOwn: false,
-    };
+    const object = this.byKey.get(key) ?? this.describe(Buffer.from(key).toString(), size, range);
+    if (object.size !== size) object.rejection = 'content';
     object.size = size;
     object.isListed = true;
     this.byKey.set(object.key, object);
     return object;
   }
 
-  add(uploaded: ListedObject): void {
-    this.take(uploaded)!.isOwn = true;
+  private describe(key: string, size: number, { first, last }: Range): StreamObject {
+    const stamp = stampOf(key);
+    const { history, token } = stamp;
+    const isOurs = isOfLineage(this.lineage, stamp);
+    return {
+      key,
+      history,
+      token,
+      first,
+      last,
+      size,
+      isListed: true,
+      rejection: undefined,
+      isOurs,
+      isChecked: false,
+    };
+  }
+
+  add(uploaded: ListedObject): StreamObject {
+    const object = this.take(uploaded)!;
     this.sort();
+    return object;
   }
 
   remove(deleted: readonly StreamObject[]): void {
@@ -144,6 +168,15 @@ export class ObjectList {
       else found.push(object);
     }
     return found;
+  }
+
+  /** All objects that end at this sequence or later, and maybe a few others. */
+  from(sequence: number): StreamObject[] {
+    return this.all.slice(firstAtLeast(this.reaches, sequence));
+  }
+
+  hasAny({ first, last }: Range): boolean {
+    return (this.all[firstAtLeast(this.reaches, first)]?.first ?? last + 1) <= last;
   }
 
   /** The first object that has later sequences. */

@@ -126,7 +126,7 @@ export class ObjectReads implements StubSource {
 
   /** Resolves with why no object has the message, or with undefined when it was fetched. */
   private async tryObjects(stub: Stub): Promise<string | undefined> {
-    let reason = `no object below ${this.context.owner.id}/ has it`;
+    let reason = `no object below ${this.context.owner.lineage.history}/ has it`;
     let failure: unknown;
     for (const object of this.context.objects.covering(stub.sequence)) {
       try {

@@ -1,8 +1,10 @@
 /** What the parts of one stream's offloading share. */
+
 import type { FewAtATime } from '../../base/few-at-a-time.ts';
 import type { Clock, Random, Timers } from '../../platform/clock.ts';
 import type { Bucket } from '../../s3/bucket.ts';
 import type { OffloadParts } from '../file/assemble-store.ts';
+import type { Lineage } from '../lineage.ts';
 import type { ObjectCache } from './object-cache.ts';
 import type { ObjectList } from './object-list.ts';
 import type { Trails } from './trails.ts';
@@ -16,20 +18,18 @@ export interface OffloadRules {
   readonly deleteAfterMs: number;
 }
 
-/** This server, as its leases name it. */
-export interface LeaseHolder {
-  /** For operators. */
-  readonly name: string;
-  /** Hexadecimal. `place` stands for the host and the store directory, and `run` is new at each start. */
+export interface ServerIdentity {
+  /** The host and the directory of its store. */
   readonly place: string;
-  readonly run: string;
+  /** Empty for a single server. */
+  readonly cluster: string;
 }
 
 export interface OffloadHost {
   readonly bucket: Bucket;
   readonly rules: OffloadRules;
-  /** Undefined: it takes no leases, because nobody else knows the stream yet. */
-  readonly holder: LeaseHolder | undefined;
+  /** Undefined in a restore, whose stream no server has yet. */
+  readonly server: ServerIdentity | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
@@ -49,16 +49,21 @@ export interface SharedLimits {
 
 /** The stream, as its offloading sees it. */
 export interface OffloadOwner {
-  /** The folder of its objects. */
-  readonly id: string;
+  readonly lineage: Lineage;
+  /** See old-histories.ts. */
+  readonly nameKey: string;
   /** Where its messages move to. With `nowhere`, they stay where they are. */
   readonly direction: 'bucket' | 'disk' | 'nowhere';
   /** So many bytes of the newest messages stay whole. */
   readonly keptBytes: number;
   /** A stream without replicas is its own leader. A replica is `behind` while it is being filled or repaired. */
   readonly role: 'leader' | 'follower' | 'behind';
-  /** It has lost messages, or has left its cluster. So objects may be needed although it has no message in their range. */
-  readonly keepsAllObjects: boolean;
+  /** A new message can remove others of its subject, by a limit or as a rollup. */
+  readonly replacesMessages: boolean;
+  /** False while its lineage may be outdated, or is being changed. */
+  mayWrite(): boolean;
+  /** Only a leader calls it. `reason` says why it forks, if it does. */
+  changeLineage(next: Lineage, reason?: string): void;
   /** Resolves with whether it leads, and has every change that any replica had applied before this call. */
   confirmLeader(): Promise<boolean>;
   /** The description that ends each object. */

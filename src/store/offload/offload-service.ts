@@ -1,5 +1,4 @@
 /** The offloading of one server: its bucket, what its streams share, and the counters for the metrics. */
-import { createHash } from 'node:crypto';
 import { HttpFailure, type HttpSender } from '../../platform/http-client.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { workTurns } from '../../platform/work-turns.ts';
@@ -8,12 +7,11 @@ import type { S3Settings } from '../../s3/s3-settings.ts';
 import type { OffloadParts } from '../file/assemble-store.ts';
 import { Chore } from './chore.ts';
 import { type DeletionsHost, deleteMarked } from './deletions.ts';
-import type { OffloadHost, OffloadOwner, OffloadRules } from './offload-context.ts';
+import type { OffloadHost, OffloadOwner, OffloadRules, ServerIdentity } from './offload-context.ts';
 import { StreamOffload, sharedLimits } from './stream-offload.ts';
 
 export interface OffloadServiceParts extends Pick<DeletionsHost, 'marks' | 'isGone' | 'logger'> {
-  /** The host and the directory of this server's store. */
-  readonly place: string;
+  readonly server: ServerIdentity;
   readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random' | 'disk'>;
   readonly settings: S3Settings & OffloadRules;
   readonly http: HttpSender & { close(): void };
@@ -27,6 +25,7 @@ export class OffloadService {
   readonly requests = new Map<string, number>();
   /** How often readers have waited for the bucket, and for how long in all. */
   readonly reads = { count: 0, ms: 0 };
+  readonly server: ServerIdentity;
   private readonly shared = sharedLimits();
   private readonly stopping = new AbortController();
   private readonly http: OffloadServiceParts['http'];
@@ -40,7 +39,7 @@ export class OffloadService {
     logger,
     marks,
     isGone,
-    place,
+    server,
   }: OffloadServiceParts) {
     const { clock, timers, scheduler, random } = platform;
     const { signal } = this.stopping;
@@ -58,16 +57,12 @@ export class OffloadService {
       this.reads.ms += ms;
     };
     this.http = http;
-    const holder = {
-      name: `the server at ${place}`,
-      place: createHash('sha256').update(place).digest('hex').slice(0, 16),
-      run: random.bytes(8).toString('hex'),
-    };
-    this.host = { bucket, rules, holder, clock, timers, random, onRead };
+    this.server = server;
+    this.host = { bucket, rules, server, clock, timers, random, onRead };
     this.deleting = new Chore(
       { host: this.host, owner: logger, signal },
       'Deleting the objects of former streams',
-      () => deleteMarked({ bucket, clock, marks, rules, holder, logger, isGone }, signal),
+      () => deleteMarked({ bucket, clock, marks, rules, logger, isGone }, signal),
     );
     marks.onAdded = () => this.deleting.wake();
   }

@@ -50,7 +50,7 @@ export class StandIn {
     const nowMs = host.clock.monotonicMs();
     const isServed = waited === undefined || objects.covering(waited.sequence).some(isAccepted);
     const newest = objects.covering(objects.lastSequence).find(isAccepted);
-    if (newest?.isOwn === false) this.uploads = 0;
+    if (newest?.isChecked === false) this.uploads = 0;
     const pauseMs = nextBackoffMs(listings, isServed ? 0 : this.nextListing.pauseMs);
     if (wanted > 0) this.nextListing = { atMs: nowMs + pauseMs, pauseMs };
     if (sequence === 0) return Number.POSITIVE_INFINITY;

@@ -1,21 +1,26 @@
 /** Puts the offloading of one stream together. README.md in this folder describes the parts. */
 
 import { FewAtATime } from '../../base/few-at-a-time.ts';
+import { within } from '../../platform/waits.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
 import type { OffloadParts } from '../file/assemble-store.ts';
+import type { SequenceRange } from '../range-set.ts';
 import { BlockMoves, dueBlocks } from './block-moves.ts';
 import { Chore } from './chore.ts';
-import { Leases } from './leases.ts';
+import { Flushes } from './flushes.ts';
+import { HistoryGuard } from './history-guard.ts';
+import { makeDurable } from './make-durable.ts';
+import { MissingObjects } from './missing-objects.ts';
 import { ObjectCache } from './object-cache.ts';
 import { ObjectList } from './object-list.ts';
 import { ObjectReads } from './object-reads.ts';
 import type { OffloadContext, OffloadHost, OffloadOwner, SharedLimits } from './offload-context.ts';
-import { Sweeps } from './sweeps.ts';
+import { type KeptObjects, Sweeps } from './sweeps.ts';
 import { Trails } from './trails.ts';
-import { Uploads } from './uploads.ts';
+import { parallel, Uploads } from './uploads.ts';
 
-/** A server runs this many uploads, and this many conversions, at a time. One stream may use them all. */
-const parallel = 2;
+/** A stream that stops waits this long for its last record. */
+const lastRecordMs = 1000;
 
 export function sharedLimits(): SharedLimits {
   return {
@@ -37,9 +42,16 @@ export interface BucketStatus {
   readonly error: string | undefined;
   /** Describes a stub that no object matches. */
   readonly missing: string | undefined;
+  /** The sequences of the object that should have it. */
+  readonly missingRange: SequenceRange | undefined;
+  /** Only the leader reports these two. */
+  readonly oldHistories: readonly string[];
+  readonly kept: KeptObjects | undefined;
 }
 
 export class StreamOffload {
+  readonly flushes: Flushes;
+  readonly missing: MissingObjects;
   private readonly stopping = new AbortController();
   private readonly context: OffloadContext;
   private readonly reads: ObjectReads;
@@ -47,32 +59,34 @@ export class StreamOffload {
   private readonly moves: BlockMoves;
   private readonly sweeps: Sweeps;
   private readonly sweeping: Chore;
-  private readonly leases: Leases;
-  private readonly leasing: Chore;
+  private readonly guard: HistoryGuard;
   private moving: readonly Chore[] = [];
 
   /** From now on, the store can read the messages of its stubs. */
   constructor(host: OffloadHost, shared: SharedLimits, store: OffloadParts, owner: OffloadOwner) {
     const { signal } = this.stopping;
-    const folder = `${owner.id}/`;
-    const list = (after?: string): Promise<ListedObject[]> =>
-      shared.listings.run(() => host.bucket.list(folder, signal, after && folder + after), signal);
-    const objects = new ObjectList(list, store.core.turns, () => this.onObjects());
+    const list = (history: string, after?: string): Promise<ListedObject[]> =>
+      shared.listings.run(
+        () => host.bucket.list(`${history}/`, signal, after && `${history}/${after}`),
+        signal,
+      );
+    const objects = new ObjectList(owner.lineage, list, store.core.turns, () => this.wake());
     const context = { host, shared, store, owner, objects, signal };
     this.context = context;
     this.reads = new ObjectReads(context);
-    this.uploads = new Uploads(context);
+    this.guard = new HistoryGuard(context, () => this.waitingBytes);
+    this.uploads = new Uploads(context, this.guard);
     this.moves = new BlockMoves(context, (isEqual) => {
       this.uploads.onCompared(isEqual);
       this.wake();
     });
-    this.leases = new Leases(context);
-    this.leasing = new Chore(context, 'renewing the lease', () => this.leases.renew());
-    this.sweeps = new Sweeps(context, {
-      reads: this.reads,
-      leases: this.leases,
+    this.missing = new MissingObjects(context, this.reads, this.uploads);
+    this.flushes = new Flushes(context, {
+      guard: this.guard,
       uploads: this.uploads,
+      missing: this.missing,
     });
+    this.sweeps = new Sweeps(context, this.guard, this.missing);
     this.sweeping = new Chore(context, 'the sweep', () => this.sweeps.run());
     store.whole.source = this.reads;
   }
@@ -80,17 +94,33 @@ export class StreamOffload {
   /** Begins to move messages and to delete objects. */
   start(): void {
     if (this.moving.length > 0) return;
-    this.moving = Array.from({ length: parallel }).flatMap(() => [
-      new Chore(this.context, 'uploading', () => this.uploads.run()),
-      new Chore(this.context, 'moving messages', () => this.moves.run()),
-    ]);
+    this.moving = Array.from({ length: parallel })
+      .flatMap(() => [
+        new Chore(this.context, 'uploading', () => this.uploads.run()),
+        new Chore(this.context, 'moving messages', () => this.moves.run()),
+      ])
+      .concat(new Chore(this.context, 'keeping the record', () => this.guard.run()));
     this.sweeping.wake();
-    this.onObjects();
+    this.wake();
   }
 
-  private onObjects(): void {
-    if (this.moving.length > 0) this.leasing.wake();
-    this.wake();
+  onLineage(): void {
+    this.context.objects.follow(this.context.owner.lineage);
+  }
+
+  unrecorded(): Iterable<SequenceRange> {
+    return this.guard.records.unrecorded();
+  }
+
+  /** See `Sweeps.release`. */
+  release(range: SequenceRange): number {
+    const count = this.sweeps.release(range);
+    this.sweeping.wake();
+    return count;
+  }
+
+  private get waitingBytes(): number {
+    return this.context.owner.direction === 'disk' ? 0 : this.uploads.waitingBytes;
   }
 
   /** Hot. The messages or the settings of the stream have changed. */
@@ -102,7 +132,8 @@ export class StreamOffload {
   isBehindBy(bytes: number): boolean {
     const { store, owner } = this.context;
     if (store.local.localBytes <= bytes || owner.direction !== 'bucket') return false;
-    if ([...this.moving, this.moves].some(({ error }) => error !== undefined)) return false;
+    if ([...this.moving, this.moves, this.uploads].some(({ error }) => error !== undefined))
+      return false;
     return (
       dueBlocks(this.context).reduce((sum, block) => sum + block.bytes, 0) > Math.max(0, bytes)
     );
@@ -111,31 +142,43 @@ export class StreamOffload {
   status(): BucketStatus {
     const { objects, owner } = this.context;
     const { missing } = this.reads;
-    const errors = [
-      ...this.moving,
-      this.reads,
-      this.moves,
-      this.sweeping,
-      this.leasing,
-      this.uploads,
-    ].map(({ error }) => error);
+    const errors = [...this.moving, this.reads, this.moves, this.sweeping, this.uploads].map(
+      ({ error }) => error,
+    );
     return {
       bucketBytes: objects.bytes,
-      waitingBytes: owner.direction === 'disk' ? 0 : this.uploads.waitingBytes,
-      error: errors.find((error) => error !== undefined) ?? this.sweeps.pause,
+      waitingBytes: this.waitingBytes,
+      error: errors.find((error) => error !== undefined),
       missing: missing && `message ${missing.sequence} cannot be read: ${missing.reason}`,
+      missingRange: missing && this.missing.rangeAround(missing.sequence),
+      oldHistories: owner.role === 'leader' ? this.guard.old.reported : [],
+      kept: owner.role === 'leader' ? this.sweeps.kept : undefined,
     };
   }
 
   /** Cancels all requests, and resolves when nothing uses the store any more. */
   async stop(): Promise<void> {
     this.stopping.abort();
-    await Promise.all([...this.moving, this.sweeping, this.leasing].map((chore) => chore.stop()));
+    await Promise.all([...this.moving, this.sweeping].map((chore) => chore.stop()));
   }
 
-  /** Stops for good, because this server will never need the objects again. If the lease cannot be deleted, it expires. */
+  /** Stops, and tries to record the last removals, because this store may be the only one that knows of them. */
   async leave(): Promise<void> {
+    const { host, owner, objects, store } = this.context;
+    const { records } = this.guard;
+    const isDue =
+      this.guard.confirmed === owner.lineage.history &&
+      owner.role !== 'behind' &&
+      !(owner.replacesMessages && objects.lastSequence < store.core.lastSequence) &&
+      records.firstUnrecorded > 0;
+    const last = isDue ? records.prepare() : undefined;
     await this.stop();
-    this.leases.release().catch(() => {});
+    if (last === undefined) return;
+    const giveUp = new AbortController();
+    const writing = makeDurable(store.core.parts.committer).then(() =>
+      host.bucket.put(last.key, last.bytes, giveUp.signal),
+    );
+    await within(host.timers, lastRecordMs, writing).catch(() => {});
+    giveUp.abort();
   }
 }

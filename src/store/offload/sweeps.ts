@@ -1,99 +1,203 @@
 /**
- * The leader deletes an object when two sweeps in a row have found no message in its range, and no lease needs it. This one rule covers
- * limits, purges and duplicate uploads. Every replica also looks for stubs whose objects have disappeared, so that the operator learns of
- * it before a reader does.
+ * The leader collects the facts about each object, and deletes one when deletion-rule.ts has allowed that in two sweeps in a row.
+ * Every replica also looks for stubs whose objects have disappeared, so that the operator learns of it before a reader does.
  */
-import type { Block } from '../file/block.ts';
-import { type Stub, stubOf } from '../file/stub.ts';
+import { invariant } from '../../base/invariant.ts';
+import { isOfLineage } from '../lineage.ts';
+import { RangeSet, type SequenceRange } from '../range-set.ts';
 import { StoredMsg } from '../stored-msg.ts';
-import { type Lease, needs } from './lease-format.ts';
-import { isUnused, type Leases } from './leases.ts';
-import { firstUncovered, type StreamObject } from './object-list.ts';
-import type { ObjectReads } from './object-reads.ts';
+import { everything } from '../stream-store.ts';
+import { type Folder, listFolder, rangeOfKey, stampOf } from './bucket-keys.ts';
+import { type ObjectFacts, type Verdict, verdictFor } from './deletion-rule.ts';
+import type { HistoryGuard } from './history-guard.ts';
+import { inspectObject } from './inspect-object.ts';
+import type { MissingObjects } from './missing-objects.ts';
+import type { StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
-import type { Uploads } from './uploads.ts';
+import { isLeaseOf, type Lease, needs, readLeases } from './old-leases.ts';
 
-interface SweepParts {
-  readonly reads: ObjectReads;
-  readonly leases: Leases;
-  readonly uploads: Pick<Uploads, 'sendRange'>;
+/** Objects that the stream has no messages of, and that are not deleted. */
+export interface KeptObjects extends SequenceRange {
+  readonly count: number;
+  /** Who still needs them. Empty if there is no evidence that their messages were removed. */
+  readonly claimant: string;
+}
+
+interface Surroundings {
+  /** By history. */
+  readonly folders: ReadonlyMap<string, Folder>;
+  readonly leases: readonly Lease[];
+  readonly ambiguous: ReadonlySet<StreamObject>;
 }
 
 /** A replica that is being filled sweeps soon afterwards, which shows whether it can read its new stubs. */
 const behindMs = 2000;
+/** Within so many intervals, followers have added their evidence, and the leases of upgraded servers are gone. */
+const reportAfterSweeps = { unexplained: 2.5, claimed: 4.5 };
 
 export class Sweeps {
+  kept: KeptObjects | undefined;
   private readonly context: OffloadContext;
-  private readonly parts: SweepParts;
-  private isOldCopy = false;
-  /** Another server that goes on needing what this one has removed. */
-  private otherUser: string | undefined;
-  /** By lease: the first due object that it needs, and when it first said so. */
-  private objections = new Map<string, { object: StreamObject; sinceMs: number }>();
-  /** When each object was first found without messages. */
-  private readonly unusedSinceMs = new WeakMap<StreamObject, number>();
+  private readonly guard: HistoryGuard;
+  private readonly missing: MissingObjects;
+  private readonly verdicts = new WeakMap<StreamObject, { verdict: Verdict; sinceMs: number }>();
+  private readonly contents = new WeakMap<StreamObject, RangeSet>();
+  private readonly released = new WeakSet<StreamObject>();
 
-  constructor(context: OffloadContext, parts: SweepParts) {
+  constructor(context: OffloadContext, guard: HistoryGuard, missing: MissingObjects) {
     this.context = context;
-    this.parts = parts;
-  }
-
-  /** Why objects are not deleted. */
-  get pause(): string | undefined {
-    if (this.isOldCopy)
-      return 'the bucket has newer messages than the stream, so this store may be an old copy, and no objects are deleted';
-    return (
-      this.otherUser &&
-      `${this.otherUser} still needs messages that were removed here, so their objects are not deleted. One of the two servers runs on a copy of the store, or has lost contact with its cluster`
-    );
+    this.guard = guard;
+    this.missing = missing;
   }
 
   /** Resolves with the time until the next sweep. */
   async run(): Promise<number> {
     const { host, owner, objects, store } = this.context;
-    if (owner.role === 'behind') return Math.min(behindMs, host.rules.sweepIntervalMs);
+    const { guard } = this;
+    const soonMs = Math.min(behindMs, host.rules.sweepIntervalMs);
+    if (owner.role === 'behind') return soonMs;
     await store.local.classify();
     await objects.refresh();
-    await this.lookForMissing();
-    // Other servers may not know such an object, so their leases would seem to need it for ever.
-    objects.remove(objects.all.filter((one) => !one.isListed && isUnused(this.context, one)));
-    const { lastSequence } = objects;
-    if (await owner.confirmLeader()) {
-      // This holds until a restart, because new messages will soon take those sequences.
-      this.isOldCopy ||= lastSequence > store.core.lastSequence;
-      if (!this.isOldCopy) await this.deleteUnused();
-    } else this.otherUser = undefined;
-    if (this.pause !== undefined) owner.warn(this.pause);
+    await this.missing.search();
+    objects.remove(objects.all.filter((one) => !one.isListed && !this.isInUse(one)));
+    guard.records.prune();
+    const folder = await guard.confirm(() =>
+      owner.role === 'leader' ? guard.recordDueMs() <= 0 : guard.records.isLeftOut(),
+    );
+    if (folder === undefined) return owner.role === 'leader' ? soonMs : host.rules.sweepIntervalMs;
+    const around = await this.lookAround(folder);
+    if (await owner.confirmLeader()) await this.deleteDue(around);
     return host.rules.sweepIntervalMs;
   }
 
-  private async findDue(): Promise<StreamObject[]> {
-    const { host, objects, store } = this.context;
-    const nowMs = host.clock.monotonicMs();
-    const due: StreamObject[] = [];
-    for (const [i, object] of objects.all.entries()) {
-      if (i % 2000 === 1999) await store.core.turns.next();
-      if (!isUnused(this.context, object)) continue;
-      const sinceMs = this.unusedSinceMs.get(object);
-      if (sinceMs === undefined) this.unusedSinceMs.set(object, nowMs);
-      // The repetition of a failed sweep does not count as the second one.
-      else if (nowMs - sinceMs > host.rules.sweepIntervalMs * 0.9) due.push(object);
-    }
-    return due;
+  /** The operator gives up the unexplained objects within a range. Returns their number. */
+  release(range: SequenceRange): number {
+    const { objects, store } = this.context;
+    const given = objects.all.filter(
+      (one) =>
+        this.verdicts.get(one)?.verdict === 'unexplained' &&
+        range.first <= one.first &&
+        one.last <= range.last &&
+        !this.isInUse(one),
+    );
+    for (const object of given) this.released.add(object);
+    store.ledger.learn(given);
+    if (given.length > 0) this.kept = undefined;
+    return given.length;
   }
 
-  private async deleteUnused(): Promise<void> {
-    const { host, objects, store, signal } = this.context;
-    const due = await this.findDue();
-    const leases = due.length === 0 ? [] : await this.parts.leases.others();
-    this.otherUser = this.findOtherUser(leases, due);
-    if (due.length === 0) return;
-    // A power cut must not bring the messages back.
-    await store.core.parts.committer.syncAll?.();
+  private async lookAround(own: Folder): Promise<Surroundings> {
+    const { host, owner, objects, signal } = this.context;
+    const { bucket, clock, server } = host;
+    const folders = new Map([[owner.lineage.history, own]]);
+    for (const { history } of owner.lineage.ancestors)
+      folders.set(history, await listFolder(bucket, history, signal));
+    const leases: Lease[] = [];
+    for (const lease of await readLeases(bucket, own.leases, signal)) {
+      // A process in this place has handed its store to this one, unless it still renews its lease.
+      const endMs =
+        server && isLeaseOf(server.place, lease.key) ? lease.overdueMs : lease.expiresMs;
+      if (endMs > clock.nowMs()) leases.push(lease);
+      else await bucket.delete(lease.key, signal);
+    }
+    return {
+      folders,
+      leases,
+      ambiguous: findAmbiguous(objects.all.filter(({ isOurs }) => isOurs)),
+    };
+  }
+
+  private async deleteDue(around: Surroundings): Promise<void> {
+    const { host, objects, store } = this.context;
+    const due: StreamObject[] = [];
+    const kept = { unexplained: [] as StreamObject[], claimed: [] as StreamObject[] };
+    for (const [i, object] of objects.all.entries()) {
+      if (i % 2000 === 1999) await store.core.turns.next();
+      const verdict = verdictFor(await this.factsOf(object, around));
+      const sweeps = this.noteVerdict(object, verdict) / host.rules.sweepIntervalMs;
+      // The repetition of a failed sweep does not count as the second one.
+      if (verdict === 'delete' && sweeps > 0.9) due.push(object);
+      if (
+        (verdict === 'unexplained' || verdict === 'claimed') &&
+        sweeps > reportAfterSweeps[verdict]
+      )
+        kept[verdict].push(object);
+    }
+    const [claimed] = kept.claimed;
+    this.kept =
+      summaryOf(kept.unexplained, '') ??
+      (claimed && summaryOf(kept.claimed, this.claimantOf(claimed, around)!));
+    await this.delete(due, around);
+  }
+
+  /** Returns for how long the object has had this verdict. */
+  private noteVerdict(object: StreamObject, verdict: Verdict): number {
+    const nowMs = this.context.host.clock.monotonicMs();
+    const known = this.verdicts.get(object);
+    if (known?.verdict === verdict) return nowMs - known.sinceMs;
+    this.verdicts.set(object, { verdict, sinceMs: nowMs });
+    return 0;
+  }
+
+  private async factsOf(object: StreamObject, around: Surroundings): Promise<ObjectFacts> {
+    const isOwn = object.isOurs && object.history === this.context.owner.lineage.history;
+    const history = isOwn
+      ? 'own'
+      : around.folders.get(object.history)?.isDiscarded
+        ? 'discarded'
+        : 'other';
+    const isInUse = this.isInUse(object);
+    return {
+      history,
+      isInUse,
+      evidence: isInUse || history === 'other' ? 'none' : await this.evidenceFor(object),
+      isAmbiguous: around.ambiguous.has(object),
+      isClaimed: this.claimantOf(object, around) !== undefined,
+    };
+  }
+
+  private isInUse({ first, last }: SequenceRange): boolean {
+    const { core } = this.context.store;
+    return (
+      (core.nextLive(first) || core.lastSequence + 1) <= last ||
+      core.snapshots.keepsAny(first, last)
+    );
+  }
+
+  private async evidenceFor(object: StreamObject): Promise<ObjectFacts['evidence']> {
+    if (this.released.has(object)) return 'operator';
+    const messages = await this.messagesOf(object);
+    if (!this.context.store.ledger.removed.hasAll(messages)) return 'none';
+    const record = this.guard.records.own;
+    return record?.removed.hasAll(messages) && !record.replaced.hasAny(object)
+      ? 'record'
+      : 'ledger';
+  }
+
+  /** Its range may include sequences that the stream never had, as in a filtered mirror. Only a download shows that. */
+  private async messagesOf(object: StreamObject): Promise<Iterable<SequenceRange>> {
+    const { removed } = this.context.store.ledger;
+    if (!this.contents.has(object) && removed.hasAny(object) && !removed.hasAll([object])) {
+      const { contents, fault } = await inspectObject(this.context, object);
+      if (fault === undefined) this.contents.set(object, contents);
+    }
+    return this.contents.get(object) ?? [object];
+  }
+
+  private claimantOf(object: StreamObject, { folders, leases }: Surroundings): string | undefined {
+    const { history } = this.context.owner.lineage;
+    const claim = folders
+      .get(object.history)
+      ?.claims.find(({ by, through }) => by !== history && object.first <= through);
+    return claim ? `the history ${claim.by}` : leases.find((one) => needs(one, object))?.name;
+  }
+
+  private async delete(due: readonly StreamObject[], around: Surroundings): Promise<void> {
+    const { host, objects, signal } = this.context;
     const deleted: StreamObject[] = [];
     try {
       for (const object of due) {
-        if (leases.some((lease) => needs(lease, object))) continue;
+        await this.assertDeletable(object.key, around);
         await host.bucket.delete(object.key, signal);
         deleted.push(object);
       }
@@ -102,64 +206,48 @@ export class Sweeps {
     }
   }
 
-  /** A replica would have heard of the removal within a sweep interval. Only times of the same clock are compared. */
-  private findOtherUser(
-    leases: readonly Lease[],
-    due: readonly StreamObject[],
-  ): string | undefined {
-    const before = this.objections;
-    let user: string | undefined;
-    this.objections = new Map();
-    for (const lease of leases) {
-      const object = due.find((one) => needs(lease, one));
-      if (object === undefined) continue;
-      const known = before.get(lease.key);
-      const sinceMs = known?.object === object ? known.sinceMs : lease.renewedMs;
-      this.objections.set(lease.key, { object, sinceMs });
-      if (lease.renewedMs >= sinceMs + this.context.host.rules.sweepIntervalMs) user = lease.holder;
-    }
-    return user;
-  }
-
-  private async lookForMissing(): Promise<void> {
-    const { store } = this.context;
-    const known = this.parts.reads.missing;
-    if (known !== undefined && !(await this.canRead(known.sequence))) return;
-    for (const [i, block] of [...store.core.blocks].entries()) {
-      if (i % 2000 === 1999) await store.core.turns.next();
-      if (block.isOffloaded === true && !(await this.examine(block))) return;
-    }
-  }
-
-  /** Goes through the messages that no listed object covers. False: one of them cannot be read. */
-  private async examine(block: Block): Promise<boolean> {
-    const { objects, owner } = this.context;
-    const cover = (one: number) => objects.covering(one).find(({ isListed }) => isListed);
-    const first = firstUncovered(block, cover);
-    let last = 0;
-    for (let next = first; next > 0 && !cover(next); next = block.nextLive(next + 1)) {
-      if ((await this.stubAt(next)) !== undefined) return this.canRead(next);
-      last = next;
-    }
-    if (last > 0 && owner.role === 'leader' && owner.direction === 'bucket')
-      await this.parts.uploads.sendRange({ first, last }, block.bytes);
-    return true;
-  }
-
-  private async stubAt(sequence: number): Promise<Stub | undefined> {
-    const { heads } = this.context.store;
-    const msg = new StoredMsg();
-    if (heads.read(sequence, msg) === 'cold') await heads.warm(sequence);
-    return heads.read(sequence, msg) === 'ok' && msg.isStub ? stubOf(msg) : undefined;
-  }
-
-  /** The read reports its failure. */
-  private async canRead(sequence: number): Promise<boolean> {
-    const stub = await this.stubAt(sequence);
-    if (stub === undefined) return true;
-    return this.parts.reads.fetch(stub).then(
-      () => true,
-      () => false,
+  /** It goes by the key and by a read of the stream, and not by the facts that have led to the verdict. */
+  private async assertDeletable(key: string, { folders }: Surroundings): Promise<void> {
+    const {
+      owner: { lineage },
+      store: { heads, ledger },
+    } = this.context;
+    const [stamp, range, msg] = [stampOf(key), rangeOfKey(key)!, new StoredMsg()];
+    invariant(
+      stamp.history === lineage.history
+        ? isOfLineage(lineage, stamp)
+        : folders.get(stamp.history)?.isDiscarded === true,
+      'a deleted object belongs to this history, or to one that was discarded',
+    );
+    invariant(ledger.removed.hasAny(range), 'the stream has removed messages of a deleted object');
+    while (heads.readNext(range.first, everything, msg) === 'cold')
+      await heads.warmNext(range.first, everything);
+    invariant(
+      heads.readNext(range.first, everything, msg) !== 'ok' || msg.sequence > range.last,
+      'the stream has no message of a deleted object',
     );
   }
+}
+
+/** The objects are sorted by their first sequence. */
+function findAmbiguous(objects: readonly StreamObject[]): Set<StreamObject> {
+  const ambiguous = new Set<StreamObject>();
+  for (const [i, one] of objects.entries()) {
+    for (let j = i + 1; j < objects.length && objects[j]!.first <= one.last; j++)
+      if (one.token === undefined || objects[j]!.token === undefined)
+        ambiguous.add(one).add(objects[j]!);
+  }
+  return ambiguous;
+}
+
+function summaryOf(objects: readonly StreamObject[], claimant: string): KeptObjects | undefined {
+  const [oldest] = objects;
+  return (
+    oldest && {
+      first: oldest.first,
+      last: RangeSet.of(objects).last,
+      count: objects.length,
+      claimant,
+    }
+  );
 }

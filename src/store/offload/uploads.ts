@@ -12,13 +12,16 @@ import type { Range } from '../file/damage.ts';
 import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { dueBlocks } from './block-moves.ts';
+import { newObjectKey } from './bucket-keys.ts';
 import { copyMessages } from './copy-messages.ts';
-import { rejectForeignObjects } from './foreign-objects.ts';
+import { isStoredAs } from './download.ts';
+import { type HistoryGuard, unconfirmedMs } from './history-guard.ts';
 import { makeDurable } from './make-durable.ts';
 import { ObjectWriter, segmentsMax } from './object-format.ts';
-import { firstUncovered, isAccepted, newObjectKey } from './object-list.ts';
+import { firstUncovered, isAccepted, type StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
 import { StandIn } from './stand-in.ts';
+import { checkUpload, objectsOfWhole } from './upload-checks.ts';
 
 interface Batch extends Range {
   /** An estimate, and the most that it can be. */
@@ -28,6 +31,9 @@ interface Batch extends Range {
 
 /** A replica that is being repaired may have wrong messages. It looks again after this time. */
 const behindMs = 1000;
+
+/** A server runs this many uploads, and this many conversions, at a time. One stream may use them all. */
+export const parallel = 2;
 
 const bytesFrom = (block: Block, first: number): number =>
   Math.round((block.bytes * block.countFrom(first)) / block.msgs);
@@ -44,7 +50,16 @@ export class Uploads {
   private mustList = false;
   private pause = { ms: 0, untilMs: 0 };
 
-  constructor(context: OffloadContext) {
+  private readonly guard: HistoryGuard;
+  /** A backup waits for the messages up to this sequence. */
+  private urgentThrough = 0;
+  /** The keys of the objects that are being written and read back. */
+  private readonly writing = new Set<string>();
+  /** Why the last object has failed its check, until another one passes. */
+  private fault: string | undefined;
+
+  constructor(context: OffloadContext, guard: HistoryGuard) {
+    this.guard = guard;
     this.context = context;
     this.standIn = new StandIn(context);
   }
@@ -56,14 +71,19 @@ export class Uploads {
     for (const block of context.owner.role === 'leader'
       ? context.store.local.wholeBlocks()
       : dueBlocks(context)) {
-      const first = this.firstWaiting(block, []);
+      const first = this.firstWaiting(block, [], context.owner.role === 'leader');
       if (first > 0) bytes += bytesFrom(block, first);
     }
     return bytes;
   }
 
   get error(): string | undefined {
-    return this.context.owner.role === 'leader' ? undefined : this.standIn.error;
+    if (this.context.owner.role !== 'leader') return this.standIn.error;
+    return this.fault !== undefined &&
+      this.context.owner.direction === 'bucket' &&
+      this.waitingBytes > 0
+      ? this.fault
+      : undefined;
   }
 
   /** A bucket that spoils what it gets must not be filled with more and more copies. */
@@ -85,15 +105,45 @@ export class Uploads {
     if (owner.role !== 'leader') return this.follow();
     if (!objects.isKnown || this.mustList) await objects.refresh();
     this.mustList = false;
-    await (this.checking ??= rejectForeignObjects(this.context).finally(
-      () => (this.checking = undefined),
-    ));
+    await (this.checking ??= this.checkListed().finally(() => (this.checking = undefined)));
+    this.guard.records.replaced.onCopied(objects.lastSequence);
     this.waitingSinceMs ??= await this.findWaitingSince();
     const batch = this.nextBatch();
     const waitMs = this.waitMsOf(batch);
     if (batch === undefined || waitMs > 0) return waitMs;
-    await this.send(batch);
-    return 0;
+    return (await this.send(batch)) ? 0 : unconfirmedMs;
+  }
+
+  /** Uploads what waits up to a sequence. Resolves with whether nothing is left of that. */
+  async hurry(through: number): Promise<boolean> {
+    const { local } = this.context.store;
+    this.urgentThrough = Math.max(this.urgentThrough, through);
+    await this.run();
+    const isDone = local
+      .wholeBlocks()
+      .every((block) => (this.firstWaiting(block, [], true) || through + 1) > through);
+    if (!isDone && this.fault !== undefined) throw new Error(this.fault);
+    return isDone;
+  }
+
+  /**
+   * Checks the objects that a listing has lacked, and the newest of those that another process has uploaded. That process has read the
+   * older ones back before it went on.
+   */
+  private async checkListed(): Promise<void> {
+    const { context } = this;
+    let passed = 0;
+    for (const object of objectsOfWhole(context)) {
+      if (this.writing.has(object.key)) continue;
+      object.isChecked ||= object.isListed && passed >= parallel;
+      if (object.isChecked) continue;
+      const fault = await context.shared.uploads.run(
+        () => checkUpload(context, object),
+        context.signal,
+      );
+      if (fault === undefined) passed++;
+      else this.onCompared(false);
+    }
   }
 
   private async follow(): Promise<number> {
@@ -116,7 +166,7 @@ export class Uploads {
     const restMs =
       owner.role === 'behind' ? behindMs : this.pause.untilMs - host.clock.monotonicMs();
     if (restMs > 0) return restMs;
-    await this.send(batch);
+    if (!(await this.send(batch))) return unconfirmedMs;
     this.standIn.onUploaded(batch.first);
     return 0;
   }
@@ -127,23 +177,26 @@ export class Uploads {
     return first <= (dueBlocks(this.context).at(-1)?.lastSequence ?? 0) ? first : 0;
   }
 
-  /** Uploads whole messages that lie between stubs. They get there when a replica is filled or repaired. */
-  sendRange({ first, last }: Range, bytes: number): Promise<void> {
-    return this.send({ first, last, bytes, bytesMax: bytes });
+  /** Uploads messages of an offloaded block that no object of this history has. */
+  async sendRange({ first, last }: Range, bytes: number): Promise<void> {
+    await this.send({ first, last, bytes, bytesMax: bytes });
   }
 
-  private async send(batch: Batch): Promise<void> {
+  /** Resolves with false if this server may not write to the bucket now. */
+  private async send(batch: Batch): Promise<boolean> {
     const { shared } = this.context;
     const sinceMs = this.waitingSinceMs;
+    let isSent = false;
     this.underWay.add(batch);
     if (this.nextBatch() === undefined) this.waitingSinceMs = Number.POSITIVE_INFINITY;
     try {
-      await shared.uploads.run(() => this.upload(batch), this.context.signal);
+      isSent = await shared.uploads.run(() => this.upload(batch), this.context.signal);
+      return isSent;
     } catch (error) {
       this.mustList = true;
-      this.waitingSinceMs = sinceMs;
       throw error;
     } finally {
+      if (!isSent) this.waitingSinceMs = sinceMs;
       this.underWay.delete(batch);
     }
   }
@@ -166,22 +219,27 @@ export class Uploads {
     const nowMs = clock.monotonicMs();
     if (batch === undefined) return (this.waitingSinceMs = Number.POSITIVE_INFINITY);
     this.waitingSinceMs = Math.min(this.waitingSinceMs ?? nowMs, nowMs);
-    const isDue = batch.bytes >= storeSizes.objectBytes || this.firstDue() > 0;
+    const isDue =
+      batch.bytes >= storeSizes.objectBytes ||
+      batch.first <= this.urgentThrough ||
+      this.firstDue() > 0;
     return Math.max(
       this.pause.untilMs - nowMs,
       isDue ? 0 : this.waitingSinceMs + rules.uploadAfterMs - nowMs,
     );
   }
 
-  private firstWaiting(block: Block, claimed: readonly Range[]): number {
+  private firstWaiting(block: Block, claimed: readonly Range[], mustBeChecked = false): number {
     if (block.isOffloaded !== false) return 0;
     const { objects, owner, store } = this.context;
     // A leader has every message that its own group can have uploaded.
     const reach = owner.role === 'leader' ? store.core.lastSequence : Number.POSITIVE_INFINITY;
+    const counts = (one: StreamObject): boolean =>
+      isAccepted(one) && one.last <= reach && (one.isChecked || !mustBeChecked);
     return firstUncovered(
       block,
       (sequence) =>
-        objects.covering(sequence).find((one) => isAccepted(one) && one.last <= reach) ??
+        objects.covering(sequence).find(counts) ??
         claimed.find(({ first, last }) => first <= sequence && sequence <= last),
     );
   }
@@ -207,20 +265,35 @@ export class Uploads {
     return batch;
   }
 
-  private async upload(batch: Batch): Promise<void> {
-    const { host, owner, objects, store, signal } = this.context;
+  private async upload(batch: Batch): Promise<boolean> {
+    const { host, owner, store } = this.context;
+    if (!(await this.guard.beforeUpload())) return false;
+    const key = newObjectKey(owner.lineage, batch, host.random);
     // After a power cut, the sequences of messages that were not synced are used again.
     await makeDurable(store.core.parts.committer);
-    const key = newObjectKey(owner.id, batch, host.random);
     const writer = new ObjectWriter(key, host.rules.key);
     const segmentBytes = Math.max(
       storeSizes.objectSegmentBytes,
       Math.ceil(batch.bytesMax / (segmentsMax - 1)),
     );
-    await copyMessages(this.context, batch, segmentBytes, (run) => writer.add(run));
-    if (writer.isEmpty) return;
+    await copyMessages(this.context, batch, segmentBytes, (run) => {
+      writer.add(run);
+      this.guard.records.replaced.onCopied(run.last);
+    });
+    if (writer.isEmpty) return true;
     const body = await inTurns(store.core.turns, writer.finish(owner.describe()));
-    await host.bucket.put(key, body, signal);
-    objects.add({ key, size: body.length });
+    this.writing.add(key);
+    await this.put(key, body).finally(() => this.writing.delete(key));
+    return true;
+  }
+
+  private async put(key: string, body: Buffer): Promise<void> {
+    const { context } = this;
+    await context.host.bucket.put(key, body, context.signal);
+    const isStored = await isStoredAs(context, key, body);
+    const object = context.objects.add({ key, size: body.length });
+    object.isChecked = isStored;
+    this.fault = isStored ? undefined : await checkUpload(context, object);
+    this.onCompared(this.fault === undefined);
   }
 }

@@ -6,11 +6,13 @@ import { sleep } from '../../platform/waits.ts';
 import { atOnce } from '../../platform/work-turns.ts';
 import type { Bucket, ByteRange, ListedObject, WholeObject } from '../../s3/bucket.ts';
 import { BucketError, cancelledCall } from '../../s3/bucket-error.ts';
-import { isLeaseKey } from '../offload/lease-format.ts';
+import { rangeOfKey } from '../offload/bucket-keys.ts';
 import { endOf, ObjectTable, ObjectWriter } from '../offload/object-format.ts';
 
 export class SimBucket implements Bucket {
   readonly objects = new Map<string, Buffer>();
+  /** The keys of the objects that it has damaged. */
+  readonly damaged = new Set<string>();
   private readonly timers: Timers;
   private readonly random: SimRandom;
   private readonly secret: string;
@@ -40,8 +42,8 @@ export class SimBucket implements Bucket {
     const fate = this.misbehaves
       ? this.random.pick(['dropped', 'cut', 'flipped', 'forged', 'forged'])
       : 'stored';
-    const stored =
-      fate === 'forged' && !isLeaseKey(key) ? this.forge(key, body) : Buffer.from(body);
+    const stored = fate === 'forged' && rangeOfKey(key) ? this.forge(key, body) : Buffer.from(body);
+    if (fate === 'flipped' || fate === 'cut') this.damaged.add(key);
     if (fate === 'flipped') stored[this.random.below(stored.length)]! ^= 1;
     if (fate !== 'dropped')
       this.objects.set(

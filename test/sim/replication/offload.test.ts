@@ -6,8 +6,8 @@ import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { WholeReads } from '../../../src/store/file/whole-reads.ts';
 import { BlockMoves } from '../../../src/store/offload/block-moves.ts';
 import { copyMessages } from '../../../src/store/offload/copy-messages.ts';
+import { MissingObjects } from '../../../src/store/offload/missing-objects.ts';
 import type { RecordRun } from '../../../src/store/offload/record-run.ts';
-import { Sweeps } from '../../../src/store/offload/sweeps.ts';
 import { OffloadedReadError } from '../../../src/store/stream-store.ts';
 import { unreliable } from './offloading.ts';
 import { simulateOffload } from './replication-simulation.ts';
@@ -78,8 +78,8 @@ const sabotages: readonly Sabotage[] = [
     checker: 'offload',
     when: 'a replica that is behind sweeps',
     spoil: (patches) =>
-      patches.around(Sweeps, 'lookForMissing', async (sweeps) => {
-        const { objects, store, host, owner } = sweeps['context'];
+      patches.around(MissingObjects, 'search', async (missing) => {
+        const { objects, store, host, owner } = missing['context'];
         if (owner.role === 'leader') return;
         for (const { key, first } of objects.all)
           if (store.core.nextLive(first) === 0) await host.bucket.delete(key);

@@ -3,7 +3,7 @@ import { HttpFailure } from '../../../src/platform/http-client.ts';
 import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { storeSizes } from '../../../src/store/sizes.ts';
 import { type Reply, s3Error } from '../../offload/loopback.ts';
-import { down, isLease, isListing, type Service } from '../../offload/sim-s3.ts';
+import { down, isBookkeeping, isListing, type Service } from '../../offload/sim-s3.ts';
 import type { Json } from '../../replication/harness/js-client.ts';
 import { administrate, anyStream, type Fault, one, type Scene } from './faults.ts';
 import { copiesOf, messagesOf } from './replicas.ts';
@@ -43,7 +43,7 @@ export function unreliable({ cluster, bucket }: Trial, random: SimRandom, share:
   const lie: Service = ({ method, url }, pass) => {
     if (isListing({ url })) return stale(pass());
     if (method === 'GET') return s3Error(404, 'NoSuchKey');
-    if (method !== 'PUT' || isLease(url) || random.chance(0.5)) return { status: 200 };
+    if (method !== 'PUT' || isBookkeeping(url) || random.chance(0.5)) return { status: 200 };
     const reply = pass();
     const key = url.replace('/logs/', '');
     const spoiled = Buffer.from(bucket!.s3.objects.get(key) ?? '');

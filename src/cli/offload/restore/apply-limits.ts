@@ -1,18 +1,34 @@
-/** An object keeps the messages that were removed after its upload. This removes those again for which the stream itself gives the reason. */
+/** The objects may have messages that were removed after the last record. This removes those again for which the stream itself gives the reason. */
+
 import { millisOf } from '../../../base/nanos.ts';
 import { headerValue } from '../../../deliver/message-header.ts';
 import type { StreamConfig } from '../../../jetstream/config/stream-config.ts';
 import { storeConfigOf } from '../../../jetstream/local/stream.ts';
 import { digits } from '../../../monitor/findings/wording.ts';
 import type { FileStreamStore } from '../../../store/file/file-store.ts';
+import type { RangeSet } from '../../../store/range-set.ts';
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type { PurgeRequest, StoreState } from '../../../store/stream-store.ts';
 import { isLiteral } from '../../../subject/tokens.ts';
 import type { CommandHost } from '../command-host.ts';
 import { visitHeads } from './check-copy.ts';
-import { withoutTotals } from './stream-copy.ts';
+import { withoutRiskyLimits } from './stream-copy.ts';
 
-const advice = 'To restore it without max_age, max_msgs and max_bytes, use --no-limits.';
+const advice = 'To restore it without these limits, use --no-limits.';
+
+/** Removes the old values that the record has kept in case their successors were never uploaded, where those are there. */
+export async function removeSuperseded(
+  host: CommandHost,
+  store: FileStreamStore,
+  replaced: RangeSet,
+): Promise<void> {
+  const visit = (msg: StoredMsg): void => {
+    if (replaced.has(msg.sequence) && store.countOf(msg.subject()) > 1)
+      store.stageRemove(msg.sequence, 'delete');
+  };
+  await visitHeads(host, store, visit, () => store.settled());
+  await store.settled();
+}
 
 /** Removes the messages that later ones have replaced, by rollups or by the limit per subject. */
 export async function removeReplaced(
@@ -20,7 +36,7 @@ export async function removeReplaced(
   store: FileStreamStore,
   config: StreamConfig,
 ): Promise<void> {
-  await store.updateConfig(storeConfigOf(withoutTotals(config)));
+  await store.updateConfig(storeConfigOf(withoutRiskyLimits(config)));
   await store.settled();
   if (!config.allow_rollup_hdrs) return;
   const due = new Map<string, PurgeRequest>();
@@ -48,24 +64,35 @@ function rollupFilterOf(msg: StoredMsg): string | undefined {
   return rollup === 'sub' && isLiteral(msg.subject()) ? msg.subject() : undefined;
 }
 
-export function exceedsTotals({ msgs, bytes }: StoreState, config: StreamConfig): boolean {
-  const { max_msgs, max_bytes } = config;
-  return (max_msgs > 0n && msgs > max_msgs) || (max_bytes > 0n && bytes > max_bytes);
+/** The name of a limit that would remove messages. */
+export function exceededLimit(store: FileStreamStore, config: StreamConfig): string | undefined {
+  const { max_msgs, max_bytes, max_msgs_per_subject: perSubject } = config;
+  const {
+    msgs,
+    bytes,
+    subjects: { index },
+  } = store.offloadParts.core;
+  if (max_msgs > 0n && msgs > max_msgs) return 'max_msgs';
+  if (max_bytes > 0n && bytes > max_bytes) return 'max_bytes';
+  let most = 0;
+  if (perSubject > 0n)
+    index.forEach((entry) => {
+      most = Math.max(most, index.total(entry));
+    });
+  return perSubject > 0n && most > perSubject ? 'max_msgs_per_subject' : undefined;
 }
+
+export const exceededText = (limit: string): string =>
+  `removed messages have returned, so the stream exceeds ${limit} and would lose its oldest messages, which it may still have had\n${advice} If only the limits ever removed its messages, use --apply-limits.`;
 
 /** The time before which messages have expired, in nanoseconds. Undefined: they do not age. */
 export function expiredBeforeNs({ max_age }: StreamConfig, nowNs: bigint): bigint | undefined {
   return max_age > 0n && max_age < nowNs ? nowNs - max_age : undefined;
 }
 
-/** Throws if the limits would remove messages that the operator expects to get back. */
+/** Throws if the stream would be empty. */
 export function refuseLoss(state: StoreState, config: StreamConfig, nowNs: bigint): void {
   if (state.msgs === 0) throw new Error('the objects have no message that can be restored');
-  // Such a stream never removed its oldest messages. Deleted ones that have returned would now push them out.
-  if (config.discard === 'new' && exceedsTotals(state, config))
-    throw new Error(
-      `with the deleted messages that have returned, the stream exceeds max_msgs or max_bytes, and would lose its oldest ones\n${advice}`,
-    );
   const limitNs = expiredBeforeNs(config, nowNs);
   if (limitNs !== undefined && millisOf(state.lastTimeHi, state.lastTimeLo) < Number(limitNs) / 1e6)
     throw new Error(

@@ -2,12 +2,14 @@
  * Checks the new stream after it was closed and opened again. Offloading has compared every byte of a message with its new object before
  * it made the stub, so no payload is downloaded here.
  */
+
 import { counted, digits } from '../../../monitor/findings/wording.ts';
 import type { FileStreamStore } from '../../../store/file/file-store.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { everything } from '../../../store/stream-store.ts';
 import type { CommandHost } from '../command-host.ts';
 import { Fault, type SourceBucket } from '../source-bucket.ts';
+import { objectsOf } from '../source-objects.ts';
 import { readLastMessages } from './restore-plan.ts';
 import type { RestoreState } from './restore-state.ts';
 import { addToTally } from './tally.ts';
@@ -49,7 +51,7 @@ export async function checkCopy(
   store: FileStreamStore,
   state: RestoreState,
 ): Promise<void> {
-  const listed = await bucket.list(state.id);
+  const listed = objectsOf(await bucket.list(state.id));
   const ends = await readLastMessages(host, bucket, listed);
   const objects = listed.filter((_, i) => !(ends[i] instanceof Fault));
   const fault = ends.find((end) => end instanceof Fault);

@@ -1,9 +1,11 @@
 /** Offloads the new stream while it is filled, with the server's own code and under the new id. */
+
 import { localBytesOf } from '../../../jetstream/config/offload-keys.ts';
 import { sizeText } from '../../../monitor/findings/wording.ts';
 import { sleep } from '../../../platform/waits.ts';
 import { S3Bucket } from '../../../s3/s3-bucket.ts';
 import type { OffloadParts } from '../../../store/file/assemble-store.ts';
+import { type Lineage, plainLineage } from '../../../store/lineage.ts';
 import type { OffloadOwner } from '../../../store/offload/offload-context.ts';
 import { StreamOffload, sharedLimits } from '../../../store/offload/stream-offload.ts';
 import { storeSizes } from '../../../store/sizes.ts';
@@ -16,11 +18,12 @@ const lookEveryMs = 20;
 const dayMs = 86_400_000;
 
 export class CopyOffload implements OffloadOwner {
-  readonly id: string;
+  readonly lineage: Lineage;
+  readonly nameKey = '';
   readonly direction = 'bucket';
   readonly keptBytes: number;
   readonly role = 'leader';
-  readonly keepsAllObjects = false;
+  readonly replacesMessages = false;
   private readonly context: RestoreContext;
   private readonly description: Description;
   private readonly store: OffloadParts;
@@ -34,7 +37,7 @@ export class CopyOffload implements OffloadOwner {
     const { clock, timers, random } = host;
     const { key, oldKeys, sweepIntervalMs, deleteAfterMs } = settings;
     this.context = context;
-    this.id = id;
+    this.lineage = plainLineage(id);
     this.description = description;
     this.store = store;
     this.keptBytes = localBytesOf(description.config);
@@ -44,7 +47,7 @@ export class CopyOffload implements OffloadOwner {
     const offloadHost = {
       bucket,
       rules: this.rules,
-      holder: undefined,
+      server: undefined,
       clock,
       timers,
       random,
@@ -100,6 +103,16 @@ export class CopyOffload implements OffloadOwner {
   }
 
   // ---- OffloadOwner ----
+
+  mayWrite(): boolean {
+    return true;
+  }
+
+  changeLineage(_next: Lineage, reason?: string): void {
+    throw new Error(
+      `the copy does not match its objects, because ${reason}: delete the folder jetstream.restore to begin anew`,
+    );
+  }
 
   confirmLeader(): Promise<boolean> {
     return Promise.resolve(true);

@@ -41,7 +41,7 @@ export class CopyFiller {
 
   constructor(parts: FillParts) {
     this.parts = parts;
-    this.basis = new Basis(parts.plan.objects);
+    this.basis = new Basis(parts.plan);
     parts.store.listener = { ...parts.store.listener, onFailed: (error) => (this.failure = error) };
   }
 
@@ -84,7 +84,8 @@ export class CopyFiller {
   }
 
   private checkFaults(range: MergedRange): void {
-    const { context, state } = this.parts;
+    const { context, state, plan } = this.parts;
+    if (plan.removed.hasAll([range])) return;
     const { first, last, faults, isLost } = range;
     if (isLost && !context.request.skipsDamaged)
       throw new Error(`${unreadableText(range, faults[0]!)}\n${damageAdvice}`);
@@ -104,6 +105,7 @@ export class CopyFiller {
     const { msg } = this;
     for (const { run, at } of records) {
       fillMsg(run, at, msg);
+      if (plan.removed.has(msg.sequence)) continue;
       addToTally(state, msg);
       this.batchBytes += msg.payloadEnd - msg.subjectStart + recordCostBytes;
       // An interrupted attempt may have stored more than its state says.

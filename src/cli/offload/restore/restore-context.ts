@@ -12,6 +12,10 @@ export interface RestoreRequest {
   readonly skipsDamaged: boolean;
   /** The stream gets no `max_age`, `max_msgs` or `max_bytes`. */
   readonly liftsLimits: boolean;
+  /** The limits may remove messages of which nobody knows whether the stream still had them. */
+  readonly appliesLimits: boolean;
+  /** The removals in the record are ignored. */
+  readonly includesRemoved: boolean;
   /** The last sequence to restore. */
   readonly until: number | undefined;
   /** The names of objects to ignore, with or without their folders. */

@@ -6,6 +6,7 @@
  * - The store gets the stream by one rename, after the check.
  * - Every step can be repeated after a crash (restore-state.ts).
  */
+
 import { nanosToBigInt } from '../../../base/nanos.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
 import { storeConfigOf } from '../../../jetstream/local/stream.ts';
@@ -13,9 +14,17 @@ import { counted, sizeText } from '../../../monitor/findings/wording.ts';
 import type { FileStreamStore } from '../../../store/file/file-store.ts';
 import type { StoreState } from '../../../store/stream-store.ts';
 import type { Description } from '../description.ts';
+import { timeText } from '../list-streams.ts';
 import { SourceBucket } from '../source-bucket.ts';
 import { gapsText, rangesText, sizeOf } from '../source-objects.ts';
-import { exceedsTotals, expiredBeforeNs, refuseLoss, removeReplaced } from './apply-limits.ts';
+import {
+  exceededLimit,
+  exceededText,
+  expiredBeforeNs,
+  refuseLoss,
+  removeReplaced,
+  removeSuperseded,
+} from './apply-limits.ts';
 import { BadCopyError, checkCopy } from './check-copy.ts';
 import { CopyOffload } from './copy-offload.ts';
 import { CopyFiller, type FillParts } from './fill-copy.ts';
@@ -73,6 +82,8 @@ async function fill(restore: Restore, store: FileStreamStore): Promise<void> {
   try {
     await offload.start();
     await new CopyFiller({ context, bucket, plan, folder, state, store, offload }).run();
+    // So a restore of the copy can explain its gaps too.
+    store.offloadParts.ledger.learn([...plan.removed].filter(({ last }) => last <= plan.last));
     await offload.finish();
   } finally {
     await offload.stop();
@@ -101,13 +112,16 @@ async function checkAndLimit(restore: Restore): Promise<Result> {
 }
 
 async function applyLimits(restore: Restore, store: FileStreamStore): Promise<Result> {
-  const { context, folder, state, copy } = restore;
+  const { context, folder, state, copy, plan } = restore;
   const { host } = context;
   if (state.step === 'copying') state.step = 'limiting';
   await folder.save(state);
+  if (plan.record?.replaced.size) await removeSuperseded(host, store, plan.record.replaced);
   await removeReplaced(host, store, copy.config);
   refuseLoss(store.state(), copy.config, host.clock.nowNs());
-  state.isTrimmed ||= exceedsTotals(store.state(), copy.config);
+  const limit = exceededLimit(store, copy.config);
+  if (limit !== undefined && !context.request.appliesLimits) throw new Error(exceededText(limit));
+  state.isTrimmed ||= limit !== undefined;
   await folder.save(state);
   await store.updateConfig(storeConfigOf(copy.config));
   await store.settled();
@@ -128,7 +142,12 @@ async function reportOf(restore: Restore, label: string, result: Result): Promis
   const lines = [
     `Restored and checked ${label}: ${counted(msgs, 'message')} with ${sizeText(bytes)}, sequences ${rangesText([{ first, last }])}. Its new id is ${state.id}.`,
     `The newest message is from ${lastTime}. Later ones were not restored, and their sequences will be used again. The stream has no consumers.`,
-    plan.first > 1 && `No object has the sequences before ${plan.first}.`,
+    plan.record === undefined
+      ? 'Warning: no record of removals was used, so deleted and purged messages may have returned.'
+      : `Messages that were removed before ${timeText(plan.record.writtenMs)} are left out.`,
+    plan.first > 1 &&
+      !plan.removed.has(plan.first - 1) &&
+      `No object has the sequences before ${plan.first}.`,
     plan.gaps.length > 0 && `Warning: ${gapsText(plan.gaps)}.`,
     state.skipped.length > 0 &&
       `Warning: the sequences ${rangesText(state.skipped)} could not be read, and are missing.`,

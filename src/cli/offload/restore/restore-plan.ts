@@ -1,10 +1,19 @@
 /** Decides what to copy. It reads the table of every object, so that a wrong key or a missing range is found before the copying begins. */
+
 import { mapConcurrently } from '../../../base/concurrently.ts';
 import { counted, digits } from '../../../monitor/findings/wording.ts';
 import type { Range } from '../../../store/file/damage.ts';
+import type { HistoryRecord } from '../../../store/offload/record-format.ts';
+import { RangeSet } from '../../../store/range-set.ts';
 import type { CommandHost } from '../command-host.ts';
-import { type Description, newestDescription, unfinishedText } from '../description.ts';
+import {
+  type Description,
+  decodeDescription,
+  newestDescription,
+  unfinishedText,
+} from '../description.ts';
 import { Fault, orFault, type SourceBucket } from '../source-bucket.ts';
+import { readHistory, type SourceHistory, unexplainedGaps } from '../source-history.ts';
 import { gapsIn, gapsText, lastOf, rangesText, type SourceObject } from '../source-objects.ts';
 import type { RestoreContext, RestoreRequest } from './restore-context.ts';
 
@@ -15,6 +24,10 @@ export interface RestorePlan extends Readonly<Range> {
   readonly lastMessage: number;
   readonly gaps: readonly Range[];
   readonly description: Description;
+  /** Undefined: the bucket does not say what was removed, or that is ignored. */
+  readonly record: HistoryRecord | undefined;
+  /** These messages are left out. */
+  readonly removed: RangeSet;
 }
 
 const readTogether = 8;
@@ -30,17 +43,34 @@ export async function planRestore(
   bucket: SourceBucket,
 ): Promise<RestorePlan> {
   host.showProgress('Listing the objects');
-  const listed = withoutExcluded(await bucket.list(request.id), request);
-  const last = Math.min(lastOf(listed), request.until ?? Number.POSITIVE_INFINITY);
-  const objects = listed.filter(({ first }) => first <= last);
+  const history = await readHistory(bucket, request.id);
+  if (history.fault !== undefined && history.objects.length === 0)
+    throw new Error(history.fault.text);
+  const record = usableRecord(history, request);
+  const removed = record === undefined ? new RangeSet() : history.removed;
+  const listed = withoutExcluded(history.objects, request);
+  const until = request.until ?? Number.POSITIVE_INFINITY;
+  // The sequences of removed messages at the end are not used again.
+  const end = lastOf(listed);
+  const last = Math.min(removed.has(end + 1) ? removed.next(end + 1)!.last : end, until);
+  const objects = listed.filter((one) => one.first <= last && !removed.hasAll([one]));
   if (objects.length === 0) throw new Error(nothingText(request, listed));
   const ends = await readLastMessages(host, bucket, objects);
-  const gaps = gapsIn(objects, last);
+  const gaps = unexplainedGaps(
+    history,
+    objects,
+    Math.min(Math.max(last, history.record?.uploaded ?? 0), until),
+  );
   if (!request.skipsDamaged) refuseUnreadable(objects, ends, last);
+  if (history.fault !== undefined && !request.skipsDamaged)
+    throw new Error(
+      `the record of what was removed cannot be read: ${history.fault.text}\n${damageAdvice}`,
+    );
   const readable = objects.filter((_, i) => !(ends[i] instanceof Fault));
   const description = await newestDescription(
     bucket,
     readable.length > 0 ? readable : objects,
+    request.until === undefined ? history.record : undefined,
     triesMax,
   );
   if (description instanceof Fault)
@@ -52,11 +82,34 @@ export async function planRestore(
     );
   if (gaps.length > 0 && !request.allowsGaps)
     throw new Error(
-      `${gapsText(gaps)}\nThat is normal if these messages were deleted, as in a key-value store. Otherwise objects are lost. To restore the rest, use --allow-gaps.`,
+      `${gapsText(gaps)}\nNothing says that these messages were removed. Objects are lost, unless the stream never had them, as a filtered mirror, or removed them before it kept a record. To restore the rest, use --allow-gaps.`,
     );
   const newest = ends.reduce<number>((a, b) => (b instanceof Fault ? a : Math.max(a, b)), 0);
-  const lastMessage = Math.min(last, newest);
-  return { objects, first: objects[0]!.first, last, lastMessage, gaps, description };
+  const lastMessage = Math.min(
+    last,
+    removed.has(newest) ? removed.next(newest)!.first - 1 : newest,
+  );
+  return {
+    objects,
+    first: objects[0]!.first,
+    last,
+    lastMessage,
+    gaps,
+    description,
+    record,
+    removed,
+  };
+}
+
+/** A record of a later time than `--until` has removals that had not happened yet, such as those of the values that keys had then. */
+function usableRecord(
+  { record }: SourceHistory,
+  { until, includesRemoved }: RestoreRequest,
+): HistoryRecord | undefined {
+  if (record === undefined || includesRemoved) return undefined;
+  const { config } = decodeDescription(Buffer.from(record.description));
+  const replaces = config.max_msgs_per_subject > 0n || config.allow_rollup_hdrs;
+  return replaces && (until ?? record.last) < record.last ? undefined : record;
 }
 
 function withoutExcluded(objects: SourceObject[], { excluded }: RestoreRequest): SourceObject[] {
@@ -69,9 +122,11 @@ function withoutExcluded(objects: SourceObject[], { excluded }: RestoreRequest):
 }
 
 function nothingText({ id, until }: RestoreRequest, [oldest]: readonly SourceObject[]): string {
-  return oldest === undefined
-    ? `the bucket has no objects with the id ${id}: "offload list" shows the ids`
-    : `the stream begins at sequence ${oldest.first}, which is after ${until}`;
+  if (oldest === undefined)
+    return `the bucket has no objects with the id ${id}: "offload list" shows the ids`;
+  return oldest.first > (until ?? oldest.first)
+    ? `the stream begins at sequence ${oldest.first}, which is after ${until}`
+    : 'all messages of these objects were removed: to restore them anyway, use --include-removed';
 }
 
 /** The sequence of the last message of each object, or why its table cannot be read. */

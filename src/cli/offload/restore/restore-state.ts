@@ -1,10 +1,12 @@
 /** The file in which a restore records how far it is, so that a repetition can continue. */
+
 import { createHash } from 'node:crypto';
 import { countOf, listOf, objectOf, textOf } from '../../../base/foreign-json.ts';
-import { isOffloadId } from '../../../store/deletion-marks.ts';
 import type { Range } from '../../../store/file/damage.ts';
+import { isOffloadId } from '../../../store/lineage.ts';
 import { SmallFile } from '../../../store/small-file.ts';
 import type { SourceObject } from '../source-objects.ts';
+import type { RestorePlan } from './restore-plan.ts';
 import type { Tally } from './tally.ts';
 
 /**
@@ -27,7 +29,7 @@ export interface RestoreState extends Tally {
   basis: string;
   /** Up to `through`, the ranges that no object could be read for. */
   readonly skipped: Range[];
-  /** `max_msgs` or `max_bytes` may have removed messages. */
+  /** Limits may have removed messages. */
   isTrimmed: boolean;
 }
 
@@ -56,14 +58,15 @@ export const stateFile = new SmallFile<RestoreState | undefined>({
   },
 });
 
-/** Hashes the names of the objects that begin at or before a sequence. */
+/** Hashes the removed sequences, and the names of the objects that begin at or before a sequence. */
 export class Basis {
   private readonly objects: readonly SourceObject[];
   private readonly hash = createHash('sha256');
   private hashed = 0;
 
-  constructor(objects: readonly SourceObject[]) {
+  constructor({ objects, removed }: Pick<RestorePlan, 'objects' | 'removed'>) {
     this.objects = objects;
+    for (const { first, last } of removed) this.hash.update(`${first}-${last},`);
   }
 
   /** The sequence is not lower than in the call before. */

@@ -24,13 +24,26 @@ const noTotals = { max_age: 0n, max_msgs: -1n, max_bytes: -1n };
 
 export const withoutTotals = (config: StreamConfig): StreamConfig => ({ ...config, ...noTotals });
 
+/** A deleted message that returns can push out an older one of its subject. A purge takes the oldest first, so it cannot. */
+export function isSubjectLimitRisky({ max_msgs_per_subject, deny_delete }: StreamConfig): boolean {
+  return max_msgs_per_subject > 1n && !deny_delete;
+}
+
+/** Without the limits by which a message that returns could push out another one. */
+export const withoutRiskyLimits = (config: StreamConfig): StreamConfig =>
+  withoutTotals(
+    isSubjectLimitRisky(config)
+      ? { ...config, max_msgs_per_subject: -1n, discard_new_per_subject: false }
+      : config,
+  );
+
 /** The definition of the new stream. A single server cannot have more replicas, and a cluster adopts streams with one. */
 export function describeCopy(
   { request }: RestoreContext,
   { description, lastMessage }: RestorePlan,
   { id, account }: RestoreState,
 ): Description {
-  const old = request.liftsLimits ? withoutTotals(description.config) : description.config;
+  const old = request.liftsLimits ? withoutRiskyLimits(description.config) : description.config;
   const metadata = new Map(old.metadata).set(offloadKey.name, 's3');
   return {
     account,

@@ -50,15 +50,15 @@ export class WorkFolder {
     return fresh;
   }
 
-  private freshState({ description, objects }: RestorePlan, account: string): RestoreState {
+  private freshState(plan: RestorePlan, account: string): RestoreState {
     return {
       id: this.context.host.random.bytes(16).toString('hex'),
       account,
-      stream: description.config.name,
+      stream: plan.description.config.name,
       cipher: this.target.encryptionOf(account)?.cipher ?? '',
       step: 'copying',
       through: 0,
-      basis: new Basis(objects).through(0),
+      basis: new Basis(plan).through(0),
       messages: 0,
       hash: 0,
       skipped: [],
@@ -72,7 +72,7 @@ export class WorkFolder {
     return (
       (['account', 'stream', 'cipher'] as const).every((key) => earlier[key] === fresh[key]) &&
       (step === 'copying' ? through <= plan.last : through === plan.last) &&
-      basis === new Basis(plan.objects).through(through) &&
+      basis === new Basis(plan).through(through) &&
       (skipped.length === 0 || skipsDamaged) &&
       !(isTrimmed && liftsLimits)
     );

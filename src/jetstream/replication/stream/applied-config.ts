@@ -7,6 +7,7 @@
  */
 
 import { decodeStrictly } from '../../../base/go-struct-decode.ts';
+import type { Lineage } from '../../../store/lineage.ts';
 import { streamConfigShape } from '../../config/config-shapes.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
 import { offloadIdOf } from '../../config/offload-keys.ts';
@@ -15,6 +16,7 @@ import type { Stream } from '../../local/stream.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
 import { type Assigned, isBefore, type MetaPosition, noPosition } from '../replica.ts';
 import { ConfigStore, configText } from './config-store.ts';
+import { lineageOfConfig, lineageOfEntry, removalsOfEntry, withLineage } from './logged-offload.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 
 export interface ConfigSource {
@@ -82,6 +84,8 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
 
   /** An entry of the log. Undefined: it is done. Throws for what is no configuration. */
   apply(bytes: Buffer, index: number): Promise<void> | undefined {
+    this.applyLineage(lineageOfEntry(bytes));
+    this.parts.stream.offload?.ledger.learn(removalsOfEntry(bytes) ?? []);
     const logged = decodeLoggedConfig(bytes);
     return logged && this.applyLogged(logged, index);
   }
@@ -91,7 +95,16 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
     const logged = decodeLoggedConfig(annex);
     this.logged = undefined;
     this.ordered = undefined;
-    return logged ? this.applyLogged(logged, index) : this.beforeEntry(0, index);
+    if (logged === undefined) return this.beforeEntry(0, index);
+    const lineage = lineageOfConfig(logged.json);
+    return (
+      this.applyLogged(logged, index)?.then(() => this.applyLineage(lineage)) ??
+      this.applyLineage(lineage)
+    );
+  }
+
+  private applyLineage(lineage: Lineage | undefined): undefined {
+    if (lineage !== undefined) this.parts.stream.offload?.history.apply(lineage);
   }
 
   /** `own`: the configuration itself, if this member has proposed it and waits for it. */
@@ -178,6 +191,8 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
   }
 
   encodeAnnex(): Buffer | undefined {
-    return this.logged && encodeLoggedConfig(this.logged);
+    const { logged } = this;
+    const lineage = this.parts.stream.offload?.lineage;
+    return logged && encodeLoggedConfig({ ...logged, json: withLineage(logged.json, lineage) });
   }
 }

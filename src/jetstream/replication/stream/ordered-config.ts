@@ -10,6 +10,8 @@
 
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
+import type { Lineage } from '../../../store/lineage.ts';
+import type { RangeSet } from '../../../store/range-set.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { keepingOffloadId } from '../../local/offloaded-stream.ts';
 import { certainTime, extendsMaxAge } from '../../stream/expiry-time.ts';
@@ -18,6 +20,7 @@ import { encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
 import type { Assigned, ReplicaParts } from '../replica.ts';
 import { AppliedConfig, type AppliedConfigParts } from './applied-config.ts';
 import { configText } from './config-store.ts';
+import { encodeLineageEntry, encodeRemovalsEntry } from './logged-offload.ts';
 
 export interface OrderedConfigParts extends AppliedConfigParts, Pick<ReplicaParts, 'hasFeature'> {
   readonly group: RaftGroup;
@@ -131,6 +134,18 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     if (!this.parts.group.leads) return;
     this.isPositionDue = true;
     void this.follow();
+  }
+
+  get term(): number {
+    return this.parts.group.core.term;
+  }
+
+  proposeRemovals(removed: RangeSet): void {
+    this.parts.group.propose(encodeRemovalsEntry(removed), entryTypes.config);
+  }
+
+  proposeLineage(lineage: Lineage): void {
+    this.parts.group.propose(encodeLineageEntry(lineage), entryTypes.config);
   }
 
   /** A new leader does not do this, because the limit may have been raised long before its term. */

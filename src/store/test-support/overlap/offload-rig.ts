@@ -4,16 +4,17 @@ import assert from 'node:assert/strict';
 import type { SimPlatform } from '../../../platform/sim/sim.ts';
 import type { SimRandom } from '../../../platform/sim/sim-random.ts';
 import type { OffloadParts } from '../../file/assemble-store.ts';
-import { isLeaseKey } from '../../offload/lease-format.ts';
-import { rangeOfKey } from '../../offload/object-list.ts';
+import { plainLineage } from '../../lineage.ts';
+import { rangeOfKey } from '../../offload/bucket-keys.ts';
 import type { OffloadHost, OffloadOwner } from '../../offload/offload-context.ts';
 import { StreamOffload, sharedLimits } from '../../offload/stream-offload.ts';
 import { SimBucket } from '../sim-bucket.ts';
 
 export class OffloadRig implements OffloadOwner {
-  readonly id = 'id';
+  readonly lineage = plainLineage('1'.repeat(32));
+  readonly nameKey = '';
   readonly role = 'leader';
-  readonly keepsAllObjects = false;
+  readonly replacesMessages = false;
   readonly keptBytes: number;
   direction: OffloadOwner['direction'] = 'bucket';
   /** Blocks that were turned into stubs or back. */
@@ -42,7 +43,7 @@ export class OffloadRig implements OffloadOwner {
     this.host = {
       bucket: this.bucket,
       rules,
-      holder: { name: 'rig', place: '0', run: '0' },
+      server: undefined,
       clock,
       timers,
       random,
@@ -67,7 +68,7 @@ export class OffloadRig implements OffloadOwner {
   async finish(): Promise<void> {
     const { local, core } = this.store;
     const isUsed = (key: string): boolean => {
-      if (isLeaseKey(key)) return true;
+      if (rangeOfKey(key) === undefined) return true;
       const { first, last } = rangeOfKey(key)!;
       return (core.nextLive(first) || Number.POSITIVE_INFINITY) <= last;
     };
@@ -79,12 +80,25 @@ export class OffloadRig implements OffloadOwner {
         `${local.isWhole ? 'unused objects' : 'stubs'} are left: ${this.lastWarning}`,
       );
       await this.platform.time.run(200);
+      // If the range of a damaged object has skipped sequences, only the operator can say that nothing is lost with it.
+      for (const key of this.bucket.damaged)
+        if (!isUsed(key) && this.bucket.objects.has(key) && this.running.status().kept)
+          this.running.release(rangeOfKey(key)!);
     }
     this.bucket.objects.clear();
   }
 
   stop(): Promise<void> {
     return this.running.stop();
+  }
+
+  mayWrite(): boolean {
+    return true;
+  }
+
+  /** No crash may make the store look like another history. `finish` fails then, because nothing is deleted any more. */
+  changeLineage(_next: unknown, reason?: string): void {
+    assert.fail(reason);
   }
 
   async confirmLeader(): Promise<boolean> {

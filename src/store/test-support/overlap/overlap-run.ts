@@ -59,7 +59,7 @@ export function playOverlaps(storage: 'file' | 'memory', seed: number): Promise<
 export function playOffloadedOverlaps(seed: number): Promise<number> {
   const random = new SimRandom(seed);
   return withSmallSizes(random, async () => {
-    const run = new OverlapRun('file', random);
+    const run = new OverlapRun('file', random, true);
     const offload = new OffloadRig(run.rig.platform, random.fork('offload'));
     run.rig.offload = offload;
     await run.play();
@@ -85,10 +85,10 @@ class OverlapRun {
   private allowed = { reads: never, turns: never };
   private killAfter = { turns: never, confirmations: never };
 
-  constructor(storage: 'file' | 'memory', random: SimRandom) {
+  constructor(storage: 'file' | 'memory', random: SimRandom, mayHaveStubs = false) {
     this.random = random;
     const compression = random.chance(0.2) ? 's2' : 'none';
-    const config = { ...plainConfig, ...anyLimits(random), compression } as const;
+    const config = { ...plainConfig, ...anyLimits(random), compression, mayHaveStubs } as const;
     this.rig = new Rig(storage, config, random);
     this.history = new History(config, this.rig.sizeOf);
     this.lots = Object.entries(operations)

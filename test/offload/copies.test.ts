@@ -6,16 +6,8 @@ import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { folderOf } from '../replication/reconcile-world.ts';
 import { alone, OffloadCluster, rangesOf } from './offload-cluster.ts';
 import { offloaded, upTo } from './offload-world.ts';
-import { isLease } from './sim-s3.ts';
 
 const { play, prepare } = OffloadCluster;
-
-/** Without leases, only the rules of the sweep protect the objects. */
-function hideLeases({ bucket }: OffloadCluster): void {
-  for (const key of bucket.s3.objects.keys()) if (isLease(key)) bucket.s3.objects.delete(key);
-  bucket.service = ({ method, url }, pass) =>
-    method === 'PUT' && isLease(url) ? { status: 200 } : pass();
-}
 
 test('purged messages and deleted streams leave the bucket, also after restarts', () =>
   play(async (cluster) => {
@@ -37,7 +29,7 @@ test('purged messages and deleted streams leave the bucket, also after restarts'
     await cluster.sleep(590_000);
     assert.equal(cluster.bucket.keys.length, 1);
     await cluster.until('an empty bucket', () => cluster.bucket.s3.objects.size === 0, 20_000);
-    assert.deepEqual(logged(cluster, /copy of/), []);
+    assert.deepEqual(logged(cluster, /copy of|new history/), []);
   }));
 
 test('an unused object that has disappeared raises no alarm about a copy', () =>
@@ -47,18 +39,17 @@ test('an unused object that has disappeared raises no alarm about a copy', () =>
     for (const seq of upTo(last!, first))
       await cluster.api('STREAM.MSG.DELETE.S', { seq, no_erase: true });
     assert.ok(cluster.bucket.s3.objects.delete(key));
-    // They will never hear of that object, so their leases cannot list it as unused.
+    // They will never hear of that object.
     for (const node of await cluster.followers()) {
       await node.kill();
       await node.start();
     }
     await cluster.sleep(60_000);
-    assert.deepEqual(logged(cluster, /copy of/), []);
+    assert.deepEqual(logged(cluster, /copy of|new history/), []);
   }));
 
 test('a leader that is cut off deletes nothing, and raises no false alarm', () =>
   play(async (cluster) => {
-    hideLeases(cluster);
     const deposed = await cluster.leaderOf('S');
     cluster.partition(deposed);
     await cluster.leaderOf('S');
@@ -76,7 +67,6 @@ test('a leader that is cut off deletes nothing, and raises no false alarm', () =
 
 test('a damaged replica deletes nothing, in its cluster or detached from it', () =>
   play(async (cluster) => {
-    hideLeases(cluster);
     await cluster.snapshot();
     const victim = await cluster.leaderOf('S');
     await victim.stop();
@@ -138,10 +128,10 @@ for (const [where, hostName] of [
     withCopy(hostName, async (cluster, _, copy) => {
       await cluster.api('STREAM.PURGE.S', '', copy);
       await cluster.sleep(1_500_000);
-      assert.match(
-        `${cluster.statusOn(copy).error}`,
-        /the server at n1:\/data\/jetstream still needs messages/,
-      );
+      // Of two servers with the same name, the one that notices the other forks.
+      const { oldHistories, kept } = cluster.statusOn(copy);
+      if (hostName === 'n1') assert.match(`${kept?.claimant}`, /^the history \w{32}$/);
+      else assert.deepEqual(oldHistories, [cluster.bucket.keys[0]!.split('/')[1]]);
     }));
 
   test(`a copy on ${where} that deletes the stream deletes no object, even if the original stops later`, () =>
@@ -149,7 +139,12 @@ for (const [where, hostName] of [
       await cluster.api('STREAM.DELETE.S', '', copy);
       await cluster.sleep(700_000);
       assert.equal(
-        logged(cluster, /not deleted, because the server at n1.* still uses them/).length,
+        logged(
+          cluster,
+          hostName === 'n1'
+            ? /not deleted, because the server at n1.* still uses them/
+            : /new history .* its store comes from n1:/,
+        ).length,
         1,
       );
       await original.stop();
@@ -157,12 +152,14 @@ for (const [where, hostName] of [
     }));
 }
 
-test('an original that is down for less than delete_after is safe from a copy on another host', () =>
+test('an original that is down for longer than delete_after is safe from a copy on another host', () =>
   withCopy('n2', async (cluster, original, copy) => {
     await cluster.sleep(10_000);
     await original.kill();
     await cluster.api('STREAM.PURGE.S', '', copy);
-    await cluster.sleep(550_000);
+    await copy.stop();
+    await copy.start();
+    await cluster.sleep(1_500_000);
     await original.start();
     await cluster.sleep(600_000);
   }));
@@ -203,7 +200,7 @@ for (const last of [55, 70, 100]) {
     ));
 }
 
-test('a lease that cannot be understood keeps all objects', () =>
+test('a lease of version 0.8.0 that cannot be understood keeps all objects', () =>
   play(async (cluster) => {
     const { keys } = cluster.bucket;
     cluster.bucket.s3.objects.set(
@@ -214,7 +211,38 @@ test('a lease that cannot be understood keeps all objects', () =>
     await cluster.sleep(100_000);
     assert.deepEqual(cluster.bucket.keys, keys);
     assert.match(
-      `${cluster.statusOn(await cluster.leaderOf('S')).error}`,
-      /an unknown server still needs/,
+      `${cluster.statusOn(await cluster.leaderOf('S')).kept?.claimant}`,
+      /an unknown server/,
     );
+  }));
+
+test('a replica that moves to another host is no copy, but a whole cluster that moves is one', () =>
+  play(async (cluster) => {
+    const { keys } = cluster.bucket;
+    for (const node of cluster.nodes) {
+      await node.stop();
+      await cluster.leaderOf('S');
+      node.hostName += '-new';
+      await node.start();
+      await cluster.sleep(5000);
+      await cluster.makeLeader(node);
+    }
+    assert.deepEqual(logged(cluster, /new history/), []);
+    await Promise.all(cluster.nodes.map((node) => node.stop()));
+    for (const node of cluster.nodes) node.hostName += '-copy';
+    await cluster.startAll();
+    await cluster.leaderOf('S');
+    await cluster.fill(100, 51);
+    await cluster.untilOffloaded();
+    // This replica learns of the fork only from a snapshot.
+    await cluster.snapshot();
+    const [wiped] = await cluster.followers();
+    await wiped!.wipe();
+    await wiped!.start();
+    await cluster.untilFilled(wiped!, 80 * 433);
+    await cluster.assertMessages(100);
+    for (const node of cluster.nodes) await cluster.makeLeader(node);
+    await cluster.api('STREAM.PURGE.S');
+    await cluster.sleep(60_000);
+    assert.deepEqual([cluster.bucket.keys, logged(cluster, /new history/).length], [keys, 1]);
   }));

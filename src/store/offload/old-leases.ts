@@ -1,0 +1,59 @@
+/**
+ * Servers of version 0.8.0 keep a lease, `<id>/lease-<place>-<run>`. It says that they need all objects of the stream, except in the
+ * ranges of sequences that it lists. This version writes none, but respects theirs until they expire.
+ */
+import { createHash } from 'node:crypto';
+import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import type { Bucket } from '../../s3/bucket.ts';
+import type { SequenceRange } from '../range-set.ts';
+import type { HistoryOwner } from './owner-object.ts';
+import { getJson } from './small-objects.ts';
+
+export interface Lease extends HistoryOwner {
+  readonly key: string;
+  readonly expiresMs: number;
+  readonly unused: readonly SequenceRange[];
+}
+
+export const isLeaseKey = (key: string): boolean => /^[^/]+\/lease-[\da-f]+-[\da-f]+$/.test(key);
+
+/** Whether a server with this host and store directory has written it. */
+export const isLeaseOf = (place: string, key: string): boolean =>
+  key.includes(`/lease-${createHash('sha256').update(place).digest('hex').slice(0, 16)}-`);
+
+/** A lease that cannot be understood needs everything, for as long as it exists. */
+function decodeLease(
+  key: string,
+  { holder, renewedMs, expiresMs, overdueMs, unused }: Json,
+): Lease {
+  const never = Number.POSITIVE_INFINITY;
+  return {
+    key,
+    name: textOf(holder).slice(0, 200) || 'an unknown server',
+    renewedMs: countOf(renewedMs) || never,
+    expiresMs: countOf(expiresMs) || never,
+    overdueMs: countOf(overdueMs) || never,
+    unused: listOf(unused).map((range) => {
+      const { first, last } = objectOf(range);
+      return { first: countOf(first) || never, last: countOf(last) };
+    }),
+  };
+}
+
+/** Leaves out those that have been deleted. Rejects with any other error of the bucket. */
+export async function readLeases(
+  bucket: Pick<Bucket, 'get'>,
+  keys: readonly string[],
+  signal: AbortSignal,
+): Promise<Lease[]> {
+  const leases: Lease[] = [];
+  for (const key of keys) {
+    const json = await getJson(bucket, key, signal);
+    if (json !== undefined) leases.push(decodeLease(key, json));
+  }
+  return leases;
+}
+
+export function needs({ unused }: Lease, { first, last }: SequenceRange): boolean {
+  return !unused.some((range) => range.first <= first && last <= range.last);
+}

@@ -1,0 +1,115 @@
+/** Stores and buckets of 0.8.0, the first version with offloading. Its objects have no token, and it keeps no record. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { buildRelease, hasHistory } from '../earlier-release.ts';
+import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
+import { runProgram } from './client.ts';
+import { MockS3 } from './mock-s3.ts';
+import { rangesOf } from './offload-cluster.ts';
+import { blockOf, OffloadProcesses } from './offload-processes.ts';
+import { metadata } from './offload-server.ts';
+import { upTo } from './offload-world.ts';
+import { isBookkeeping } from './sim-s3.ts';
+
+async function startOld(t: TestContext, asRelease: string[], stream: object) {
+  const s3 = await MockS3.start(t);
+  const world = await OffloadProcesses.prepare(t, blockOf(s3.url, { deleteAfter: '24h' }));
+  const { cluster } = world;
+  const keys = () => [...s3.objects.keys()].filter((key) => !isBookkeeping(key)).sort();
+  const publish = async (count: number) => {
+    await world.publish(count);
+    await cluster.until('the upload', () =>
+      rangesOf(keys()).some(([, last]) => last === world.last),
+    );
+  };
+  const restart = async (node: ProcessJsNode, under: string[] = []) => {
+    await node.stop();
+    node.under = under;
+    await node.start();
+    await world.untilHealthy();
+  };
+  const finding = (node: ProcessJsNode, wanted: string) =>
+    cluster.until(wanted, async () => {
+      const { findings } = JSON.parse(
+        await (await fetch(`http://127.0.0.1:${node.ports.http}/findings`)).text(),
+      );
+      return JSON.stringify(findings.find(({ kind }: { kind: string }) => kind === wanted));
+    });
+  for (const node of cluster.nodes) node.under = asRelease;
+  await cluster.startAll();
+  await cluster.ready();
+  assert.equal(await world.configure('CREATE', { metadata, ...stream }), undefined);
+  await publish(500);
+  return { world, cluster, keys, publish, restart, finding };
+}
+
+test('clusters of 0.8.0', { skip: !hasHistory }, async (t) => {
+  const asRelease = buildRelease(t, 'fc1ec379');
+
+  await t.test(
+    'both versions lead in turn, and only recorded removals delete objects',
+    async (t) => {
+      const { world, cluster, keys, publish, restart, finding } = await startOld(t, asRelease, {});
+      const [oldest] = keys();
+      const [first, , last] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
+      await world.client.api('STREAM.PURGE.S', { seq: 2 });
+      for (const node of cluster.nodes) {
+        await restart(node);
+        for (const leader of cluster.nodes) {
+          await world.assertMessages([2, world.last], [leader]);
+          await publish(20);
+        }
+        if (node !== first) continue;
+        // The old version is filled from a snapshot of the new one.
+        await restart(first);
+        await world.assertMessages([2], [first]);
+        await last.wipe();
+        await last.start();
+        await world.untilHealthy();
+      }
+      await restart(last, asRelease);
+      await world.assertMessages([2], [last]);
+      await publish(20);
+      await restart(last);
+      await world.assertMessages(upTo(world.last, 2));
+      await world.client.api('STREAM.PURGE.S');
+      const [, request] = /'(\{.*\})'/.exec(await finding(last, 'offload_kept'))!;
+      assert.equal(keys()[0], oldest);
+      await world.client.api('STREAM.MSG.DELETE.S', request!.replaceAll('\\', ''));
+      await cluster.until('the sweep', () => keys().length === 0);
+      assert.deepEqual(world.alarms, []);
+    },
+  );
+
+  await t.test(
+    'a stream whose only disk is lost leaves the old objects to the operator',
+    async (t) => {
+      const { world, cluster, keys, publish, restart, finding } = await startOld(t, asRelease, {
+        num_replicas: 1,
+      });
+      const [old, holder] = [keys(), await cluster.leaderOf('S')];
+      const id = old[0]!.split('/')[1]!;
+      const run = (...words: string[]) =>
+        runProgram(t, ['offload', ...words], `server_name: n\n${holder.config}`).output;
+      await holder.wipe();
+      await restart(holder);
+      world.last = 0;
+      await publish(510);
+      await world.client.api('STREAM.PURGE.S');
+      await restart(holder);
+      assert.match(
+        await finding(holder, 'offload_old_history'),
+        new RegExp(`restore -c <file> ${id}.*discard -c <file> ${id}`),
+      );
+      await cluster.until('the sweep', () => keys().every((key) => key.includes(id)));
+      assert.match(
+        await run('list'),
+        new RegExp(`${id} +A +S .* 1 +500 .*needs none of its objects`, 's'),
+      );
+      assert.match(await run('discard', '--force', id), /would delete.*exit 1$/s);
+      assert.deepEqual(keys(), old);
+      assert.match(await run('discard', '--force', '--yes', id), /Discarded.*exit 0$/s);
+      assert.deepEqual(keys(), []);
+    },
+  );
+});

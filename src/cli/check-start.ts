@@ -22,6 +22,7 @@ export async function checkStart(options: Options, valid: string, next?: Options
     print(2, `tnatsd: ${errorText(error)}\n${advice === '' ? '' : `tnatsd: ${advice}\n`}`);
     return 1;
   }
+  for (const line of new Set(next?.slips)) complain(line);
   print(2, valid);
   return 0;
 }

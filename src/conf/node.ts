@@ -23,6 +23,13 @@ export interface ConfNode {
   variable?: string;
   /** The text of a number that is more than digits (`30m`, `1.000`), and of `null` without quotes. */
   written?: string;
+  /** The value came from an environment variable, and differs from its content. */
+  misread?: MisreadVariable;
+}
+
+export interface MisreadVariable {
+  readonly name: string;
+  readonly how: 'cut' | 'changed';
 }
 
 export interface ConfMap {

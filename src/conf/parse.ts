@@ -10,6 +10,7 @@ import { ConfError, type ConfErrorCode } from './errors.ts';
 import { fileProblem } from './file-problem.ts';
 import { lexTop } from './lex-structure.ts';
 import { type Item, Lexer } from './lexer.ts';
+import { looksSecret, misreadVariable } from './misread-variable.ts';
 import {
   type ConfArray,
   type ConfMap,
@@ -334,6 +335,7 @@ class Parser {
     const node = this.set(item, found.value);
     node.variable = `$${textOf(item.val)}`;
     if (found.written !== undefined) node.written = found.written;
+    if (found.misread !== undefined) node.misread = found.misread;
     const broken = this.context.raw.values.get(found);
     if (broken !== undefined) this.context.raw.values.set(node, broken);
   }
@@ -360,7 +362,8 @@ class Parser {
     const { environment, source } = this.context;
     const key = this.keys.at(-1);
     return (
-      environment?.secret ?? (key !== undefined && source.isSecret?.(textOf(key.val)) === true)
+      environment?.secret === true ||
+      (key !== undefined && source.isSecret?.(textOf(key.val)) === true)
     );
   }
 
@@ -377,24 +380,35 @@ class Parser {
     if (text === undefined) return undefined;
     if (budget.expanding.size >= MAX_CHAIN) throw fail('CONF_LIMIT', 'too many variables nested');
     budget.expanding.add(name);
+    const secret = this.isSecret() || looksSecret(name, text);
     try {
-      return this.parseEnvironment(text, item);
+      return this.parseEnvironment(name, text, item, secret);
     } catch (error) {
-      throw error instanceof ConfError ? fail(error.code, error.message) : error;
+      if (!(error instanceof ConfError)) throw error;
+      // The parser's own message quotes a part of the content.
+      throw fail(error.code, secret ? 'its content is not a valid value' : error.message);
     } finally {
       budget.expanding.delete(name);
     }
   }
 
   /** The value of a variable: positions inside it are those of the reference. */
-  private parseEnvironment(text: string, item: Item): ConfNode | undefined {
+  private parseEnvironment(
+    name: string,
+    text: string,
+    item: Item,
+    secret: boolean,
+  ): ConfNode | undefined {
     const inMap = this.open.at(-1)?.kind === 'map';
     const { line, column } = (inMap ? this.keys.at(-1) : undefined) ?? item;
-    const secret = this.isSecret();
-    const environment = this.context.environment ?? { file: this.file, line, column, secret };
+    const place = this.context.environment ?? { file: this.file, line, column };
+    const environment = { ...place, secret };
     const bytes = toBytes(`${ENVIRONMENT_KEY}=${text}`);
     const root = atOnce(parseBytes(bytes, '', { ...this.context, environment }));
-    return root.entries.get(ENVIRONMENT_KEY);
+    const node = root.entries.get(ENVIRONMENT_KEY);
+    if (node === undefined) return undefined;
+    const misread = misreadVariable(name, text, root, node);
+    return misread === undefined ? node : Object.assign(node, { misread });
   }
 
   private *include(item: Item): Pieces<void> {

@@ -34,6 +34,14 @@ function text(set: (options: Options, value: string) => void): Setter {
   return (options, value) => set(options, String(value));
 }
 
+/** A shell passes an empty text for a variable that is not set. */
+function credential(flag: string, field: 'username' | 'password' | 'authorization'): Setter {
+  return text((options, value) => {
+    options[field] = value;
+    if (value === '') (options.slips ??= []).push(`"--${flag}" is empty, so it protects nothing`);
+  });
+}
+
 function int(set: (options: Options, value: number) => void): Setter {
   return (options, value) => set(options, Number(value));
 }
@@ -287,21 +295,21 @@ const authorizationFlags: FlagRow[] = [
     kind: 'string',
     argument: 'user',
     doc: 'Clients must log in as this user',
-    apply: text((options, value) => (options.username = value)),
+    apply: credential('user', 'username'),
   },
   {
     names: ['pass'],
     kind: 'string',
     argument: 'password',
     doc: 'Password of that user',
-    apply: text((options, value) => (options.password = value)),
+    apply: credential('pass', 'password'),
   },
   {
     names: ['auth'],
     kind: 'string',
     argument: 'token',
     doc: 'Clients must log in with this token',
-    apply: text((options, value) => (options.authorization = value)),
+    apply: credential('auth', 'authorization'),
   },
 ];
 

@@ -17,6 +17,7 @@ import {
 } from './read/config-problem.ts';
 import { BlockLost, type ConfigError, ParseContext } from './read/parse-context.ts';
 import { notePortOrigins } from './read/port-origins.ts';
+import { noteReplacedStores } from './replaced-stores.ts';
 import { asChildren, type OptionRow, readEntriesInPieces } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
 import type { Options, WrittenOption } from './types.ts';
@@ -146,6 +147,7 @@ function* processRoot(
   for (const read of context.deferred) context.guard(read);
   context.blameCommas();
   if (context.slips.length > 0) options.slips = [...(options.slips ?? []), ...context.slips];
+  noteReplacedStores(parsed.replacements, options);
   checkCalloutAccounts(context, options);
   notePortOrigins(root, options, audience);
   const written = yield* findWritten(context, asChildren(optionRows), audience);

@@ -459,6 +459,8 @@ export interface Options {
   written: WrittenOption[];
   /** Warnings about settings that are valid, but probably not what was meant. */
   slips?: string[];
+  /** What `jetstream` blocks said about the store before later ones replaced them. */
+  replacedStores?: { storeDir: string; hasKey: boolean; place: string }[];
   checkConfig: boolean;
   serverName: string;
   host: string;

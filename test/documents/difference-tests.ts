@@ -70,6 +70,8 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['Error messages never show a value', 'src/options/process-config.test.ts', 'what may be a password is in no message, also where the language stumbles over it'],
   ['All errors are listed, in the', 'src/options/process-config.test.ts', 'all errors of a file are reported together, after its warnings'],
   ['Nesting, includes, the size of the', 'src/conf/parse.test.ts', 'values that double with every variable'],
+  ['A [secret that is empty,', 'test/options/secret-variables.test.ts', 'every secret is checked for being cut, changed or empty'],
+  ['If a second `jetstream` block', 'test/options/dropped-store.test.ts', 'a block that drops the directory or key of a store stops the start'],
   ['An environment variable may hold an', 'test/conformance/differences.test.ts', 'an array may come from the environment'],
   ['`max_pending_size`, the name in gnatsd 0.8,', 'src/options/process-config.test.ts', 'the sample file of gnatsd 0.8 is read unchanged'],
   ['`-t` does not create the directory', 'test/conformance/differences.test.ts', "-t leaves a resolver's folder alone"],

@@ -10,6 +10,7 @@ import type { ValueShape } from '../rows/option-row.ts';
 import { goTypeName } from './go-values.ts';
 import { misplacedHint } from './misplaced-keys.ts';
 import { nearestKey } from './nearest-key.ts';
+import { secretWarnings } from './secret-warnings.ts';
 import { type DurationFacts, makeWhole, millionsAdvice, quoteMinutes } from './value-words.ts';
 
 /*
@@ -62,7 +63,7 @@ export class ConfigError extends Error {
 
 /** An entry of a configuration that is being read with its row of the table. */
 export interface ReadOption {
-  readonly row: DurationFacts;
+  readonly row: DurationFacts & { readonly secret?: true };
   readonly key: string;
   readonly value: ConfNode;
 }
@@ -230,8 +231,10 @@ export class ParseContext {
     }
   }
 
-  /** Warns of numbers that keep their established meaning, although their author is unlikely to intend it. */
+  /** Warns of values that keep their established meaning, although their author is unlikely to intend it. */
   private noteMisread({ row, key, value }: ReadOption, warningsBefore: number): void {
+    for (const line of secretWarnings(key, value, row.secret === true, this.io))
+      this.slips.push(line);
     const { written = '' } = value;
     const about = `"${key}" (${placeOf(value)})`;
     if (typeof value.value === 'bigint' && /^[1-9]\d{0,2}\.000$/.test(written)) {

@@ -40,6 +40,7 @@ const ignored = new Set<keyof Options>([
   'configDigest',
   'portOrigins',
   'written',
+  'replacedStores',
   'checkConfig',
   'noLog',
   'noSigs',

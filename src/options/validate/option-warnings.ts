@@ -11,7 +11,7 @@ import { oidcWarnings } from './validate-oidc.ts';
  */
 export function optionWarnings(options: Options): string[] {
   const lines = [...refuseUnsupported(options), ...unknownNameWarnings(options)];
-  lines.push(...(options.slips ?? []), ...oidcWarnings(options));
+  lines.push(...new Set(options.slips), ...oidcWarnings(options));
   const { jetstream, accounts } = options;
   if (!jetstream.enabled && [jetstream, ...accounts].some(({ declared }) => declared?.length)) {
     lines.push(

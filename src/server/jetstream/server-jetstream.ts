@@ -36,6 +36,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { isOneOfMany, mayExtendHub, sharesJetStream } from '../logins/account-rules.ts';
 import { isOperatorMode } from '../logins/late-operator.ts';
 import type { Server } from '../server.ts';
+import { refuseDroppedStore } from './dropped-store.ts';
 import { JetStreamAccounts } from './jetstream-accounts.ts';
 import { hasJetStream } from './jetstream-domains.ts';
 import {
@@ -124,6 +125,7 @@ export class ServerJetStream {
     const { logger, options } = server;
     checkClustering(options, logger);
     const storeDir = this.storeDirectory();
+    await refuseDroppedStore(platform.disk, options, storeDir);
     if (options.storeDir === '') {
       logger.warn('Temporary storage directory used, data could be lost on system reboot');
     }

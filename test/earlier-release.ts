@@ -9,6 +9,8 @@ export const release = 'c15bc64';
 export const lastRelease = '06a3ca16';
 /** 0.7.0, the last version whose small files have no checksums. */
 export const releaseWithoutChecksums = '5d249d12';
+/** 0.8.0, the last version that appends no checksums to the files of nats-server, and sets no tripwire for it. */
+export const releaseWithoutTrailers = 'fc1ec379';
 export const hasHistory =
   spawnSync('git', ['cat-file', '-e', firstRelease], { cwd: __PROJECT_ROOT__ }).status === 0;
 

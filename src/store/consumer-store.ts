@@ -22,6 +22,8 @@ export interface ConsumerDelta {
 export interface ConsumerStore {
   /** The state that was found; undefined for a new consumer. */
   readonly recovered: ConsumerState | undefined;
+  /** The consumer existed before, and its state is damaged, empty or missing. */
+  readonly hasLostState?: boolean;
   /** Set by whoever makes the consumer: asked for the state that is to be written. Without it none is. */
   encode: (() => ConsumerStateView) | undefined;
   /** The state changed: write it within `consumerFlushMs`, or `withinMs`. `encode` is asked when the time has come. */

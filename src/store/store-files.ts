@@ -29,8 +29,7 @@ export interface StoreFile {
 
 const inDoubt = 'The member is in doubt.';
 const rebuilt = 'It is rebuilt from the blocks.';
-const fromHeaders =
-  'A file that is missing or cannot be decoded is rebuilt from the headers of the messages.';
+const fromHeaders = 'It is rebuilt from the headers of the messages, and damage is logged.';
 
 // biome-ignore format: a table
 export const storeFiles = {
@@ -58,7 +57,7 @@ export const storeFiles = {
   'term and vote': { folder: 'group', names: ['tav.idx'], holds: 'the term and the vote', format: 'nats-server', hasChecksum: false,
     effect: 'If `promises.tnatsd` knows more, the member takes its term and vote, and is in doubt.' },
   snapshot: { folder: 'group', names: ['snapshots/snap.<term>.<index>'], holds: 'the state before the log', format: 'nats-server', hasChecksum: true, effect: inDoubt },
-  members: { folder: 'group', names: ['peers.idx'], holds: 'the members of the group', format: 'nats-server', hasChecksum: false,
+  members: { folder: 'group', names: ['peers.idx'], holds: 'the members of the group', format: 'nats-server', hasChecksum: true,
     effect: 'It is rebuilt from the snapshot, the assignment and the leader.' },
   marks: { folder: 'group', names: ['tnatsd.idx'], holds: 'whether the member is joining, is in doubt, or confirms entries before a sync', format: 'JSON', hasChecksum: true,
     effect: 'If it is damaged, the member is in doubt. The same holds if it is missing, and `promises.tnatsd` knows that it had a mark. An older copy is not noticed.' },
@@ -94,12 +93,12 @@ export const storeFiles = {
     effect: 'The next start writes it again.' },
   'gone messages': { folder: 'stream', names: ['msgs/tnatsd-gone.db'], holds: 'which messages limits and age have removed', format: 'binary', hasChecksum: true,
     effect: 'These messages may return when the index is rebuilt. A replica is then corrected by the other two.' },
-  TTLs: { folder: 'stream', names: ['msgs/thw.db'], holds: 'when messages with a TTL expire', format: 'nats-server', hasChecksum: false,
-    effect: `${fromHeaders} A flipped bit can make a message expire at the wrong time. A replica is then corrected by the other two.` },
-  schedules: { folder: 'stream', names: ['msgs/sched.db'], holds: 'when scheduled messages are due', format: 'nats-server', hasChecksum: false,
-    effect: `${fromHeaders} A flipped bit can change or lose a schedule.` },
-  'source positions': { folder: 'stream', names: ['sources.db'], holds: 'how far each source was read', format: 'nats-server', hasChecksum: false,
-    effect: `${fromHeaders} A flipped bit can make a stream with one replica skip or repeat messages of a source.` },
+  TTLs: { folder: 'stream', names: ['msgs/thw.db'], holds: 'when messages with a TTL expire', format: 'nats-server', hasChecksum: true,
+    effect: fromHeaders },
+  schedules: { folder: 'stream', names: ['msgs/sched.db'], holds: 'when scheduled messages are due', format: 'nats-server', hasChecksum: true,
+    effect: fromHeaders },
+  'source positions': { folder: 'stream', names: ['sources.db'], holds: 'how far each source was read', format: 'nats-server', hasChecksum: true,
+    effect: `${fromHeaders} A stream with one replica that has removed its newest copies fetches them again.` },
   'message ids': { folder: 'stream', names: ['msgids.db'], holds: 'the ids of the duplicate window', format: 'binary', hasChecksum: true, effect: rebuilt },
   'stream owner': { folder: 'stream', names: ['owner.tnatsd'], holds: 'the assignment and the Raft group of the files', format: 'JSON', hasChecksum: true,
     effect: 'The server [compares the files with the assignment](QUARANTINE.md#a-server-that-was-away).' },
@@ -122,8 +121,8 @@ export const storeFiles = {
     effect: 'A replica is rebuilt from the assignment and the Raft log. A consumer with one replica is offline.' },
   'consumer key': { folder: 'consumer', names: ['meta.key'], holds: 'the key of the definition and the state', format: 'nats-server', hasChecksum: true,
     effect: 'The definition counts as damaged.' },
-  'consumer state': { folder: 'consumer', names: ['o.dat'], holds: 'what was delivered and acknowledged', format: 'nats-server', hasChecksum: false,
-    effect: 'A replica is rebuilt from its snapshot and Raft log. A consumer with one replica loses that state.' },
+  'consumer state': { folder: 'consumer', names: ['o.dat'], holds: 'what was delivered and acknowledged', format: 'nats-server', hasChecksum: true,
+    effect: 'A replica is rebuilt from its snapshot and Raft log. A consumer with one replica reports it, and delivers all its messages again.' },
   'consumer owner': { folder: 'consumer', names: ['owner.tnatsd'], holds: 'the Raft group of the files', format: 'JSON', hasChecksum: true,
     effect: 'The assignment names the group.' },
 } as const satisfies Record<string, StoreFile>;

@@ -52,12 +52,10 @@ export class StoreServer {
     child.stderr?.on('data', (chunk: Buffer) => {
       log = (log + chunk.toString()).slice(-65_536);
     });
-    try {
-      const ports = await portsOf(child, directory, () => log, parts.startMsMax ?? 60_000);
-      return new StoreServer(child, ports, performance.now() - begin, () => log);
-    } finally {
-      rmSync(directory, { recursive: true, force: true });
-    }
+    // The server logs an error if its ports file is gone before it stops.
+    child.once('exit', () => rmSync(directory, { recursive: true, force: true }));
+    const ports = await portsOf(child, directory, () => log, parts.startMsMax ?? 60_000);
+    return new StoreServer(child, ports, performance.now() - begin, () => log);
   }
 
   get log(): string {

@@ -32,7 +32,13 @@ import { deliveryTurns } from './leader/delivery-turns.ts';
 import { PurgeNotices } from './purge-notices.ts';
 import { Retention } from './retention.ts';
 import { recoveredStart, restoreState } from './state/recovered-state.ts';
-import { firstMatch, startPosition } from './state/start-position.ts';
+import {
+  earliestStartPosition,
+  firstMatch,
+  type StartOf,
+  type StartPosition,
+  startPosition,
+} from './state/start-position.ts';
 
 export interface ConsumerOptions {
   /** Default: durable_name, else name, else one is made. */
@@ -252,13 +258,24 @@ export class StreamConsumers implements StreamPart {
       const { config, settings } = consumer;
       const maxMsgsPerSubject = Number(this.stream.config.max_msgs_per_subject);
       consumer.skipList.mayEndEarly = this.stream.replica?.group.isCurrent === false;
-      consumer.startAt(await startPosition({ store, config, settings, maxMsgsPerSubject }));
+      const of = { store, config, settings, maxMsgsPerSubject };
+      const isLost = recovered === undefined && kept?.hasLostState === true;
+      consumer.startAt(await (isLost ? this.startAgain(consumer, of) : startPosition(of)));
       if (recovered !== undefined) consumer.state.showUntouched();
     }
     await consumer.count.recount();
     // A consumer for new messages must not begin elsewhere after a crash.
     if (kept?.recovered === undefined) await kept?.flush();
     if (this.stream.closed || consumer.closed) throw new Error('stream closed');
+  }
+
+  private async startAgain({ name, createdNs }: Consumer, of: StartOf): Promise<StartPosition> {
+    const { stream } = this;
+    const position = await earliestStartPosition(of, createdNs);
+    stream.host.logger.warn(
+      `Consumer '${stream.account.name} > ${stream.name} > ${name}' has no usable state in o.dat. Unless its Raft group has one, it begins again at sequence ${position.sequence}`,
+    );
+    return position;
   }
 
   /** Adjusts a recovered state to the stream. */

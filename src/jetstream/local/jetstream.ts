@@ -240,6 +240,7 @@ export class JetStream implements JetStreamContext {
       timers,
       scheduler,
       owner: account.name,
+      logger: this.host.logger,
       random,
       committer: this.committer,
       cache: this.cache,

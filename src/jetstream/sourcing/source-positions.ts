@@ -10,8 +10,9 @@
 import { headerValue } from '../../deliver/message-header.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { CommitBatch, CommitParticipant, Committer } from '../../store/committer.ts';
-import { decodeSourcesDb, encodeSourcesDb } from '../../store/format/sources-db.ts';
-import { readCommitted } from '../../store/read-committed.ts';
+import { reportRebuilt } from '../../store/file/quarantine.ts';
+import { withTrailer } from '../../store/format/checksum-trailer.ts';
+import { decodeSourcesDb, encodeSourcesDb, type SourcesDb } from '../../store/format/sources-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything, headsOf } from '../../store/stream-store.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
@@ -102,7 +103,7 @@ export class SourcePositions implements CommitParticipant {
     if (this.writesFile) {
       const all = new Map([...this.durable, ...this.collected]);
       const through = Math.max(this.lastSequence, this.notedThrough);
-      batch.replace(this.path, encode(all, through + 1));
+      batch.replace(this.path, withTrailer(encode(all, through + 1)));
       batch.voidNotes(this.path);
       this.writesFile = false;
       this.carried = 'file';
@@ -154,7 +155,7 @@ export class SourcePositions implements CommitParticipant {
     const { store, config } = this.stream;
     let from = store.state().firstSequence;
     const isFile = config.storage === 'file';
-    const saved = isFile ? decodeSourcesDb(await this.readFile()) : undefined;
+    const saved = isFile ? await this.readFile() : undefined;
     if (saved !== undefined && saved.stamp <= this.lastSequence + 1) {
       this.use(saved.entries);
       from = Math.max(from, saved.stamp);
@@ -173,9 +174,14 @@ export class SourcePositions implements CommitParticipant {
     }
   }
 
-  /** With what the committer has not written yet; empty when there is none. */
-  private async readFile(): Promise<Buffer> {
-    return (await readCommitted(this.committer.file(this.path))) ?? Buffer.alloc(0);
+  /** Includes what the committer has not written yet. Resolves with undefined if the file is missing or damaged. */
+  private async readFile(): Promise<SourcesDb | undefined> {
+    const { account, name } = this.stream;
+    const file = await account.readSideFile(name, 'sources.db');
+    if (file === undefined) return undefined;
+    const saved = decodeSourcesDb(file);
+    if (saved === undefined) await reportRebuilt(account.storeParts(name), 'sources.db', file);
+    return saved;
   }
 
   private async readHeaders(from: number): Promise<void> {

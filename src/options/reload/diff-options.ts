@@ -40,7 +40,6 @@ const ignored = new Set<keyof Options>([
   'configDigest',
   'portOrigins',
   'written',
-  'replacedStores',
   'checkConfig',
   'noLog',
   'noSigs',

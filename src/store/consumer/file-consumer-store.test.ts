@@ -188,7 +188,10 @@ test('a clean stop leaves files that nats-server knows, and no notes', () =>
     const owner = new Owner(store);
     await store.close();
     await world.stop();
-    assert.equal(world.fileOf('c', 'o.dat')?.toString('hex'), '1602000000000000');
+    assert.equal(
+      world.fileOf('c', 'o.dat')?.toString('hex'),
+      '1602000000000000' + '00746e6174736431' + '8d9a3d6b',
+    );
     assert.equal(world.fileOf('c', 'meta.inf')?.toString(), '{"Name":"c"}');
     assert.match(world.fileOf('c', 'meta.sum')!.toString(), /^[0-9a-f]{16}$/);
     assert.equal(owner.errors, 0);

@@ -28,13 +28,13 @@ import {
   filePermissions,
   type StoreEncryption,
 } from '../file/store-parts.ts';
+import { hasTrailer, withTrailer } from '../format/checksum-trailer.ts';
 import { keyContexts, type StoreKey } from '../format/cipher.ts';
 import {
   type ConsumerState,
   type ConsumerStateView,
-  decodeConsumerState,
+  decodeConsumerFile,
   encodeConsumerState,
-  untouchedConsumer,
 } from '../format/consumer-state.ts';
 import { encodeMeta, metaHashNames, storeNames } from '../format/meta-files.ts';
 import { createDefinitionKey, openDefinitionKey } from '../keys/definition-key.ts';
@@ -94,8 +94,8 @@ class ConsumerFiles {
   /** Also the key of its notes. */
   readonly path: string;
   key: StoreKey | undefined;
-  /** The state that was found is not sealed, though there is a key. */
-  wasPlain = false;
+  /** The state that was found has to be written again, because it lacks its checksum or its encryption. */
+  needsRewrite = false;
 
   constructor(parts: ConsumerStoreParts, consumer: string) {
     this.parts = parts;
@@ -159,7 +159,7 @@ class ConsumerFiles {
     } catch (error) {
       // nats-server gives a consumer its first key before it seals the state, and may have ended in between.
       if (!isPlainConsumerState(sealed)) throw error;
-      this.wasPlain = true;
+      this.needsRewrite = true;
       return sealed;
     }
   }
@@ -190,32 +190,43 @@ async function recoverState(
     .stat(unfinished)
     .then((found) => found && disk.unlink(unfinished))
     .catch(() => {});
-  const stored = await files.readState();
-  const notes = committer.takeNotes(files.path);
-  let state: ConsumerState | undefined;
-  try {
-    if (stored !== undefined && stored.length > 0) state = decodeConsumerState(files.open(stored));
-  } catch (error) {
-    await reportDamage(files, error as Error, onDamage);
+  const state = await readStateFile(files, onDamage);
+  if (state === undefined) {
+    // Applied to an empty state, the notes would pass over every message before theirs.
+    committer.dropNotes(files.path);
     return undefined;
   }
-  if (state === undefined && notes.length === 0) return undefined;
-  state ??= untouchedConsumer(0);
   sortPending(state);
-  for (const note of notes) {
+  for (const note of committer.takeNotes(files.path)) {
     for (const delta of decodeDeltas(note)) applyConsumerDelta(state, delta);
   }
   return state;
 }
 
-/** The journal's notes mean nothing without the state they are about. */
+/** A missing or empty file is no damage, because nats-server creates it empty. */
+async function readStateFile(
+  files: ConsumerFiles,
+  onDamage: ConsumerStoreOptions['onDamage'],
+): Promise<ConsumerState | undefined> {
+  const stored = await files.readState();
+  if (stored === undefined || stored.length === 0) return undefined;
+  try {
+    const plain = files.open(stored);
+    const state = decodeConsumerFile(plain);
+    files.needsRewrite ||= !hasTrailer(plain);
+    return state;
+  } catch (error) {
+    await reportDamage(files, error as Error, onDamage);
+    return undefined;
+  }
+}
+
 async function reportDamage(
   files: ConsumerFiles,
   error: Error,
   onDamage: ConsumerStoreOptions['onDamage'],
 ): Promise<void> {
   const quarantine = await files.quarantine(storeNames.consumerState);
-  files.parts.committer.dropNotes(files.path);
   const file = `${files.path}/${storeNames.consumerState}`;
   onDamage?.({ file, what: error.message, lost: [], quarantine });
 }
@@ -229,6 +240,7 @@ interface SideFile {
 
 export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   readonly recovered: ConsumerState | undefined;
+  readonly hasLostState: boolean;
   /** Asked for what is to be written; nothing is written without it. */
   encode: (() => ConsumerStateView) | undefined;
   private readonly files: ConsumerFiles;
@@ -257,11 +269,12 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   constructor(files: ConsumerFiles, recovered: ConsumerState | undefined, definition?: Buffer) {
     this.files = files;
     this.recovered = recovered;
+    this.hasLostState = recovered === undefined && definition === undefined;
     this.definition = definition;
     this.hasNotes = files.parts.committer.takeNotes(files.path).length > 0;
     if (recovered !== undefined) this.noteKnown(recovered);
     // What notes told goes into o.dat with the first write.
-    if (this.hasNotes || files.wasPlain) this.markDirty();
+    if (this.hasNotes || files.needsRewrite) this.markDirty();
   }
 
   private noteKnown(state: ConsumerStateView): void {
@@ -385,7 +398,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   private collectState(batch: CommitBatch, state: ConsumerStateView): void {
     const { files, sideFile } = this;
     const plain = encodeConsumerState(state, files.parts.clock.nowMs());
-    batch.replace(`${files.path}/${storeNames.consumerState}`, files.seal(plain));
+    batch.replace(`${files.path}/${storeNames.consumerState}`, files.seal(withTrailer(plain)));
     if (this.hasNotes) batch.voidNotes(files.path);
     if (sideFile !== undefined) batch.replace(`${files.path}/${sideFile.name}`, sideFile.bytes);
     this.collectedSideFile = sideFile;

@@ -9,7 +9,6 @@ import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { inTurns } from '../../platform/work-turns.ts';
 import type { CommitFile } from '../committer.ts';
 import { StoreFormatError } from '../format/format-error.ts';
-import { decodeHashWheel } from '../format/hash-wheel.ts';
 import {
   decodeIndexDbInSteps,
   type IndexBlock,
@@ -19,7 +18,6 @@ import {
   type SubjectVisitor,
 } from '../format/index-db.ts';
 import { blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
-import { decodeSchedulesDb, openSchedulesDb } from '../format/schedules.ts';
 import { storeSizes } from '../sizes.ts';
 import { Block } from './block.ts';
 import { hasSizes } from './block-file.ts';
@@ -295,38 +293,4 @@ function fill(block: Block, known: IndexBlock): void {
   block.ttls = known.ttls;
   block.schedules = known.schedules;
   block.tombstones = -1;
-}
-
-// ---- TTLs and schedules ----
-
-/**
- * Returns the sequences from which messages must be read for their TTLs and schedules. 0 means that none need be read.
- */
-export async function readSideFiles(
-  core: StoreCore,
-  keys: StoreKeys,
-): Promise<{ ttls: number; schedules: number }> {
-  const from = { ttls: 0, schedules: 0 };
-  const first = Math.max(1, core.firstSequence);
-  if (core.config.allowMsgTtl) {
-    const bytes = await readIfThere(core.parts.disk, pathBesideBlocks(core, storeNames.ttls));
-    const found = bytes === undefined ? undefined : decodeHashWheel(bytes);
-    found?.wheel.forEach((sequence, hi, lo) => {
-      if (core.blockOf(sequence) !== undefined) core.timed.wheel.add(sequence, hi, lo);
-    });
-    from.ttls = Math.max(first, found?.stamp ?? 0);
-  }
-  if (core.config.allowMsgSchedules) {
-    const file = await readIfThere(core.parts.disk, pathBesideBlocks(core, storeNames.schedules));
-    const bytes = file && openSchedulesDb(file, keys.meta);
-    const found = bytes === undefined ? undefined : decodeSchedulesDb(bytes);
-    for (const { subject, sequence, timeHi, timeLo } of found?.entries ?? []) {
-      if (core.blockOf(sequence) === undefined) continue;
-      core.timed.addSchedule(sequence, subject, timeHi, timeLo);
-    }
-    from.schedules = Math.max(first, found?.stamp ?? 0);
-  }
-  if (from.ttls > core.lastSequence) from.ttls = 0;
-  if (from.schedules > core.lastSequence) from.schedules = 0;
-  return from;
 }

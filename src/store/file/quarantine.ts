@@ -20,6 +20,22 @@ export async function keepDamaged(
   }
 }
 
+/** Keeps and logs a damaged file whose content can be found again. No message is lost, so the stream is not marked. */
+export async function reportRebuilt(
+  {
+    disk,
+    quarantine,
+    path,
+    logger,
+  }: Pick<FileStoreParts, 'disk' | 'quarantine' | 'path' | 'logger'>,
+  name: string,
+  bytes: Buffer,
+): Promise<void> {
+  const kept = await keepDamaged({ disk, quarantine }, name, bytes);
+  const copy = kept === undefined ? '' : `. A copy is kept in ${kept}`;
+  logger?.error(`JetStream store: ${name} of ${path} is damaged, and is rebuilt${copy}`);
+}
+
 async function freeName(parts: Pick<FileStoreParts, 'disk'>, wanted: string): Promise<string> {
   for (let n = 0; ; n++) {
     const path = n === 0 ? wanted : `${wanted}.${n}`;

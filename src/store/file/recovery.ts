@@ -10,7 +10,7 @@ import { IndexFiles } from './block-index/index-files.ts';
 import { findFirstWithId } from './block-index/indexed-block.ts';
 import { GoneMessages } from './gone-file.ts';
 import { companionName } from './index-companion.ts';
-import { pathBesideBlocks, readIndex, readSideFiles } from './index-file.ts';
+import { pathBesideBlocks, readIndex } from './index-file.ts';
 import { finishPurge } from './interrupted-purge.ts';
 import { Loader } from './loader.ts';
 import { hasStubs } from './local-blocks.ts';
@@ -20,6 +20,7 @@ import type { RemovalRetry } from './removal-retry.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
+import { readTimedFiles, type TimedFrom } from './timed-files.ts';
 
 /** Resolves with the record of removals that it has used. Rejects when the disk fails. */
 export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<GoneMessages> {
@@ -58,7 +59,7 @@ async function findState(
 ): Promise<void> {
   if (await readIndex(core, keys, loader, gone)) {
     if (await readTail(core, loader)) {
-      await readTimedFrom(core, loader, await readSideFiles(core, keys));
+      await readTimedFrom(core, loader, await readTimedFiles(core, keys));
       core.hasForeignIndex = !core.lastsKnown;
       if (!core.lastsKnown) await findLasts(core, loader);
       if (core.parts.committer.afterCrash)
@@ -101,19 +102,14 @@ export async function readMissingTtls(
   core.listener.onCommitted();
 }
 
-/** Sequences from which on messages are read; 0: none are. */
-interface TimedFrom {
-  readonly ttls: number;
-  readonly schedules: number;
-}
-
 /** Reads from the headers the TTLs and schedules that the side files do not have. */
 async function readTimedFrom(core: StoreCore, loader: Loader, from: TimedFrom): Promise<void> {
   if (from.ttls === 0 && from.schedules === 0) return;
   const start = Math.min(from.ttls || from.schedules, from.schedules || from.ttls);
   for (const block of core.blocks.slice(core.blockFrom(start))) {
     const ttls = from.ttls > 0 && block.ttls > 0;
-    const schedules = from.schedules > 0 && block.schedules > 0;
+    // A rebuild does not count the schedules of a block, and any later message can end a schedule.
+    const schedules = from.schedules > 0 && block.lastSequence >= from.schedules;
     if (block.removed || (!ttls && !schedules)) continue;
     await loader.eachSegment(block, (segment) => {
       readTimedIn(core, block, segment, from);

@@ -1,6 +1,8 @@
 /** What a file store is given: the machine, where its files are, and how they are encrypted. */
+
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
+import type { Logger } from '../../platform/logger.ts';
 import type { Committer } from '../committer.ts';
 import type { BlockCache } from './block-cache.ts';
 
@@ -23,6 +25,8 @@ export interface FileStoreParts {
   /** Whose turns its long work takes: the name of the account. */
   readonly owner?: string;
   readonly random: Random;
+  /** For faults that cost no message. Those that do are reported to the listener. */
+  readonly logger?: Logger | undefined;
   /** Shared by all streams of the server; a store of its own has a cache of its own. */
   readonly cache?: BlockCache | undefined;
   /** Name of the stream. */

@@ -8,6 +8,7 @@
 
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import { replaceFile } from '../../platform/files/replace-file.ts';
+import { withTrailer } from '../format/checksum-trailer.ts';
 import { encodeHashWheel } from '../format/hash-wheel.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { encodeSchedulesDb, sealSchedulesDb } from '../format/schedules.ts';
@@ -93,10 +94,13 @@ function sideFiles(core: StoreCore, keys: StoreKeys): [string, Buffer][] {
   const files: [string, Buffer][] = [];
   // Without the file, a start reads the TTLs from the messages.
   if (config.allowMsgTtl && !timed.lacksTtls)
-    files.push([storeNames.ttls, encodeHashWheel(timed.wheel, stamp)]);
+    files.push([storeNames.ttls, withTrailer(encodeHashWheel(timed.wheel, stamp))]);
   if (config.allowMsgSchedules) {
     const plain = encodeSchedulesDb({ stamp, entries: timed.schedules.entries() });
-    files.push([storeNames.schedules, sealSchedulesDb(plain, keys.meta, core.parts.random)]);
+    files.push([
+      storeNames.schedules,
+      sealSchedulesDb(withTrailer(plain), keys.meta, core.parts.random),
+    ]);
   }
   return files;
 }

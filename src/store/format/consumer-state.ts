@@ -2,8 +2,11 @@
  * o.dat, the state of a consumer. Everything is relative to the ack floor; times are whole
  * seconds before the time of writing.
  */
+
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
+import { withoutTrailer } from './checksum-trailer.ts';
+import { StoreFormatError } from './format-error.ts';
 
 /** A message that was delivered and not acknowledged. */
 export interface PendingDelivery {
@@ -135,7 +138,21 @@ function writeRedelivered(
 /** Versions 1 and 2. An empty file is an untouched consumer. Throws StoreFormatError. */
 export function decodeConsumerState(bytes: Buffer): ConsumerState {
   if (bytes.length === 0) return untouchedConsumer();
-  const from = new ByteReader(bytes, 'o.dat');
+  return readState(new ByteReader(bytes, 'o.dat'));
+}
+
+/** The same for the file on disk, in which only a correct checksum may follow the state. */
+export function decodeConsumerFile(file: Buffer): ConsumerState {
+  const content = withoutTrailer(file);
+  if (content === undefined) throw new StoreFormatError('o.dat: wrong checksum');
+  const from = new ByteReader(content, 'o.dat');
+  const state = readState(from);
+  // Under a correct checksum, such bytes are the additions of a later version.
+  if (from.left > 0 && content === file) from.fail('unknown bytes after the state');
+  return state;
+}
+
+function readState(from: ByteReader): ConsumerState {
   if (from.u8() !== magic) from.fail('no magic');
   const read = from.u8();
   if (read !== 1 && read !== version) from.fail(`version ${read}`);
@@ -158,7 +175,10 @@ function readAdditions(from: ByteReader, state: ConsumerState): void {
     else if (kind === resetsMagic) state.resets = from.uvarint();
     else if (kind === termTextMagic)
       (state.termTexts ??= new Map()).set(from.uvarint(), from.bytes(from.uvarint()).toString());
-    else return;
+    else {
+      from.at--;
+      return;
+    }
   }
 }
 

@@ -167,7 +167,7 @@ export function encodeHashWheel(wheel: HashWheel, stamp: number): Buffer {
   return to.finish();
 }
 
-/** The entries and the stamp of a thw.db; undefined when the file is cut or unknown. */
+/** The entries and the stamp of a thw.db; undefined when the file is damaged or unknown. */
 export function decodeHashWheel(bytes: Buffer): { wheel: HashWheel; stamp: number } | undefined {
   const wheel = new HashWheel();
   const time = { hi: 0, lo: 0 };

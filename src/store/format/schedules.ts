@@ -34,7 +34,7 @@ export function encodeSchedulesDb({ stamp, entries }: SchedulesDb): Buffer {
   return to.finish();
 }
 
-/** Undefined when the file is cut or unknown. */
+/** Undefined when the file is damaged or unknown. */
 export function decodeSchedulesDb(bytes: Buffer): SchedulesDb | undefined {
   const entries: ScheduleEntry[] = [];
   const time = { hi: 0, lo: 0 };

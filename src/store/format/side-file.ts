@@ -4,8 +4,10 @@
  * headers. All three are optional: one that cannot be read is as good as none, and everything is read
  * from the headers then.
  */
+
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
+import { withoutTrailer } from './checksum-trailer.ts';
 import { StoreFormatError } from './format-error.ts';
 
 const magic = 1;
@@ -23,17 +25,19 @@ export function readSideFileHead(from: ByteReader): { count: number; stamp: numb
   return { count: from.u64(), stamp: from.u64() };
 }
 
-/** Calls `entry` for each entry. Returns the stamp; undefined when the file is cut or unknown. */
+/** Calls `entry` for each entry. Returns the stamp; undefined when the file is damaged or unknown. */
 export function readSideFile(
   bytes: Buffer,
   what: string,
   entry: (from: ByteReader) => void,
 ): number | undefined {
-  const from = new ByteReader(bytes, what);
+  const content = withoutTrailer(bytes);
+  if (content === undefined) return undefined;
+  const from = new ByteReader(content, what);
   try {
     const { count, stamp } = readSideFileHead(from);
     for (let n = 0; n < count; n++) entry(from);
-    return stamp;
+    return from.left === 0 ? stamp : undefined;
   } catch (error) {
     if (error instanceof StoreFormatError) return undefined;
     throw error;

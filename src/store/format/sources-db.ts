@@ -27,7 +27,7 @@ export function encodeSourcesDb({ stamp, entries }: SourcesDb): Buffer {
   return to.finish();
 }
 
-/** Undefined when the file is cut or unknown. */
+/** Undefined when the file is damaged or unknown. */
 export function decodeSourcesDb(bytes: Buffer): SourcesDb | undefined {
   const entries: SourceEntry[] = [];
   const stamp = readSideFile(bytes, 'sources.db', (from) => {

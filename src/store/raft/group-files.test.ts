@@ -3,15 +3,18 @@
  * group is as it was after one of the changes: after a clean one the last, after a power cut at least the last that
  * was told to be stored.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eachSeed } from '../../base/test-support/seeds.ts';
+import { silentLogger } from '../../platform/logger.ts';
 import type { SimRandom } from '../../platform/sim/sim-random.ts';
 import { encodeAppendEntry } from '../../raft/append-entry.ts';
 import { EntryList } from '../../raft/entry-list.ts';
 import { encodePeerState } from '../../raft/peer-state.ts';
 import type { Committer } from '../committer.ts';
 import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';
+import { damagedForms } from '../test-support/damaged-forms.ts';
 import { type FoundGroup, GroupFiles } from './group-files.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
 import { StagedWrites } from './staged-writes.ts';
@@ -224,3 +227,24 @@ test('a damaged block or snapshot is kept aside, and the member does not vouch f
     });
   }
 });
+
+test('damaged members of a group are reported, and never used', () =>
+  new CommitWorld(1).run(async (world) => {
+    const { disk } = world.platform;
+    const errors: string[] = [];
+    const logger = { ...silentLogger, error: (line: string) => void errors.push(line) };
+    const parts = { ...partsOf(world, await world.open('always'), false), logger };
+    (await GroupFiles.open(parts)).files.savePeers(peers);
+    await world.sleep(20_000);
+    const path = `${parts.directory}/peers.idx`;
+    for (const file of damagedForms(disk.readFileSync(path))) {
+      disk.writeFileSync(path, file);
+      const { found } = await GroupFiles.open(parts);
+      // The oldest nats-servers end the file before its last field.
+      const isWhole = file.equals(peerState) || file.equals(peerState.subarray(0, -2));
+      assert.deepEqual(
+        [found.peers, errors.splice(0).length],
+        isWhole ? [peers, 0] : [undefined, 1],
+      );
+    }
+  }));

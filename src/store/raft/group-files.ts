@@ -27,9 +27,10 @@ import {
   writeCount,
   writePeer,
 } from '../../raft/words.ts';
-import { keepDamaged } from '../file/quarantine.ts';
+import { keepDamaged, reportRebuilt } from '../file/quarantine.ts';
 import { leaveDirectory } from '../file/removal.ts';
 import { StoreKeys } from '../file/store-keys.ts';
+import { withoutTrailer, withTrailer } from '../format/checksum-trailer.ts';
 import { raftGroupCipher } from '../format/cipher.ts';
 import { encodeMeta, storeNames } from '../format/meta-files.ts';
 import { SmallFile } from '../small-file.ts';
@@ -180,10 +181,21 @@ export class GroupFiles {
       vote: hardState.vote,
       term: Math.max(hardState.term, known?.term ?? 0, log.at(-1)?.term ?? 0),
       snapshot: known,
-      peers: decodeOr(peersFile, decodePeerState, undefined),
+      peers: peersFile && (await this.decodePeers(peersFile)),
       log,
       commit: this.decodeCommit(commitFile),
     };
+  }
+
+  /** With a wrong size of the group, a member could take itself for a majority. */
+  private async decodePeers(file: Buffer): Promise<PeerState | undefined> {
+    const content = withoutTrailer(file);
+    const peers = decodeOr(content, decodePeerState, undefined);
+    const surplus = peers && content!.length - encodePeerState(peers).length;
+    // Older servers leave out the last two bytes.
+    if (surplus === 0 || surplus === -2) return peers;
+    await reportRebuilt(this.parts, names.peers, file);
+    return undefined;
   }
 
   /** The ledger knows which files said more than a missing one would, so that their loss counts as damage. */
@@ -269,7 +281,7 @@ export class GroupFiles {
   }
 
   savePeers(peers: PeerState): void {
-    this.replace(names.peers, encodePeerState(peers));
+    this.replace(names.peers, withTrailer(encodePeerState(peers)));
   }
 
   saveMarks(marks: MemberMarks): void {

@@ -7,7 +7,7 @@ import type { StagedWrites } from './staged-writes.ts';
 export interface RaftGroupParts
   extends Pick<
     FileStoreParts,
-    'disk' | 'name' | 'directory' | 'path' | 'quarantine' | 'encryption' | 'random'
+    'disk' | 'name' | 'directory' | 'path' | 'quarantine' | 'encryption' | 'random' | 'logger'
   > {
   readonly clock: Clock;
   /** Log and snapshot have no files. */

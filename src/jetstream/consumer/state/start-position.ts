@@ -44,6 +44,29 @@ export async function startPosition(of: StartOf): Promise<StartPosition> {
   return { sequence: Math.max(1, sequence), skipList: null, resume: 0 };
 }
 
+/**
+ * For a consumer that has lost its state: a position that is not later than the one at which it began. Applying its policy to
+ * the stream of today would skip the messages that have arrived since.
+ */
+export async function earliestStartPosition(
+  of: StartOf,
+  createdNs: bigint,
+): Promise<StartPosition> {
+  const { store, config, settings } = of;
+  const policy = config.deliver_policy;
+  if (policy === 'all' || policy === 'by_start_sequence') return startPosition(of);
+  let sequence = await sequenceFromNanos(store, createdNs);
+  if (policy === 'by_start_time') sequence = Math.min(sequence, await byTime(of));
+  else if (policy === 'last' && !settings.filtered) sequence--;
+  // The last message of a subject may have been anywhere.
+  else if (policy !== 'new') sequence = 0;
+  return {
+    sequence: Math.max(1, store.state().firstSequence, sequence),
+    skipList: null,
+    resume: 0,
+  };
+}
+
 /** A sequence, or the last sequences of all subjects. */
 async function chosenStart(of: StartOf): Promise<number | Float64Array> {
   const { store, config, settings } = of;
@@ -91,8 +114,11 @@ async function byTime({ store, config, settings }: StartOf): Promise<number> {
 
 /** The first sequence not before a time in RFC 3339. */
 export function sequenceFromTime(store: StreamStore, text: string | undefined): Promise<number> {
+  return sequenceFromNanos(store, parseRfc3339(text ?? '') ?? 0n);
+}
+
+function sequenceFromNanos(store: StreamStore, ns: bigint): Promise<number> {
   const time = { hi: 0, lo: 0 };
-  const ns = parseRfc3339(text ?? '') ?? 0n;
   setNanosFromBigInt(time, ns < 0n ? 0n : ns);
   return store.sequenceFromTime(time.hi, time.lo);
 }

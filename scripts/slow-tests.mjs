@@ -21,6 +21,7 @@ export const slowTests = [
   'oidc/login.test.ts',
   'oidc/with-others.test.ts',
   'oidc/crowd.test.ts',
+  'stores/unit-fold.test.ts',
   'stores/damaged-state.test.ts',
   'options/secret-variables.test.ts',
   'options/dropped-store.test.ts',

@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { errorText } from '../base/error-text.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { goQuote } from '../base/go-quote.ts';
@@ -7,6 +7,7 @@ import { processConfigFile } from '../options/process-config.ts';
 import { type Logger, silentLogger } from '../platform/logger.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
+import { storeDirectory } from '../server/jetstream/jetstream-start.ts';
 import { foldStore } from './fold-store.ts';
 import { print } from './print.ts';
 import { type QuarantineEntry, StoreFolder } from './store-folder.ts';
@@ -35,7 +36,7 @@ adopt    Marks all streams and consumers for adoption. The next cluster that the
 Only list and delete can be used while a server is running on the directory.
 
   -sd, --store_dir <dir>    The store directory, as configured (the streams are in <dir>/jetstream)
-  -c, --config <file>       fold: the configuration file with the key of an encrypted store
+  -c, --config <file>       fold: the configuration file, for the key of the store, and for its directory without -sd
   --replace                 restore: move an existing stream or consumer with the same name to quarantine
   --leave-cluster           adopt: leave the cluster that the server was a member of
   -h, --help                Show this text
@@ -88,7 +89,9 @@ export function parseStoreArgs(args: readonly string[]): StoreRequest {
     else if (field === undefined) return { problem: `flag provided but not defined: ${flag}` };
     else given[field] = joined ?? rest[++i] ?? '';
   }
-  if (given.directory === '') return { problem: 'specify the store directory with -sd <dir>' };
+  const isConfigured = command === 'fold' && given.configFile !== '';
+  if (given.directory === '' && !isConfigured)
+    return { problem: 'specify the store directory with -sd <dir>' };
   const { least, most, words } = commands[command];
   const count = given.words?.length ?? 0;
   return count < least || count > most ? { problem: `store ${command} takes ${words}` } : given;
@@ -116,7 +119,7 @@ export async function storeCommand(args: readonly string[]): Promise<number> {
   }
   const command = args[0] as Command;
   try {
-    if (command === 'fold') return await fold(resolve(request.directory), request.configFile);
+    if (command === 'fold') return await fold(request.directory, request.configFile);
     await manage(command, request);
     return 0;
   } catch (error) {
@@ -165,17 +168,19 @@ function tableOf(entries: readonly QuarantineEntry[]): string {
   return line('KIND', 'SIZE', 'ENTRY') + rows.join('');
 }
 
-async function fold(storeDir: string, configFile: string): Promise<number> {
+async function fold(directory: string, configFile: string): Promise<number> {
   const configured = defaultOptions();
   if (configFile !== '') processConfigFile(configFile, nodeConfigFiles, configured);
   const { key, oldKey, cipher } = configured.jetstream;
   const encryption = { key, oldKey, cipher };
-  const folded = await foldStore({
-    platform: nodePlatform(),
-    logger: lines,
-    storeDir,
-    encryption,
-  });
+  const platform = nodePlatform();
+  const configuredStore = storeDirectory(configured, platform.machine.tempDir());
+  const storeDir = resolve(directory || dirname(configuredStore));
+  // A service runs this after every stop, also of a server without JetStream.
+  const hasNoStore = directory === '' && !platform.disk.existsSync(configuredStore);
+  const folded = hasNoStore
+    ? 'nothing'
+    : await foldStore({ platform, logger: lines, storeDir, encryption });
   if (folded === 'left') {
     print(
       2,

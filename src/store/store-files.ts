@@ -39,6 +39,8 @@ export const storeFiles = {
     effect: 'Nothing happens, because it is never read.' },
   witness: { folder: 'store', names: ['journal.tnatsd'], holds: 'where the journal ends', format: 'binary', hasChecksum: true,
     effect: 'The next start cannot notice a shortened journal.' },
+  tripwire: { folder: 'store', names: ['.snap-staging/<n>.tnatsd'], holds: 'that nats-server, which deletes this folder, has not opened the store since the journal began', format: 'mark', hasChecksum: false,
+    effect: 'After a crash, the journal is [compared with the files](UPGRADE.md#from-and-to-nats-server) before it is replayed.' },
   lock: { folder: 'store', names: ['.tnatsd.lock/<claim>', '.tnatsd.lock.<id>/<claim>'], holds: 'which server has the store', format: 'mark', hasChecksum: false,
     effect: 'A stopped server does not need it. Do not remove it while the server runs.' },
   'offloaded streams': { folder: 'store', names: ['<account>/offloaded.tnatsd'], holds: 'the folders of [offloaded streams](OFFLOAD.md), with the same files as in `streams`', format: 'binary', hasChecksum: true,

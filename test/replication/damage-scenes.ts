@@ -129,6 +129,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   journal: { isVital: true, end: 'kill' },
   'damaged journal': 'It is never read.',
   witness: { end: 'kill' },
+  tripwire: { end: 'kill' },
   lock: 'src/store/lock/store-lock.test.ts plays it.',
   'offloaded streams': 'a cluster has none',
   reserve: 'a cluster has none',

@@ -79,6 +79,7 @@ export interface BatchCommitterParts {
   readonly checkpoint: CheckpointRules;
   /** Appends of at least this size go to their file at once. */
   readonly largeAppendBytes: number;
+  readonly onJournalRemoved: () => Promise<void>;
 }
 
 interface Waiter {
@@ -100,6 +101,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private readonly writer: BatchWriter;
   private readonly notes: Notes;
   private readonly checkpoints: Checkpoints;
+  private readonly onJournalRemoved: () => Promise<void>;
   private enlisted: CommitParticipant[] = [];
   private readonly enlistedSet = new Set<CommitParticipant>();
   private readonly enlistedLater = new Set<CommitParticipant>();
@@ -117,6 +119,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.mode = parts.mode;
     this.afterCrash = parts.afterCrash;
     this.isResumed = parts.isResumed;
+    this.onJournalRemoved = parts.onJournalRemoved;
     this.access = parts.access;
     this.journal = parts.journal;
     this.scheduler = parts.scheduler;
@@ -437,6 +440,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     const isEmpty = this.writer.isVoid && this.error === undefined && this.notes.areDispensable;
     try {
       await this.journal.end(isEmpty);
+      if (isEmpty) await this.onJournalRemoved();
     } finally {
       await this.access.open.closeAll();
     }

@@ -1,7 +1,7 @@
 /**
  * Opens the committer of a store directory. First, the journal that a crash has left is written to the files
  * (replay.ts), and the files are synced. Then a batch in a new segment says that earlier batches do not count any more,
- * and the old segments are deleted.
+ * and the old segments are deleted. Files that another server has changed since the crash are left alone (journal-review.ts).
  *
  * A full disk has no room for that. Then the journal continues where it ended, and the files are written when there is
  * room.
@@ -9,9 +9,10 @@
  * The journal is in `.tnatsd` below the store directory. nats-server takes that for an account without streams and
  * leaves it alone.
  */
+
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { removeIfThere } from '../../platform/files/read-if-there.ts';
+import { namesIn, removeIfThere } from '../../platform/files/read-if-there.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { type Logger, silentLogger } from '../../platform/logger.ts';
 import type { Committer } from '../committer.ts';
@@ -19,14 +20,16 @@ import { BatchCommitter } from './batch-committer.ts';
 import type { CheckpointRules } from './checkpoint.ts';
 import { FileAccess } from './file-access.ts';
 import { Journal, type JournalParts } from './journal.ts';
-import { entryKinds, type JournalEntry, journalIdBytes, noBytes } from './journal-format.ts';
+import { journalIdBytes, noBytes } from './journal-format.ts';
 import { scanWitnessedJournal } from './journal-loss.ts';
+import { reviewJournal } from './journal-review.ts';
 import type { FoundSegment, JournalScan } from './journal-scan.ts';
 import { JournalWitness, readWitness, removeWitness } from './journal-witness.ts';
 import { largeAppendBytes } from './large-appends.ts';
 import { OpenFiles } from './open-files.ts';
-import { type Replayed, replay } from './replay.ts';
+import { noteEntries, type Replayed, replay } from './replay.ts';
 import { segmentBytesFor } from './segments.ts';
+import { Tripwire } from './tripwire.ts';
 import { isOutOfSpace } from './write-all.ts';
 
 export const journalDirectoryName = '.tnatsd';
@@ -68,20 +71,40 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
   const access = new FileAccess(disk, directory, new OpenFiles(disk, parts.openFilesMax));
   const scan = await scanWitnessedJournal(disk, directory, journalDirectory);
   await removeVoid(disk, journalDirectory, scan);
-  const replayed = await replay(access, scan.batches);
+  const tripwire = new Tripwire(disk, directory);
+  const reviewed = await reviewJournal(
+    { disk, logger, directory, journalDirectory, tripwire },
+    scan,
+  );
+  const replayed = await replay(access, reviewed.batches);
   // Owners may put other files in their places before they have told us of any.
   await access.open.closeAll();
   report(logger, scan, replayed);
-  if (hasLostBatches(scan, replayed)) await parts.onLoss?.();
-  const { journal, isResumed } = await openJournal(parts, scan, replayed, {
-    access,
-    timers: parts.timers,
-    directory: journalDirectory,
-    segmentBytes,
-    nextSequence: scan.nextSequence,
-    base: scan.batches[0]?.sequence ?? scan.nextSequence,
-    nextSegment: scan.nextSegment,
-  });
+  if (hasLostBatches(scan, replayed) || reviewed.hasConflicts) await parts.onLoss?.();
+  const newNotes = await tripwire.set(scan.nextSequence, replayed.notes);
+  const { journal, isResumed } = await openJournal(
+    parts,
+    scan,
+    { ...replayed, notes: newNotes },
+    {
+      access,
+      timers: parts.timers,
+      directory: journalDirectory,
+      segmentBytes,
+      nextSequence: scan.nextSequence,
+      base: scan.batches[0]?.sequence ?? scan.nextSequence,
+      nextSegment: scan.nextSegment,
+    },
+  );
+  if (isResumed && reviewed.batches !== scan.batches) {
+    // New batches would stand behind entries that must never be replayed.
+    await journal.end(false);
+    throw new Error(
+      'another server has opened the store since tnatsd crashed, and the disk has no room for a new journal',
+    );
+  }
+  const notes = isResumed ? replayed.notes : newNotes;
+  if (!isResumed) await tripwire.clear(notes);
   if (parts.hasWitness) journal.testifyTo(await JournalWitness.open(disk, directory));
   else if ((await readWitness(disk, directory)) !== undefined) await removeWitness(disk, directory);
   if (access.losesEntries) {
@@ -97,7 +120,12 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
     timers,
     scheduler,
     logger,
-    notes: replayed.notes,
+    notes,
+    async onJournalRemoved() {
+      // A segment that could not be deleted still names the tripwire.
+      const left = await namesIn(disk, journalDirectory).catch(() => undefined);
+      if (left?.every((name) => !name.endsWith('.journal'))) await tripwire.clear();
+    },
     refused: replayed.refused,
     largeAppendBytes: parts.largeAppendBytes ?? largeAppendBytes[mode],
     afterCrash: scan.batches.length > 0,
@@ -151,14 +179,6 @@ async function removeVoid(disk: Disk, directory: string, scan: JournalScan): Pro
     if (live.includes(segment) || segment.isForeign) continue;
     await disk.unlink(`${directory}/${segment.name}`);
   }
-}
-
-function noteEntries(notes: ReadonlyMap<string, readonly Buffer[]>): JournalEntry[] {
-  const entries: JournalEntry[] = [];
-  for (const [path, list] of notes) {
-    for (const bytes of list) entries.push({ kind: entryKinds.note, path, position: 0, bytes });
-  }
-  return entries;
 }
 
 function journalId({ random, clock }: CommitterParts): Buffer {

@@ -121,7 +121,15 @@ export function isInside(path: string, tree: string): boolean {
   return path.length === tree.length || path.charCodeAt(tree.length) === slash;
 }
 
-function listOf<T>(map: Map<string, T[]>, key: string): T[] {
+export function noteEntries(notes: ReadonlyMap<string, readonly Buffer[]>): JournalEntry[] {
+  const entries: JournalEntry[] = [];
+  for (const [path, list] of notes) {
+    for (const bytes of list) entries.push({ kind: entryKinds.note, path, position: 0, bytes });
+  }
+  return entries;
+}
+
+export function listOf<T>(map: Map<string, T[]>, key: string): T[] {
   let list = map.get(key);
   if (list === undefined) {
     list = [];

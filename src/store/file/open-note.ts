@@ -5,6 +5,8 @@
 import { type CommitBatch, dispensableSuffix } from '../committer.ts';
 import type { FileStoreParts } from './store-parts.ts';
 
+export const openNoteKey = (path: string): string => `${path}/open${dispensableSuffix}`;
+
 export class OpenNote {
   /** The server crashed while it had this stream open. */
   readonly wasLeft: boolean;
@@ -12,7 +14,7 @@ export class OpenNote {
   private isWritten: boolean;
 
   constructor({ committer, path }: Pick<FileStoreParts, 'committer' | 'path'>) {
-    this.key = `${path}/open${dispensableSuffix}`;
+    this.key = openNoteKey(path);
     this.isWritten = committer.takeNotes(this.key).length > 0;
     this.wasLeft = committer.afterCrash && this.isWritten;
   }

@@ -139,6 +139,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.access.onExpected = (file, bytes) => void this.large.expect(file, bytes);
     this.notes = new Notes(parts.notes);
     this.writer = new BatchWriter({
+      access: this.access,
       mode: this.mode,
       files: this.files,
       journal: this.journal,

@@ -6,6 +6,7 @@ import { fileErrorText } from '../../base/error-text.ts';
 import { invariant } from '../../base/invariant.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { GatheredBatch } from './commit-batch.ts';
+import type { FileAccess } from './file-access.ts';
 import type { FileTable } from './file-table.ts';
 import type { Durable, Journal } from './journal.ts';
 import { entryKinds, type JournalEntry } from './journal-format.ts';
@@ -14,6 +15,7 @@ import { endOf } from './replay.ts';
 
 export interface BatchWriterParts {
   readonly mode: 'always' | 'interval';
+  readonly access: Pick<FileAccess, 'applied'>;
   readonly files: FileTable;
   readonly journal: Journal;
   readonly large: LargeAppends;
@@ -25,15 +27,17 @@ export interface BatchWriterParts {
 export class BatchWriter {
   /** Why the last batch was not written. */
   cause: NodeJS.ErrnoException | undefined;
-  /** The last batch whose bytes lie over their files. */
-  applied: number;
   /** The last batch that wrote to files by way of the journal. */
   private lastWrites = 0;
   private readonly parts: BatchWriterParts;
 
   constructor(parts: BatchWriterParts) {
     this.parts = parts;
-    this.applied = parts.journal.sequence - 1;
+    parts.access.applied = parts.journal.sequence - 1;
+  }
+
+  get applied(): number {
+    return this.parts.access.applied;
   }
 
   get error(): string | undefined {
@@ -78,7 +82,7 @@ export class BatchWriter {
       journal.sequence - 1 > this.applied,
       'readers see a batch only after the journal has it',
     );
-    this.applied = journal.sequence - 1;
+    this.parts.access.applied = journal.sequence - 1;
     large.committed(this.applied);
     if (this.addToFiles(batch) || placed) this.noteWrites();
   }

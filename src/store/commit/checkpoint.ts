@@ -6,7 +6,7 @@
 
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { fileErrorText } from '../../base/error-text.ts';
-import { invariant } from '../../base/invariant.ts';
+import { InvariantError, invariant } from '../../base/invariant.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { FileAccess } from './file-access.ts';
@@ -115,6 +115,7 @@ export class Checkpoints {
       this.failed(failed, batch);
       return;
     }
+    if (!this.filesHave(through, 'synced')) return;
     this.error = undefined;
     this.cause = undefined;
     await this.voidThrough(through);
@@ -137,7 +138,24 @@ export class Checkpoints {
       // The flusher meets the same, tells, and tries again.
       return;
     }
-    await this.voidThrough(through);
+    if (this.filesHave(through, 'written')) await this.voidThrough(through);
+  }
+
+  /**
+   * Asserts, from what the files have recorded themselves, that the lists of the file table have left none of them out.
+   * Otherwise the journal keeps the batches, and the next checkpoint includes those files.
+   */
+  private filesHave(through: number, how: 'synced' | 'written'): boolean {
+    const behind: JournaledFile[] = [];
+    for (const [file, since] of this.parts.access.unsyncedSince) {
+      if ((how === 'synced' ? since : file.unwrittenSince) <= through) behind.push(file);
+    }
+    if (behind.length === 0) return true;
+    this.failed(
+      new InvariantError('the journal is cut only where its files have everything'),
+      behind,
+    );
+    return false;
   }
 
   private async voidThrough(sequence: number): Promise<void> {

@@ -27,6 +27,10 @@ export class FileAccess {
   unwrittenBytes = 0;
   /** The same count for files that only a checkpoint writes. */
   lazyBytes = 0;
+  /** The last batch whose bytes lie over their files. */
+  applied = 0;
+  /** For each file that needs a sync, the first batch that it would lose without one. Only assertions read it. */
+  readonly unsyncedSince = new Map<JournaledFile, number>();
   /** The file system cannot sync directories. */
   losesEntries = false;
   /** Called when many bytes will be appended to a new file. */

@@ -16,8 +16,9 @@
  * the sequence of the failed batch, which it replaces.
  */
 
-import { invariant } from '../../base/invariant.ts';
+import { InvariantError, invariant } from '../../base/invariant.ts';
 import type { Timers } from '../../platform/clock.ts';
+import type { Logger } from '../../platform/logger.ts';
 import type { FileAccess } from './file-access.ts';
 import {
   alignBatch,
@@ -43,6 +44,7 @@ export type Durable = 'nothing' | 'group' | 'everything';
 export interface JournalParts {
   readonly access: FileAccess;
   readonly timers: Timers;
+  readonly logger: Logger;
   /** Absolute; must exist. */
   readonly directory: string;
   readonly id: Buffer;
@@ -64,6 +66,7 @@ export class Journal {
   private witness: JournalWitness | undefined;
   private witnessedBase = 0;
   private readonly access: FileAccess;
+  private readonly logger: Logger;
   private readonly directory: string;
   private readonly id: Buffer;
   private readonly spares: SpareSegments;
@@ -80,6 +83,7 @@ export class Journal {
   constructor(parts: JournalParts) {
     this.access = parts.access;
     this.directory = parts.directory;
+    this.logger = parts.logger;
     this.id = parts.id;
     this.sequence = parts.nextSequence;
     this.base = parts.base;
@@ -309,6 +313,7 @@ export class Journal {
     invariant(!isInUse, 'a segment is written over only after its batches are void');
     segment.number = this.nextSegment++;
     segment.end = 0;
+    segment.firstSequence = this.sequence;
     segment.lastSequence = 0;
     segment.unsynced = false;
     return segment;
@@ -325,6 +330,16 @@ export class Journal {
     while (this.filled.length > 0) {
       const [first] = this.filled as [Segment];
       if (first.lastSequence >= this.base) return;
+      // The start of the next segment is a second record of where this one ends.
+      const next = (this.filled[1] ?? this.current)?.firstSequence ?? 0;
+      if (first.end > 0 && next > this.base) {
+        const { message } = new InvariantError(
+          'a segment is given up only when all its batches are void',
+        );
+        this.logger.error(`JetStream store: ${message}`);
+        first.lastSequence = next - 1;
+        return;
+      }
       this.filled.shift();
       this.spares.reuse(first);
     }

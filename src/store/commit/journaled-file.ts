@@ -28,6 +28,10 @@ interface PendingWrite {
   readonly bytes: Buffer;
 }
 
+interface CommittedWrite extends PendingWrite {
+  readonly batch: number;
+}
+
 /** A read that waits for the disk, and copies of what was committed to its range meanwhile. */
 interface OpenRead {
   readonly position: number;
@@ -67,7 +71,7 @@ export class JournaledFile implements CommitFile {
   /** Its pending bytes are not the flusher's. */
   isLazy = false;
   private readonly access: FileAccess;
-  private pending: PendingWrite[] = [];
+  private pending: CommittedWrite[] = [];
   private draining: Promise<void> | undefined;
   private syncing: Promise<void> | undefined;
   /** Pieces at the head of `pending` that are being written. */
@@ -90,6 +94,11 @@ export class JournaledFile implements CommitFile {
   /** Everything committed is in the file, though not synced. */
   get written(): boolean {
     return this.pending.length === 0 && this.draining === undefined;
+  }
+
+  /** The first batch that has bytes which are not in the file yet. */
+  get unwrittenSince(): number {
+    return this.pending[0]?.batch ?? Number.POSITIVE_INFINITY;
   }
 
   /** Its entry in the directory is not synced yet. */
@@ -130,6 +139,7 @@ export class JournaledFile implements CommitFile {
     this.gone = true;
     this.dropPending();
     this.dirty = false;
+    this.access.unsyncedSince.delete(this);
     this.retire();
   }
 
@@ -138,7 +148,7 @@ export class JournaledFile implements CommitFile {
   addWrite(position: number, bytes: Buffer): void {
     if (bytes.length === 0) return;
     if (this.end >= 0) this.end = Math.max(this.end, position + bytes.length);
-    this.add({ position, bytes });
+    this.add(position, bytes);
     for (const read of this.openReads) {
       if (position < read.position + read.length && read.position < position + bytes.length)
         read.later.push({ position, bytes: Buffer.from(bytes) });
@@ -149,7 +159,7 @@ export class JournaledFile implements CommitFile {
     // What comes before has no effect any more.
     this.dropPending();
     this.end = -1;
-    this.add({ position: -1, bytes });
+    this.add(-1, bytes);
   }
 
   writeLazily(isLazy = true): void {
@@ -184,7 +194,7 @@ export class JournaledFile implements CommitFile {
 
   /** Takes away what lies behind `end`. */
   cut(end: number): void {
-    this.add({ position: end, bytes: noBytes });
+    this.add(end, noBytes);
   }
 
   /** Whether `append` may write to it: nothing is pending that would undo that. */
@@ -226,11 +236,13 @@ export class JournaledFile implements CommitFile {
     }
   }
 
-  private add(write: PendingWrite): void {
+  private add(position: number, bytes: Buffer): void {
     if (this.gone) return;
-    this.pending.push(write);
-    this.count(write.bytes.length);
-    this.unsyncedBytes += write.bytes.length;
+    const { applied, unsyncedSince } = this.access;
+    if (!this.dirty) unsyncedSince.set(this, applied);
+    this.pending.push({ position, bytes, batch: applied });
+    this.count(bytes.length);
+    this.unsyncedBytes += bytes.length;
     this.dirty = true;
     this.retired = false;
     this.fresh = false;
@@ -300,7 +312,7 @@ export class JournaledFile implements CommitFile {
   }
 
   private async writeNext(): Promise<void> {
-    const [first] = this.pending as [PendingWrite];
+    const [first] = this.pending as [CommittedWrite];
     let count = 1;
     let end = first.position + first.bytes.length;
     for (const { position, bytes } of this.pending.slice(1)) {
@@ -347,7 +359,9 @@ export class JournaledFile implements CommitFile {
     // What comes while the sync is under way needs another one.
     this.dirty = false;
     this.unsyncedBytes = 0;
-    this.syncing = this.step(() => this.syncNow()).finally(() => {
+    const since = this.access.unsyncedSince.get(this);
+    this.access.unsyncedSince.delete(this);
+    this.syncing = this.step(() => this.syncNow(since)).finally(() => {
       this.syncing = undefined;
     });
     await this.syncing;
@@ -355,7 +369,7 @@ export class JournaledFile implements CommitFile {
     if (this.suspect) await this.sync();
   }
 
-  private async syncNow(): Promise<void> {
+  private async syncNow(since: number | undefined): Promise<void> {
     try {
       await this.access.open.use(this.absolutePath, undefined, (handle) =>
         this.access.gate.run(() => this.syncHandle(handle)),
@@ -364,6 +378,7 @@ export class JournaledFile implements CommitFile {
       // A file that is gone has nothing to sync.
       if (!this.suspect && (error as NodeJS.ErrnoException).code === 'ENOENT') return;
       this.dirty = true;
+      if (since !== undefined) this.access.unsyncedSince.set(this, since);
       throw error;
     }
   }

@@ -89,6 +89,7 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
     {
       access,
       timers: parts.timers,
+      logger,
       directory: journalDirectory,
       segmentBytes,
       nextSequence: scan.nextSequence,

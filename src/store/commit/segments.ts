@@ -42,6 +42,8 @@ export interface Segment {
   bytes: number;
   number: number;
   end: number;
+  /** The sequence that was next when it came into use, or 0 if that is unknown. */
+  firstSequence: number;
   lastSequence: number;
   /** It has batches that were appended without a sync. */
   unsynced: boolean;
@@ -263,6 +265,7 @@ function newSegment(
     bytes,
     number: 0,
     end: 0,
+    firstSequence: 0,
     lastSequence: 0,
     unsynced: false,
     failed: false,

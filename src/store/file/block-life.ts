@@ -67,10 +67,11 @@ export class BlockLife {
 
   private retire(index: number): void {
     const { core, tail, remover } = this.parts;
-    const [block] = core.blocks.splice(index, 1);
+    const block = core.blocks[index];
     if (block === undefined) return;
     invariant(block.msgs === 0, 'a block is retired only when it has no messages');
     invariant(block !== tail.block, 'the block that is being written to is not retired');
+    core.blocks.splice(index, 1);
     if (block.lastSequence < core.lastSequence) remover.add(block);
     else core.track(remover.addAfter(block, this.insistOnPosition()));
   }

@@ -206,6 +206,7 @@ export class Compaction {
       conversion?.isWanted() !== false;
     const made = await this.copy(block, conversion !== undefined);
     if (made === undefined || !same()) return false;
+    if (!this.core.guard.trustsState()) throw this.core.guard.failure;
     if (msgs === 0 && made.tombstones === 0 && made.dead.size === 0) return this.retire(block);
     if (conversion !== undefined) Object.assign(made, await conversion.convert(made.chunks));
     const form = made.isOffloaded ? 'offloaded' : this.core.config.compression;
@@ -279,6 +280,7 @@ export class Compaction {
       runEnd = at + sizeAt(segment.view, at);
     });
     used += segment.buffer.copy(chunk, used, runStart, runEnd);
+    this.core.guard.checkCopy(block, segment, floor, chunk.subarray(0, used));
     if (used === 0) return;
     made.starts.push(made.size);
     made.floors.push(floor);

@@ -110,7 +110,10 @@ export class GoneKeeper {
     Object.assign(this.before, recorded);
     // A large file is written less often, so that its cost for each removal stays the same.
     const isGrown = recorded.notesBytes >= Math.max(storeSizes.goneNotesBytes, recorded.fileBytes);
-    this.isSaving = (this.isDue || isGrown) && core.parts.committer.refusal === undefined;
+    this.isSaving =
+      (this.isDue || isGrown) &&
+      core.parts.committer.refusal === undefined &&
+      core.guard.trustsState();
     if (this.isSaving) this.addFile(batch);
     const note = this.encodeRemovals();
     if (note === undefined) return;

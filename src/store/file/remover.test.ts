@@ -18,6 +18,7 @@ function setUp(stuck = new Set()) {
   const committer = { remove: (_paths: string[], leave: Leave) => leave(() => {}) };
   const core = {
     blocks: [],
+    guard: { allowsDeleting: () => true },
     cache: { dropSegments: () => {} },
     blockPath: ({ number }: Block) => `${number}.blk`,
     parts: { disk, committer, directory: '' },

@@ -90,6 +90,10 @@ export class Remover {
       const batch = [...this.left.splice(0), ...this.queue.splice(0)];
       // A compaction that is renaming its new file would bring the block back.
       for (const { swapping } of batch) if (swapping !== undefined) await swapping;
+      if (!this.core.guard.allowsDeleting(batch)) {
+        this.left.push(...batch);
+        continue;
+      }
       const oldest = this.held[0] ?? this.core.blocks[0];
       if (batch.some(({ number }) => number > (oldest?.number ?? number)))
         await this.host.beforeGap();

@@ -12,6 +12,7 @@ import { Snapshots } from '../snapshot.ts';
 import type { StoreConfig, StoreListener } from '../stream-store.ts';
 import { Block } from './block.ts';
 import { BlockCache } from './block-cache.ts';
+import { DeletionGuard } from './deletion-guard.ts';
 import { OpenNote } from './open-note.ts';
 import type { SavedState } from './saved-state.ts';
 import type { Segment } from './segment.ts';
@@ -39,6 +40,9 @@ export class StoreCore {
   readonly timed = new TimedMessages();
   readonly blocks: Block[] = [];
   readonly snapshots = new Snapshots();
+  readonly guard: DeletionGuard = new DeletionGuard(this, (what) =>
+    this.listener.onDamage({ file: this.parts.path, what, lost: [], quarantine: undefined }),
+  );
   readonly openNote: OpenNote;
   /** The background work that `settled` and `close` wait for. */
   readonly works = new Set<Promise<void>>();

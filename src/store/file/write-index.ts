@@ -37,6 +37,7 @@ export async function writeIndex(
   const last = writtenBlocks(core).pop();
   if (last === undefined || !core.blocks.every((block) => core.settleFirstTime(block)))
     return undefined;
+  if (!core.guard.trustsState()) return undefined;
   const { changes } = core;
   const sides = sideFiles(core, keys);
   const encoder = new StateEncoder(core);

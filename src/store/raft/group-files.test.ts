@@ -17,6 +17,7 @@ import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';
 import { damagedForms } from '../test-support/damaged-forms.ts';
 import { type FoundGroup, GroupFiles } from './group-files.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
+import type { RaftLog } from './raft-log.ts';
 import { StagedWrites } from './staged-writes.ts';
 
 const name = 'S-R3F-abcdefgh';
@@ -223,7 +224,11 @@ test('a damaged block or snapshot is kept aside, and the member does not vouch f
       const { found } = await GroupFiles.open(parts);
       assert.equal(found.isInDoubt, true);
       assert.equal(found.log.length, what.startsWith('msgs') ? 1 : 0);
-      assert.equal(world.platform.disk.namesSync('/quarantine').length, 1);
+      const kept = what.startsWith('msgs') ? ['1.blk'] : ['1.blk', 'snap.1.2'];
+      assert.deepEqual(
+        world.platform.disk.namesSync('/quarantine').sort(),
+        kept.map((one) => `${name}-${one}`),
+      );
     });
   }
 });
@@ -248,3 +253,69 @@ test('damaged members of a group are reported, and never used', () =>
       );
     }
   }));
+
+const snapshotAt = (index: number) => ({ term: 1, index, peerState, data: Buffer.from('state') });
+
+/** Each entry gets a block of its own. */
+function appendEntries(files: GroupFiles, count: number): void {
+  const entries = EntryList.of([{ type: 0, data: Buffer.alloc(3000) }]);
+  const head = {
+    kind: 'appendEntry' as const,
+    leader: 'server_0',
+    term: 1,
+    commit: 0,
+    leaderTerm: 0,
+  };
+  for (let previousIndex = 0; previousIndex < count; previousIndex++) {
+    const previousTerm = Math.min(1, previousIndex);
+    files.log.append(
+      previousIndex + 1,
+      encodeAppendEntry({ ...head, previousTerm, previousIndex, entries }),
+    );
+  }
+}
+
+/** Resolves with what a start finds after `change` to a log of four entries with a snapshot of two. */
+function logAfter(change: (files: GroupFiles) => void): Promise<readonly string[]> {
+  return new CommitWorld(1).run(async (world) => {
+    const open = async () => GroupFiles.open(partsOf(world, await world.open('always'), false));
+    const { files } = await open();
+    appendEntries(files, 4);
+    files.saveSnapshot(snapshotAt(2));
+    change(files);
+    await world.sleep(1000);
+    world.crash();
+    return stateOf((await open()).found).log;
+  });
+}
+
+const wrongCuts: Record<string, (files: GroupFiles) => void> = {
+  'the end of a log is not cut into its snapshot': (files) => files.log.truncate(1),
+  'the front of a log is cut only as far as its snapshot': (files) => files.log.compact(3),
+  'a snapshot does not replace a newer one': (files) => files.saveSnapshot(snapshotAt(1)),
+  'a snapshot ends within its log': (files) => files.saveSnapshot(snapshotAt(5)),
+  'the rest of a log continues its snapshot': ({ log }) => {
+    const third = (log as RaftLog)['blocks'][2]!;
+    third.first--;
+    try {
+      log.compact(2);
+    } finally {
+      third.first++;
+    }
+  },
+};
+
+for (const [rule, cut] of Object.entries(wrongCuts)) {
+  test(`a failed assertion keeps the log: ${rule}`, async () => {
+    const log = await logAfter((files) => assert.throws(() => cut(files), new RegExp(rule)));
+    assert.deepEqual(log, ['3/1', '4/1']);
+  });
+}
+
+test('a snapshot that is still being written does not cut a log that has begun again', async () => {
+  const log = await logAfter((files) => {
+    files.clear();
+    appendEntries(files, 2);
+  });
+  assert.deepEqual(log, ['1/1', '2/1']);
+});

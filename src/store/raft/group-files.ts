@@ -13,6 +13,7 @@
  * All changes are staged: they reach the disk together, and in order, with those of other groups.
  */
 
+import { errorText } from '../../base/error-text.ts';
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
 import { readIfThere, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
@@ -225,7 +226,7 @@ export class GroupFiles {
       last = { index, term: entry.term };
       return 'kept';
     };
-    return { isDamaged: await this.log.open(judge), log };
+    return { isDamaged: await this.log.open(base?.index ?? 0, judge), log };
   }
 
   /** Reads the newest snapshot. An unreadable one is quarantined, and the member starts from scratch. */
@@ -302,7 +303,7 @@ export class GroupFiles {
 
   /** Removes the log and the snapshot. */
   clear(): void {
-    this.log.truncate(-1);
+    this.log.clear();
     this.snapshot = undefined;
     this.removeSnapshot();
     this.saveCommit(0);
@@ -310,13 +311,14 @@ export class GroupFiles {
 
   /** A leader's state takes the place of the log. */
   install(snapshot: Snapshot): void {
-    this.log.truncate(-1);
+    this.log.clear();
     this.saveSnapshot(snapshot);
   }
 
-  /** Saves a snapshot. Only the log after it is still needed. */
+  /** Saves a snapshot. Only the log after it is still needed. After an InvariantError nothing has changed. */
   saveSnapshot(snapshot: Snapshot): void {
     const { term, index } = snapshot;
+    this.checkSnapshot(index);
     this.snapshot = snapshot;
     if (this.parts.inMemory) {
       this.log.compact(index);
@@ -327,9 +329,21 @@ export class GroupFiles {
     this.snapshotName = name;
     this.replace(`${names.snapshots}/${name}`, encodeSnapshot(this.key, snapshot));
     this.parts.writes.whenStored(() => {
-      if (this.snapshot === snapshot) this.snapshot = undefined;
+      // The log may have begun again meanwhile, with entries that this snapshot does not cover.
+      if (this.snapshot !== snapshot) return;
+      this.snapshot = undefined;
       this.log.compact(index);
     });
+  }
+
+  /** Callers take any error for one of the disk, which is logged elsewhere. So this logs its own. */
+  private checkSnapshot(index: number): void {
+    try {
+      if (this.log instanceof RaftLog) this.log.onSnapshot(index);
+    } catch (error) {
+      this.parts.logger?.error(`Raft group ${this.parts.name} keeps its log: ${errorText(error)}`);
+      throw error;
+    }
   }
 
   /** Removes the snapshot's file when the writes that are staged next are durable. */

@@ -17,6 +17,10 @@ export class MemoryLog {
     this.entries.splice(Math.max(0, index - this.first + 1));
   }
 
+  clear(): void {
+    this.entries.length = 0;
+  }
+
   /** A snapshot covers everything up to `index`. */
   compact(index: number): void {
     const covered = this.entries.splice(0, index - this.first + 1);

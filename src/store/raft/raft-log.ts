@@ -62,6 +62,8 @@ export class RaftLog {
   private lastNumber = 0;
   /** The last block was cut. */
   private isClosed = false;
+  /** The index of the newest snapshot, which need not be durable yet. */
+  private covered = 0;
 
   constructor(parts: RaftGroupParts, keys: StoreKeys) {
     this.parts = parts;
@@ -78,7 +80,8 @@ export class RaftLog {
    * Reads all entries in order, and drops everything after a `wrong` one. Resolves with true if it found bytes that are not a
    * record. Entries that this member confirmed may then be missing.
    */
-  async open(judge: (entry: FoundEntry) => Judgement): Promise<boolean> {
+  async open(covered: number, judge: (entry: FoundEntry) => Judgement): Promise<boolean> {
+    this.covered = covered;
     const { disk, directory, name, writes } = this.parts;
     const folder = `${directory}/${storeNames.messages}`;
     const names = await disk.readdir(folder);
@@ -95,10 +98,9 @@ export class RaftLog {
       if (block.starts.length > 0) isDamaged = false;
       if (size < bytes.length) {
         if (isOver || isEntryAt(block.key, bytes, size)) isOver = true;
-        else {
-          isDamaged = true;
-          await keepDamaged(this.parts, `${name}-${blockFileName(number)}`, bytes);
-        }
+        else isDamaged = true;
+        // Valid entries are kept too. They may follow a snapshot or block that is lost, and be the only copy.
+        await keepDamaged(this.parts, `${name}-${blockFileName(number)}`, bytes);
         this.isClosed = true;
         writes.add((batch) => batch.cut(block.file, size));
       }
@@ -176,6 +178,25 @@ export class RaftLog {
 
   /** The log ends with `index`. */
   truncate(index: number): void {
+    invariant(index >= this.covered, 'the end of a log is not cut into its snapshot');
+    this.cutAfter(index);
+  }
+
+  /** Gives up all entries, together with the snapshot before them. */
+  clear(): void {
+    this.covered = 0;
+    this.cutAfter(-1);
+  }
+
+  /** Call it before a snapshot replaces the older one. Throws InvariantError if the log would not continue it. */
+  onSnapshot(index: number): void {
+    const last = this.blocks.at(-1);
+    invariant(index >= this.covered, 'a snapshot does not replace a newer one');
+    invariant(last === undefined || index <= lastOf(last), 'a snapshot ends within its log');
+    this.covered = index;
+  }
+
+  private cutAfter(index: number): void {
     const gone: number[] = [];
     for (let block = this.blocks.at(-1); block !== undefined; block = this.blocks.at(-1)) {
       if (lastOf(block) <= index) break;
@@ -195,7 +216,10 @@ export class RaftLog {
 
   /** A snapshot that is durable covers everything up to `index`. */
   compact(index: number): void {
+    invariant(index <= this.covered, 'the front of a log is cut only as far as its snapshot');
     const kept = this.blocks.findIndex((block) => lastOf(block) > index);
+    const next = this.blocks[kept]?.first ?? 0;
+    invariant(kept === 0 || next <= index + 1, 'the rest of a log continues its snapshot');
     const gone = this.blocks.splice(0, kept < 0 ? this.blocks.length : kept);
     const numbers = gone.map(({ number }) => number);
     this.remove(numbers, () => {

@@ -119,6 +119,12 @@ async function repeatIds(stage: Stage): Promise<void> {
   for (const round of [0, 1]) await publishAside(stage, 1, { 'Nats-Msg-Id': `id${round}` });
 }
 
+/** The table damages only files that have content. */
+async function fillTripwire({ n1: { disk } }: Stage): Promise<void> {
+  const folder = `${simStoreDir}/jetstream/.snap-staging`;
+  for (const path of disk.filesBelow(folder)) disk.writeFileSync(path, 'content');
+}
+
 export function plant({ disk }: SimJsNode, name: string): void {
   disk.writeFileSync(`${simStoreDir}/jetstream/A/streams/S/${name}`, 'to be repaired\n');
 }
@@ -129,7 +135,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   journal: { isVital: true, end: 'kill' },
   'damaged journal': 'It is never read.',
   witness: { end: 'kill' },
-  tripwire: { end: 'kill' },
+  tripwire: { end: 'kill', prepare: fillTripwire },
   lock: 'src/store/lock/store-lock.test.ts plays it.',
   'offloaded streams': 'a cluster has none',
   reserve: 'a cluster has none',

@@ -44,7 +44,8 @@ async function lookAround(world: ApiWorld): Promise<void> {
 }
 
 const isExpected = (path: string): boolean =>
-  /^\/+store(\.quarantine)?\/(A\/streams\/\.?[ST]|\.tnatsd)\//.test(path);
+  /^\/+store(\.quarantine)?\/(A\/streams\/\.?[ST]|\.tnatsd)\//.test(path) ||
+  /^\/+store\/\.snap-staging\/\d+\.tnatsd$/.test(path);
 
 async function prepare(world: ApiWorld): Promise<{ name: string }> {
   const config = await fill(world, 'file');

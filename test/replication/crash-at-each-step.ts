@@ -7,9 +7,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCombinations, sampleCount } from '../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../src/base/test-support/seeds.ts';
+import { foldStore } from '../../src/cli/fold-store.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import type { LocalAsset } from '../../src/jetstream/meta/cluster-part.ts';
 import { isReplicated } from '../../src/jetstream/meta/group/assignment.ts';
+import { silentLogger } from '../../src/platform/logger.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -151,4 +153,20 @@ export function testCrashes(changes: Record<string, MemberChange>): void {
   const axes = { what: Object.keys(changes), how: Object.keys(crashes) };
   for (const { what, how } of sampleCombinations(axes, 12))
     test(`${what}, and at each step ${how}`, () => crashAtEachStep(changes[what]!, crashes[how]!));
+}
+
+/** As under the systemd units, which fold the store before they start a server again. */
+export function testFoldedCrashes(what: string, change: MemberChange): void {
+  const crash: Crash = async (cluster, leaders) => {
+    await crashes['its leaders are cut off and then killed']!(cluster, leaders);
+    const encryption = { key: '', oldKey: '', cipher: 'chacha' } as const;
+    for (const { disk } of cluster.nodes.filter(({ isUp }) => !isUp)) {
+      const platform = { ...cluster.platform, disk };
+      await cluster.time.drive(
+        foldStore({ platform, logger: silentLogger, storeDir: '/data', encryption }),
+      );
+    }
+  };
+  test(`${what}, and at each step its leaders are killed and their stores folded`, () =>
+    crashAtEachStep(change, crash));
 }

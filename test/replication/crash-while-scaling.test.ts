@@ -1,5 +1,5 @@
 /** No crash at any step of scaling costs a message or an acknowledgement that was confirmed. */
-import { testCrashes, updated } from './crash-at-each-step.ts';
+import { testCrashes, testFoldedCrashes, updated } from './crash-at-each-step.ts';
 import { addConsumer } from './meta-steps.ts';
 import { ackWaitMs } from './promised-load.ts';
 
@@ -16,3 +16,5 @@ testCrashes({
       addConsumer(client, name, 'C', { ack_wait: ackWaitMs * 1e6, num_replicas: 1 }),
   },
 });
+
+testFoldedCrashes('a stream is scaled up', updated({ num_replicas: 1 }, { num_replicas: 3 }));

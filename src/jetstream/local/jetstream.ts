@@ -53,6 +53,11 @@ export class JetStream implements JetStreamContext {
   readonly committer: Committer;
   /** `<store_dir>/jetstream`. */
   readonly storeDir: string;
+  /**
+   * `store fold` has opened the store of a cluster member. Its streams may be behind their Raft logs, so nothing may expire, and
+   * no consumer may be fitted to its stream.
+   */
+  foldsMember = false;
   readonly accounts = new Map<string, JsAccount>();
   /** By name: what was there before, or was removed, still has files. Never rejects. */
   private readonly leaving = new Map<string, Promise<void>>();
@@ -148,7 +153,7 @@ export class JetStream implements JetStreamContext {
   }
 
   get isClustered(): boolean {
-    return this.cluster !== undefined;
+    return this.foldsMember || this.cluster !== undefined;
   }
 
   get domain(): string {

@@ -20,7 +20,7 @@ import type { JsAccount } from './js-account.ts';
 import { recoverConsumers } from './recover-consumers.ts';
 import type { Stream } from './stream.ts';
 import { begin, openStream, prepareStream } from './stream-life.ts';
-import { UnopenedReplicas } from './unopened-replicas.ts';
+import { hasRaftGroups, UnopenedReplicas } from './unopened-replicas.ts';
 
 const definitionShape: GoShape = {
   name: 'FileStreamInfo',
@@ -53,6 +53,7 @@ async function openStreams(account: JsAccount): Promise<void> {
   const { js, life, streams } = account;
   const { host, folders, turns } = js;
   if (life.isClosed) return;
+  if (host.options.onlyFolds === true) js.foldsMember = await hasRaftGroups(js);
   const parts = { disk: host.disk, random: host.random, encryption: account.encryption };
   const found = await turns.run(account, () => folders.find(parts, account.directory));
   if (found.length === 0) return;
@@ -147,8 +148,8 @@ async function giveUp(stream: Stream, error: Error): Promise<void> {
 
 function beginOrNot(stream: Stream): void {
   // In a cluster its assignment says whether it serves.
-  const { cluster, host } = stream.account.js;
-  if (cluster !== undefined || (host.options.onlyFolds && stream.config.num_replicas > 1)) return;
+  const { isClustered, host } = stream.account.js;
+  if (isClustered || (host.options.onlyFolds && stream.config.num_replicas > 1)) return;
   try {
     begin(stream);
   } catch (error) {

@@ -17,7 +17,7 @@ export interface DetachedCopy {
 }
 
 /** The system account of the cluster may have had any name. */
-async function hasRaftGroups({ host: { disk }, storeDir }: JetStream): Promise<boolean> {
+export async function hasRaftGroups({ host: { disk }, storeDir }: JetStream): Promise<boolean> {
   for (const name of await foldersIn(disk, storeDir)) {
     if ((await namesIn(disk, `${storeDir}/${name}/_js_`)).length > 0) return true;
   }

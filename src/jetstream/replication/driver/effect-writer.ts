@@ -95,6 +95,10 @@ export class EffectWriter {
     }
     if (hardState !== undefined) files.saveVote(hardState);
     if (install !== undefined) {
+      invariant(
+        install.index >= queue.applied || !core.applies,
+        'a snapshot that replaces the log covers what is applied',
+      );
       files.install(install);
       queue.install(install);
       snapshots.index = install.index;

@@ -92,9 +92,9 @@ export class GroupSnapshots {
     await machine.whenDurable?.();
     if (this.isClosed || snapshot.index > queue.applied) return false;
     if (snapshot.index <= this.index) return true;
+    files.saveSnapshot(snapshot);
     this.index = snapshot.index;
     this.stateBytes = snapshot.data.length;
-    files.saveSnapshot(snapshot);
     core.onCompacted(snapshot.index);
     return true;
   }

@@ -55,6 +55,7 @@ export function openGroupFiles(
     disk,
     clock,
     random,
+    logger: store.logger,
     name,
     path,
     writes,

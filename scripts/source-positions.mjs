@@ -21,7 +21,10 @@ export function withSourcePositions(text) {
   return text.replace(/(file:\/\/\/\S+?\.mjs):(\d+):(\d+)/g, (position, url, line, column) => {
     const entry = mapOf(url)?.findEntry(line - 1, column - 1);
     if (entry?.originalSource === undefined) return position;
-    const path = fileURLToPath(new URL(entry.originalSource, url));
+    const source = new URL(entry.originalSource, url);
+    // Modules that the bundler generates have no file.
+    if (source.protocol !== 'file:') return position;
+    const path = fileURLToPath(source);
     return `${path}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
   });
 }

@@ -138,6 +138,8 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   tripwire: { end: 'kill', prepare: fillTripwire },
   lock: 'src/store/lock/store-lock.test.ts plays it.',
   'offloaded streams': 'a cluster has none',
+  lineage: 'test/offload/histories.test.ts plays it.',
+  'removal ledger': 'test/offload/histories.test.ts plays it.',
   reserve: 'a cluster has none',
   'deletion mark': 'a cluster has none, and test/offload/deleting.test.ts damages it',
   ledger: {},

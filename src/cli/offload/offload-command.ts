@@ -72,6 +72,7 @@ export async function offloadCommand(args: readonly string[], program: string): 
   } catch (error) {
     return fail(errorText(error), exitCodes.misused);
   }
+  for (const slip of options.slips ?? []) print(2, `${program}: warning: ${printable(slip)}\n`);
   const settings = options.jetstream.offload;
   if (settings === undefined)
     return fail(`${path} has no offload block inside jetstream`, exitCodes.misused);

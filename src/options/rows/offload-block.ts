@@ -150,7 +150,7 @@ const offloadRows: Row[] = [
     byDefault: '1h',
   }),
   timeRow('delete_after', 'deleteAfterMs', 87_600, {
-    doc: 'The objects of a deleted stream are deleted after this time. A lease lasts as long.',
+    doc: 'The objects of a deleted stream are deleted after this time.',
     byDefault: '24h',
   }),
 ];

@@ -69,6 +69,9 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
   // A first election needs every vote, so two candidates in one term have both lost.
   else if (state.role === 'candidate' && log.lastIndex === 0 && self < request.candidate)
     waitFor(state, raftTimes.split);
+  // Caretakers wait equally long, so they would split every vote. The better one tries again alone.
+  else if (state.role === 'candidate' && state.isObserver && isBetter(state, request))
+    offerLongerLog(state);
   const empty = state.isInDoubt || (log.lastIndex === 0 && !(isFree && state.isNew));
   state.sendOnceStored(reply, {
     kind: 'voteResponse',
@@ -110,13 +113,15 @@ export function onLeaderGone(state: RaftState, turn: number): void {
 
 /** Who knows more than the candidate campaigns at once. Of two candidates in a term, the better one does so again. */
 function hurryAfterRefusal(state: RaftState, request: VoteRequest, isNewTerm: boolean): void {
-  const { log, self } = state;
+  if (isNewTerm) waitFor(state, 0);
+  else if (state.role === 'candidate' && isBetter(state, request)) waitFor(state, raftTimes.split);
+}
+
+function isBetter({ log, self }: RaftState, request: VoteRequest): boolean {
   const isLevel = request.lastTerm === log.lastTerm && request.lastIndex === log.lastIndex;
-  const isBetter = isLevel
+  return isLevel
     ? self < request.candidate
     : !isUpTo(request, { term: log.lastTerm, index: log.lastIndex });
-  if (isNewTerm) waitFor(state, 0);
-  else if (state.role === 'candidate' && isBetter) waitFor(state, raftTimes.split);
 }
 
 export function processVoteResponse(state: RaftState, vote: VoteResponse): void {
@@ -184,6 +189,8 @@ export function onElectionTimeout(state: RaftState): void {
   const { commitIndex, applied, isLogNeeded } = state;
   const isCaretaker = state.isObserver && state.mayBeCaretaker && isLogNeeded;
   state.isLogNeeded = false;
+  // Two caretakers may have split the vote. Only a follower offers its log again.
+  if (state.isObserver && state.role === 'candidate') state.becomeFollower('');
   if ((state.isObserver && !isCaretaker) || (state.isJoining && !isLogNeeded))
     waitFor(state, raftTimes.observer);
   else if (state.catchUp !== undefined && !hasCaughtUp(state)) {

@@ -102,6 +102,13 @@ groups:
         annotations:
           summary: "Streams or consumers that {{ $labels.server_name }} leads may have lost their last changes in a power failure"
           description: "Check the newest messages with their publishers. The log of that server names the Raft groups."
+      - alert: NatsReplicaUnverified
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replica_unverified"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The replica of {{ $labels.account }} > {{ $labels.stream_name }} on {{ $labels.server_name }} waits to be compared with another one"
+          description: "Start the other servers of the stream, and check the disk of this one."
       - alert: NatsStreamQuarantined
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_quarantined"})
         for: 1m

@@ -154,6 +154,7 @@ export const slowTests = [
   'test/sim/admin/admin.test.ts',
   'test/embed/websocket.test.ts',
   'src/store/overlap.test.ts',
+  'replication/forgotten-removals.test.ts',
   'replication/more-messages.test.ts',
   'replication/small-files.test.ts',
   'reload/like-a-restart.test.ts',

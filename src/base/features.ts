@@ -24,6 +24,8 @@ const features = [
   'known_consumers',
   /** Members compare their data. */
   'replica_check',
+  /** A replica of a stream tells its state to one that waits to be compared. */
+  'copy_poll',
   /** Features that streams and consumers switch on in their metadata (jetstream/config/feature-keys.ts). */
   'order',
   'dead_letter',

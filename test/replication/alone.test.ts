@@ -164,7 +164,7 @@ test('store fold lets nothing expire in a replica, so it does not take that for 
   });
   await cluster.time.drive(folded);
   assert.deepEqual(
-    node.disk.filesBelow('/data').filter((path) => path.endsWith('damaged.tnatsd')),
+    node.disk.filesBelow('/data').filter((path) => path.endsWith('replica.tnatsd')),
     [],
   );
 });

@@ -7,7 +7,7 @@ import { CheckPace } from '../../src/jetstream/replication/check/check-pace.ts';
 import { sourcesFile } from '../../src/jetstream/replication/driver/copy-sources.ts';
 import { StoreRepair } from '../../src/jetstream/replication/stream/store-repair.ts';
 import { StreamApplier } from '../../src/jetstream/replication/stream/stream-applier.ts';
-import { damageFile, filesOfKind } from '../sim/replication/damage.ts';
+import { filesOfKind } from '../sim/replication/damage.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { streamReplicaOf } from './harness/replica-of.ts';
@@ -98,36 +98,6 @@ test('while the second witness is down, the first one does not copy purged messa
   assert.equal(logged(n1, /a replica that has not responded yet is needed/).length, 1);
   await n2.start();
   await assertAllHave(cluster, 5);
-  assert.deepEqual(repaired(cluster), ['n3']);
-});
-
-/** Only the journal says that a limit has removed message 2. The limit no longer shows it, because message 3 is deleted. */
-async function killAfterLimitAndDelete() {
-  const world = await withStream({ max_msgs_per_subject: 1 });
-  const { cluster, client, n2, n3 } = world;
-  for (const subject of ['S.kept', 'S.x', 'S.x', 'S.last']) await client.store(subject, 'value');
-  await client.api('STREAM.MSG.DELETE.S', { seq: 3, no_erase: true });
-  await cluster.sleep(1000);
-  await n2.stop();
-  await n3.kill();
-  return world;
-}
-
-test('a message that a limit has removed stays removed after a crash', async () => {
-  const { cluster, n2, n3 } = await killAfterLimitAndDelete();
-  for (const node of [n3, n2]) await node.start();
-  await assertAllHave(cluster, 2);
-  assert.deepEqual(repaired(cluster), []);
-});
-
-test('a message that returns because a journal is lost does not spread, and is outvoted', async () => {
-  const { cluster, n1, n2, n3 } = await killAfterLimitAndDelete();
-  for (const path of filesOfKind(n3, 'journal')) damageFile(n3, path, 'emptied', new Map());
-  await n3.start();
-  await cluster.sleep(90_000);
-  assert.deepEqual([n1, n3].map(countOn), [2, 3]);
-  await n2.start();
-  await assertAllHave(cluster, 2);
   assert.deepEqual(repaired(cluster), ['n3']);
 });
 
@@ -236,15 +206,15 @@ test('beside a version that reports no sources, all replicas follow its rule tha
 test('a replica that only has fewer messages is not called damaged, also after a restart', async (t) => {
   const { cluster, client, n3 } = await withStream();
   const patches = patchesOf(t);
-  patches.around(StoreRepair, 'repair' as 'open', async () => {});
+  patches.around(StoreRepair, 'repair', async () => {});
   await fill(client);
   await cluster.sleep(1000);
   streamReplicaOf(streamOn(n3)).store.local.stageRemove(4, 'delete');
   await client.store('S.x');
   await cluster.sleep(60_000);
   for (const starts of [1, 2]) {
-    const { differs, isDamaged } = streamReplicaOf(streamOn(n3));
-    assert.deepEqual({ differs, isDamaged }, { differs: true, isDamaged: false });
+    const { differs, state } = streamReplicaOf(streamOn(n3));
+    assert.deepEqual({ differs, state }, { differs: true, state: 'lacking' });
     assert.equal(logged(n3, /has fewer messages on this server/).length, starts);
     await n3.stop();
     if (starts === 2) patches.undo();

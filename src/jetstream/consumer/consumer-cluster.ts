@@ -31,7 +31,7 @@ export function isAheadOfReplica({ replica, store }: StreamContext, sequence: nu
   return replica !== undefined && sequence > store.state().lastSequence;
 }
 
-/** A member whose replica of the stream is being filled leaves the lead to one that has the messages. */
+/** A member whose replica of the stream is being filled or has a fault leaves the lead to one that has the messages. */
 export function abstainWhileLacking({ replica, stream }: Member): void {
-  void replica?.group.abstain('lacksMessages', (stream.replica?.lag ?? 0) > 0);
+  void replica?.group.abstain('lacksMessages', stream.replica?.rights.leads === false);
 }

@@ -15,7 +15,7 @@ interface Rights {
 }
 
 const rights = {
-  /** Its stream is fetching messages, or is damaged. */
+  /** The state of its stream's replica does not let it lead (replica-state.ts). */
   lacksMessages: { votes: true, leads: 'as caretaker', serves: true },
   /** The other replicas of its consumer agree on a different state. */
   outvoted: { votes: true, leads: 'as caretaker', serves: true },

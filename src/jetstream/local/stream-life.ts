@@ -9,6 +9,7 @@ import { errorText } from '../../base/error-text.ts';
 import { goJson } from '../../base/go-json.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import { expireAll } from '../../store/expire-all.ts';
+import { censusKey } from '../../store/file/census.ts';
 import { encodeStreamMeta, openFileStore, writeStreamMeta } from '../../store/file/file-store.ts';
 import type { WriteMeta } from '../../store/file/stream-meta.ts';
 import { openMemoryStore } from '../../store/memory/memory-store.ts';
@@ -25,8 +26,10 @@ import { Sources } from '../sourcing/sources.ts';
 import { isMarkedLost } from '../stream/damage-mark.ts';
 import { DirectGet } from '../stream/direct/direct-get.ts';
 import { certainTime, extendsMaxAge } from '../stream/expiry-time.ts';
+import { exceedsCensus } from '../stream/forgotten-removals.ts';
 import { StreamIngest } from '../stream/ingest.ts';
 import { IngestRules } from '../stream/ingest-rules.ts';
+import { blankRecord } from '../stream/replica-file.ts';
 import type { JsAccount } from './js-account.ts';
 import { Stream, storeConfigOf } from './stream.ts';
 
@@ -121,7 +124,7 @@ export async function openStream(
       `Stream '${account.name} > ${config.name}': persist_mode async has no effect; to acknowledge before the sync, set sync_interval`,
     );
   stream.hasLostMessages = clear === undefined && (await isMarkedLost(stream));
-  stream.store = await openStore(stream, clear);
+  stream.store = await (clear === undefined ? reopenStore(stream) : openStore(stream, clear));
   try {
     stream.onStoreOpened(stream.store);
     stream.countUsage();
@@ -138,6 +141,17 @@ export async function openStream(
   return stream;
 }
 
+/** Opens the store that an earlier run has left. Its fault is recorded in the batch that drops the census. */
+async function reopenStore(stream: Stream): Promise<StreamStore> {
+  const { account, name, committer, replicaFile } = stream;
+  await replicaFile.open();
+  const census = committer.takeNotes(censusKey(account.storeParts(name).path)).at(-1);
+  const store = await openStore(stream);
+  if (census !== undefined && exceedsCensus(store.state(), census.toString()))
+    await replicaFile.raise('unverified');
+  return store;
+}
+
 /** It finds out what a restart forgot: message ids, and how far its sources were read. */
 export async function prepareStream(stream: Stream): Promise<void> {
   await stream.ingest.recover();
@@ -147,6 +161,8 @@ export async function prepareStream(stream: Stream): Promise<void> {
 /** From now on it is one of the account's, and messages and requests come in. Throws when it can not listen. */
 export function begin(stream: Stream): void {
   stream.account.streams.set(stream.name, stream);
+  // This is the only copy now, so there is nothing to compare it with or to repair it from.
+  void stream.replicaFile.update(blankRecord);
   stream.setLeads(true);
   stream.consumers.start();
 }

@@ -31,11 +31,12 @@ import type { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { Mirror } from '../sourcing/mirror.ts';
 import type { Sources } from '../sourcing/sources.ts';
-import { isAlone, isOfMessages, markDamaged, markLost } from '../stream/damage-mark.ts';
+import { isAlone, isOfMessages, markLost, unmarkLost } from '../stream/damage-mark.ts';
 import type { DirectGet } from '../stream/direct/direct-get.ts';
 import { StrongReads } from '../stream/direct/strong-reads.ts';
 import type { StreamIngest } from '../stream/ingest.ts';
 import type { InternalMsg } from '../stream/internal-msg.ts';
+import { ReplicaFile } from '../stream/replica-file.ts';
 import type { StreamContext, StreamMembership, StreamPart } from '../stream/stream-context.ts';
 import type { JsAccount } from './js-account.ts';
 import { OffloadedStream } from './offloaded-stream.ts';
@@ -77,6 +78,10 @@ export class Stream implements StreamContext, StoreListener {
   readonly damage: DamageReport[] = [];
   /** It has lost messages while it had no peer to repair it, also before this start. */
   hasLostMessages = false;
+  /** It is kept here, because faults are found while the store is opened, before the stream joins its group. */
+  readonly replicaFile = new ReplicaFile(() =>
+    this.config.storage === 'file' ? this.account.storeParts(this.name) : undefined,
+  );
 
   /** `isReplica`: it may have to apply a Raft log. */
   constructor(
@@ -190,6 +195,8 @@ export class Stream implements StreamContext, StoreListener {
   }
 
   afterPurge(request: PurgeRequest): Promise<void> {
+    // The log must not wait for a read that waits for the log. Consumers pass over the gap after the repair.
+    if (this.replica?.rights.reads === 'none') return Promise.resolve();
     return this.consumers.afterPurge(request);
   }
 
@@ -267,7 +274,7 @@ export class Stream implements StreamContext, StoreListener {
 
   onSuspect(file: string): void {
     if (!isOfMessages({ file })) return;
-    void markDamaged(this);
+    if (!isAlone(this)) void this.replicaFile.raise('damaged');
     for (const part of this.parts) part.onSuspect?.();
   }
 
@@ -284,13 +291,19 @@ export class Stream implements StreamContext, StoreListener {
 
   /** The store is about to forget what it cannot read, so the next start would not find the damage. */
   async beforeMending(): Promise<void> {
-    await (isAlone(this) ? this.markLossAlone() : markDamaged(this));
+    await (isAlone(this) ? this.markLossAlone() : this.replicaFile.raise('damaged'));
   }
 
   private async markLossAlone(): Promise<void> {
     if (!isAlone(this) || this.hasLostMessages || this.closed) return;
     this.hasLostMessages = true;
     await markLost(this);
+  }
+
+  /** Call it when the store was repaired from a peer. */
+  async forgetLoss(): Promise<void> {
+    if (this.hasLostMessages) await unmarkLost(this);
+    this.hasLostMessages = false;
   }
 
   insistOn<T>(work: () => Promise<T>): Promise<T> {

@@ -12,6 +12,7 @@ import type { StreamConfig } from '../config/stream-config.ts';
 import type { AccountContext } from '../context/account-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { GroupMembership } from '../context/membership.ts';
+import type { ReplicaRights, ReplicaState } from '../context/replica-state.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import type { StrongReads } from './direct/strong-reads.ts';
 import type { InternalMsg } from './internal-msg.ts';
@@ -53,12 +54,13 @@ export interface StreamContext {
 }
 
 export interface StreamMembership extends GroupMembership {
-  /** It has lost messages to damaged files, and is not repaired yet. */
-  readonly isDamaged: boolean;
+  readonly state: ReplicaState;
+  /** What it may do in that state. */
+  readonly rights: ReplicaRights;
   /** Stands in front of the stream's own, and proposes what is staged. */
   readonly store: StreamStore;
   readonly config: { readonly expiresByClock: boolean };
-  /** Sequences that are still to be fetched; not 0 while the store is damaged. */
+  /** For monitoring: the sequences that are still to be fetched, and at least 1 while it may not lead. */
   readonly lag: number;
   /** The same of a follower, as its leader knows it. */
   lagOf(peer: PeerId): number;

@@ -25,6 +25,7 @@ import { nearEnds, nearLimits } from './limit-findings.ts';
 import {
   consumerLosses,
   copierLosses,
+  replicaUnverified,
   streamDamaged,
   streamDiscards,
   streamLosses,
@@ -157,11 +158,12 @@ function* ofConsumer(from: Examined, row: ConsumerRow): Generator<Finding> {
 }
 
 function* ofDamaged({ damaged }: Survey): Generator<Finding> {
-  for (const { server, facts } of damaged)
-    yield streamDamaged(
-      { server, account: facts.account, stream: facts.name },
-      facts.group !== undefined,
-    );
+  for (const { server, facts } of damaged) {
+    const place = { server, account: facts.account, stream: facts.name };
+    yield facts.isDamaged
+      ? streamDamaged(place, facts.group !== undefined)
+      : replicaUnverified(place);
+  }
 }
 
 function* ofDiffering({ differing }: Survey): Generator<Finding> {

@@ -196,6 +196,16 @@ export const findingKinds = {
         'Check the newest messages with their publishers. The log of that server names the Raft groups.',
     },
   },
+  replica_unverified: {
+    severity: 'warning',
+    title: 'not verified',
+    about: 'streams',
+    when: 'A replica [may have forgotten a removal](REPLICATION.md#the-state-of-a-replica), and waits to be compared with a sound one',
+    alert: {
+      summary: `The replica of ${stream} on ${server} waits to be compared with another one`,
+      description: 'Start the other servers of the stream, and check the disk of this one.',
+    },
+  },
   stream_quarantined: {
     severity: 'warning',
     title: 'in quarantine',

@@ -28,6 +28,15 @@ export function streamDamaged(place: Place, isReplica: boolean): Finding {
   );
 }
 
+export function replicaUnverified(place: Place): Finding {
+  return finding(
+    'replica_unverified',
+    place,
+    `The replica of the ${assetText(place)} on ${place.server} may have messages that were removed, and is not served until it has been compared with another replica.`,
+    'Start the other servers of the stream, or remove those that are permanently lost. Then check the disk of this one.',
+  );
+}
+
 export function streamQuarantined(server: string, account: string, stream: string): Finding {
   return finding(
     'stream_quarantined',

@@ -47,6 +47,7 @@ export function bareStream(account: string, name: string, anyConfig: object): St
     lastMs: 0,
     upstreams: [],
     replicas: amountOf(config.num_replicas),
+    isUnverified: false,
     isDamaged: false,
     offload: undefined,
     refused: undefined,

@@ -86,6 +86,7 @@ export const decodeStream = record<StreamFacts>({
     }),
   ),
   replicas: amount,
+  isUnverified: flag,
   isDamaged: flag,
   refused: optional(record({ count: amount, firstMs: amount, lastMs: amount, error: text })),
   discarded: streak,

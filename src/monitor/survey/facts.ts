@@ -78,6 +78,8 @@ export interface StreamFacts extends AssetFacts {
   upstreams: UpstreamFacts[];
   /** As configured. */
   replicas: number;
+  /** This replica waits to be compared with a sound one. */
+  isUnverified: boolean;
   /** This copy has lost messages to damaged files. nats-server tells neither this nor the next. */
   isDamaged: boolean;
   /** Publishes in a row for which it had no room. */

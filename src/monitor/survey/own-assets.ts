@@ -35,7 +35,10 @@ export function streamFacts(stream: Stream): StreamFacts {
   facts.lastMs = state.msgs > 0 ? millisOf(state.lastTimeHi, state.lastTimeLo) : 0;
   facts.upstreams = upstreamsOf(stream);
   facts.isDamaged =
-    replica?.isDamaged ?? (stream.hasLostMessages || stream.damage.some(isOfMessages));
+    replica === undefined
+      ? stream.hasLostMessages || stream.damage.some(isOfMessages)
+      : replica.state === 'damaged';
+  facts.isUnverified = replica?.state === 'unverified';
   const refused = stream.ingest.refusals.current;
   facts.refused = refused && { ...refused };
   facts.discarded = discardedOf(stream, state.lastSequence);

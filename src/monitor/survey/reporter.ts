@@ -114,7 +114,7 @@ const isWorthSending = (facts: StreamFacts | ConsumerFacts): boolean =>
   facts.leads ||
   facts.differs ||
   !facts.group?.leader ||
-  ('isDamaged' in facts && (facts.isDamaged || hasOffloadProblem(facts)));
+  ('isDamaged' in facts && (facts.isDamaged || facts.isUnverified || hasOffloadProblem(facts)));
 
 /** Numbered, so that a gap is noticed. The last one has `facts`. */
 function* partsOf({ server, streams, consumers }: Report): Generator<object> {

@@ -46,7 +46,7 @@ export class Survey {
   readonly consumers = new Map<string, ConsumerRow>();
   /** Replicas that say of themselves that they differ, whether their facts count or not. */
   readonly differing: { server: string; facts: StreamFacts | ConsumerFacts }[] = [];
-  /** The same for replicas that are damaged. */
+  /** The same for replicas that are damaged or unverified. */
   readonly damaged: { server: string; facts: StreamFacts }[] = [];
   /** The same for replicas whose offloading has a problem. */
   readonly notOffloading: { server: string; facts: StreamFacts }[] = [];
@@ -131,7 +131,7 @@ export class Survey {
   private addStream(facts: StreamFacts, source: Source): StreamRow {
     const row = Object.assign(rowOf(facts, source), { consumers: 0, lag: 0 });
     if (hasOffloadProblem(row)) this.notOffloading.push({ server: row.server, facts: row });
-    if (row.isDamaged) this.damaged.push({ server: row.server, facts: row });
+    if (row.isDamaged || row.isUnverified) this.damaged.push({ server: row.server, facts: row });
     return this.keepBetter(this.streams, streamKey(facts.account, facts.name), row);
   }
 

@@ -9,9 +9,9 @@ import { consumerOps } from '../../../src/jetstream/replication/consumer/consume
 import { EffectWriter } from '../../../src/jetstream/replication/driver/effect-writer.ts';
 import { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { OrderedConfig } from '../../../src/jetstream/replication/stream/ordered-config.ts';
+import { ReplicaFault } from '../../../src/jetstream/replication/stream/replica-fault.ts';
 import { ReplicatedStore } from '../../../src/jetstream/replication/stream/replicated-store.ts';
 import { MessageServer } from '../../../src/jetstream/replication/stream/serve-messages.ts';
-import { StoreRepair } from '../../../src/jetstream/replication/stream/store-repair.ts';
 import { StreamApplier } from '../../../src/jetstream/replication/stream/stream-applier.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
 import { RaftLog } from '../../../src/store/raft/raft-log.ts';
@@ -126,10 +126,7 @@ export const sabotages: readonly Sabotage[] = [
   {
     checker: 'replicas',
     when: 'a damaged block is not repaired',
-    spoil: (patches) => {
-      for (const cause of ['onDamage', 'onLacking', 'onOutvoted'] as const)
-        patches.around(StoreRepair, cause, () => {});
-    },
+    spoil: (patches) => patches.around(ReplicaFault, 'raise', () => {}),
     play: scripts['J2: a flipped bit in a block is repaired from peers'],
   },
   {

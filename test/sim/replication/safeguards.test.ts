@@ -7,7 +7,7 @@ import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { ClusterClock } from '../../../src/jetstream/context/cluster-clock.ts';
 import { ClockLeadership } from '../../../src/jetstream/meta/clock/clock-leadership.ts';
 import { CensusTaker } from '../../../src/jetstream/replication/stream/census-taker.ts';
-import { StoreRepair } from '../../../src/jetstream/replication/stream/store-repair.ts';
+import { ReplicaFault } from '../../../src/jetstream/replication/stream/replica-fault.ts';
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { JournalWitness } from '../../../src/store/commit/journal-witness.ts';
 import { PromiseLedger } from '../../../src/store/raft/promise-ledger.ts';
@@ -70,7 +70,7 @@ test('the table of damages turns red when a lost block is not noticed', async (t
   const patches = new Patches();
   t.after(() => patches.undo());
   patches.around(CensusTaker, 'update', () => {});
-  patches.around(StoreRepair, 'onLacking', () => {});
+  patches.around(ReplicaFault, 'raise', (_fault, raise, kind) => kind === 'lacking' || raise());
   await assert.rejects(playCell(cell), /lacks messages/);
 });
 

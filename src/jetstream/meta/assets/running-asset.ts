@@ -156,6 +156,7 @@ export class RunningAsset implements LocalAsset {
         syncSubject: assignment.sync,
         source,
         isForeign: (peer) => peers.table.isForeign(peer),
+        isOnline: (peer) => peers.table.isOnline(peer),
         hasAssignmentsOf: (ms) =>
           meta.state === 'current' &&
           (meta.leads || meta.group.lastContactMs > ms + raftTimes.heartbeat),

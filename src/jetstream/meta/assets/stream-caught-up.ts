@@ -36,7 +36,7 @@ export async function streamCaughtUp(
   const { group } = replica;
   const { lastIndex } = group.core;
   const isApplied = (): boolean =>
-    !group.isCurrent || replica.lag > 0 || group.applied >= lastIndex;
+    !group.isCurrent || !replica.rights.leads || group.applied >= lastIndex;
   await group.changes.until(isApplied, ownLogMsMax);
   await cluster.js.committer.settled();
 }

@@ -1,9 +1,10 @@
-/** How the members of all groups tell each other their digests: on `$JSC.CHECK.<peer>`, which only tnatsd hears. */
-import { countOf, parseObject, textOf } from '../../../base/foreign-json.ts';
+/** How the members of all groups tell each other their digests and states: on `$JSC.CHECK.<peer>`, which only tnatsd hears. */
+import { countOf, type Json, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Timers } from '../../../platform/clock.ts';
 import { isPeerId, type PeerId } from '../../../raft/words.ts';
 import { decodeSources } from '../driver/copy-sources.ts';
+import type { CopyReport } from './best-copy.ts';
 import { CheckPace } from './check-pace.ts';
 
 export interface CheckReport {
@@ -21,6 +22,14 @@ export interface CheckReport {
   readonly copiedFrom: readonly PeerId[] | undefined;
 }
 
+/** A part of a poll (stream/copy-poll.ts). Older versions ignore it, because it has no `peer`. */
+export interface PollMessage {
+  readonly group: string;
+  /** The sender wants a response. */
+  readonly asks: boolean;
+  readonly copy: CopyReport;
+}
+
 const digestLengthMax = 200;
 
 export class CheckExchange {
@@ -30,25 +39,31 @@ export class CheckExchange {
   readonly counts = { checks: 0, differences: 0 };
   private readonly system: InternalClient;
   private readonly listeners = new Map<string, (report: CheckReport) => void>();
+  private readonly polls = new Map<string, (message: PollMessage) => void>();
 
   constructor(self: PeerId, system: InternalClient, timers: Timers) {
     this.self = self;
     this.system = system;
     this.pace = new CheckPace(timers);
     system.subscribe(`$JSC.CHECK.${self}`, (_subject, _reply, _header, body) => {
-      const report = decodeReport(body);
+      const json = parseObject(body.toString('utf8')) ?? {};
+      const poll = decodePoll(json);
+      if (poll !== undefined) this.polls.get(poll.group)?.(poll);
+      const report = decodeReport(json);
       if (report !== undefined) this.listeners.get(report.group)?.(report);
     });
   }
 
   /** Returns a function that stops listening. */
   listen(group: string, listener: (report: CheckReport) => void): () => void {
-    const { listeners } = this;
-    listeners.set(group, listener);
-    return () => listeners.get(group) === listener && listeners.delete(group);
+    return addListener(this.listeners, group, listener);
   }
 
-  notify(members: readonly PeerId[], report: CheckReport): void {
+  listenToPoll(group: string, listener: (message: PollMessage) => void): () => void {
+    return addListener(this.polls, group, listener);
+  }
+
+  notify(members: readonly PeerId[], report: CheckReport | PollMessage): void {
     const body = Buffer.from(JSON.stringify(report));
     for (const peer of members) {
       if (peer !== this.self && /^\w+$/.test(peer)) this.system.publish(`$JSC.CHECK.${peer}`, body);
@@ -60,9 +75,29 @@ export class CheckExchange {
   }
 }
 
-function decodeReport(body: Buffer): CheckReport | undefined {
-  const { group, peer, index, place, digest, copiedFrom } =
-    parseObject(body.toString('utf8')) ?? {};
+function addListener<T>(listeners: Map<string, T>, group: string, listener: T): () => void {
+  listeners.set(group, listener);
+  return () => listeners.get(group) === listener && listeners.delete(group);
+}
+
+function decodePoll({ group, asks, copy }: Json): PollMessage | undefined {
+  const { peer, mayLead, isUnverified, last, msgs } = objectOf(copy);
+  if (!isPeerId(peer)) return undefined;
+  return {
+    group: textOf(group),
+    asks: asks === true,
+    copy: {
+      peer,
+      mayLead: mayLead !== false,
+      isUnverified: isUnverified === true,
+      last: countOf(last),
+      msgs: countOf(msgs),
+    },
+  };
+}
+
+function decodeReport(json: Json): CheckReport | undefined {
+  const { group, peer, index, place, digest, copiedFrom } = json;
   if (!isPeerId(peer) || textOf(digest).length > digestLengthMax) return undefined;
   return {
     group: textOf(group),

@@ -47,6 +47,7 @@ export class ApplyQueue {
   /** A snapshot that replaces everything applied so far. */
   private newState: Snapshot | undefined;
   private readonly between: (() => Promise<void>)[] = [];
+  private planned: { readonly index: number; readonly work: () => Promise<void> } | undefined;
   private isRunning = false;
   private waiting: Promise<void> | undefined;
   private isStopped = false;
@@ -123,6 +124,12 @@ export class ApplyQueue {
     });
   }
 
+  /** Runs `work` as soon as this index is applied, or a snapshot has passed it. It replaces other work that waits for an index. */
+  pauseAt(index: number, work: () => Promise<void>): void {
+    this.planned = index > this.applied ? { index, work } : undefined;
+    if (this.planned === undefined) void this.pause(work);
+  }
+
   private run(): void {
     if (this.isRunning) return;
     this.isRunning = true;
@@ -197,6 +204,7 @@ export class ApplyQueue {
   private reach(index: number, done: void | Promise<void>): Promise<void> | undefined {
     if (done !== undefined) return done.then(() => this.reach(index, undefined));
     this.applied = index;
+    if (this.planned !== undefined) this.pauseAt(this.planned.index, this.planned.work);
     return undefined;
   }
 

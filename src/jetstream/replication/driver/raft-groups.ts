@@ -144,6 +144,7 @@ export class RaftGroups {
       );
     }
     const sources = await CopySources.open(rules, opened.files);
+    machine.onOpened?.(found.snapshot?.data);
     const group = new RaftGroup(host, { rules, files: opened.files, found, machine, sources });
     if (found.isDamaged) logDamagedGroup(this.parts, name);
     this.all.set(name, group);

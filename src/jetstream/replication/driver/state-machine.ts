@@ -8,6 +8,8 @@ export interface StateMachine {
    * covers.
    */
   apply(entry: AppendEntry): void | Promise<void>;
+  /** Called before the group starts, with the state in this member's own snapshot if it has one. */
+  onOpened?(state: Buffer | undefined): void;
   /** Whether nothing on this follower waits for entries, so that they may be applied a few milliseconds later (apply-pace.ts). */
   mayLag?(): boolean;
   /** Everything that was applied so far, for a snapshot. Undefined: not at this index. */

@@ -129,6 +129,13 @@ export class AppliedConfig<Parts extends AppliedConfigParts = AppliedConfigParts
     if (this.keepsOtherId) await this.use(this.ordered!, this.files.index);
   }
 
+  /** Call it when the log has reached the store. One that has lost its journal may have messages that are newer than its definition. */
+  async onCompared(index: number): Promise<void> {
+    const { ordered, files } = this;
+    if (ordered !== undefined && index >= files.index && !files.has(ordered))
+      await this.use(ordered, index);
+  }
+
   private hasSeen(index: number): boolean {
     return index <= this.files.index || this.parts.isStoreAhead();
   }

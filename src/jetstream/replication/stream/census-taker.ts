@@ -4,6 +4,7 @@ import { censusKey, takeCensus } from '../../../store/file/census.ts';
 import { FileStreamStore } from '../../../store/file/file-store.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
+import { unsettledSuffix } from '../../stream/forgotten-removals.ts';
 
 export interface CensusParts {
   readonly committer: DeferredCommitter;
@@ -27,13 +28,13 @@ export class CensusTaker {
     parts.committer.beforeFlush = () => this.update();
   }
 
-  /** A store in the middle of a removal has no census: a start would finish the removal, and find fewer messages. */
+  /** In the middle of a removal, the census is only an upper bound: a start would finish the removal, and find fewer messages. */
   update(): void {
     const { committer, timers } = this.parts;
     if (committer.beforeFlush === undefined) return;
     const store = this.parts.store();
     const isFiled = store instanceof FileStreamStore;
-    this.note(isFiled && store.isSettled ? takeCensus(store) : '');
+    this.note(isFiled ? takeCensus(store) + (store.isSettled ? '' : unsettledSuffix) : '');
     if (!isFiled || store.isSettled) return;
     this.retry ??= timers.after(retryMs, () => {
       this.retry = undefined;

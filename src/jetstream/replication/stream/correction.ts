@@ -5,7 +5,7 @@
  * of its log gives those sequences to other messages.
  *
  * The log does not bring that back after a restart: it is kept in a file, which is written before the last fetched
- * message and emptied behind the removals.
+ * message and emptied behind the removals. The replica's own file names the correction in between, so that its loss is noticed.
  */
 import { HighwayKey, hashedContent, withHash } from '../../../codec/highway-hash.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
@@ -28,6 +28,8 @@ export function encodeCorrection(index: number, state: Buffer): Buffer {
 export const isCorrection = (bytes: Buffer): boolean =>
   bytes[0] === correctionOp && bytes.length > headBytes;
 
+export const indexOfCorrection = (bytes: Buffer): number => Number(bytes.readBigUInt64LE(1));
+
 /** Of what `isCorrection`. Throws FormatError. */
 export const stateOfCorrection = (bytes: Buffer): StreamState =>
   decodeStreamState(bytes.subarray(headBytes));
@@ -42,12 +44,16 @@ export class Correction {
     this.committer = committer;
   }
 
-  /** Before the group starts. A file that is damaged removes nothing. */
-  async open(): Promise<void> {
-    const { account, name, config } = this.stream;
+  /** Call it before the group starts. It calls `onLost` if a correction was due, or may have been, and cannot be read. */
+  async open(onLost?: () => void): Promise<void> {
+    const { account, name, config, replicaFile } = this.stream;
     const file = config.storage === 'file' && (await account.readSideFile(name, fileName));
     const bytes = file && hashedContent(this.key, file);
     if (bytes && isCorrection(bytes)) this.use(bytes);
+    const index = this.due?.index ?? 0;
+    const isDamaged = file && file.length > 0 && this.due === undefined;
+    if (isDamaged || index < replicaFile.record.correction) onLost?.();
+    if ((await replicaFile.update({ correction: index })) && isDamaged) this.write(emptyPayload);
   }
 
   /** The store lacks messages that the log has not removed yet. */
@@ -67,19 +73,36 @@ export class Correction {
     const bytes = Buffer.concat([sent.subarray(0, headBytes), state]);
     this.use(bytes);
     this.write(Buffer.concat(withHash(this.key, [bytes])));
+    void this.record();
     return true;
+  }
+
+  /** The record follows the file, or an ordinary crash between the two would look like a loss. */
+  private async record(): Promise<void> {
+    const { due, stream } = this;
+    try {
+      await this.committer.whenDurable();
+    } catch {
+      // The committer logs why, and writes the correction again.
+      return;
+    }
+    if (this.due === due && !stream.closed)
+      await stream.replicaFile.update({ correction: due?.index ?? 0 });
   }
 
   /** The log is applied through `index`. Undefined: there is nothing to do. */
   apply(index: number, remove: (state: StreamState) => Promise<void>): Promise<void> | undefined {
     const { due } = this;
     if (due === undefined || index < due.index) return undefined;
-    this.due = undefined;
-    return remove(decodeStreamState(due.state)).then(() => this.write(emptyPayload));
+    return remove(decodeStreamState(due.state)).then(() => {
+      this.due = undefined;
+      void this.stream.replicaFile.update({ correction: 0 });
+      this.write(emptyPayload);
+    });
   }
 
   private use(bytes: Buffer): void {
-    this.due = { index: Number(bytes.readBigUInt64LE(1)), state: bytes.subarray(headBytes) };
+    this.due = { index: indexOfCorrection(bytes), state: bytes.subarray(headBytes) };
   }
 
   private get key(): HighwayKey {

@@ -1,6 +1,7 @@
 /**
- * Hot: reads of a replicated stream. They go to the local store, unless that is missing messages which other members have.
- * Then every read is cold until it is repaired, so that no consumer skips a message. Budget: one test per read.
+ * Hot: reads of a replicated stream. They go to the local store, unless the state of the replica allows none.
+ * Then every read is cold until it is repaired, so that no consumer skips a message or gets a removed one.
+ * Budget: one test per read.
  */
 import type { StoredMsg } from '../../../store/stored-msg.ts';
 import type {
@@ -18,7 +19,9 @@ export class GuardedReads {
   /** A repair replaces this store. */
   local: StreamStore;
   /** The state when the damage was found, and the end of the repair. */
-  private closure: { readonly state: StoreState; readonly over: Promise<void> } | undefined;
+  private closure:
+    | { readonly state: StoreState; readonly over: Promise<void>; end(): void }
+    | undefined;
 
   /** The same for `headsOf`. */
   readonly heads: MessageReads | undefined;
@@ -44,15 +47,15 @@ export class GuardedReads {
     };
   }
 
-  /** Nothing is read until the function returned is called. */
-  holdReads(): () => void {
-    let end = (): void => {};
-    const over = new Promise<void>((resolve) => (end = resolve));
-    this.closure = { state: this.local.state(), over };
-    return () => {
+  holdReads(isHeld: boolean): void {
+    if (!isHeld) {
+      this.closure?.end();
       this.closure = undefined;
-      end();
-    };
+    } else if (this.closure === undefined) {
+      let end = (): void => {};
+      const over = new Promise<void>((resolve) => (end = resolve));
+      this.closure = { state: this.local.state(), over, end };
+    }
   }
 
   private whenWhole<T>(ask: (store: StreamStore) => Promise<T>): Promise<T> {

@@ -4,7 +4,7 @@ import type { RestoredMsg } from '../../../store/file/restore-messages.ts';
 import { messageSizeOf } from '../../../store/file/stub.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
 import type { StoreConfig, StreamStore } from '../../../store/stream-store.ts';
-import { isCorrection, stateOfCorrection } from './correction.ts';
+import { indexOfCorrection, isCorrection, stateOfCorrection } from './correction.ts';
 import { MessageOp, streamOps } from './stream-op.ts';
 import { decodeStreamState, type StreamState } from './stream-state.ts';
 import type { SyncRounds } from './sync-round.ts';
@@ -14,6 +14,14 @@ export interface LostMessages {
   readonly messages: readonly RestoredMsg[];
   /** The leader's state. Messages that it does not have are removed here too (correction.ts). */
   readonly correction: Buffer;
+}
+
+/** The state of another member when it had applied `index`. */
+export interface ReportedState {
+  readonly index: number;
+  readonly state: StreamState;
+  /** Both as a correction. */
+  readonly bytes: Buffer;
 }
 
 type Range = readonly [first: number, last: number];
@@ -55,18 +63,18 @@ export async function fetchLost(
 }
 
 /** A request for no messages is answered with the state alone. */
-async function askState(
+export async function askState(
   rounds: SyncRounds,
   last: number,
   index: number,
-): Promise<{ state: StreamState; bytes: Buffer } | undefined> {
+): Promise<ReportedState | undefined> {
   let bytes: Buffer | undefined;
   await rounds.ask({ first: last + 1, last, index }, (response) => {
     if (isCorrection(response)) bytes = response;
     return false;
   });
   try {
-    return bytes && { state: stateOfCorrection(bytes), bytes };
+    return bytes && { index: indexOfCorrection(bytes), state: stateOfCorrection(bytes), bytes };
   } catch (error) {
     if (error instanceof StoreFormatError) return undefined;
     throw error;
@@ -133,6 +141,16 @@ export function isChangedBy(store: StreamStore, snapshot: Buffer): boolean {
       addGap(theirs.deleted[i]!, theirs.deleted[i + 1]!);
   });
   return removed.length > 0;
+}
+
+/** Whether the store has later sequences than a snapshot. One that is missing or cannot be read has none. */
+export function isBeyond(store: StreamStore, snapshot: Buffer | undefined): boolean {
+  try {
+    return store.tailSequence > (snapshot === undefined ? 0 : decodeStreamState(snapshot).last);
+  } catch (error) {
+    if (error instanceof StoreFormatError) return true;
+    throw error;
+  }
 }
 
 /** The parts of some gaps in which `theirs` has messages. `eachGap` names the gaps in ascending order. */

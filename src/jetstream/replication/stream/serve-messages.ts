@@ -52,7 +52,7 @@ export class MessageServer {
     if (request === undefined) return;
     const { last_seq: last, min_applied, min_term } = request;
     group.act((core) => core.learnCommit(min_applied, min_term ?? 0));
-    if (stream.replica?.lag !== 0 || stream.store.isLagging) return;
+    if (stream.replica?.rights.isCopied !== true || stream.store.isLagging) return;
     if (group.applied < min_applied || stream.store.state().lastSequence < last) return;
     if (!(await this.sendAll(request, to))) return;
     if (min_term !== undefined) await this.sendCorrection(to);

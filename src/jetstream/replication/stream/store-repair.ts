@@ -1,146 +1,79 @@
 /**
- * A member whose messages are damaged, or differ from those of the majority, gets them from the leader. From the first
- * sign until then it does not lead, nothing is read from it, and it takes no snapshot, which would tell others that lost
- * messages are deleted. stream/damage-mark.ts keeps that true across a restart.
+ * Ends the fault of a replica (context/replica-state.ts). Nothing is changed before a replica that may be copied has responded.
  *
- * Nothing is changed before another member leads. After damage only the lost messages are fetched (lost-messages.ts). If
- * that does not do, or the replica differs, it begins empty; what a replica had that differed stays in the quarantine.
+ * | Fault | Repair |
+ * | --- | --- |
+ * | `unverified` | It gets the leader's state, lets its log reach the same index, and removes what the leader does not have. |
+ * | `lacking`, `damaged` | It fetches the lost messages. If that does not do, it begins empty. |
+ * | `outvoted` | It begins empty, and its former messages stay in the quarantine. |
+ *
+ * A nats-server does not tell its state, so under such a leader every repair begins empty.
  */
 
 import { errorText } from '../../../base/error-text.ts';
 import { nextBackoffMs } from '../../../platform/backoff.ts';
-import { removeIfThere, removeTree } from '../../../platform/files/read-if-there.ts';
 import { Waits } from '../../../platform/waits.ts';
-import { FileStreamStore } from '../../../store/file/file-store.ts';
-import { QuietListener } from '../../../store/file/open-store.ts';
-import { restoreMessages } from '../../../store/file/restore-messages.ts';
-import type { FileStoreParts } from '../../../store/file/store-parts.ts';
-import { storeNames } from '../../../store/format/meta-files.ts';
-import { openStore } from '../../local/stream-life.ts';
-import {
-  damageMarkName,
-  isOfMessages,
-  lackingMarkText,
-  lostMarkName,
-  markDamaged,
-  outvotedMarkName,
-} from '../../stream/damage-mark.ts';
-import type { AppliedConfig } from './applied-config.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import { isOfMessages } from '../../stream/damage-mark.ts';
 import { searchDamage } from './damage-search.ts';
-import type { FetchHost } from './fetch-messages.ts';
-import { keepOutvoted } from './keep-outvoted.ts';
-import { fetchLost } from './lost-messages.ts';
-import type { ApplierHost } from './stream-applier.ts';
+import { askState, lostRanges, type ReportedState } from './lost-messages.ts';
+import type { ReplicaFault } from './replica-fault.ts';
+import { type MendingHost, StoreMending } from './store-mending.ts';
 import { SyncRounds } from './sync-round.ts';
 
-export interface RepairHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
-  readonly config: Pick<AppliedConfig, 'hasOrphanedStubs' | 'onEmptied'>;
-  /** `isDamaged` has changed. */
-  onRepair(): void;
+export interface RepairHost extends MendingHost {
+  readonly fault: ReplicaFault;
+  readonly parts: MendingHost['parts'] & { readonly isForeign: (peer: PeerId) => boolean };
 }
 
 const leaderWaitMs = 60_000;
-/** Reading all blocks may show more damage, and the leader may have been busy. */
-const patchesMax = 3;
+const askAgainMs = 250;
 /** The delay before the second refill of a replica that keeps differing. It doubles for each further refill. */
 const againAfterMs = { first: 60_000, most: 3_600_000 } as const;
 
 export class StoreRepair {
-  /** Why it is being repaired. With `lack` and `difference` its files can be read. */
-  private cause: 'damage' | 'lack' | 'difference' | undefined;
   private readonly host: RepairHost;
   private readonly wakeup: Waits;
   private readonly rounds: SyncRounds;
-  private releaseReads: (() => void) | undefined;
+  private readonly mending: StoreMending;
   /** The last refill of a replica that differed, and how long the next one waits after it. */
   private refilled = { atMs: Number.NEGATIVE_INFINITY, restMs: 0 };
-  private isClosed = false;
+  private isRunning = false;
 
   constructor(host: RepairHost) {
     this.host = host;
     this.wakeup = new Waits(host.stream.host.timers);
     this.rounds = new SyncRounds(host);
+    this.mending = new StoreMending(host, this.rounds);
   }
 
-  /** It is repaired because of what other replicas have, and not because of damaged files. */
-  get isOutvoted(): boolean {
-    return this.cause === 'lack' || this.cause === 'difference';
-  }
-
-  /** Also true while it is outvoted. */
-  get isDamaged(): boolean {
-    return this.releaseReads !== undefined;
-  }
-
-  private get files(): FileStoreParts {
-    const { account, name } = this.host.stream;
-    return { ...account.storeParts(name), committer: this.host.committer };
-  }
-
-  /** Call it before the group starts. */
-  async open(): Promise<void> {
-    const { stream, store } = this.host;
-    const { account, name } = stream;
-    if (store.storage !== 'file') return;
-    if ((await account.readSideFile(name, outvotedMarkName)) !== undefined) this.onOutvoted();
-    const mark = (await account.readSideFile(name, damageMarkName))?.toString();
-    if (stream.damage.some(isOfMessages)) this.onDamage();
-    else if (mark === lackingMarkText) this.onLacking();
-    else if (mark !== undefined) this.onDamage();
-    if (store.state().msgs === 0) return;
-    searchDamage(account.js, store.local, this.wakeup, () => !this.isClosed && !this.isDamaged);
-  }
-
-  /** The only member of a group has no peer to be repaired from. */
-  private get mayBegin(): boolean {
-    return !this.isDamaged && !this.isClosed && this.host.group.core.members.size > 1;
-  }
-
-  onDamage(): void {
-    const { account, label } = this.host.stream;
-    if (!this.mayBegin && this.cause !== 'lack') return;
-    this.cause = 'damage';
-    account.host.logger.error(
-      `JetStream stream ${label} is damaged on this server, and will be repaired as soon as another replica is the leader. ` +
-        `If all replicas are damaged, stop one server, remove ${this.files.directory}/${damageMarkName} and start that server again. It then becomes the leader with the remaining messages`,
-    );
-    if (this.mayBegin) this.begin();
-  }
-
-  /** A snapshot or another replica has messages that no entry of the log has removed from this one. */
-  onLacking(): void {
-    if (!this.mayBegin) return;
-    const { stream } = this.host;
-    this.cause = 'lack';
-    void markDamaged(stream, damageMarkName, lackingMarkText);
-    stream.host.logger.warn(
-      `JetStream stream ${stream.label} has fewer messages on this server than on another replica. ` +
-        'It fetches them by itself as soon as another replica is the leader, so keep the other servers running',
-    );
-    this.begin();
-  }
-
-  onOutvoted(): void {
-    if (!this.mayBegin) return;
-    this.cause = 'difference';
-    void markDamaged(this.host.stream, outvotedMarkName);
-    this.begin();
+  /** Reads the store in the background, until a repair is about to replace it. */
+  searchDamage(): void {
+    const { stream, store, fault } = this.host;
+    const { local } = store;
+    if (store.storage !== 'file' || store.state().msgs === 0) return;
+    const isKept = (): boolean => store.local === local && store.exchanging === undefined;
+    const goesOn = (): boolean =>
+      !this.rounds.isCancelled && isKept() && (fault.current ?? 'unverified') === 'unverified';
+    searchDamage(stream.account.js, local, this.wakeup, goesOn);
   }
 
   /** Its stubs would compare equal to the messages of the others, so the comparison of replicas cannot find this. */
   checkStubs(): void {
-    const { stream, config } = this.host;
-    if (!config.hasOrphanedStubs || !this.mayBegin) return;
+    const { stream, config, fault, group } = this.host;
+    if (!config.hasOrphanedStubs || fault.current !== undefined) return;
+    if (this.rounds.isCancelled || group.core.members.size <= 1) return;
     stream.host.logger.warn(
       `JetStream stream ${stream.label} has stopped offloading while this server was away. It fetches all messages from another replica, so keep the other servers running`,
     );
-    this.onOutvoted();
+    fault.raise('outvoted');
   }
 
-  private begin(): void {
-    const { store, stream } = this.host;
-    this.releaseReads = store.holdReads();
-    this.host.onRepair();
+  /** Begins a repair if the replica has a fault, unless one is under way. */
+  begin(): void {
+    const { stream } = this.host;
+    if (this.isRunning || this.isOver) return;
+    this.isRunning = true;
     this.repair().catch((error: unknown) => {
       stream.host.logger.error(
         `JetStream stream ${stream.label} was not repaired: ${errorText(error)}`,
@@ -148,89 +81,113 @@ export class StoreRepair {
     });
   }
 
-  private async repair(): Promise<void> {
-    const { group, stream } = this.host;
-    const { clock } = stream.host;
-    const dueMs = this.cause === 'difference' ? this.refilled.atMs + this.refilled.restMs : 0;
-    const isDue = (): boolean =>
-      group.core.role === 'follower' && group.isCurrent && clock.monotonicMs() >= dueMs;
-    const isOver = (): boolean =>
-      this.isClosed || group.isClosed || group.faults.error !== undefined;
-    while (!isOver() && !isDue()) {
-      const restMs = dueMs - clock.monotonicMs();
-      await group.changes.until(() => isOver() || isDue(), restMs > 0 ? restMs : leaderWaitMs);
-    }
-    if (!isOver()) await group.queue.pause(() => this.mend());
+  private get isOver(): boolean {
+    const { group, fault } = this.host;
+    if (fault.current === undefined || this.rounds.isCancelled) return true;
+    return group.isClosed || group.faults.error !== undefined;
   }
 
-  private async mend(): Promise<void> {
-    const { host } = this;
-    const { stream, store } = host;
-    const through = store.local.tailSequence;
-    const isUseless = this.cause === 'difference' || host.config.hasOrphanedStubs;
-    const patched = isUseless ? undefined : await this.patch(through);
-    if (this.isClosed) throw new Error('the stream was closed');
+  /** How long the next refill still has to wait. */
+  private get restMs(): number {
+    const { fault, stream } = this.host;
+    const { atMs, restMs } = this.refilled;
+    return fault.current === 'outvoted' ? atMs + restMs - stream.host.clock.monotonicMs() : 0;
+  }
+
+  /** A store can be judged when the log has reached its end, or has no more entries. */
+  private get isDue(): boolean {
+    const { group, applier } = this.host;
+    const isReached = !applier.isStoreAhead || group.applied >= group.core.lastIndex;
+    return group.core.role === 'follower' && group.isCurrent && isReached && this.restMs <= 0;
+  }
+
+  private async repair(): Promise<void> {
+    const { changes } = this.host.group;
+    while (!this.isOver) {
+      if (this.isDue) {
+        await this.tryOnce();
+        if (!this.isOver) await this.wakeup.untilWoken(askAgainMs);
+      } else {
+        const { restMs } = this;
+        await changes.until(() => this.isOver || this.isDue, restMs > 0 ? restMs : leaderWaitMs);
+      }
+    }
+    this.isRunning = false;
+  }
+
+  private async tryOnce(): Promise<void> {
+    const { group, fault, parts, config } = this.host;
+    const { term, leader } = group.core;
+    const isLed = (): boolean => group.core.term === term && group.core.leader === leader;
+    let isComparing = false;
+    await group.queue.pause(async () => {
+      const isForeign = parts.isForeign(leader);
+      const reported = isForeign ? undefined : await askState(this.rounds, 0, group.applied);
+      if (this.isOver || !isLed() || (reported === undefined && !isForeign)) return;
+      if (reported === undefined || fault.current !== 'unverified' || config.hasOrphanedStubs)
+        return this.mend(reported);
+      isComparing = true;
+      group.queue.pauseAt(reported.index, async () => {
+        if (isLed() && group.applied === reported.index) await this.compare(reported);
+        isComparing = false;
+      });
+    });
+    const isDone = (): boolean => !isComparing || !isLed() || this.isOver;
+    while (!isDone()) await group.changes.until(isDone, leaderWaitMs);
+  }
+
+  /** The log is applied exactly as far as the leader's was when it reported this state, so both stores must be equal. */
+  private async compare(reported: ReportedState): Promise<void> {
+    const { stream, store, applier, committer, config, fault } = this.host;
+    const { state, index } = reported;
+    await applier.correct(index);
+    await store.local.settled();
+    if (fault.current !== 'unverified') return;
+    if (store.local.tailSequence > state.last) return this.mend(reported);
+    if (lostRanges(store.local, state).length > 0) return fault.raise('lacking');
+    await applier.adopt(state, index);
+    await config.onCompared(index);
+    await committer.whenDurable();
+    // Removing messages may have come upon damage.
+    if (fault.current !== 'unverified') return;
+    fault.lower(undefined);
+    stream.onCommitted();
+    stream.host.logger.notice(
+      `JetStream stream ${stream.label} was compared with another replica, and has the same messages now`,
+    );
+  }
+
+  private async mend(reported: ReportedState | undefined): Promise<void> {
+    const { stream, store, config, fault, applier } = this.host;
+    const through = Math.min(store.local.tailSequence, reported?.state.last ?? applier.position);
+    if (through < store.local.tailSequence) this.onSurplus(through);
+    const isOutvoted = fault.current === 'outvoted';
+    const isUseless = isOutvoted || config.hasOrphanedStubs || reported === undefined;
+    const patched = isUseless ? undefined : await this.mending.patch(through);
+    if (this.rounds.isCancelled) throw new Error('the stream was closed');
     const how =
-      patched === undefined ? await this.refill(through) : `${patched} messages were fetched`;
+      patched === undefined
+        ? await this.mending.refill(through, isOutvoted)
+        : `${patched} messages were fetched`;
+    if (isOutvoted) this.noteRefilled(stream.host.clock.monotonicMs());
     store.local.listener = stream;
     stream.damage.splice(0, Infinity, ...stream.damage.filter((one) => !isOfMessages(one)));
-    stream.hasLostMessages = false;
-    this.cause = undefined;
-    this.release();
-    host.onRepair();
+    await stream.forgetLoss();
+    // Damage may have destroyed tombstones too, and their messages are there until the correction is applied.
+    fault.lower(patched !== undefined && applier.correction.isDue ? 'unverified' : undefined);
     stream.onCommitted();
     stream.host.logger.notice(
       `JetStream stream ${stream.label} was repaired from its peers: ${how}`,
     );
   }
 
-  /** Resolves with the number of messages fetched, or with undefined if the store cannot be repaired this way. */
-  private async patch(through: number): Promise<number | undefined> {
-    const { store, group, applier, committer } = this.host;
-    let fetched = 0;
-    for (let patches = 0; patches <= patchesMax && !this.isClosed; patches++) {
-      const { local } = store;
-      const lost = await fetchLost(this.rounds, local, group.applied);
-      if (lost === undefined || !(local instanceof FileStreamStore)) return undefined;
-      // A store knows exactly what it has only after it was rebuilt from all its blocks.
-      if (patches > 0 && lost.messages.length === 0) {
-        applier.correction.keep(lost.correction, through);
-        await applier.correct(group.applied);
-        await committer.whenDurable();
-        await this.removeMarks();
-        return fetched;
-      }
-      await this.exchange(() => restoreMessages(this.files, local.blockEnds, lost.messages));
-      fetched += lost.messages.length + through - store.local.tailSequence;
-      if (store.local.tailSequence < through) await this.host.fetch(through, group.applied);
-      // Remove the unreadable bytes, or they would be reported again.
-      if (store.local instanceof FileStreamStore) await store.local.maintain();
-    }
-    return undefined;
-  }
-
-  /** Replaces the store with an empty one. A start detects by itself that it is missing messages. */
-  private async refill(through: number): Promise<string> {
-    const { host, files } = this;
-    const { stream, store, group } = host;
-    const quarantined = `${files.directory}/${storeNames.damagedMessages}`;
-    const { storeDir, host: server } = stream.account.js;
-    const quarantine = { ...files, storeDir, logger: server.logger };
-    let kept: string | undefined;
-    await this.exchange(async () => {
-      if (store.storage !== 'file') await store.local.destroy();
-      else if (this.cause === 'difference') kept = await keepOutvoted(quarantine, files);
-      else await this.quarantine(quarantined);
-      if (store.storage === 'file') await this.removeMarks();
-    });
-    await host.config.onEmptied();
-    await host.fetch(through, group.applied);
-    await host.applier.correct(group.applied);
-    await host.committer.whenDurable();
-    if (store.storage === 'file' && (await files.disk.stat(quarantined)) !== undefined)
-      await removeTree(files.disk, quarantined);
-    if (this.cause === 'difference') this.noteRefilled(server.clock.monotonicMs());
-    return `all its messages were fetched${kept === undefined ? '' : `; the previous files are kept in ${kept}`}`;
+  /** The group has lost the end of its log, and will give these sequences to other messages. */
+  private onSurplus(last: number): void {
+    const { stream, store, fault } = this.host;
+    stream.host.logger.error(
+      `JetStream stream ${stream.label} has sequences ${last + 1} to ${store.local.tailSequence} on this server, which its leader does not have. This copy goes to the quarantine`,
+    );
+    fault.raise('outvoted');
   }
 
   private noteRefilled(nowMs: number): void {
@@ -242,59 +199,9 @@ export class StoreRepair {
     };
   }
 
-  private quarantine(quarantined: string): Promise<void> {
-    const { disk, directory, path, committer } = this.files;
-    return committer.remove([`${path}/${storeNames.messages}`], async () => {
-      if ((await disk.stat(quarantined)) !== undefined) await removeTree(disk, quarantined);
-      await disk.rename(`${directory}/${storeNames.messages}`, quarantined);
-      await disk.syncDirectory(directory);
-    });
-  }
-
-  private async removeMarks(): Promise<void> {
-    const { disk, directory, path, committer } = this.files;
-    const names = [damageMarkName, outvotedMarkName, lostMarkName];
-    // A mark may still be on its way.
-    await this.host.stream.account.js.committer.settled();
-    await committer.remove(
-      names.map((name) => `${path}/${name}`),
-      async () => {
-        for (const name of names) await removeIfThere(disk, `${directory}/${name}`);
-      },
-    );
-  }
-
-  /** Closes the store, has `change` work on its files, and opens it again. */
-  private async exchange(change: () => Promise<void>): Promise<void> {
-    const { stream, store } = this.host;
-    const exchanged = (async () => {
-      await stream.offload?.stop(false);
-      await store.local.close().catch(() => {});
-      await stream.account.js.committer.settled();
-      await change();
-      store.local = await openStore(stream);
-      store.local.listener = new QuietListener(stream);
-      stream.onStoreOpened(store.local);
-    })();
-    store.exchanging = exchanged.catch(() => {});
-    await exchanged.finally(() => (store.exchanging = undefined));
-  }
-
-  private release(): void {
-    this.releaseReads?.();
-    this.releaseReads = undefined;
-  }
-
   /** Prevents further repairs from starting. */
   stop(): void {
-    this.isClosed = true;
-    this.wakeup.wake();
     this.rounds.cancel();
-  }
-
-  /** Call it when the group has ended. */
-  close(): void {
-    this.host.store.local.listener = this.host.stream;
-    this.release();
+    this.wakeup.wake();
   }
 }

@@ -375,12 +375,18 @@ export class StreamApplier {
 
   async restoreSnapshot(bytes: Buffer, index: number, annex: Buffer = emptyPayload): Promise<void> {
     const state = decodeStreamState(bytes);
+    this.position = state.last;
+    await this.host.config.applyAnnex(annex, index);
+    await this.adopt(state, index);
+  }
+
+  /** Takes the state that a member had at this index: removes what that did not have, and fetches what follows the store's end. */
+  async adopt(state: StreamState, index: number): Promise<void> {
     const { last, failed, sources } = state;
     const { host, local } = this;
     this.batch = undefined;
     this.failed = failed;
     this.position = last;
-    await host.config.applyAnnex(annex, index);
     await this.removeGone(state);
     if (local.tailSequence < last) await host.fetch(last, index);
     for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);

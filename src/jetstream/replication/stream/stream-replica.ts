@@ -2,8 +2,8 @@
  * A stream as a member of its Raft group. It puts replicated-store.ts in front of the stream's store, is the group's
  * state machine (stream-applier.ts), and lets the stream serve while this member leads.
  *
- * A member that lacks messages, after a snapshot (fetch-messages.ts) or by damage (store-repair.ts), goes on storing
- * the log and voting. It neither leads nor answers reads.
+ * What it may do follows from its state (context/replica-state.ts), and `onState` enforces that. In every state it goes on
+ * storing the log and voting.
  */
 
 import type { Feature } from '../../../base/features.ts';
@@ -12,8 +12,17 @@ import type { Timer } from '../../../platform/clock.ts';
 import { sleep, Waits } from '../../../platform/waits.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import { hasLimits } from '../../../store/changes/limits.ts';
+import { FileStreamStore } from '../../../store/file/file-store.ts';
 import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RemovalReason } from '../../../store/stream-store.ts';
+import {
+  differsError,
+  type ReplicaRights,
+  type ReplicaState,
+  replicaRights,
+  stateOf,
+} from '../../context/replica-state.ts';
 import type { ApiError } from '../../errors/api-error.ts';
 import type { Stream } from '../../local/stream.ts';
 import { publishErrors, storeFailed } from '../../stream/publish-errors.ts';
@@ -27,12 +36,14 @@ import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
 import type { ConfigSource } from './applied-config.ts';
 import { CensusTaker } from './census-taker.ts';
+import { CopyPoll } from './copy-poll.ts';
 import { drainStream } from './drain-stream.ts';
 import { MessageFetch } from './fetch-messages.ts';
-import { isChangedBy, lacksMessagesOf } from './lost-messages.ts';
+import { isBeyond, isChangedBy, lacksMessagesOf } from './lost-messages.ts';
 import { OrderedConfig } from './ordered-config.ts';
 import { Proposals } from './proposals.ts';
 import { ReadBarrier } from './read-barrier.ts';
+import { ReplicaFault } from './replica-fault.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import { MessageServer } from './serve-messages.ts';
 import { StoreRepair } from './store-repair.ts';
@@ -50,6 +61,7 @@ export interface StreamReplicaParts extends ReplicaParts {
   readonly hasAssignmentsOf: UnwantedMessagesParts['hasAssignmentsOf'];
   /** Whether the peer is known not to be a tnatsd. */
   readonly isForeign: (peer: PeerId) => boolean;
+  readonly isOnline: (peer: PeerId) => boolean;
 }
 
 /** How often a follower checks whether it may answer direct gets, as in nats-server. */
@@ -68,12 +80,14 @@ export class StreamReplica implements Replica, StateMachine {
   readonly store: ReplicatedStore;
   readonly committer: DeferredCommitter;
   readonly applier: StreamApplier;
+  readonly fault = new ReplicaFault(this);
   /** These four are set by `open`. */
   group!: RaftGroup;
   config!: OrderedConfig;
   checks!: StreamChecks;
   unreadable!: UnreadableBlocks;
   private readonly repair: StoreRepair;
+  private readonly poll = new CopyPoll(this);
   private readonly part: StreamPart;
   private readonly features: MemberFeatures;
   private census: CensusTaker | undefined;
@@ -102,7 +116,7 @@ export class StreamReplica implements Replica, StateMachine {
       onConfig: () => this.onConfig(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
       onMarkerDue: (subject) => this.store.expiry.markersDue.add(subject),
-      onSuspect: () => this.repair.onDamage(),
+      onSuspect: () => this.fault.raise('damaged'),
       stop: (deleted) => this.stop(deleted),
     };
   }
@@ -137,24 +151,26 @@ export class StreamReplica implements Replica, StateMachine {
       onChanged,
     });
     this.checks = this.makeChecks();
-    this.unreadable = new UnreadableBlocks(stream, group);
+    this.unreadable = new UnreadableBlocks(stream, group.retries);
     await this.stopServingAlone();
     committer.defer();
     stream.store = store;
     stream.replica = this;
     stream.add(this.part);
+    this.fault.open();
     stream.account.streams.set(stream.name, stream);
     await this.config.open();
     await Promise.all([
-      this.repair.open(),
-      this.applier.correction.open(),
-      this.unreadable.open(() => this.repair.onLacking()),
+      this.applier.correction.open(() => this.fault.raise('unverified')),
+      this.unreadable.open(() => this.fault.raise('lacking')),
     ]);
+    this.repair.searchDamage();
+    this.poll.open();
     this.census = new CensusTaker({
       committer,
       timers: stream.host.timers,
       path: stream.account.storeParts(stream.name).path,
-      store: () => (this.repair.isDamaged ? undefined : store.local),
+      store: () => (this.fault.current === undefined ? store.local : undefined),
     });
     this.census.update();
     group.drain = () => this.drain();
@@ -182,7 +198,7 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   private makeChecks(): StreamChecks {
-    const { stream, store, group, parts, applier } = this;
+    const { stream, store, group, parts } = this;
     const { clock, timers, logger } = stream.host;
     return new StreamChecks(
       { group, timers, logger, exchange: parts.checks, hasFeature: parts.hasFeature },
@@ -190,19 +206,29 @@ export class StreamReplica implements Replica, StateMachine {
         label: `stream ${stream.label}`,
         clock,
         store: () => store.local,
-        isComparable: () =>
-          this.unwanted?.hasWork !== true &&
-          this.lag === 0 &&
-          !applier.isStoreAhead &&
-          !applier.correction.isDue,
-        onOutvoted: () => this.repair.onOutvoted(),
-        onLacking: () => this.repair.onLacking(),
+        isComparable: () => this.unwanted?.hasWork !== true && this.rights.testifies,
+        onOutvoted: () => this.fault.raise('outvoted'),
+        onLacking: () => this.fault.raise('lacking'),
       },
     );
   }
 
+  get state(): ReplicaState {
+    return stateOf({
+      fault: this.fault.current,
+      isFetching: this.fetching !== undefined,
+      isCorrectionDue: this.applier.correction.isDue,
+      isStoreAhead: this.applier.isStoreAhead,
+      isWithheld: this.stream.isWithheld,
+    });
+  }
+
+  get rights(): ReplicaRights {
+    return replicaRights[this.state];
+  }
+
   get differs(): boolean {
-    return this.repair.isOutvoted || this.checks.member.dispute !== undefined;
+    return this.rights.error === differsError || this.checks.member.dispute !== undefined;
   }
 
   get error(): string | undefined {
@@ -210,17 +236,11 @@ export class StreamReplica implements Replica, StateMachine {
       return `stream write error: ${this.group.faults.error}`;
     if (this.group.retries.error !== undefined)
       return `stream disk error: ${this.group.retries.error}`;
-    if (this.differs) return 'stream differs from its other replicas';
-    return this.lag > 0 ? 'stream catching up' : undefined;
+    return this.differs ? differsError : this.rights.error;
   }
 
-  get isDamaged(): boolean {
-    return this.repair.isDamaged && !this.repair.isOutvoted;
-  }
-
-  /** Sequences that are still to be fetched; not 0 while the store is damaged. */
   get lag(): number {
-    return this.fetching?.lag || (this.repair.isDamaged ? 1 : 0);
+    return this.rights.leads ? 0 : this.fetching?.lag || 1;
   }
 
   /** The lag of a follower, as its leader knows it. */
@@ -239,6 +259,16 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   // ---- the state machine ----
+
+  /** Without a journal and an index, only a snapshot can say what limits have removed from the blocks. */
+  onOpened(snapshot: Buffer | undefined): void {
+    const { stream, parts } = this;
+    const { local, config } = this.store;
+    const isGuessed = local instanceof FileStreamStore && local.isRebuiltWithoutJournal;
+    const isFirst = stream.leads || parts.rules.isNew;
+    if (isGuessed && !isFirst && hasLimits(config) && isBeyond(local, snapshot))
+      void stream.replicaFile.raise('unverified');
+  }
 
   apply(entry: AppendEntry): Promise<void> | undefined {
     if (this.committer.hasBackPressure) return this.awaitDisk().then(() => this.apply(entry));
@@ -273,7 +303,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   async encodeSettledState(): Promise<Buffer | undefined> {
     const state = await this.applier.encodeState();
-    return this.repair.isDamaged ? undefined : state;
+    return this.rights.isCopied ? state : undefined;
   }
 
   async encodeFirstState(): Promise<Buffer | undefined> {
@@ -297,9 +327,11 @@ export class StreamReplica implements Replica, StateMachine {
   async restoreSnapshot(state: Buffer, index: number, annex: Buffer): Promise<void> {
     const { applier, group, store } = this;
     // Such a store may lack messages because later entries have removed them.
-    const mayBeAhead = applier.correction.isDue || index < group.formerIndex;
+    const mayBeAhead =
+      this.state === 'unverified' || applier.correction.isDue || index < group.formerIndex;
     const isComparable = !mayBeAhead && annex.length > 0 && !this.isMixed();
-    if (isComparable && lacksMessagesOf(store.local, store.config, state)) this.repair.onLacking();
+    if (isComparable && lacksMessagesOf(store.local, store.config, state))
+      this.fault.raise('lacking');
     await applier.restoreSnapshot(state, index, annex);
   }
 
@@ -313,6 +345,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.config?.close();
     this.checks?.close();
     this.features.close();
+    this.poll.close();
   }
 
   onStep(): void {
@@ -322,6 +355,10 @@ export class StreamReplica implements Replica, StateMachine {
   onLeader(leads: boolean): void {
     if (!leads) {
       this.becomeFollower();
+      return;
+    }
+    if (this.poll.isOvertaken) {
+      this.fault.raise('unverified');
       return;
     }
     const { group, applier, store } = this;
@@ -457,28 +494,32 @@ export class StreamReplica implements Replica, StateMachine {
     proposals?.remove({ sequence, erase: false, isAsked: false });
   }
 
-  // ---- lacking messages ----
+  // ---- changes of the state ----
 
   async fetch(through: number, index: number): Promise<void> {
     if (this.isEnding) throw new Error('the stream was closed');
     this.fetching = new MessageFetch(this, through, index);
-    this.onRepair();
+    this.onState();
     await this.fetching.run();
     this.fetching = undefined;
-    this.onRepair();
+    this.onState();
   }
 
-  onRepair(): void {
-    const isLacking = this.lag > 0;
-    void this.group.abstain('lacksMessages', isLacking);
+  /** Call it when a fault or a fetch begins or ends. The other states only put off direct gets, which `joinReadsSoon` looks after. */
+  onState(): void {
+    const { stream } = this;
+    const { reads, leads } = this.rights;
+    this.store.holdReads(reads === 'none');
+    void this.group.abstain('lacksMessages', !leads);
     this.census?.update();
-    this.stream.consumers.onStoreChanged();
-    this.stream.offload?.wake();
-    if (isLacking) this.stream.directGet.stop();
-    else {
+    stream.consumers.onStoreChanged();
+    stream.offload?.wake();
+    if (leads) {
       this.joinReadsSoon();
       this.checks.member.want();
-    }
+    } else stream.directGet.stop();
+    this.poll.onState();
+    this.repair.begin();
   }
 
   // ---- reads ----
@@ -497,9 +538,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.joinTimer?.clear();
     this.joinTimer = stream.host.timers.after(joinReadsMs, () => {
       const isNear = group.applied >= group.core.commitIndex * 0.9;
-      // Until a correction is applied, the store lacks keys that were overwritten while it was filled.
-      const isWhole = this.lag === 0 && !this.applier.correction.isDue;
-      if (group.isCurrent && isNear && isWhole && !stream.isWithheld) stream.directGet.start();
+      if (group.isCurrent && isNear && this.rights.reads === 'all') stream.directGet.start();
       else this.joinReadsSoon();
     });
   }
@@ -554,11 +593,12 @@ export class StreamReplica implements Replica, StateMachine {
     this.standIn?.close();
     this.watchUnwanted();
     repair.stop();
-    if (this.lag > 0 || committer.hasBackPressure) void group.queue.stop();
+    if (!this.rights.leads || committer.hasBackPressure) void group.queue.stop();
     this.fetching?.cancel();
     await (deleted ? group.end() : group.close());
     this.census?.close();
     this.store.expiry.markersDue.clear();
-    repair.close();
+    this.store.local.listener = this.stream;
+    this.store.holdReads(false);
   }
 }

@@ -46,6 +46,13 @@ groups:
         annotations:
           summary: "The offloading of {{ $labels.account }} > {{ $labels.stream_name }} fails"
           description: "Read the log of the server, run tnatsd offload check, and watch the free disk space."
+      - alert: NatsStreamUnknown
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_unknown"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The meta leader does not know {{ $labels.account }} > {{ $labels.stream_name }} on {{ $labels.server_name }}"
+          description: "Two clusters have met. Keep the store of that server, which still has the stream."
       - alert: NatsStreamDamaged
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_damaged"})
         for: 1m

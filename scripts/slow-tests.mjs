@@ -155,6 +155,7 @@ export const slowTests = [
   'test/embed/websocket.test.ts',
   'src/store/overlap.test.ts',
   'replication/forgotten-removals.test.ts',
+  'replication/clusters-meet.test.ts',
   'replication/more-messages.test.ts',
   'replication/small-files.test.ts',
   'reload/like-a-restart.test.ts',

@@ -1,11 +1,11 @@
 /** Everything that connects this server to others: closed before the clients. */
 
-import { joinHostPort } from '../base/go-url.ts';
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import { alone } from '../cluster/gateway/own-cluster.ts';
 import type { LeafNode } from '../cluster/leafnode/leaf-node.ts';
 import type { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
+import type { ListedAddress } from '../cluster/route/listed-addresses.ts';
 import type { Routes } from '../cluster/route/routes.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { GatewayLinks } from '../events/events-host.ts';
@@ -73,12 +73,18 @@ export class ServerLinks {
 
   /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */
   silentRoutes(): string[] {
-    const { routes, cluster } = this.host.options;
-    const reached = [...(this.routes?.all() ?? [])].map(({ url }) => url?.host);
-    const own = joinHostPort(cluster.host, cluster.port);
-    const isSilent = (host: string): boolean =>
-      host !== own && !reached.includes(host) && !this.routes?.dialer.isOwn(host);
-    return routes.map(({ host }) => host).filter(isSilent);
+    return this.listedRoutes().flatMap(({ address, server }) =>
+      server === undefined ? [address] : [],
+    );
+  }
+
+  listedRoutes(): ListedAddress[] {
+    const unknown = ({ host }: { host: string }) => ({
+      address: host,
+      server: undefined,
+      count: 1,
+    });
+    return this.routes?.listed.all() ?? this.host.options.routes.map(unknown);
   }
 
   *routeConnections(): Iterable<Connection> {

@@ -127,3 +127,69 @@ test('a new cluster that lists only some of its servers elects one leader', asyn
     await assertLed(cluster, cluster.nodes);
   }
 });
+
+function listRoutes(node: SimJsNode, hosts: readonly string[]): void {
+  const routes = JSON.stringify(hosts.map((host) => `nats://${host}:6222`));
+  node.config = node.config.replace(/^routes: .*/m, `routes: ${routes}`);
+}
+
+/** The first half of the servers cannot reach the second at first. */
+async function assertLedOnlyTogether(cluster: SimJsCluster): Promise<void> {
+  const { nodes } = cluster;
+  cluster.partition(...nodes.slice(0, nodes.length / 2));
+  await cluster.startAll();
+  await cluster.sleep(30_000);
+  assert.equal(nodes.filter((node) => metaOf(node).group.hadLeader).length, 0);
+  cluster.heal();
+  await cluster.sleep(20_000);
+  await assertLed(cluster, nodes);
+}
+
+for (const [what, hosts] of [
+  ['addresses', ['10.0.0.1', '10.0.0.4']],
+  ['DNS names', ['one', 'four']],
+] as const) {
+  test(`other servers do not stand in for the listed ones: ${what}`, async () => {
+    const cluster = new SimJsCluster({ servers: 6 });
+    for (const node of cluster.nodes) {
+      node.dns = { one: ['10.0.0.1'], four: ['10.0.0.4'] };
+      listRoutes(node, hosts);
+    }
+    await assertLedOnlyTogether(cluster);
+  });
+}
+
+test('a DNS name stands for as many servers as it has addresses', async () => {
+  const cluster = new SimJsCluster({ servers: 4 });
+  for (const node of cluster.nodes) {
+    node.dns = { all: cluster.nodes.map(({ address }) => address) };
+    listRoutes(node, ['all']);
+  }
+  await assertLedOnlyTogether(cluster);
+});
+
+test('a new cluster elects although no server can reach its own public address', async () => {
+  const cluster = new SimJsCluster();
+  for (const node of cluster.nodes) {
+    const ways = cluster.nodes.map((to) => [to.name, [to === node ? '10.0.0.99' : to.address]]);
+    node.dns = Object.fromEntries(ways);
+    listRoutes(node, ['n1', 'n2', 'n3']);
+  }
+  await cluster.startAll();
+  await assertLed(cluster, cluster.nodes);
+});
+
+test('the servers of one cluster do not stand in for those behind a gateway', async () => {
+  const cluster = new SimJsCluster({ servers: 6 });
+  const seeds = { EAST: '10.0.0.1', WEST: '10.0.0.4' };
+  const gateways = Object.entries(seeds).map(
+    ([name, host]) => `{ name: ${name}, url: "nats://${host}:7222" }`,
+  );
+  for (const [index, node] of cluster.nodes.entries()) {
+    const name = index < 3 ? 'EAST' : 'WEST';
+    listRoutes(node, [seeds[name]]);
+    node.config = node.config.replace('name: C', `name: ${name}`);
+    node.config += `gateway { name: ${name}, listen: "${node.address}:7222", gateways: [${gateways.join()}] }`;
+  }
+  await assertLedOnlyTogether(cluster);
+});

@@ -20,7 +20,7 @@ async function raiseTerm(
   }
 }
 
-/** Both know n1 and each other, and n1 is down. `isAlone`: it returns without the other old servers. */
+/** Both know only each other at first, and then also n1, which is down. `isAlone`: it returns without the other old servers. */
 async function withPair(terms: { old: number; pair: number }, { isAlone = false } = {}) {
   const { cluster, client, n1 } = await withStream();
   const old = [...cluster.nodes];
@@ -29,14 +29,16 @@ async function withPair(terms: { old: number; pair: number }, { isAlone = false 
   await n1.stop();
   const pair = [cluster.add(), cluster.add()];
   for (const node of pair) {
-    const routes = [n1, ...pair.filter((other) => other !== node)].map(
-      ({ address }) => `nats://${address}:6222`,
-    );
+    const routes = pair.map(({ address }) => `nats://${address}:6222`);
     node.config = node.config.replace(/^routes: .*/m, `routes: ${JSON.stringify(routes)}`);
     await node.start();
   }
   await cluster.until('a leader of the pair', () => pair.some((node) => metaOf(node).leads));
   await raiseTerm(cluster, pair, terms.pair);
+  for (const node of pair) {
+    node.config = node.config.replace('routes: [', `routes: ["nats://${n1.address}:6222",`);
+    await node.reload();
+  }
   if (isAlone) for (const node of old.slice(1)) await node.stop();
   await n1.start();
   await cluster.sleep(40_000);

@@ -1,6 +1,7 @@
 /** What the connections of routes ask of, and tell, those who know all of them. */
 import type { PermissionSet } from '../../auth/permissions.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
+import type { ListedAddresses } from './listed-addresses.ts';
 import type { OwnIntroduction } from './own-introduction.ts';
 import type { Route } from './route.ts';
 import type { RouteInterest } from './route-interest.ts';
@@ -20,6 +21,7 @@ export interface RouteRegistry {
   /** `permissions` of the cluster: publish is what it imports, subscribe what it exports. */
   readonly permissions: PermissionSet | undefined;
   readonly self: OwnIntroduction;
+  readonly listed: ListedAddresses;
   readonly places: RoutePlaces;
   readonly interest: RouteInterest;
   /** False: it belongs to another cluster. This server takes over the name when its own was made up. */

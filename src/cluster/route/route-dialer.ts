@@ -26,6 +26,8 @@ export interface RouteTarget {
 
 export interface RouteDialerEvents {
   onDialled(target: RouteTarget, dialled: Dialled): void;
+  /** A name has these addresses. `isOwn` says that all of them lead to this server. */
+  onResolved(url: OptionUrl, found: readonly string[], isOwn: boolean): void;
   /** The account has connections of its own still. */
   isDedicated(accountName: string): boolean;
 }
@@ -104,10 +106,11 @@ export class RouteDialer {
   }
 
   /** Undefined: the name leads to this server. */
-  private async connect({ host, hostname, port }: OptionUrl): Promise<Dialled | undefined> {
+  private async connect(url: OptionUrl): Promise<Dialled | undefined> {
+    const { host, port } = url;
     const { network, logger, options } = this.host;
     if (network.dial === undefined) return undefined;
-    const address = await this.addressOf(hostname, port);
+    const address = await this.addressOf(url);
     if (address === undefined) return undefined;
     logger.debug(`Trying to connect to route on ${host} (${joinHostPort(address, port)})`);
     const mayUpgrade = options.cluster.tls !== undefined;
@@ -115,7 +118,8 @@ export class RouteDialer {
     return network.dial({ ...where, mayUpgrade });
   }
 
-  private async addressOf(hostname: string, port: string): Promise<string | undefined> {
+  private async addressOf(url: OptionUrl): Promise<string | undefined> {
+    const { hostname, port } = url;
     const { network, random } = this.host;
     if (isAddress(hostname) || network.resolve === undefined) return hostname;
     let found: readonly string[];
@@ -128,6 +132,7 @@ export class RouteDialer {
     }
     const others = found.filter((address) => !this.self.has(joinHostPort(address, port)));
     if (found.length === 0) return hostname;
+    this.events.onResolved(url, found, others.length === 0);
     return others[random.below(Math.max(1, others.length))];
   }
 }

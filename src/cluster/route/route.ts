@@ -214,6 +214,8 @@ export class Route extends Peer {
 
   protected processInfo(info: PeerInfo): void {
     const { connection, host, link, registry } = this;
+    if (this.target !== undefined && !this.registered)
+      registry.listed.onReached(this.target.url.host, info.server_name);
     if (info.server_id === host.serverId) {
       link.remoteId = info.server_id;
       connection.close(closeReasons.duplicateRoute);

@@ -20,6 +20,7 @@ import { type Handshake, secureLink } from '../secure-link.ts';
 import { AccountMoves } from './account-moves.ts';
 import { ClientUrls } from './client-urls.ts';
 import { LearnedServers } from './learned-servers.ts';
+import { ListedAddresses } from './listed-addresses.ts';
 import type { ClusterGateways, ClusterLeafNodes } from './neighbours.ts';
 import { OwnIntroduction } from './own-introduction.ts';
 import type { ClusterClaim, RouteRegistry } from './registry.ts';
@@ -39,6 +40,7 @@ export class Routes implements RouteRegistry, OwnCluster {
   permissions: PermissionSet | undefined;
   readonly table = new RouteTable();
   readonly dialer: RouteDialer;
+  readonly listed: ListedAddresses;
   readonly urls: ClientUrls;
   readonly moves: AccountMoves;
   readonly interest: RouteInterest;
@@ -57,7 +59,12 @@ export class Routes implements RouteRegistry, OwnCluster {
     this.host = host;
     this.urls = new ClientUrls(host);
     this.moves = new AccountMoves(host, this.table);
+    this.listed = new ListedAddresses(host, this.table, (address) => this.dialer.isOwn(address));
     this.dialer = new RouteDialer(host, {
+      onResolved: (url, found, isOwn) => {
+        this.listed.onResolved(url.host, found);
+        if (isOwn) this.listed.onReached(url.host, host.serverName);
+      },
       onDialled: (target, dialled) =>
         guardOpening(dialled.stream, this.openDialled(target, dialled)),
       isDedicated: (accountName) => this.table.dedicated.has(accountName),
@@ -108,6 +115,15 @@ export class Routes implements RouteRegistry, OwnCluster {
     for (const accountName of accountNames) {
       for (const url of urls) this.dialer.dial({ url, explicit: true, accountName, gossipMode: 0 });
     }
+  }
+
+  /** Tries a listed address once more, because its DNS name may lead to another server this time. */
+  dialAgain(address: string): void {
+    const { routes, cluster } = this.host.options;
+    const url = routes.find(({ host }) => host === address);
+    if (url === undefined) return;
+    for (const accountName of ['', ...cluster.pinnedAccounts])
+      this.dialer.dial({ url, explicit: false, accountName, gossipMode: 0 });
   }
 
   usePermissions(): void {

@@ -15,7 +15,7 @@ export function KindBadge({ kind }: { kind: Finding['kind'] }) {
 
 /** Where one looks next. */
 function targetOf({ kind, server, account = '', stream, consumer, cause }: Finding) {
-  if (kind === 'stream_quarantined') return [];
+  if (kind === 'stream_quarantined' || kind === 'stream_unknown') return [];
   if (stream && consumer)
     return ['Open the consumer', linkTo('consumers', { account, stream, consumer })];
   if (stream) return ['Open the stream', linkTo('streams', { account, stream })];

@@ -3,6 +3,7 @@
 import type { Account } from '../../account/account.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { ClusterClock } from '../context/cluster-clock.ts';
+import type { ListedRoute } from './group/census.ts';
 
 export interface JetStreamClusterHost {
   /** The same clock as that of JetStreamHost. */
@@ -14,8 +15,10 @@ export interface JetStreamClusterHost {
   busyMs(): number;
   /** The servers that routes lead to, each once. */
   routedServers(): { readonly name: string; readonly hasJetStream: boolean }[];
-  /** `host:port` of those in `routes` that are not known to lead to a connected server, or to this one. */
-  silentRoutes(): string[];
+  /** The addresses in `routes`, with the servers that they lead to. */
+  listedRoutes(): ListedRoute[];
+  /** Makes one more attempt to connect to such an address. */
+  dialAgain(address: string): void;
   /** The names of the clusters that gateways lead to. */
   otherClusters(): readonly string[];
   /** It may be a part of the JetStream of a hub. */

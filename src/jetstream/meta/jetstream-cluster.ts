@@ -38,6 +38,7 @@ import { FirstElection } from './group/first-election.ts';
 import { HubExtension } from './group/hub-extension.ts';
 import { LeaderWait } from './group/leader-wait.ts';
 import { MetaGroup } from './group/meta-group.ts';
+import { UnknownStreams } from './group/unknown-streams.ts';
 import { LeaderLog } from './leader-log.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
 import { RememberedPeers } from './place/remembered-peers.ts';
@@ -60,6 +61,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly delays: Waits;
   readonly changes: Condition;
   readonly checks: CheckExchange;
+  readonly unknownStreams: UnknownStreams;
   readonly usage: SharedUsage;
   readonly crashes: CrashWatch;
   readonly clockWatch: ClockWatch;
@@ -114,6 +116,7 @@ export class JetStreamCluster implements ClusterContext {
     this.meta = new MetaGroup(this);
     this.assets = new LocalAssets(this);
     this.infos = new AssetInfos(this);
+    this.unknownStreams = this.add(new UnknownStreams(this));
     this.usage = this.add(new SharedUsage(this));
     this.crashes = new CrashWatch({
       self: this.self,
@@ -185,7 +188,14 @@ export class JetStreamCluster implements ClusterContext {
     this.add(new FirstElection(this));
     const { questions, host, extension } = this;
     this.leaderWait = this.add(
-      new LeaderWait({ group, questions, host, extension, server: this.js.host }),
+      new LeaderWait({
+        group,
+        voters: this.meta.firstVoters,
+        questions,
+        host,
+        extension,
+        server: this.js.host,
+      }),
     );
     if (extension !== undefined)
       logger.notice('Turning JetStream metadata controller Observer Mode on');

@@ -114,6 +114,17 @@ export const findingKinds = {
         'Read the log of the server, run tnatsd offload check, and watch the free disk space.',
     },
   },
+  stream_unknown: {
+    severity: 'critical',
+    title: 'unknown to the cluster',
+    about: 'streams',
+    when: 'A server has a stream that the meta leader does not know, because [two clusters have met](TROUBLESHOOTING.md#two-clusters-have-met)',
+    alert: {
+      summary: `The meta leader does not know ${stream} on ${server}`,
+      description:
+        'Two clusters have met. Keep the store of that server, which still has the stream.',
+    },
+  },
   stream_damaged: {
     severity: 'critical',
     title: 'damaged',

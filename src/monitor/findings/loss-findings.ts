@@ -46,6 +46,15 @@ export function streamQuarantined(server: string, account: string, stream: strin
   );
 }
 
+export function streamUnknown(server: string, account: string, stream: string): Finding {
+  return finding(
+    'stream_unknown',
+    { server, account, stream },
+    `The ${assetText({ account, stream })} on ${server} was set aside: the meta leader does not know it, because the two servers have belonged to separate clusters.`,
+    'Its data is still on that server, so keep its store. Follow "Two clusters have met" in TROUBLESHOOTING.md.',
+  );
+}
+
 /** Takes the row of a stream's leader. */
 export function* streamLosses(
   row: StreamRow,

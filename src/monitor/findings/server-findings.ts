@@ -5,7 +5,7 @@ import type { ServerFacts } from '../survey/facts.ts';
 import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
-import { streamQuarantined } from './loss-findings.ts';
+import { streamQuarantined, streamUnknown } from './loss-findings.ts';
 import { counted, digits, namesText, spanText } from './wording.ts';
 
 /** `row` has the streams and consumers that are down with it, if that is known. */
@@ -77,6 +77,8 @@ export function* serverFindings(
   yield* powerFailure(server, facts);
   for (const { account, stream } of facts.quarantined)
     yield streamQuarantined(server, account, stream);
+  for (const { account, stream } of facts.unknownStreams)
+    yield streamUnknown(server, account, stream);
   for (const name of facts.lostGateways) {
     const remedy = 'Check the servers of that cluster, and the network to them.';
     const cause = `The server ${server} has no gateway to the cluster ${name}.`;

@@ -5,6 +5,7 @@
 import { isObject, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { amountOf } from './bare-facts.ts';
 import {
+  asideMax,
   type BalanceFacts,
   type ConsumerFacts,
   type EndFacts,
@@ -183,7 +184,8 @@ export const decodeServer = record<ServerFacts>({
   possibleLosses: optional(record({ groups: amount, atMs: amount })),
   reloadFailedMs: amount,
   missingDeclared: list(record({ account: text, stream: text, consumer: text, error: text })),
-  quarantined: list(record({ account: text, stream: text })),
+  quarantined: list(record({ account: text, stream: text }), asideMax),
+  unknownStreams: list(record({ account: text, stream: text }), asideMax),
   errors: list(healthError),
   errorCount: amount,
   lostGateways: list(text),

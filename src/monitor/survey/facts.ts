@@ -228,6 +228,8 @@ export interface ServerFacts {
   possibleLosses: { groups: number; atMs: number } | undefined;
   /** When its last reload failed; 0: it did not. The error is left out, because it may quote a password. */
   reloadFailedMs: number;
+  /** Streams on this server that the meta leader does not know. */
+  unknownStreams: { account: string; stream: string }[];
   missingDeclared: MissingDeclared[];
   quarantined: { account: string; stream: string }[];
   /**
@@ -262,6 +264,8 @@ export interface Report {
 
 /** The longest that any list inside the facts may be. */
 export const listedMax = 32;
+/** The same for the streams that a server has in quarantine, or that the meta leader does not know. */
+export const asideMax = 1000;
 export const inboxesMax = 8;
 
 export const hasOffloadProblem = ({ offload }: StreamFacts): boolean =>

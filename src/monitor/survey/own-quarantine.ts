@@ -2,10 +2,10 @@
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
 import { orphansFolder } from '../../jetstream/replication/quarantine.ts';
 import { storeNames, streamFolders } from '../../store/format/meta-files.ts';
-import { listedMax, type ServerFacts } from './facts.ts';
+import { asideMax, type ServerFacts } from './facts.ts';
 
 /** Folders that are listed for one report. */
-const listingsMax = 384;
+const listingsMax = 4 * asideMax;
 
 export async function quarantinedStreams(
   js: JetStream | undefined,
@@ -23,7 +23,7 @@ export async function quarantinedStreams(
         found.set(`${stream} ${account}`, { account, stream });
     }
   }
-  return [...found.values()].slice(0, listedMax);
+  return [...found.values()].slice(0, asideMax);
 }
 
 async function streamsIn(

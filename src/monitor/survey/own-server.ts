@@ -3,10 +3,11 @@
 import { globalAccountName } from '../../account/account.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import { accountOf } from '../../jetstream/meta/group/assignment.ts';
 import type { MonitorContext } from '../context.ts';
 import { healthFindings, wholeHealth } from '../healthz.ts';
 import { confirmsEarly } from '../jetstream-numbers.ts';
-import { listedMax, type ServerFacts, type SlowClient } from './facts.ts';
+import { asideMax, listedMax, type ServerFacts, type SlowClient } from './facts.ts';
 import { balanceFacts } from './own-balance.ts';
 import { missingDeclared } from './own-declared.ts';
 import { endsOf } from './own-ends.ts';
@@ -55,6 +56,9 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     reloadFailedMs: context.reloadFailedMs ?? 0,
     missingDeclared: missingDeclared(js),
     quarantined,
+    unknownStreams: (clusterOf(js)?.unknownStreams.all ?? [])
+      .slice(0, asideMax)
+      .map((one) => ({ account: accountOf(one), stream: one.stream })),
     errors: errors.slice(0, listedMax).map(({ error: { error, type }, mayPass = false }) => ({
       text: error ?? type,
       isOfAsset: isOfAsset(type),

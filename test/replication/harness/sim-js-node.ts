@@ -51,6 +51,8 @@ export class SimJsNode implements JsNode {
   isPaused = false;
   /** What responds to its HTTP requests. */
   http: HttpSender | undefined;
+  /** The addresses of DNS names. It counts from the next start. */
+  dns: Readonly<Record<string, string[]>> | undefined;
   /** Its boot id follows from this number. */
   boots = 0;
   /** Undefined while it is down. */
@@ -104,6 +106,7 @@ export class SimJsNode implements JsNode {
         {
           ...network,
           dial: (to) => (life.isOver ? new Promise(() => {}) : network.dial!(to)),
+          ...(this.dns && { resolve: async (name: string) => this.dns?.[name] ?? [name] }),
           ...(this.http && { openHttp: async () => this.httpOf(life) }),
         },
         own,

@@ -20,6 +20,11 @@ export function isSameId(one: AssetId, other: AssetId): boolean {
   );
 }
 
+/** Whether an op is about another stream of the same name. That happens only after two clusters have met (unknown-streams.ts). */
+export function isOtherStream(known: Assignment | undefined, named: Assignment): boolean {
+  return known?.kind === 'stream' && named.group.name !== '' && !isSameId(idOf(known), idOf(named));
+}
+
 /**
  * The servers that `after` takes out while the data stays with others: their copies are not needed. Not so those that an
  * operator drops from a group that has lost its majority; they may have messages that nobody else has.

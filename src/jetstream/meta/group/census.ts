@@ -1,5 +1,5 @@
 /**
- * How many servers a new meta group waits for. Its first election needs the votes of all, so that servers with empty
+ * Which servers a new meta group waits for. Its first election needs the votes of all, so that servers with empty
  * disks cannot elect one of them while another has the data. The configuration only lists addresses: which of them
  * run JetStream is known when they have answered. Pure.
  */
@@ -9,6 +9,14 @@ export interface SeenServer {
   readonly name: string;
   readonly cluster: string;
   readonly hasJetStream: boolean;
+}
+
+export interface ListedRoute {
+  readonly address: string;
+  /** The name of the server that was found there. */
+  readonly server: string | undefined;
+  /** How many addresses its DNS name has. */
+  readonly count: number;
 }
 
 /** By cluster: how many addresses `routes` and `gateways` have for it. */
@@ -46,6 +54,31 @@ export function firstSize(listed: Listed, seen: readonly SeenServer[]): number {
   const voters = seen.filter(({ hasJetStream }) => hasJetStream).length;
   if (voters === seen.length || unanswered(listed, seen).length > 0) return expectedServers(listed);
   return Math.max(sizeMin, voters);
+}
+
+/** The addresses whose servers are not among `near`, which includes this one. No other server can stand in for them. */
+export function missingRoutes(
+  routes: readonly ListedRoute[],
+  near: readonly SeenServer[],
+): string[] {
+  const isThere = ({ server, count }: ListedRoute): boolean =>
+    near.length >= count && near.some(({ name }) => name === server);
+  return routes.filter((route) => !isThere(route)).map(({ address }) => address);
+}
+
+/**
+ * The names of the servers whose votes the first election needs, or undefined while somebody is missing. Only one address of a
+ * gateway is dialled, so the servers behind it cannot be identified. But each candidate needs all of its own cluster and somebody
+ * of each other one, so any two candidates share a voter.
+ */
+export function firstVoters(
+  listed: Listed,
+  seen: readonly SeenServer[],
+  missing: readonly string[],
+): string[] | undefined {
+  const isSeen = (name: string): boolean => seen.some(({ cluster }) => cluster === name);
+  if (missing.length > 0 || ![...listed.keys()].every(isSeen)) return undefined;
+  return seen.filter(({ hasJetStream }) => hasJetStream).map(({ name }) => name);
 }
 
 /** For whom a new cluster waits. `silentRoutes`: the addresses in `routes` to which there is no connection. */

@@ -33,6 +33,7 @@ export class FirstElection implements ClusterPart {
     const { lastIndex, members, isObserver } = group.core;
     if (isObserver) return;
     const isNew = lastIndex === 0;
+    if (isNew && this.cluster.meta.firstVoters.names === undefined) return;
     if (!this.reaches(isNew ? members.size : Math.floor(members.size / 2) + 1)) return;
     const nowMs = this.cluster.js.host.clock.monotonicMs();
     const patienceMs = raftTimes.heartbeat * 1.5;

@@ -11,6 +11,7 @@ import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { Questions } from '../questions.ts';
 import { describeFirstWait, firstSize, listedServers, type SeenServer } from './census.ts';
+import type { FirstVoters } from './first-voters.ts';
 import type { HubExtension } from './hub-extension.ts';
 
 const roundMs = 1000;
@@ -22,8 +23,9 @@ const seenMax = 10_000;
 
 export interface LeaderWaitParts {
   readonly group: RaftGroup;
+  readonly voters: FirstVoters;
   readonly questions: Questions;
-  readonly server: Pick<JetStreamHost, 'serverName' | 'options' | 'logger'>;
+  readonly server: Pick<JetStreamHost, 'options' | 'logger'>;
   readonly host: JetStreamClusterHost;
   readonly extension: Pick<HubExtension, 'waitsFor'> | undefined;
 }
@@ -60,7 +62,7 @@ export class LeaderWait {
       lastSize = size;
       const isNew = group.core.lastIndex === 0 && group.core.members.peers.length === 1;
       const whom = isNew
-        ? describeFirstWait(listed, seen, host.silentRoutes())
+        ? describeFirstWait(listed, seen, this.parts.voters.missingRoutes)
         : this.describeMembers(seen);
       this.text = `JetStream cluster is waiting for a meta leader: ${extension?.waitsFor ?? whom}`;
       this.log(this.text, round);
@@ -69,7 +71,8 @@ export class LeaderWait {
 
   /** Takes a round. Routes tell of their servers even where those have no system account. */
   private async census(): Promise<SeenServer[]> {
-    const { questions, server, host } = this.parts;
+    const { questions, voters, host } = this.parts;
+    if (this.parts.group.core.lastIndex === 0) voters.ask(roundMs);
     const responded = new Map<string, SeenServer>();
     await questions.ask('$SYS.REQ.SERVER.PING.STATSZ', Buffer.alloc(0), roundMs, (response) => {
       const { name, cluster, jetstream } = objectOf(parseObject(response.toString())?.server);
@@ -81,17 +84,16 @@ export class LeaderWait {
       if (responded.size < seenMax) responded.set(one.name, one);
       return false;
     });
-    const near = [...host.routedServers(), { name: server.serverName, hasJetStream: true }];
     // Leaf nodes may answer, too.
-    const far = [...responded.values()].filter(({ cluster }) =>
+    voters.far = [...responded.values()].filter(({ cluster }) =>
       host.otherClusters().includes(cluster),
     );
     // A route knows only how its server was when it connected.
-    const asNow = (one: (typeof near)[number]): SeenServer => ({
+    const asNow = (one: SeenServer): SeenServer => ({
       ...(responded.get(one.name) ?? one),
       cluster: host.clusterName,
     });
-    return [...near.map(asNow), ...far];
+    return [...voters.near.map(asNow), ...voters.far];
   }
 
   private resize(size: number): void {
@@ -104,14 +106,14 @@ export class LeaderWait {
   }
 
   private describeMembers(seen: readonly SeenServer[]): string {
-    const { group, host } = this.parts;
+    const { group, voters } = this.parts;
     const { members, quorum } = group.core;
     const names = new Map(
       seen.filter(({ hasJetStream }) => hasJetStream).map(({ name }) => [nameHash(name), name]),
     );
     const here = members.peers.flatMap((peer) => names.get(peer) ?? []).sort();
     const missing = members.peers.filter((peer) => !names.has(peer));
-    const silent = host.silentRoutes();
+    const silent = voters.missingRoutes;
     return [
       `an election needs ${quorum} of the ${members.size} servers with their data intact, or all servers`,
       `online: ${here.join(', ')}`,

@@ -26,14 +26,14 @@ import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import { metaGroupName, type RaftGroups } from '../../replication/driver/raft-groups.ts';
 import type { StateMachine } from '../../replication/driver/state-machine.ts';
 import { type MetaPosition, noPosition } from '../../replication/replica.ts';
-import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { ClusterPart } from '../cluster-part.ts';
 import type { Peer } from '../place/peer.ts';
 import type { Questions } from '../questions.ts';
-import { createdNsOf } from './asset-id.ts';
+import { createdNsOf, isOtherStream } from './asset-id.ts';
 import { type Assignment, accountOf, type MetaOp } from './assignment.ts';
 import type { AssignmentFollower, OpAge, OpOrigin } from './assignment-follower.ts';
 import { Assignments } from './assignments.ts';
+import { FirstVoters, type FirstVotersParts } from './first-voters.ts';
 import {
   decodeMetaOp,
   decodeMetaSnapshot,
@@ -46,7 +46,7 @@ import { TombstoneKeeper } from './tombstone-keeper.ts';
 
 export interface MetaGroupParts {
   readonly js: Pick<JetStream, 'host' | 'committer' | 'storeDir'>;
-  readonly host: Pick<JetStreamClusterHost, 'routedServers'>;
+  readonly host: FirstVotersParts['host'];
   readonly self: PeerId;
   readonly system: InternalClient;
   readonly questions: Questions;
@@ -72,6 +72,7 @@ export class MetaGroup implements StateMachine {
   /** Of the last entry that has gone into `applied`, or is going there. */
   position: MetaPosition = noPosition;
   readonly keeper: TombstoneKeeper;
+  readonly firstVoters: FirstVoters;
   private recovery: Recovery = 'replaying';
   /** What the follower was told of last. */
   private knownState: MetaState = 'replaying';
@@ -92,6 +93,7 @@ export class MetaGroup implements StateMachine {
   constructor(cluster: MetaGroupParts) {
     const { js, self, system, questions } = cluster;
     this.cluster = cluster;
+    this.firstVoters = new FirstVoters(cluster);
     this.keeper = new TombstoneKeeper({
       self,
       system,
@@ -127,12 +129,13 @@ export class MetaGroup implements StateMachine {
    * Several new servers may join a running cluster at once, and they must not elect one of them. A server that was removed has turned
    * JetStream off since its route connected, and does not vote.
    */
-  private presentServers(): PeerId[] {
+  private presentServers(): PeerId[] | undefined {
+    if (this.group.core.lastIndex === 0)
+      return this.firstVoters.names?.map((name) => nameHash(name));
     const { host, peers } = this.cluster;
     const ids = host
       .routedServers()
       .flatMap((one) => (one.hasJetStream ? [nameHash(one.name)] : []));
-    if (this.group.core.lastIndex === 0) return ids;
     return ids.filter((id) => {
       const peer = peers.table.get(id);
       return peer === undefined || peer.free !== undefined;
@@ -235,7 +238,7 @@ export class MetaGroup implements StateMachine {
     if (op.op !== 'remove') tombstones.onAssigned(before, assignment, applied);
     else {
       invariant(before !== undefined, 'a removal takes effect only on what was assigned');
-      tombstones.onRemoved(before, consumers, applied);
+      if (!isOtherStream(before, assignment)) tombstones.onRemoved(before, consumers, applied);
     }
     const isLate = origin.age === 'news' && before === undefined && this.arrivesLate(assignment);
     this.cluster.assets.onApplied(op, before, isLate ? { ...origin, age: 'missed' } : origin);

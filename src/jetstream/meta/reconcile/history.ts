@@ -1,6 +1,6 @@
 /** What the meta log has said of one name on this server, since the name was reconciled last. */
 
-import { idOf, isSameId, relievedPeers } from '../group/asset-id.ts';
+import { idOf, isOtherStream, isSameId, relievedPeers } from '../group/asset-id.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
 import type { OpOrigin } from '../group/assignment-follower.ts';
 import type { Tenure } from './facts.ts';
@@ -23,7 +23,8 @@ export class History {
 
   /** `before`: what had the name. */
   onApplied({ op, assignment }: MetaOp, before: Assignment | undefined, origin: OpOrigin): void {
-    if (op === 'remove') this.end('removed', origin);
+    if (op === 'remove')
+      this.end(isOtherStream(before, assignment) ? 'unexplained' : 'removed', origin);
     else if (assignment.group.peers.includes(this.self)) this.hold(assignment, before, origin);
     else {
       const isMoved = before !== undefined && relievedPeers(before, assignment).includes(this.self);

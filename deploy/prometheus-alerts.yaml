@@ -137,12 +137,19 @@ groups:
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} has interest retention and no consumer, so it discards all messages"
           description: "Create its consumers, or change its retention to limits."
+      - alert: NatsOriginChanged
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="origin_changed"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The origin of {{ $labels.account }} > {{ $labels.stream_name }} has another history than the one that was copied"
+          description: "The copy may have messages that the origin has lost. Back up a mirror, then delete it and create it again."
       - alert: NatsMirrorAhead
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mirror_ahead"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "A mirror or source is ahead of its origin {{ $labels.account }} > {{ $labels.stream_name }}, and skips messages"
+          summary: "A mirror or source is ahead of its origin, as {{ $labels.account }} > {{ $labels.stream_name }} reports"
           description: "If the origin was restored or created again, back up the copy, then delete it and create it again."
       - alert: NatsMirrorLosesMessages
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mirror_loses_messages"})

@@ -156,6 +156,7 @@ export const slowTests = [
   'src/store/overlap.test.ts',
   'replication/forgotten-removals.test.ts',
   'replication/clusters-meet.test.ts',
+  'replication/origin-history.test.ts',
   'replication/more-messages.test.ts',
   'replication/small-files.test.ts',
   'reload/like-a-restart.test.ts',

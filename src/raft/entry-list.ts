@@ -19,6 +19,7 @@ export const entryTypes = {
   expire: 0xc1,
   check: 0xc2,
   repair: 0xc3,
+  position: 0xc4,
 } as const;
 
 export interface Entry {

@@ -61,13 +61,11 @@ for (const replicas of [1, 3]) {
     await stream('S');
     await store('S', 2);
     await cluster.sleep(700_000);
-    assert.deepEqual(await causes(), [
-      'The stream A > M is ahead of its origin A > S, which ends at sequence 2, and copies no message before sequence 6.',
-    ]);
+    const stopped =
+      'The stream A > M has stopped copying its origin S, which has another message at sequence 1 than the history that was copied up to 5.';
+    assert.deepEqual(await causes(), [stopped]);
     await store('S', 5);
-    assert.deepEqual(await causes(), [
-      'The stream A > M was ahead of its origin A > S, and has skipped messages before sequence 6.',
-    ]);
+    assert.deepEqual(await causes(), [stopped]);
     await client.api('STREAM.DELETE.M');
     await mirror();
     await cluster.sleep(15_000);

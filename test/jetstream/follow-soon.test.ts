@@ -95,6 +95,6 @@ test('an origin that is deleted and made again is followed at once', () =>
     await world.ask('A', 'STREAM.DELETE.O');
     await world.create('A', 'O');
     for (let i = 0; i < 3; i++) await world.put();
-    // A mirror goes on behind what it has, a source takes everything of the new one.
-    await world.have(3, 4);
+    // A mirror does not mix the two histories, and a source takes everything of the new one.
+    await world.have(1, 4);
   }));

@@ -22,7 +22,7 @@ export class ListedAddresses {
   private readonly table: RouteTable;
   private readonly isOfMachine: (address: string) => boolean;
   private readonly servers = new Map<string, string>();
-  private readonly counts = new Map<string, number>();
+  private readonly resolved = new Map<string, readonly string[]>();
 
   constructor(host: ClusterHost, table: RouteTable, isOfMachine: (address: string) => boolean) {
     this.host = host;
@@ -37,15 +37,21 @@ export class ListedAddresses {
   /** One server often has an address of each family. */
   onResolved(address: string, found: readonly string[]): void {
     const distinct = [...new Set(found)];
-    const version6 = distinct.filter((one) => one.includes(':')).length;
-    if (this.isListed(address)) this.counts.set(address, distinct.length - version6 || version6);
+    const version4 = distinct.filter((one) => !one.includes(':'));
+    if (this.isListed(address))
+      this.resolved.set(address, version4.length > 0 ? version4 : distinct);
+  }
+
+  /** The IP addresses that its DNS name had last. */
+  hostsOf(address: string): readonly string[] {
+    return this.resolved.get(address) ?? [];
   }
 
   all(): ListedAddress[] {
     return this.host.options.routes.map(({ host: address }) => ({
       address,
       server: this.serverAt(address),
-      count: this.counts.get(address) ?? 1,
+      count: this.hostsOf(address).length || 1,
     }));
   }
 

@@ -117,13 +117,16 @@ export class Routes implements RouteRegistry, OwnCluster {
     }
   }
 
-  /** Tries a listed address once more, because its DNS name may lead to another server this time. */
+  /** Tries each IP address of a listed name once, and the name itself, which may have other addresses by now. */
   dialAgain(address: string): void {
     const { routes, cluster } = this.host.options;
     const url = routes.find(({ host }) => host === address);
     if (url === undefined) return;
-    for (const accountName of ['', ...cluster.pinnedAccounts])
-      this.dialer.dial({ url, explicit: false, accountName, gossipMode: 0 });
+    for (const hostname of [...this.listed.hostsOf(address), url.hostname]) {
+      const one = { ...url, hostname, host: joinHostPort(hostname, url.port) };
+      for (const accountName of ['', ...cluster.pinnedAccounts])
+        this.dialer.dial({ url: one, explicit: false, accountName, gossipMode: 0 });
+    }
   }
 
   usePermissions(): void {

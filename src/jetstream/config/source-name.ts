@@ -14,3 +14,6 @@ export function sourceName(source: StreamSource): string {
   const to = transforms.map(({ dest }) => dest || '>').join('\f');
   return `${name} ${from} ${to}`;
 }
+
+/** The metadata key of a consumer that begins with a message that its copy has. It names the first sequence that the copy needs. */
+export const neededFromKey = '_tnatsd.needed_from';

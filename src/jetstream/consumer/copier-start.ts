@@ -1,13 +1,14 @@
 /**
  * The start position of a mirror's or source's consumer shows its origin whether the copy is ahead, or has missed messages.
  */
+import { neededFromKey } from '../config/source-name.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 
 type ConsumerView = Pick<ConsumerContext, 'config' | 'settings' | 'stream' | 'marks' | 'nowMs'>;
 
 export function noteCopierStart({ config, settings, stream, marks, nowMs }: ConsumerView): void {
-  const start = Number(config.opt_start_seq ?? 0n);
+  const start = Number(config.metadata?.get(neededFromKey)) || Number(config.opt_start_seq ?? 0n);
   if (start === 0 || !(config.direct || config.sourcing) || !stream.leads) return;
   const { firstSequence, lastSequence } = stream.store.state();
   if (start > lastSequence + 1) marks.aheadMs = nowMs;

@@ -171,7 +171,7 @@ export function begin(stream: Stream): void {
 function followMirror(stream: Stream): void {
   const { mirror } = stream.config;
   if (mirror !== undefined && stream.mirror === undefined) {
-    stream.mirror = stream.add(new Mirror(stream, mirror));
+    stream.mirror = stream.add(new Mirror(stream, mirror, stream.sources.positions));
   } else if (mirror === undefined && stream.mirror !== undefined) {
     stream.mirror.stop();
     stream.remove(stream.mirror);

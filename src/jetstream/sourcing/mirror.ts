@@ -3,20 +3,24 @@
  * is skipped here. Its position is the end of its store: what a failed commit lost is asked for again.
  */
 
-import { setNanosFromBigInt } from '../../base/nanos.ts';
+import { nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamSource } from '../config/stream-config.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import { mirrorConsumerName } from './consumer-names.ts';
+import { CopiedTimes } from './copied-times.ts';
+import type { LastCopied } from './history-check.ts';
 import { withoutForeignHeaders } from './source-header.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
+import type { SourcePositions } from './source-positions.ts';
 import { SourceTransforms, sourceFilters } from './source-transforms.ts';
+import { lastOfMirror, timeAt } from './stored-copies.ts';
 import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
 
 type StreamView = Pick<
   StreamContext,
-  'account' | 'host' | 'name' | 'config' | 'store' | 'publishInternal'
+  'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'publishInternal'
 >;
 
 export class Mirror implements StreamPart, UpstreamRules {
@@ -27,10 +31,12 @@ export class Mirror implements StreamPart, UpstreamRules {
   upstream: Upstream;
   private readonly stream: StreamView;
   private readonly transforms: SourceTransforms;
+  private readonly times: CopiedTimes;
   private readonly time = { hi: 0, lo: 0 };
 
   /** The stream's configuration has a mirror. */
-  constructor(stream: StreamView, source: StreamSource) {
+  constructor(stream: StreamView, source: StreamSource, positions: SourcePositions) {
+    this.times = new CopiedTimes(stream, positions, 'mirror');
     this.stream = stream;
     this.source = source;
     this.consumerName = mirrorConsumerName(stream);
@@ -80,6 +86,23 @@ export class Mirror implements StreamPart, UpstreamRules {
     return filters;
   }
 
+  async lastCopied(): Promise<LastCopied | undefined> {
+    const stored = await lastOfMirror(this.stream);
+    const { store, replica } = this.stream;
+    const noted = this.times.resume('');
+    if (noted?.sequence === store.tailSequence) return noted;
+    // A replica that was filled does not know the time of a removed message.
+    if (stored !== undefined || replica !== undefined) return stored;
+    const { lastSequence: sequence, lastTimeHi, lastTimeLo } = store.state();
+    const timeNs = nanosToBigInt(lastTimeHi, lastTimeLo);
+    if (sequence === 0 || timeNs === 0n) return undefined;
+    return { sequence, timeNs, newestNs: timeNs, isSame: () => true };
+  }
+
+  async hasCopy(sequence: number, timeNs: bigint): Promise<boolean> {
+    return (await timeAt(this.stream, sequence)) === timeNs;
+  }
+
   onOpen(delivered: number): number {
     const { store } = this.stream;
     store.stageSkip(delivered, store.stagedLastTimeHi, store.stagedLastTimeLo);
@@ -87,6 +110,7 @@ export class Mirror implements StreamPart, UpstreamRules {
   }
 
   convert({ subject, header, payload, ack }: UpstreamMsg, inflow: SourceInflow): SourcedMsg {
+    this.times.schedule();
     setNanosFromBigInt(this.time, BigInt(ack.time));
     return {
       subject: this.transforms.apply(subject),
@@ -97,11 +121,17 @@ export class Mirror implements StreamPart, UpstreamRules {
       timeLo: this.time.lo,
       inflow,
       origin: ack.streamSequence,
+      originTime: ack.time,
     };
   }
 
-  /** The store knows. */
-  onTaken(): void {}
+  /** The store has the position, and without replicas also the time. */
+  onTaken(origin: number, _sequence: number, time: string): void {
+    if (this.stream.replica !== undefined)
+      this.times.note({ sequence: origin, identity: '' }, time);
+  }
 
-  onRecreated(): void {}
+  onIdentity(): boolean {
+    return false;
+  }
 }

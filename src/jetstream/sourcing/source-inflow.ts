@@ -12,7 +12,7 @@ export type SourcedMsg = InternalMsg & { readonly inflow: SourceInflow; readonly
 
 interface InflowEvents {
   /** `origin`: its sequence in the stream that it comes from; `sequence`: in this one, 0 when there was no need for it. */
-  onTaken(origin: number, sequence: number): void;
+  onTaken(origin: number, sequence: number, originTime: string): void;
   onRefused(error: Error): void;
 }
 
@@ -45,9 +45,9 @@ export class SourceInflow implements Inflow {
     this.stream.publishInternal(msg);
   }
 
-  onTaken({ origin }: InternalMsg, sequence: number): void {
+  onTaken({ origin, originTime }: InternalMsg, sequence: number): void {
     this.validated++;
-    this.events.onTaken(origin!, sequence);
+    this.events.onTaken(origin!, sequence, originTime!);
     while (this.waiting[0] !== undefined && this.waiting[0].after <= this.validated) {
       this.confirm(this.waiting.shift()!.then);
     }

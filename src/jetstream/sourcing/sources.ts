@@ -14,11 +14,14 @@ import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
 import { withHeaderAdded, withoutHeader } from '../stream/header-edit.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import { sourceConsumerName } from './consumer-names.ts';
+import { CopiedTimes } from './copied-times.ts';
+import type { LastCopied } from './history-check.ts';
 import { sourceHeader, sourceHeaderName, withoutForeignHeaders } from './source-header.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
-import { SourcePositions } from './source-positions.ts';
+import { type Position, SourcePositions } from './source-positions.ts';
 import { SourceTransforms, sourceFilters } from './source-transforms.ts';
+import { lastOfSource } from './stored-copies.ts';
 import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
 
 type StreamView = Pick<
@@ -45,13 +48,16 @@ class Source implements UpstreamRules {
   readonly consumerName: string;
   readonly upstream: Upstream;
   identity: string;
-  /** The upstream stream was made anew: everything from its beginning is new. */
-  recreated = false;
+  /** The origin has refused the known identity, and has not named its new one yet. */
+  private recreated = false;
+  /** A position in a history that the origin does not have. */
+  private abandoned: Position | undefined;
   /** What waits until it has a consumer. */
   readonly afterOpen: (() => void)[] = [];
   /** Where the last consumer began: what is before is not wanted. */
   private begun = 0;
   private readonly owner: Sources;
+  private readonly times: CopiedTimes;
   private readonly transforms: SourceTransforms;
 
   constructor(owner: Sources, source: StreamSource, all: readonly StreamSource[]) {
@@ -61,14 +67,48 @@ class Source implements UpstreamRules {
     this.name = sourceName(source);
     this.consumerName = sourceConsumerName(stream, source, all);
     this.transforms = new SourceTransforms(source, stream.host.random);
+    this.times = new CopiedTimes(stream, owner.positions, this.name);
     this.upstream = new Upstream(stream, this);
     this.identity = owner.positions.get(this.name)?.identity ?? '';
   }
 
   /** What is durable of the upstream stream as it is now; 0: nothing. */
   get position(): number {
-    const { sequence = 0, identity = '' } = this.owner.positions.get(this.name) ?? {};
-    return this.recreated || this.isOther(identity) ? 0 : sequence;
+    return this.isOtherStream ? 0 : (this.stored?.sequence ?? 0);
+  }
+
+  private get stored(): Position | undefined {
+    const stored = this.owner.positions.get(this.name);
+    return stored === this.abandoned ? undefined : stored;
+  }
+
+  /** A restored stream has a new identity too, so only the check of its history says what is new. */
+  get isOtherStream(): boolean {
+    return this.recreated || this.isOther(this.stored?.identity ?? '');
+  }
+
+  async lastCopied(): Promise<LastCopied | undefined> {
+    const { stored } = this;
+    if (stored === undefined) return undefined;
+    const noted = this.times.resume(stored.identity);
+    // Otherwise a server that keeps no times has copied the last message.
+    if (noted?.sequence === stored.sequence) return noted;
+    if (!this.isOtherStream) return undefined;
+    return lastOfSource(this.owner.stream, this.name, stored.sequence);
+  }
+
+  /** The position holds for the origin's new identity too. */
+  onConfirmed(sequence: number, timeNs: bigint): void {
+    if (!this.isOtherStream) return;
+    const position = { sequence, identity: this.identity };
+    this.owner.positions.note(this.name, position, 0);
+    this.owner.stream.replica?.proposePosition(this.name, position);
+    this.times.note(position, String(timeNs));
+  }
+
+  restart(): void {
+    this.abandoned = this.owner.positions.get(this.name);
+    this.begun = 0;
   }
 
   /** Servers of before 2.15 tell no identity. */
@@ -99,17 +139,11 @@ class Source implements UpstreamRules {
       const later = last !== undefined && parseRfc3339(asked)! < parseRfc3339(last)!;
       return later ? last : asked;
     }
-    return firstSequence > 1 && !this.recreated ? last : undefined;
+    const isNew = this.isOtherStream || this.abandoned !== undefined;
+    return firstSequence > 1 && !isNew ? last : undefined;
   }
 
   onOpen(delivered: number, identity: string): number {
-    const { stream } = this.owner;
-    if (this.recreated || this.isOther(identity)) {
-      stream.host.logger.warn(
-        `JetStream source stream "${this.source.name}" for stream ` +
-          `'${stream.account.name} > ${stream.name}' was recreated, resetting source state`,
-      );
-    }
     this.identity = identity;
     this.recreated = false;
     this.begun = delivered;
@@ -122,13 +156,21 @@ class Source implements UpstreamRules {
     for (const action of this.afterOpen.splice(0)) action();
   }
 
-  onRecreated(): void {
+  onIdentity(identity: string | undefined): boolean {
+    if (identity === undefined ? this.identity === '' : !this.isOther(identity)) return false;
+    const { stream } = this.owner;
+    stream.host.logger.warn(
+      `JetStream source stream "${this.source.name}" for stream ` +
+        `'${stream.account.name} > ${stream.name}' was recreated, resetting source state`,
+    );
     this.identity = '';
     this.recreated = true;
     this.begun = 0;
+    return true;
   }
 
   convert({ subject, header, payload, ack }: UpstreamMsg, inflow: SourceInflow): SourcedMsg {
+    this.times.schedule();
     const origin = sourceHeader(this.name, ack.streamSequence, subject, this.identity);
     const own = header && withoutHeader(header, sourceHeaderName);
     return {
@@ -140,12 +182,15 @@ class Source implements UpstreamRules {
       timeLo: 0,
       inflow,
       origin: ack.streamSequence,
+      originTime: ack.time,
     };
   }
 
-  onTaken(origin: number, sequence: number): void {
+  onTaken(origin: number, sequence: number, time: string): void {
     const position = { sequence: origin, identity: this.identity };
     this.owner.positions.note(this.name, position, sequence);
+    // Replicas take the position from the stored messages.
+    if (sequence > 0 || this.owner.stream.replica === undefined) this.times.note(position, time);
   }
 }
 

@@ -15,9 +15,12 @@ import type { Random } from '../../platform/clock.ts';
 import { marks } from '../../subject/internal-subjects.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
+import { neededFromKey } from '../config/source-name.ts';
 import type { StreamSource } from '../config/stream-config.ts';
 import type { AccountContext } from '../context/account-context.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
+import type { HistoryCheck } from './history-check.ts';
+import { sourceFilters } from './source-transforms.ts';
 import type { UpstreamRules } from './upstream.ts';
 
 type StreamView = Pick<StreamContext, 'account' | 'name'>;
@@ -43,6 +46,7 @@ export function upstreamRequest(
   stream: StreamView,
   rules: UpstreamRules,
   level: number,
+  check: HistoryCheck | undefined,
 ): UpstreamRequest {
   const { source } = rules;
   const header = requestHeader(rules, level);
@@ -59,7 +63,7 @@ export function upstreamRequest(
       payload: Buffer.alloc(0),
     };
   }
-  const config = consumerConfig(stream, rules, level > 0);
+  const config = consumerConfig(stream, rules, level > 0, check);
   const { filter_subject: filter, name } = config;
   const create = `CONSUMER.CREATE.${source.name}`;
   const request = { stream_name: source.name, config, action: '' };
@@ -103,6 +107,7 @@ function consumerConfig(
   stream: StreamView,
   rules: UpstreamRules,
   sourcing: boolean,
+  check: HistoryCheck | undefined,
 ): ConsumerConfig {
   const { kind, source, consumerName } = rules;
   const { name, account } = stream;
@@ -115,6 +120,12 @@ function consumerConfig(
     [`${tag}.acc`, account.name],
   ]);
   if (domain !== '') metadata.set(`${tag}.domain`, domain);
+  const usual = rules.start();
+  if (check?.start.opt_start_seq !== undefined && check.shortEnd === undefined) {
+    const needed = Math.max(check.last.sequence + 1, Number(usual.opt_start_seq ?? 0n));
+    metadata.set(neededFromKey, String(needed));
+  }
+  const start = check === undefined ? usual : { ...sourceFilters(source), ...check.start };
   return {
     name: sourcing ? consumerName : `${consumerName}_${randomLetters(host.random)}`,
     deliver_policy: 'all',
@@ -130,7 +141,7 @@ function consumerConfig(
     direct: true,
     sourcing: sourcing || undefined,
     metadata,
-    ...rules.start(),
+    ...start,
   };
 }
 

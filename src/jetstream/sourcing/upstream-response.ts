@@ -11,6 +11,8 @@ export interface UpstreamResponse {
     readonly ack_policy?: string;
     readonly idle_heartbeat?: bigint;
   };
+  readonly created?: string;
+  readonly num_pending?: bigint;
   readonly delivered?: { readonly stream_seq?: bigint };
 }
 
@@ -36,6 +38,8 @@ const shape: GoShape = {
         field('idle_heartbeat', 'int64'),
       ),
     ),
+    field('created', 'string'),
+    field('num_pending', 'uint64'),
     field('delivered', pointerTo('SequenceInfo', field('stream_seq', 'uint64'))),
   ],
 };

@@ -7,13 +7,16 @@
  * Every way back to asking goes through `again`, which follows retry-pace.ts.
  *
  * What must stay true:
- * - A request begins after the last message that is on disk. Whatever was staged before is decided by then.
+ * - A request goes by the last message that is on disk. Whatever was staged before is decided by then.
+ * - No new message is taken before the origin's history was checked (origin-history.ts).
  * - Messages are staged in order and without a gap: the inflow of a consumer (source-inflow.ts) ends with it.
  * - The origin gets an acknowledgement when the messages are on disk here.
  */
 
 import type { Buffer } from 'node:buffer';
+import { errorText } from '../../base/error-text.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
+import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { headerValue } from '../../deliver/message-header.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -30,6 +33,8 @@ import { apiError } from '../errors/error-table.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import { type AckReply, parseAckReply } from './ack-reply.ts';
 import { FlowControl } from './flow-control.ts';
+import type { ConsumerStart } from './history-check.ts';
+import { type Detour, type HistoryRules, OriginHistory } from './origin-history.ts';
 import { RetryPace } from './retry-pace.ts';
 import { type SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { upstreamRequest } from './upstream-request.ts';
@@ -51,6 +56,8 @@ const createWaitMs = 30_000;
 /** In a cluster a request gets lost while leaders change. Doubled with each failure. */
 const clusterWaitMs = 3000;
 const resetWaitMs = 5000;
+/** How often a mirror that has stopped looks whether its origin has the copied history again. */
+const stoppedMs = 30_000;
 /** Requests in a row that went to nobody before it counts as an error. */
 const unheardMax = 10;
 
@@ -63,8 +70,7 @@ export interface UpstreamMsg {
 }
 
 /** The behaviour that differs between mirrors and sources. */
-export interface UpstreamRules {
-  readonly kind: 'mirror' | 'source';
+export interface UpstreamRules extends HistoryRules {
   readonly source: StreamSource;
   /** Name of the consumer when it is made here. */
   readonly consumerName: string;
@@ -77,18 +83,16 @@ export interface UpstreamRules {
   /** The message as this stream is to have it. */
   convert(msg: UpstreamMsg, inflow: SourceInflow): SourcedMsg;
   /** The message was staged, or is not needed, and so were those before it; see InflowEvents. */
-  onTaken(origin: number, sequence: number): void;
-  /** Called when the upstream stream was replaced by another one. */
-  onRecreated(): void;
+  onTaken(origin: number, sequence: number, originTime: string): void;
+  /** The origin has named its identity, or with undefined has refused the known one. Returns whether that is a change. */
+  onIdentity(identity: string | undefined): boolean;
 }
 
 /** The consumer that an origin says it has made. */
-interface OpenedConsumer {
+interface OpenedConsumer extends ConsumerStart {
   readonly name: string;
-  readonly ackPolicy: string | undefined;
   readonly deliverSubject: string;
   readonly heartbeatMs: number;
-  readonly delivered: number;
   readonly identity: string;
 }
 
@@ -104,6 +108,7 @@ function isUsable({ deliverSubject, delivered, identity }: OpenedConsumer): bool
 export class Upstream {
   readonly stream: StreamView;
   readonly rules: UpstreamRules;
+  readonly history: OriginHistory;
   lag = 0;
   error: ApiErrorBody | undefined;
   /** Why this stream does not take the next message, and how many it lacks with that one. */
@@ -115,6 +120,7 @@ export class Upstream {
   /** The last delivery of the consumer, in both numberings. It may be behind what is known here. */
   private consumerSequence = 0;
   private deliveredSequence = 0;
+  private deliveredTime = '';
   private state: 'waiting' | 'asking' | 'open' | 'closed' = 'waiting';
   private readonly pace: RetryPace;
   private readonly flow = new FlowControl(this);
@@ -125,6 +131,7 @@ export class Upstream {
   private replySub: Subscription | undefined;
   /** Depending on the state, the delay before the next request or the timeout of the response. */
   private timer: Timer | undefined;
+  private awaited: Promise<unknown> | undefined;
   private health: Timer | undefined;
   private hurried = false;
   private silenceMsMax: number = stalledMs.least;
@@ -138,6 +145,7 @@ export class Upstream {
   constructor(stream: StreamView, rules: UpstreamRules) {
     this.stream = stream;
     this.rules = rules;
+    this.history = new OriginHistory(stream, rules);
     const { clock, random } = this.host;
     this.pace = new RetryPace(clock, random);
   }
@@ -211,6 +219,7 @@ export class Upstream {
   private cancel(): void {
     this.timer?.clear();
     this.timer = undefined;
+    this.awaited = undefined;
     this.inflow?.close();
     this.inflow = undefined;
     if (this.deliverSub !== undefined) this.client.unsubscribe(this.deliverSub);
@@ -221,20 +230,47 @@ export class Upstream {
   }
 
   /** Sends a new request as soon as the retry pace allows. */
-  private again(): void {
+  private again(restMs = 0): void {
     this.cancel();
     this.state = 'waiting';
-    this.timer = afterDuration(this.host, this.pace.delayMs(), () => {
-      const { timer } = this;
-      const begin = (): void => {
-        // Something else may have begun meanwhile.
-        if (this.state === 'waiting' && this.timer === timer) this.ask(this.levelOfKind);
-      };
-      // Many sources ask at about the same time, and the consumers are often made on this server.
-      const inTurn = (): Promise<void> => turnsOfAccount(this.stream.account).next().then(begin);
+    const delayMs = Math.max(restMs, this.pace.delayMs());
+    this.timer = afterDuration(this.host, delayMs, () => this.begin(this.levelOfKind));
+  }
+
+  private begin(level: number): void {
+    const prepare = async () => {
       // Staged messages may still fail, and must then be requested again.
-      void this.stream.store.settled().then(inTurn, inTurn);
+      await this.stream.store.settled().catch(() => {});
+      // Many sources ask at about the same time, and the consumers are often made on this server.
+      await turnsOfAccount(this.stream.account).next();
+      return this.state === 'closed' ? undefined : this.rules.lastCopied();
+    };
+    this.waitFor(prepare(), (last) => {
+      this.history.begin(last);
+      this.ask(level);
     });
+  }
+
+  /** Ends the link, and goes on when the stream's own store was read, unless something else has begun meanwhile. */
+  private waitFor<T>(work: Promise<T>, goOn: (result: T) => void): void {
+    this.cancel();
+    this.state = 'waiting';
+    this.awaited = work;
+    void work.then(
+      (result) => this.awaited === work && goOn(result),
+      (error: unknown) => this.awaited === work && this.fail(this.setupFailed(errorText(error))),
+    );
+  }
+
+  private takeDetour(detour: Detour): void {
+    if (detour === 'ask') this.ask(this.askedLevel);
+    else if (detour === 'again') this.again();
+    else {
+      this.error = this.setupFailed('the origin has another history than the one that was copied');
+      // This lets `hurry` cut the rest short.
+      this.pace.fails = 1;
+      this.again(stoppedMs);
+    }
   }
 
   private fail(error: ApiErrorBody | undefined): void {
@@ -265,11 +301,16 @@ export class Upstream {
   private ask(level: number): void {
     this.cancel();
     this.state = 'asking';
-    if (!this.flow.isError) this.error = undefined;
+    if (!this.flow.isError && !this.history.isStopped) this.error = undefined;
     this.hurried = false;
     this.askedLevel = level;
     const durable = this.rules.source.consumer !== undefined;
-    const { subject, reply, header, payload } = upstreamRequest(this.stream, this.rules, level);
+    const { subject, reply, header, payload } = upstreamRequest(
+      this.stream,
+      this.rules,
+      level,
+      this.history.check,
+    );
     this.replySub = this.client.subscribe(reply, (_subject, _reply, header, payload) =>
       this.onResponse(header, payload),
     );
@@ -307,22 +348,24 @@ export class Upstream {
     const subject = this.rules.source.consumer?.deliver_subject ?? config?.deliver_subject ?? '';
     const opened = {
       name: response.name ?? '',
-      ackPolicy: config?.ack_policy,
+      isDurable: config?.ack_policy === 'flow_control',
+      pending: Number(response.num_pending ?? 0n),
+      createdNs: parseRfc3339(response.created ?? ''),
       deliverSubject: wireSubject(subject),
       heartbeatMs: Number(config?.idle_heartbeat ?? 0n) / 1e6,
       delivered: Number(delivered?.stream_seq ?? 0n),
       identity,
     };
-    if (response.error === undefined && config !== undefined && isUsable(opened)) this.open(opened);
+    if (response.error === undefined && config !== undefined && isUsable(opened))
+      this.onConsumer(opened);
     else this.onRefusal(decodeApiError(response.error));
   }
 
   private onRefusal(error: ApiErrorBody | undefined): void {
     const code = error?.err_code;
     const { kind } = this.rules;
-    if (code === identityMismatch && this.rules.identity !== '') {
-      this.rules.onRecreated();
-      this.ask(this.askedLevel);
+    if (code === identityMismatch && this.rules.onIdentity(undefined)) {
+      this.begin(this.askedLevel);
       return;
     }
     if (this.askedLevel > 0 && (code === requiredApiLevel || code === invalidJson)) {
@@ -343,32 +386,43 @@ export class Upstream {
     return apiError(id, text).body();
   }
 
-  private open(opened: OpenedConsumer): void {
-    const { name, ackPolicy, deliverSubject, heartbeatMs, delivered, identity } = opened;
+  private onConsumer(opened: OpenedConsumer): void {
     const { kind, source } = this.rules;
-    if (source.consumer !== undefined && ackPolicy !== 'flow_control') {
+    if (source.consumer !== undefined && !opened.isDurable) {
       const id =
         kind === 'mirror' ? 'JSMirrorConsumerRequiresAckFC' : 'JSSourceConsumerRequiresAckFC';
       this.fail(apiError(id).body());
-      return;
+    } else if (this.rules.onIdentity(opened.identity)) this.begin(this.askedLevel);
+    else {
+      const next = this.history.onConsumer(opened);
+      if (next === 'read') this.open(opened);
+      else this.takeDetour(next);
     }
+  }
+
+  private open({ name, deliverSubject, heartbeatMs, delivered, identity }: OpenedConsumer): void {
+    const { check } = this.history;
     this.cancel();
     this.state = 'open';
     this.pace.fails = 0;
     this.silenceMsMax = Math.min(stalledMs.most, Math.max(stalledMs.least, 3 * heartbeatMs));
     this.consumer = name;
     this.consumerSequence = 0;
-    this.deliveredSequence = 0;
+    this.deliveredSequence = delivered;
+    this.deliveredTime = '';
     this.flow.restart();
     this.lastContactMs = this.host.clock.monotonicMs();
     this.inflow = new SourceInflow(this.stream, {
-      onTaken: (origin, sequence) => {
+      onTaken: (origin, sequence, time) => {
         this.refusal = undefined;
-        this.rules.onTaken(origin, sequence);
+        this.rules.onTaken(origin, sequence, time);
       },
       onRefused: (error) => this.onRefused(error),
     });
-    this.streamSequence = this.rules.onOpen(delivered, identity);
+    this.streamSequence = Math.max(
+      this.rules.onOpen(delivered, identity),
+      check?.last.sequence ?? 0,
+    );
     this.deliverSub = this.client.subscribe(deliverSubject, (subject, reply, header, payload) =>
       this.onDelivery(subject, reply, header, payload),
     );
@@ -398,21 +452,37 @@ export class Upstream {
     }
     const ack = parseAckReply(reply);
     if (ack === undefined || !this.isOfOwnConsumer(ack) || ack.deliveries > 1) return;
-    const isNew = ack.streamSequence > this.streamSequence;
-    if (ack.consumerSequence !== this.consumerSequence + 1) {
-      // A gap in the consumer's own count: something was lost on the way.
-      if (isNew) this.again();
+    const isNext = ack.consumerSequence === this.consumerSequence + 1;
+    if (!isNext || ack.streamSequence <= this.deliveredSequence) {
+      // Something was lost on the way, or the consumer has gone back together with its stream.
+      const isNewer = this.deliveredTime !== '' && BigInt(ack.time) > BigInt(this.deliveredTime);
+      if (isNext || isNewer || ack.streamSequence > this.streamSequence) this.again();
       return;
     }
+    if (this.history.check !== undefined && !this.passesCheck(ack, payload)) return;
     this.consumerSequence = ack.consumerSequence;
     this.deliveredSequence = ack.streamSequence;
-    if (!isNew) return;
+    this.deliveredTime = ack.time;
+    if (ack.streamSequence <= this.streamSequence) return;
     this.pending = ack.pending;
     this.lag = Math.max(0, ack.pending - 1);
     this.flow.onMessage();
     this.streamSequence = ack.streamSequence;
     const inflow = this.inflow!;
     inflow.hand(this.rules.convert({ subject, header, payload, ack }, inflow));
+  }
+
+  /** Returns false if the link has ended. */
+  private passesCheck({ streamSequence, time }: AckReply, payload: Buffer): boolean {
+    const { history } = this;
+    const next = history.onMessage(streamSequence, BigInt(time), payload);
+    if (next instanceof Promise) this.waitFor(next, (detour) => this.takeDetour(detour));
+    else if (next === 'rewind')
+      this.streamSequence =
+        Math.max(streamSequence, Number(this.rules.source.opt_start_seq ?? 0n)) - 1;
+    else if (next !== 'read') this.takeDetour(next);
+    else if (!history.isStopped && !this.flow.isError) this.error = undefined;
+    return next === 'read' || next === 'rewind';
   }
 
   /** Only servers write such reply subjects. But anybody may give a consumer of another stream the same name. */
@@ -438,8 +508,8 @@ export class Upstream {
   private onHeartbeat(header: Buffer): void {
     // The refused message has not come again, so the origin no longer has it.
     if (this.refusal !== undefined) [this.refusal, this.lag] = [undefined, 0];
-    const last = Number(headerValue(header, 'Nats-Last-Consumer') ?? '0');
-    if (last > 0 && last !== this.consumerSequence) this.again();
+    const last = Number(headerValue(header, 'Nats-Last-Consumer') ?? this.consumerSequence);
+    if (last !== this.consumerSequence) this.again();
     else this.flow.onHeartbeat(headerValue(header, 'Nats-Consumer-Stalled') ?? '');
   }
 
@@ -448,7 +518,8 @@ export class Upstream {
    * acknowledgements below that.
    */
   private onFlowControl(reply: string): void {
-    const sequence = this.deliveredSequence || this.streamSequence;
+    const isOwn = this.consumerSequence > 0 || this.history.check !== undefined;
+    const sequence = isOwn ? this.deliveredSequence : this.streamSequence;
     this.flow.respond(reply, this.inflow!, this.consumerSequence, sequence);
   }
 }

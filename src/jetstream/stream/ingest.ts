@@ -395,6 +395,7 @@ export class StreamIngest implements StreamPart, IngestContext {
       timeLo,
       inflow,
       origin,
+      originTime: msg.originTime,
       isMarker,
     });
   }

@@ -22,6 +22,8 @@ export interface InternalMsg {
   /** Of a message from another stream, with its sequence there. */
   readonly inflow?: Inflow | undefined;
   readonly origin?: number | undefined;
+  /** Its time there: nanoseconds since 1970, in digits. */
+  readonly originTime?: string | undefined;
   /** It says that its subject is empty, and would roll up a message that has come meanwhile. */
   readonly isMarker?: boolean | undefined;
 }

@@ -74,6 +74,8 @@ export interface StreamMembership extends GroupMembership {
   encodeSettledState(): Promise<Buffer | undefined>;
   /** Repeats work that the disk has refused until it succeeds, because the other members make the change too. */
   readonly unreadable: { insistOn<T>(work: () => Promise<T>): Promise<T> };
+  /** Gives all members this position of a mirror or source. A follower does nothing. */
+  proposePosition(name: string, position: { sequence: number; identity: string }): void;
   /** Limits or the disk have refused a message. */
   onRefused(error: ApiError): void;
 }

@@ -83,6 +83,8 @@ export function* replicasBehind(
 export function* upstreamsBehind(row: StreamRow, lasting: Lasting): Generator<Finding> {
   const place = { account: row.account, stream: row.name };
   for (const upstream of row.upstreams) {
+    // `originChanges` names the cause.
+    if (upstream.change?.reaction === 'stopped') continue;
     const key = `origin ${assetText(place)} ${upstream.name}`;
     const cut = whyCutOff(upstream);
     const lags = () =>

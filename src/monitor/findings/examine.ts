@@ -31,6 +31,7 @@ import {
   streamLosses,
 } from './loss-findings.ts';
 import { offloadFindings } from './offload-findings.ts';
+import { originChanges } from './origin-findings.ts';
 import { stalledAfterMs } from './progress.ts';
 import { reportMissing, routeMissing, serverFindings } from './server-findings.ts';
 
@@ -130,6 +131,7 @@ function* ofStream(from: Examined, row: StreamRow): Generator<Finding> {
     yield* streamDiscards(row, from.stalledAfterMs);
     yield* copierLosses(row, from.stalledAfterMs);
     yield* replicasBehind(row, place, lasting, isLeaving);
+    yield* originChanges(row);
     yield* upstreamsBehind(row, lasting);
   }
 }

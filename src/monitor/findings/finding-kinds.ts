@@ -247,13 +247,24 @@ export const findingKinds = {
       description: 'Create its consumers, or change its retention to limits.',
     },
   },
+  origin_changed: {
+    severity: 'warning',
+    title: 'origin changed',
+    about: 'streams',
+    when: 'The origin of a mirror or source has [another history](TROUBLESHOOTING.md#an-origin-has-another-history) than the one that was copied. A mirror has stopped. A source has continued, and reports that for a day',
+    alert: {
+      summary: `The origin of ${stream} has another history than the one that was copied`,
+      description:
+        'The copy may have messages that the origin has lost. Back up a mirror, then delete it and create it again.',
+    },
+  },
   mirror_ahead: {
     severity: 'warning',
     title: 'a copy is ahead',
     about: 'streams',
-    when: 'A mirror or source waits for a sequence beyond the end of its origin, and skips the messages before it. This happens when the origin is restored or created again, and with an `opt_start_seq` in the future. The origin reports it',
+    when: 'A mirror or source has copied sequences beyond the end of its origin, which was restored or created again. The origin reports a copy that skips the messages before such a sequence, as one does on nats-server, or with an `opt_start_seq` in the future',
     alert: {
-      summary: `A mirror or source is ahead of its origin ${stream}, and skips messages`,
+      summary: `A mirror or source is ahead of its origin, as ${stream} reports`,
       description:
         'If the origin was restored or created again, back up the copy, then delete it and create it again.',
     },

@@ -83,6 +83,7 @@ export const decodeStream = record<StreamFacts>({
       lag: amount,
       error: text,
       refusal: text,
+      change: optional(record({ reaction: text, sequence: amount, copied: amount, atMs: amount })),
       silentMs: knownAmount,
     }),
   ),

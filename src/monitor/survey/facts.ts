@@ -31,6 +31,8 @@ export interface UpstreamFacts {
   error: string;
   /** Why the stream does not take its next message. Empty: it does; nats-server does not tell. */
   refusal: string;
+  /** See `HistoryChange`. Undefined if the origin has the history that was copied. */
+  change: { reaction: string; sequence: number; copied: number; atMs: number } | undefined;
   /** The time since the last contact; undefined if there never was any. */
   silentMs: number | undefined;
 }

@@ -45,6 +45,7 @@ function streamOf(facts: StreamFacts, detail: Json, server: string): StreamFacts
     lag: amountOf(one.lag),
     error: textOf(objectOf(one.error).description),
     refusal: '',
+    change: undefined,
     silentMs: one.active === -1 ? undefined : amountOf(one.active) / 1e6,
   }));
   return decodeStream(facts);

@@ -64,12 +64,15 @@ function discardedOf(stream: Stream, lastSequence: number): StreamFacts['discard
 }
 
 function upstreamsOf({ mirror, sources }: Stream): UpstreamFacts[] {
-  const upstreams = mirror ? [mirror.upstream] : sources.upstreams().slice(0, listedMax);
-  return upstreams.map(({ rules, lag, error, refusal, activeNs }) => ({
+  const upstreams = mirror ? [mirror.upstream] : sources.upstreams();
+  // Only the first ones are reported.
+  upstreams.sort((a, b) => (b.history.change?.atMs ?? 0) - (a.history.change?.atMs ?? 0));
+  return upstreams.slice(0, listedMax).map(({ rules, history, lag, error, refusal, activeNs }) => ({
     name: rules.source.name,
     lag: refusal?.lag ?? lag,
     error: error?.description ?? '',
     refusal: refusal?.reason ?? '',
+    change: history.change,
     silentMs: activeNs < 0n ? undefined : Number(activeNs) / 1e6,
   }));
 }

@@ -28,6 +28,7 @@ import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { AppliedConfig } from './applied-config.ts';
 import { Correction } from './correction.ts';
+import { decodePosition } from './position-entry.ts';
 import { validatedReply } from './proposals.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import {
@@ -156,6 +157,8 @@ export class StreamApplier {
     if (type === entryTypes.expire)
       return this.host.store.expiry.apply(this.local, data, this.index);
     if (type === entryTypes.check) return this.host.applyCheck(data, this.index);
+    if (type === entryTypes.position)
+      this.host.stream.sources.positions.durable.set(...decodePosition(data));
     const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
     return isState ? this.restoreSnapshot(data, this.index) : undefined;
   }

@@ -11,6 +11,7 @@ import { hasFeatureFlag } from '../../../options/feature-flags.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { sleep, Waits } from '../../../platform/waits.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
+import { entryTypes } from '../../../raft/entry-list.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { hasLimits } from '../../../store/changes/limits.ts';
 import { FileStreamStore } from '../../../store/file/file-store.ts';
@@ -25,6 +26,7 @@ import {
 } from '../../context/replica-state.ts';
 import type { ApiError } from '../../errors/api-error.ts';
 import type { Stream } from '../../local/stream.ts';
+import type { Position } from '../../sourcing/source-positions.ts';
 import { publishErrors, storeFailed } from '../../stream/publish-errors.ts';
 import { settledSoon } from '../../stream/settled-soon.ts';
 import type { StreamPart } from '../../stream/stream-context.ts';
@@ -41,6 +43,7 @@ import { drainStream } from './drain-stream.ts';
 import { MessageFetch } from './fetch-messages.ts';
 import { isBeyond, isChangedBy, lacksMessagesOf } from './lost-messages.ts';
 import { OrderedConfig } from './ordered-config.ts';
+import { encodePosition } from './position-entry.ts';
 import { Proposals } from './proposals.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import { ReplicaFault } from './replica-fault.ts';
@@ -475,6 +478,10 @@ export class StreamReplica implements Replica, StateMachine {
       hasOnlyTnatsd,
       onNeedless,
     });
+  }
+
+  proposePosition(name: string, position: Position): void {
+    this.group.proposeUnawaited(encodePosition(name, position), entryTypes.position);
   }
 
   /** Followers ask for removals only. An op that nobody understands would stop all members. */

@@ -37,6 +37,7 @@ export class SimGround implements LivingGround {
   private withJetStream: readonly string[] = accounts;
   private reloads = 0;
   private end = (): void => {};
+  private readonly onKill: (() => void)[] = [];
   private mood: DiskMood = 'well';
   /** Time in which the disk did not work, and since when it does not. */
   private lostMs = 0;
@@ -98,11 +99,13 @@ export class SimGround implements LivingGround {
     this.withJetStream = withJetStream;
     this.reloads++;
     const program = this.server?.program;
-    await program?.reload().catch((error: Error) => {
+    const reloaded = program?.reload().catch((error: Error) => {
       // A shutdown ends a reload that is still under way.
       if (!program.server.shuttingDown || error.message !== 'the server is shutting down')
         throw error;
     });
+    // A process that loses its power in the middle of a reload never finishes it.
+    await Promise.race([reloaded, new Promise<void>((resolve) => this.onKill.push(resolve))]);
   }
 
   setDisk(mood: DiskMood): void {
@@ -167,6 +170,7 @@ export class SimGround implements LivingGround {
   async kill(): Promise<void> {
     this.end();
     this.parts.platform.disk.crash();
+    for (const resolve of this.onKill.splice(0)) resolve();
   }
 
   async stop(): Promise<void> {

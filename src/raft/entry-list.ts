@@ -22,6 +22,10 @@ export const entryTypes = {
   position: 0xc4,
 } as const;
 
+/** Most append entries of a mirror or source have a position, which must not make anybody look through their ops. */
+export const countsAsNormal = (type: number): boolean =>
+  type === entryTypes.normal || type === entryTypes.position;
+
 export interface Entry {
   /** One of `entryTypes`; others come from later versions and are kept as they are. */
   readonly type: number;
@@ -47,7 +51,7 @@ export class EntryList implements Iterable<Entry> {
   readonly start: number;
   readonly end: number;
   readonly length: number;
-  /** All are `normal`: none is about the group itself. */
+  /** All count as normal: none is about the group itself. */
   readonly areNormal: boolean;
 
   constructor(bytes: Buffer, start: number, end: number, length: number, areNormal: boolean) {
@@ -71,7 +75,7 @@ export class EntryList implements Iterable<Entry> {
       at = writeEntryHead(bytes, at, type, data.length);
       at += data.copy(bytes, at);
     }
-    const areNormal = entries.every(({ type }) => type === entryTypes.normal);
+    const areNormal = entries.every(({ type }) => countsAsNormal(type));
     return new EntryList(bytes, 0, size, entries.length, areNormal);
   }
 
@@ -81,7 +85,7 @@ export class EntryList implements Iterable<Entry> {
     let at = start;
     for (let number = 0; number < length; number++) {
       const end = checkedEnd(from, at, number);
-      areNormal &&= from[at + 4] === entryTypes.normal;
+      areNormal &&= countsAsNormal(from[at + 4]!);
       at = end;
     }
     return new EntryList(from, start, at, length, areNormal);

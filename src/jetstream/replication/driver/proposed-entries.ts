@@ -5,7 +5,13 @@
  * The memory is borrowed from the outbound buffers, so a group that proposes nothing has none.
  */
 import { type OutBuffer, returnBuffer, takeBuffer } from '../../../connection/out-buffer.ts';
-import { EntryList, entryHeadBytes, entryTypes, writeEntryHead } from '../../../raft/entry-list.ts';
+import {
+  countsAsNormal,
+  EntryList,
+  entryHeadBytes,
+  entryTypes,
+  writeEntryHead,
+} from '../../../raft/entry-list.ts';
 
 /** An append entry is full with so much. It then still fits into one outbound buffer. */
 const fullWith = { entries: 4096, bytes: 128 << 10 } as const;
@@ -33,7 +39,7 @@ export class ProposedEntries {
     const at = draft.end;
     draft.end += size;
     draft.length++;
-    draft.areNormal &&= type === entryTypes.normal;
+    draft.areNormal &&= countsAsNormal(type);
     this.bytes += size;
     this.buffer = draft.memory.buffer;
     return writeEntryHead(this.buffer, at, type, dataBytes);

@@ -20,6 +20,7 @@ export class CopiedTimes {
   private readonly name: string;
   /** In digits, as they arrive. */
   private newest = '';
+  private time = '';
   private unproposed: Position | undefined;
   private isScheduled = false;
 
@@ -44,11 +45,10 @@ export class CopiedTimes {
     const { newest } = this;
     if (time.length === newest.length ? time > newest : time.length > newest.length)
       this.newest = time;
-    const identity = `${time} ${this.newest} ${origin.identity}`;
-    const position = { sequence: origin.sequence, identity };
-    if (this.stream.replica === undefined) this.positions.note(this.name, position, 0);
+    this.time = time;
+    if (this.stream.replica === undefined) this.positions.note(this.name, this.recordOf(origin), 0);
     else {
-      this.unproposed = position;
+      this.unproposed = origin;
       this.schedule();
     }
   }
@@ -64,6 +64,11 @@ export class CopiedTimes {
     const { unproposed } = this;
     this.isScheduled = false;
     this.unproposed = undefined;
-    if (unproposed !== undefined) this.stream.replica?.proposePosition(this.name, unproposed);
+    if (unproposed !== undefined)
+      this.stream.replica?.proposePosition(this.name, this.recordOf(unproposed));
+  }
+
+  private recordOf({ sequence, identity }: Position): Position {
+    return { sequence, identity: `${this.time} ${this.newest} ${identity}` };
   }
 }

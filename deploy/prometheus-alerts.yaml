@@ -46,6 +46,27 @@ groups:
         annotations:
           summary: "The offloading of {{ $labels.account }} > {{ $labels.stream_name }} fails"
           description: "Read the log of the server, run tnatsd offload check, and watch the free disk space."
+      - alert: NatsOffloadOldHistory
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="offload_old_history"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The bucket has an earlier history of {{ $labels.account }} > {{ $labels.stream_name }}"
+          description: "Run tnatsd offload list, and restore or discard that history."
+      - alert: NatsOffloadKept
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="offload_kept"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The bucket keeps objects whose messages are not in {{ $labels.account }} > {{ $labels.stream_name }}"
+          description: "Run tnatsd doctor, which says how to restore or delete them."
+      - alert: NatsStreamUnknown
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_unknown"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The meta leader does not know {{ $labels.account }} > {{ $labels.stream_name }} on {{ $labels.server_name }}"
+          description: "Two clusters have met. Keep the store of that server, which still has the stream."
       - alert: NatsStreamDamaged
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_damaged"})
         for: 1m
@@ -102,6 +123,13 @@ groups:
         annotations:
           summary: "Streams or consumers that {{ $labels.server_name }} leads may have lost their last changes in a power failure"
           description: "Check the newest messages with their publishers. The log of that server names the Raft groups."
+      - alert: NatsReplicaUnverified
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replica_unverified"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The replica of {{ $labels.account }} > {{ $labels.stream_name }} on {{ $labels.server_name }} waits to be compared with another one"
+          description: "Start the other servers of the stream, and check the disk of this one."
       - alert: NatsStreamQuarantined
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_quarantined"})
         for: 1m
@@ -123,12 +151,19 @@ groups:
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} has interest retention and no consumer, so it discards all messages"
           description: "Create its consumers, or change its retention to limits."
+      - alert: NatsOriginChanged
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="origin_changed"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The origin of {{ $labels.account }} > {{ $labels.stream_name }} has another history than the one that was copied"
+          description: "The copy may have messages that the origin has lost. Back up a mirror, then delete it and create it again."
       - alert: NatsMirrorAhead
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mirror_ahead"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "A mirror or source is ahead of its origin {{ $labels.account }} > {{ $labels.stream_name }}, and skips messages"
+          summary: "A mirror or source is ahead of its origin, as {{ $labels.account }} > {{ $labels.stream_name }} reports"
           description: "If the origin was restored or created again, back up the copy, then delete it and create it again."
       - alert: NatsMirrorLosesMessages
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mirror_loses_messages"})

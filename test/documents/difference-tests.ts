@@ -204,6 +204,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['`/healthz` reports a disk that refuses', 'src/monitor/healthz-jetstream.test.ts', 'a disk that takes no writes makes JetStream unhealthy until it does'],
   ['A mirror that had no space', 'test/jetstream/sourcing.test.ts', 'the mirror of a bucket that is nearly full goes on as far as it has room, and catches up when it has more'],
   ['When the origin of a mirror', 'test/jetstream/follow-soon.test.ts', 'an origin that is made hours later is followed at once, and was not asked for all the time'],
+  ['If an origin has [another history](TROUBLESHOOTING.md#an-origin-has-another-history)', 'test/replication/origin-history.test.ts', 'R${replicas}: a stopped mirror stays so after a restart, and goes on when its history is back'],
   ['Stream info shows an error when', 'test/jetstream/imported-streams.test.ts', 'mirrors and sources read through an imported API, and follow its coming and going'],
   ['When the import for flow control', 'test/jetstream/imported-streams.test.ts', 'where answers to flow control do not reach the origin a mirror goes on, slowly, and says so'],
   ['After a crash a source continues', 'test/jetstream/sourcing-faults.test.ts', 'through failing disks and power cuts a mirror stays a copy, and a source brings each message once'],

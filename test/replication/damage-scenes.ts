@@ -82,15 +82,14 @@ function assertNotIndependent({ n1 }: Stage): void {
 }
 
 /** A replica that has waited for a block leaves the file behind, with no block in it. */
-function recordBlocks({ cluster, n1 }: Stage): Promise<void> {
-  return cluster.time.drive(streamReplicaOf(streamOn(n1))['unreadable']['write']());
+async function recordBlocks({ cluster, n1 }: Stage): Promise<void> {
+  for (const unreadable of [['1.blk'], []])
+    await cluster.time.drive(streamOn(n1).replicaFile.update({ unreadable }));
 }
 
-/** A file that is cut within the name of the group looks like that of another group, and so like a missing one. */
-function assertFetches({ n1 }: Stage, damage: Damage): void {
-  if (damage === 'truncated') return;
-  const isNoticed = damage === 'bit flip' || damage === 'emptied';
-  assert.equal(logged(n1, /has fewer messages on this server/).length > 0, isNoticed);
+function assertUnverified({ n1 }: Stage, damage: Damage): void {
+  const isNoticed = damage !== 'missing' && damage !== 'older copy';
+  assert.equal(logged(n1, /may have forgotten changes/).length > 0, isNoticed);
 }
 
 async function addSource({ client }: Stage, round: number): Promise<void> {
@@ -189,7 +188,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   correction: { prepare: catchUpBySnapshot, leaves: 4 },
   'repair marks': { plants: ['damaged.tnatsd', 'outvoted.tnatsd'] },
   // After a crash, the journal would write the file again.
-  'unreadable blocks': { end: 'stop', prepare: recordBlocks, check: assertFetches },
+  'replica state': { end: 'stop', prepare: recordBlocks, check: assertUnverified },
   'loss mark': { plants: ['lost.tnatsd'] },
   'restore mark':
     'It exists only during a restore, move or removal, which have their own crash tests.',

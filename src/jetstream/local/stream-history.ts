@@ -60,7 +60,7 @@ export class StreamHistory {
   }
 
   /** A replica runs version 0.8.0, which knows no lineages. */
-  private get isMixed(): boolean {
+  get isMixed(): boolean {
     return this.parts.stream.replica?.hasMemberWithout('offload_history', false) === true;
   }
 

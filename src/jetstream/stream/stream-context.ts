@@ -14,6 +14,7 @@ import type { StreamConfig } from '../config/stream-config.ts';
 import type { AccountContext } from '../context/account-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { GroupMembership } from '../context/membership.ts';
+import type { ReplicaRights, ReplicaState } from '../context/replica-state.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import type { StrongReads } from './direct/strong-reads.ts';
 import type { InternalMsg } from './internal-msg.ts';
@@ -55,8 +56,9 @@ export interface StreamContext {
 }
 
 export interface StreamMembership extends GroupMembership {
-  /** It has lost messages to damaged files, and is not repaired yet. */
-  readonly isDamaged: boolean;
+  readonly state: ReplicaState;
+  /** What it may do in that state. */
+  readonly rights: ReplicaRights;
   /** Stands in front of the stream's own, and proposes what is staged. */
   readonly store: StreamStore;
   readonly config: {
@@ -65,7 +67,7 @@ export interface StreamMembership extends GroupMembership {
     proposeRemovals(removed: RangeSet): void;
     proposeLineage(lineage: Lineage): void;
   };
-  /** Sequences that are still to be fetched; not 0 while the store is damaged. */
+  /** For monitoring: the sequences that are still to be fetched, and at least 1 while it may not lead. */
   readonly lag: number;
   /** The same of a follower, as its leader knows it. */
   lagOf(peer: PeerId): number;
@@ -79,6 +81,8 @@ export interface StreamMembership extends GroupMembership {
   encodeSettledState(): Promise<Buffer | undefined>;
   /** Repeats work that the disk has refused until it succeeds, because the other members make the change too. */
   readonly unreadable: { insistOn<T>(work: () => Promise<T>): Promise<T> };
+  /** Gives all members this position of a mirror or source. A follower does nothing. */
+  proposePosition(name: string, position: { sequence: number; identity: string }): void;
   /** Limits or the disk have refused a message. */
   onRefused(error: ApiError): void;
 }

@@ -25,11 +25,13 @@ import { nearEnds, nearLimits } from './limit-findings.ts';
 import {
   consumerLosses,
   copierLosses,
+  replicaUnverified,
   streamDamaged,
   streamDiscards,
   streamLosses,
 } from './loss-findings.ts';
 import { offloadFindings } from './offload-findings.ts';
+import { originChanges } from './origin-findings.ts';
 import { stalledAfterMs } from './progress.ts';
 import { reportMissing, routeMissing, serverFindings } from './server-findings.ts';
 
@@ -129,6 +131,7 @@ function* ofStream(from: Examined, row: StreamRow): Generator<Finding> {
     yield* streamDiscards(row, from.stalledAfterMs);
     yield* copierLosses(row, from.stalledAfterMs);
     yield* replicasBehind(row, place, lasting, isLeaving);
+    yield* originChanges(row);
     yield* upstreamsBehind(row, lasting);
   }
 }
@@ -157,11 +160,12 @@ function* ofConsumer(from: Examined, row: ConsumerRow): Generator<Finding> {
 }
 
 function* ofDamaged({ damaged }: Survey): Generator<Finding> {
-  for (const { server, facts } of damaged)
-    yield streamDamaged(
-      { server, account: facts.account, stream: facts.name },
-      facts.group !== undefined,
-    );
+  for (const { server, facts } of damaged) {
+    const place = { server, account: facts.account, stream: facts.name };
+    yield facts.isDamaged
+      ? streamDamaged(place, facts.group !== undefined)
+      : replicaUnverified(place);
+  }
 }
 
 function* ofDiffering({ differing }: Survey): Generator<Finding> {

@@ -28,12 +28,30 @@ export function streamDamaged(place: Place, isReplica: boolean): Finding {
   );
 }
 
+export function replicaUnverified(place: Place): Finding {
+  return finding(
+    'replica_unverified',
+    place,
+    `The replica of the ${assetText(place)} on ${place.server} may have messages that were removed, and is not served until it has been compared with another replica.`,
+    'Start the other servers of the stream, or remove those that are permanently lost. Then check the disk of this one.',
+  );
+}
+
 export function streamQuarantined(server: string, account: string, stream: string): Finding {
   return finding(
     'stream_quarantined',
     { server, account, stream },
     `A copy of the ${assetText({ account, stream })} is in the quarantine of ${server}.`,
     'Run tnatsd store list on that server, and restore or delete the copy.',
+  );
+}
+
+export function streamUnknown(server: string, account: string, stream: string): Finding {
+  return finding(
+    'stream_unknown',
+    { server, account, stream },
+    `The ${assetText({ account, stream })} on ${server} was set aside: the meta leader does not know it, because the two servers have belonged to separate clusters.`,
+    'Its data is still on that server, so keep its store. Follow "Two clusters have met" in TROUBLESHOOTING.md.',
   );
 }
 

@@ -31,6 +31,8 @@ export interface UpstreamFacts {
   error: string;
   /** Why the stream does not take its next message. Empty: it does; nats-server does not tell. */
   refusal: string;
+  /** See `HistoryChange`. Undefined if the origin has the history that was copied. */
+  change: { reaction: string; sequence: number; copied: number; atMs: number } | undefined;
   /** The time since the last contact; undefined if there never was any. */
   silentMs: number | undefined;
 }
@@ -78,6 +80,8 @@ export interface StreamFacts extends AssetFacts {
   upstreams: UpstreamFacts[];
   /** As configured. */
   replicas: number;
+  /** This replica waits to be compared with a sound one. */
+  isUnverified: boolean;
   /** This copy has lost messages to damaged files. nats-server tells neither this nor the next. */
   isDamaged: boolean;
   /** Publishes in a row for which it had no room. */
@@ -231,6 +235,8 @@ export interface ServerFacts {
   possibleLosses: { groups: number; atMs: number } | undefined;
   /** When its last reload failed; 0: it did not. The error is left out, because it may quote a password. */
   reloadFailedMs: number;
+  /** Streams on this server that the meta leader does not know. */
+  unknownStreams: { account: string; stream: string }[];
   missingDeclared: MissingDeclared[];
   quarantined: { account: string; stream: string }[];
   /**
@@ -265,6 +271,8 @@ export interface Report {
 
 /** The longest that any list inside the facts may be. */
 export const listedMax = 32;
+/** The same for the streams that a server has in quarantine, or that the meta leader does not know. */
+export const asideMax = 1000;
 export const inboxesMax = 8;
 
 export const hasOffloadProblem = ({ offload }: StreamFacts): boolean =>

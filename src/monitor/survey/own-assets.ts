@@ -35,7 +35,10 @@ export function streamFacts(stream: Stream): StreamFacts {
   facts.lastMs = state.msgs > 0 ? millisOf(state.lastTimeHi, state.lastTimeLo) : 0;
   facts.upstreams = upstreamsOf(stream);
   facts.isDamaged =
-    replica?.isDamaged ?? (stream.hasLostMessages || stream.damage.some(isOfMessages));
+    replica === undefined
+      ? stream.hasLostMessages || stream.damage.some(isOfMessages)
+      : replica.state === 'damaged';
+  facts.isUnverified = replica?.state === 'unverified';
   const refused = stream.ingest.refusals.current;
   facts.refused = refused && { ...refused };
   facts.discarded = discardedOf(stream, state.lastSequence);
@@ -79,12 +82,15 @@ function discardedOf(stream: Stream, lastSequence: number): StreamFacts['discard
 }
 
 function upstreamsOf({ mirror, sources }: Stream): UpstreamFacts[] {
-  const upstreams = mirror ? [mirror.upstream] : sources.upstreams().slice(0, listedMax);
-  return upstreams.map(({ rules, lag, error, refusal, activeNs }) => ({
+  const upstreams = mirror ? [mirror.upstream] : sources.upstreams();
+  // Only the first ones are reported.
+  upstreams.sort((a, b) => (b.history.change?.atMs ?? 0) - (a.history.change?.atMs ?? 0));
+  return upstreams.slice(0, listedMax).map(({ rules, history, lag, error, refusal, activeNs }) => ({
     name: rules.source.name,
     lag: refusal?.lag ?? lag,
     error: error?.description ?? '',
     refusal: refusal?.reason ?? '',
+    change: history.change,
     silentMs: activeNs < 0n ? undefined : Number(activeNs) / 1e6,
   }));
 }

@@ -21,6 +21,7 @@ import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
 import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import { doubtAllReplicas } from '../../jetstream/stream/forgotten-removals.ts';
 import { formatDuration } from '../../options/duration.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
@@ -164,6 +165,7 @@ export class ServerJetStream {
       hasWitness: isClustered && syncsAlways(options),
       onLoss: async () => {
         if ((await doubtAllGroups(disk, storeDir)) === 0) return;
+        await doubtAllReplicas(disk, storeDir);
         logger.error(
           'JetStream may have lost entries or votes that this server confirmed to its Raft groups. Until a group has caught up, ' +
             'it elects a leader only with a majority of the other servers, or with the votes of all servers',
@@ -376,7 +378,8 @@ export class ServerJetStream {
           name: link.remoteName,
           hasJetStream: info.jetstream === true,
         })),
-      silentRoutes: () => links.silentRoutes(),
+      listedRoutes: () => links.listedRoutes(),
+      dialAgain: (address) => links.routes?.dialAgain(address),
       otherClusters: () => server.otherClusters ?? [],
       mayExtend: mayExtendHub(server.options),
       hubDomains: () => hubs().map(({ remoteDomain }) => remoteDomain),

@@ -306,6 +306,11 @@ export class FileStreamStore implements StreamStore {
     return this.parts;
   }
 
+  /** The start found its state from the blocks, and no journal said what had happened to them last. */
+  get isRebuiltWithoutJournal(): boolean {
+    return this.core.rebuilt && !this.core.parts.committer.afterCrash;
+  }
+
   /** For restore-messages.ts. */
   get blockEnds(): BlockEnd[] {
     return this.core.blocks.map(({ number, lastSequence }) => ({ number, lastSequence }));

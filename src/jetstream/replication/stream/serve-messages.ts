@@ -52,7 +52,7 @@ export class MessageServer {
     if (request === undefined) return;
     const { last_seq: last, min_applied, min_term } = request;
     group.act((core) => core.learnCommit(min_applied, min_term ?? 0));
-    if (stream.replica?.lag !== 0 || stream.store.isLagging) return;
+    if (stream.replica?.rights.isCopied !== true || stream.store.isLagging) return;
     if (group.applied < min_applied || stream.store.state().lastSequence < last) return;
     if (!(await this.sendAll(request, to))) return;
     if (min_term !== undefined) await this.sendCorrection(to);
@@ -64,7 +64,7 @@ export class MessageServer {
     const { js, ids } = stream.account;
     const inbox = `$JSC.ACK.${ids.next()}`;
     const windowBytesMax = (): number => outstandingBytesOf(js) / runCounts.get(js)!;
-    const takesStubs = request.stubs_of !== undefined && request.stubs_of === stream.offload?.id;
+    const takesStubs = stream.offload?.sharesStubsWith(request.stubs_of) === true;
     const store = takesStubs ? headsOf(stream.store) : stream.store;
     const parts = { store, system, time: js.host, inbox, windowBytesMax };
     const run = new MessageRun(parts, request, to);

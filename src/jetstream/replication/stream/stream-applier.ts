@@ -28,6 +28,7 @@ import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { AppliedConfig } from './applied-config.ts';
 import { Correction } from './correction.ts';
+import { decodePosition } from './position-entry.ts';
 import { validatedReply } from './proposals.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import {
@@ -156,6 +157,8 @@ export class StreamApplier {
     if (type === entryTypes.expire)
       return this.host.store.expiry.apply(this.local, data, this.index);
     if (type === entryTypes.check) return this.host.applyCheck(data, this.index);
+    if (type === entryTypes.position)
+      this.host.stream.sources.positions.durable.set(...decodePosition(data));
     const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
     return isState ? this.restoreSnapshot(data, this.index) : undefined;
   }
@@ -375,12 +378,18 @@ export class StreamApplier {
 
   async restoreSnapshot(bytes: Buffer, index: number, annex: Buffer = emptyPayload): Promise<void> {
     const state = decodeStreamState(bytes);
+    this.position = state.last;
+    await this.host.config.applyAnnex(annex, index);
+    await this.adopt(state, index);
+  }
+
+  /** Takes the state that a member had at this index: removes what that did not have, and fetches what follows the store's end. */
+  async adopt(state: StreamState, index: number): Promise<void> {
     const { last, failed, sources } = state;
     const { host, local } = this;
     this.batch = undefined;
     this.failed = failed;
     this.position = last;
-    await host.config.applyAnnex(annex, index);
     await this.removeGone(state);
     if (local.tailSequence < last) await host.fetch(last, index);
     for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);

@@ -33,6 +33,8 @@ export interface Lineage {
   readonly epochs: readonly Epoch[];
   /** The store had no lineage, and its messages have not been compared with the bucket yet. */
   readonly isAssumed: boolean;
+  /** While it is assumed: the place of a store that has messages, but does not know where it was used before. Otherwise empty. */
+  readonly foundAt: string;
   /** It has already forked because it was detached from its cluster. */
   readonly isDetached: boolean;
   /** The number of changes, and the Raft term of the last one, which is 0 without replicas. */
@@ -60,6 +62,7 @@ export function plainLineage(id: string): Lineage {
     ancestors: [],
     epochs: [],
     isAssumed: false,
+    foundAt: '',
     isDetached: false,
     serial: 0,
     term: 0,
@@ -78,7 +81,13 @@ export function withEpoch(lineage: Lineage, epoch: Epoch): Lineage {
 /** `left` has the history that it leaves, and any others that it has learned of. */
 export function fork(lineage: Lineage, left: readonly Ancestor[], random: Random): Lineage {
   const history = random.bytes(16).toString('hex');
-  return { ...lineage, history, ancestors: [...lineage.ancestors, ...left], isAssumed: false };
+  return {
+    ...lineage,
+    history,
+    ancestors: [...lineage.ancestors, ...left],
+    isAssumed: false,
+    foundAt: '',
+  };
 }
 
 /** Whether this history has written it, or has inherited it. */
@@ -115,6 +124,7 @@ export function decodeLineage(value: unknown): Lineage | undefined {
       .map(objectOf)
       .map(({ after, token }) => ({ after: countOf(after), token: textOf(token) })),
     isAssumed: json.isAssumed === true,
+    foundAt: textOf(json.foundAt),
     isDetached: json.isDetached === true,
     serial: countOf(json.serial),
     term: countOf(json.term),

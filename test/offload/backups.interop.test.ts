@@ -105,6 +105,15 @@ test('backups of an offloaded stream', async (t) => {
     assert.ok(contentOf(5).equals((await next()).data));
   });
 
+  await t.test('no consumer skips new messages that have the sequences of saved ones', async () => {
+    await loseStore(server);
+    assert.match(await run(`offload restore -c server.conf -sd . --until 1 ${id}`), /exit 0$/);
+    await server.run();
+    for (const text of ['a', 'b', 'c']) await server.nc.request('S', text);
+    assert.match(await run('backup restore nightly app'), /history ends at sequence 1,.*exit 0$/s);
+    assert.equal((await next()).string(), 'a');
+  });
+
   await t.test('a stream on its way back to the disk is saved with its messages', async () => {
     const config = { name: 'S', subjects: ['S'], metadata: { 'tnatsd.offload': 'none' } };
     assert.equal((await server.ask('STREAM.UPDATE.S', config)).error, undefined);

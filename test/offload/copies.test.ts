@@ -246,3 +246,31 @@ test('a replica that moves to another host is no copy, but a whole cluster that 
     await cluster.sleep(60_000);
     assert.deepEqual([cluster.bucket.keys, logged(cluster, /new history/).length], [keys, 1]);
   }));
+
+test('a copy without a lineage, as version 0.8.0 leaves it, learns from the bucket that it is one', () =>
+  prepare(
+    async (cluster) => {
+      const [original, copy] = [cluster.node('n1'), cluster.node('n2')];
+      for (const node of cluster.nodes) node.config = alone(node.config);
+      await original.start();
+      await cluster.createFilled({ num_replicas: 1 });
+      await original.stop();
+      await cluster.copyDisk(original, copy);
+      copy.disk.unlinkSync(copy.disk.filesBelow('/data').find((path) => path.includes('lineage'))!);
+      await copy.start();
+      await cluster.api('STREAM.PURGE.S');
+      await cluster.sleep(100_000);
+      assert.deepEqual(cluster.requests('DELETE'), []);
+    },
+    { servers: 2 },
+  ));
+
+test('a deleted stream that has run again keeps its objects, although its server stops soon', () =>
+  withCopy('n1', async (cluster, original, copy) => {
+    await original.stop();
+    await cluster.api('STREAM.DELETE.S', '', copy);
+    await original.start();
+    await cluster.sleep(5000);
+    await original.stop();
+    await cluster.sleep(1_500_000);
+  }));

@@ -1,10 +1,12 @@
 /** A single server that is rolled back, damaged or wiped, and the operator's ways out. An object has 20 messages. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storeDirectory } from '../../src/jetstream/test-support/api-world.ts';
 import { Sweeps } from '../../src/store/offload/sweeps.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { imageOf } from './disk-image.ts';
+import { rangesOf } from './offload-cluster.ts';
 import { down, OffloadWorld, offloaded, payloadOf, upTo, working } from './offload-world.ts';
 import { hasMessages, RestoreRig } from './restore-rig.ts';
 
@@ -147,8 +149,10 @@ test('a stream that is created again reports its lost predecessor, but not a del
     await world.sleep(10_000);
     assert.deepEqual(world.status.oldHistories, []);
     const rig = await RestoreRig.afterLoss(world);
+    await world.sleep(10_000);
+    assert.match(await rig.discard(), /^error: no later history/);
     await rig.startServer();
-    await world.configure('CREATE', offloaded);
+    await world.prepare();
     await world.sleep(10_000);
     assert.deepEqual(world.status.oldHistories, [rig.id]);
     assert.match(await rig.discard(), done);
@@ -306,6 +310,66 @@ test('a restore has every key, also one that is overwritten all the time', () =>
     rig.id = await idOf(world);
     await rig.loseStore();
     assert.match(await rig.restore(), /: 7 messages.*done$/s);
+  }));
+
+test('a value that is overwritten while uploads fail stays in the bucket, also after a restart', () =>
+  play(async (world) => {
+    await world.configure('CREATE', offloaded, {
+      max_msgs_per_subject: 1,
+      allow_rollup_hdrs: true,
+    });
+    await world.fill(2);
+    await world.sleep(5000);
+    world.service = (request, pass) =>
+      (request.method === 'PUT' && hasMessages(request.url) ? down : working)(request, pass);
+    await world.publish('s.1', 'new');
+    await world.restart();
+    await world.publish('s.2', 'new', 'Nats-Rollup: sub');
+    await world.sleep(60_000);
+    const rig = new RestoreRig(world);
+    rig.id = await idOf(world);
+    await rig.loseStore();
+    world.service = working;
+    assert.match(await rig.restore(), /: 2 messages.*done$/s);
+  }));
+
+test('a key-value store that is never at rest deletes its old objects', () =>
+  play(async (world) => {
+    await world.configure('CREATE', offloaded, { max_msgs_per_subject: 1 });
+    for (const n of upTo(6000)) {
+      await world.publish(`s.${n % 5}`, 'x');
+      await world.sleep(10);
+    }
+    assert.ok(rangesOf(world.keys)[0]![0]! > 3000, world.keys.join());
+  }));
+
+for (const count of [0, 50]) {
+  test(`a stream that is empty after ${count} messages can be restored`, () =>
+    play(async (world) => {
+      await world.configure('CREATE', offloaded);
+      await world.fill(count);
+      await world.sleep(3000);
+      await world.ask('STREAM.PURGE.S');
+      await api(world, 'STREAM.SNAPSHOT.S', { tnatsd_upload_through: count });
+      const rig = await RestoreRig.afterLoss(world);
+      assert.match(await rig.list(), / A +S /);
+      assert.match(await rig.restore(), /: 0 messages.*done$/s);
+      await rig.startServer();
+      assert.equal((await world.publish('s.1')).seq, count + 1);
+    }));
+}
+
+test('a stream that denies deletes can give up objects, and a restore warns of their messages', () =>
+  play(async (world) => {
+    await world.prepare(50, { deny_delete: true, deny_purge: true });
+    await loseFiles(world, /\/[12]\.blk|\.db$/);
+    await world.sleep(30_000);
+    const rig = new RestoreRig(world);
+    assert.match(
+      await rig.restore({ id: await idOf(world) }),
+      /50 messages.*had only 30 messages, from sequence 21/s,
+    );
+    assert.equal((await giveUp(world, 1, 20)).objects, 1);
   }));
 
 test('a failed assertion keeps the object', (t) =>

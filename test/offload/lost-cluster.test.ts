@@ -53,3 +53,39 @@ test('every uploaded message is restored into one store, adopted and replicated'
   );
   assert.deepEqual(new Map([...s3.objects].filter(([key]) => !isBookkeeping(key))), old);
 });
+
+test('the archive of a lost disk is restored into its running cluster', async (t) => {
+  const s3 = await MockS3.start(t);
+  const world = await OffloadProcesses.prepare(t, blockOf(s3.url));
+  const { cluster } = world;
+  await cluster.startAll();
+  await cluster.ready();
+  await world.client.api('STREAM.CREATE.OTHER', { name: 'OTHER', num_replicas: 3 });
+  assert.equal(await world.configure('CREATE', { metadata, num_replicas: 1 }), undefined);
+  await world.publish(500);
+  const holder = await cluster.leaderOf('S');
+  const { history } = await cluster.until('the uploads', async () => {
+    const response = await world.client.api('STREAM.SNAPSHOT.S', { tnatsd_upload_through: 500 });
+    return response.uploaded && response;
+  });
+  await holder.wipe();
+  await holder.start();
+  await world.untilHealthy();
+  await cluster.leaderOf('S');
+  await world.client.api('STREAM.DELETE.S');
+  await holder.stop();
+  const restoring = runProgram(
+    t,
+    ['offload', 'restore', history],
+    `server_name: n\n${holder.config}`,
+  );
+  assert.match(await restoring.output, /500 messages.*the cluster adopts.*exit 0$/s);
+  await holder.start();
+  await cluster.leaderOf('S');
+  await cluster.until('the update', async () => !(await world.configure('UPDATE', { metadata })));
+  await world.assertMessages([1, 500]);
+  for (const node of cluster.nodes) await node.stop();
+  await cluster.startAll();
+  await world.untilHealthy();
+  await world.assertMessages(upTo(500));
+});

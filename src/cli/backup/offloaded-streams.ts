@@ -15,6 +15,7 @@ import {
   parseObject,
   textOf,
 } from '../../base/foreign-json.ts';
+import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import { offloadIdKey, offloadKey } from '../../jetstream/config/offload-keys.ts';
 import { counted } from '../../monitor/findings/wording.ts';
 import { compareConfigs } from './compare-stream.ts';
@@ -91,7 +92,8 @@ export async function completeOffloaded(
   const saved = parseObject(await readFile(join(folder, fileName), 'utf8')) ?? {};
   const live = await whenAvailable(login, () => login.api(`STREAM.INFO.${stream}`));
   const warn = (text: string): void => say(`Warning: ${label}: ${text}`);
-  for (const text of compareOffloaded(saved, live)) warn(text);
+  const shared = await lastShared(target, objectOf(saved.state), objectOf(live.state));
+  for (const text of compareOffloaded(saved, live, shared)) warn(text);
   const infos = await whenAvailable(login, () => login.consumerInfos(stream));
   const present = new Map(infos.map((info) => [info.name, info]));
   for (const consumer of listOf(saved.consumers).map(objectOf)) {
@@ -100,7 +102,7 @@ export async function completeOffloaded(
     if (!durable_name || direct || sourcing) continue;
     const info =
       present.get(consumer.name) ?? (await createConsumer(target, consumer, live, replicas));
-    const warning = await position(target, consumer, info, countOf(objectOf(live.state).last_seq));
+    const warning = await position(target, consumer, info, shared);
     if (warning !== undefined) warn(warning);
   }
   say(
@@ -108,11 +110,35 @@ export async function completeOffloaded(
   );
 }
 
+/** The last sequence before any message that is newer than the backup. A stream that has begun again has such messages under old sequences. */
+async function lastShared({ login, stream }: Target, saved: Json, live: Json): Promise<number> {
+  const savedNs = parseRfc3339(textOf(saved.last_ts)) ?? 0n;
+  const hasNewer = (parseRfc3339(textOf(live.last_ts)) ?? 0n) > savedNs;
+  if (!hasNewer) return countOf(live.last_seq);
+  if (countOf(live.messages) === 0 || savedNs <= 0n)
+    return Math.max(0, countOf(live.first_seq) - 1);
+  try {
+    const request = { start_time: rfc3339(savedNs + 1n), next_by_subj: '>' };
+    const { message } = await whenAvailable(login, () =>
+      login.api(`STREAM.MSG.GET.${stream}`, request),
+    );
+    return countOf(objectOf(message).seq) - 1;
+  } catch (error) {
+    if (errorText(error).includes('no message found')) return countOf(live.last_seq);
+    throw error;
+  }
+}
+
 /** Returns the warnings. Throws for a stream that does not come from the bucket, such as one that a client has created anew. */
-function compareOffloaded(saved: Json, live: Json): string[] {
+function compareOffloaded(saved: Json, live: Json, last: number): string[] {
   const [was, is] = [objectOf(saved.state), objectOf(live.state)];
-  const [savedLast, last] = [countOf(was.last_seq), countOf(is.last_seq)];
-  if (countOf(was.messages) > 0 && (live.created !== saved.created || last === 0))
+  const [savedLast, first] = [countOf(was.last_seq), countOf(is.first_seq)];
+  const beginsLater = first > countOf(was.first_seq);
+  const sharesNothing = last < savedLast && last < Math.max(1, first);
+  if (
+    countOf(was.messages) > 0 &&
+    (sharesNothing || (beginsLater && live.created !== saved.created))
+  )
     throw new Error(
       `the stream of that name is not the one that was saved. Delete it, and get the messages from the bucket with "tnatsd offload restore -c <file> ${bucketIdOf(objectOf(saved.config))}"`,
     );
@@ -120,9 +146,9 @@ function compareOffloaded(saved: Json, live: Json): string[] {
   const warnings = differences.map(({ text }) => text);
   if (last < savedLast)
     warnings.push(
-      `it ends at sequence ${last}, and had reached ${savedLast} at the time of the backup`,
+      `its saved history ends at sequence ${last}, and had reached ${savedLast} at the time of the backup`,
     );
-  if (countOf(was.messages) > 0 && countOf(is.first_seq) > countOf(was.first_seq))
+  if (countOf(was.messages) > 0 && beginsLater)
     warnings.push(
       `it begins at sequence ${countOf(is.first_seq)}, and began at ${countOf(was.first_seq)} at the time of the backup`,
     );

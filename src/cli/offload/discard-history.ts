@@ -52,6 +52,17 @@ export async function discardHistory(
       `${id} may still be in use: ${owner.name} was last seen at ${timeText(owner.renewedMs)}\n` +
         `Repeat the command after ${timeText(owner.overdueMs)}. If you know that this store is gone, use --force.`,
     );
+  const allNames = (folders.get('names') ?? []).map(({ key }) => key);
+  const names = allNames.filter((key) => key.endsWith(id));
+  const isReplaced =
+    folder.isDiscarded ||
+    folder.claims.length > 0 ||
+    names.some((key) => hasNewerNamesake(key, allNames));
+  if (!isReplaced && !request.isForced)
+    throw new Error(
+      `no later history has taken the place of ${id}, so a stopped server may still need its objects\n` +
+        'If you have moved its store, start that server first. If you know that the store is gone, use --force.',
+    );
   const through = Math.max(0, ...folder.claims.map((claim) => claim.through));
   const objects = objectsOf(listed);
   const due = objects.filter(({ first }) => first > through);
@@ -68,10 +79,9 @@ export async function discardHistory(
     return false;
   }
   const bucket = new S3Bucket(settings, host, { attemptsMax: 5 });
-  const names = (folders.get('names') ?? []).filter(({ key }) => key.endsWith(id));
-  const keys = [...due, ...folder.records, ...names]
+  const keys = [...due, ...folder.records]
     .map(({ key }) => key)
-    .concat(folder.leases, ownerKey(id));
+    .concat(names, folder.leases, ownerKey(id));
   await putJson(bucket, discardedKey(id), {}, host.signal);
   let begun = 0;
   await mapConcurrently(keys, deletedTogether, (key) => {
@@ -82,4 +92,11 @@ export async function discardHistory(
   if (folder.claims.length === 0) await bucket.delete(discardedKey(id), host.signal);
   host.say(`Discarded ${id}, and deleted ${what}.`);
   return true;
+}
+
+function hasNewerNamesake(key: string, keys: readonly string[]): boolean {
+  const [name, created] = key.split('-');
+  return keys.some(
+    (other) => other.startsWith(`${name}-`) && Number(other.split('-')[1]) > Number(created),
+  );
 }

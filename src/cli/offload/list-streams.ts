@@ -30,7 +30,9 @@ export async function listStreams(bucket: SourceBucket, host: CommandHost): Prom
     readTogether,
     async (id) => {
       const history = await readHistory(bucket, id, (one) => folders.get(one) ?? []);
-      return history.objects.length === 0 ? undefined : rowOf(bucket, id, history);
+      return history.objects.length + history.folder.records.length === 0
+        ? undefined
+        : rowOf(bucket, id, history);
     },
   );
   const rows = found.filter((row) => row !== undefined);
@@ -55,7 +57,7 @@ async function rowOf(bucket: SourceBucket, id: string, history: SourceHistory): 
     found instanceof Fault
       ? ['?', '?', '?']
       : [found.account, found.config.name, rfc3339(found.createdNs).replace(/\.\d+/, '')];
-  const numbers = [objects[0]!.first, last, digits(objects.length), sizeText(sizeOf(objects))];
+  const numbers = [objects[0]?.first ?? 0, last, digits(objects.length), sizeText(sizeOf(objects))];
   const notes = [
     found instanceof Fault ? found.text : unfinishedText(found, last),
     gaps.length > 0 ? gapsText(gaps) : undefined,

@@ -45,7 +45,7 @@ its own, and the old ones are only read. Repeat the command to continue an inter
 
 discard deletes an old history from the bucket, except for the objects that a later one needs.
     --yes                   Delete it. Without this flag, the command only says what it would do
-    --force                 Do so even if a server has used it within the last sweep interval
+    --force                 Do so even if a server has used it lately, or no history has replaced it
 
 Exit code: 0 success, 1 failure, 2 invalid command or configuration.
 `;

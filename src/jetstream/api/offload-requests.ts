@@ -52,9 +52,9 @@ export async function giveUp(
 
 async function removeUnreadable(stream: Stream, range: SequenceRange): Promise<number> {
   const { sealed, deny_delete, deny_purge } = stream.config;
-  if (sealed || (deny_delete && deny_purge)) throw new Error('message delete not permitted');
   let removed = 0;
   for await (const sequence of offloadOf(stream).missing.unreadableIn(range)) {
+    if (sealed || (deny_delete && deny_purge)) throw new Error('message delete not permitted');
     if (stream.closed || !stream.leads)
       throw new Error('the leader has changed: repeat the request');
     if (stream.store.stageRemove(sequence, 'delete') && ++removed % removalsPerBatch === 0)

@@ -51,7 +51,9 @@ export class StreamHistory {
       place = current.place,
     } = this.parts;
     const hasMoved =
-      this.lineage !== this.assumed && current.place !== '' && current.place !== place;
+      (current.lineage ?? this.assumed).id === this.parts.id &&
+      current.place !== '' &&
+      current.place !== place;
     return hasMoved || (this.isDetached && !this.lineage.isDetached);
   }
 
@@ -71,8 +73,11 @@ export class StreamHistory {
 
   /** Call it before the stream takes messages as the leader. */
   lead(): void {
-    const { stream, random, file } = this.parts;
-    const { lineage, pending } = this;
+    const { stream, random, file, place = '' } = this.parts;
+    const { pending } = this;
+    const isUnplaced =
+      this.lineage === this.assumed && file.current.place === '' && stream.store.tailSequence > 0;
+    const lineage = isUnplaced ? { ...this.assumed, foundAt: place } : this.lineage;
     if (pending !== undefined || !this.isCopy) this.change(pending ?? lineage);
     else {
       const left = {

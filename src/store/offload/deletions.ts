@@ -5,7 +5,7 @@ import type { DeletionMark, DeletionMarks } from '../deletion-marks.ts';
 import { isOfLineage } from '../lineage.ts';
 import { folderOf, isOurKey, rangeOfKey, stampOf } from './bucket-keys.ts';
 import type { OffloadHost } from './offload-context.ts';
-import { readLeases } from './old-leases.ts';
+import { isUsedElsewhere, readLeases } from './old-leases.ts';
 import { readOwner } from './owner-object.ts';
 
 /** An upload that was cancelled may still arrive, so a mark stays for at least this long. */
@@ -46,8 +46,16 @@ async function deleteHistory(
   const leases = (await readLeases(bucket, folderOf(listed).leases, signal)).filter(
     ({ expiresMs }) => expiresMs > nowMs,
   );
-  const users = [await readOwner(bucket, id, signal), ...leases];
-  const user = users.find((one) => one && one.renewedMs > atMs + rules.deleteAfterMs / 2);
+  const owner = await readOwner(bucket, id, signal);
+  // The other replicas delete the stream a moment later, and clocks differ. A stream that was recovered has a newer lineage.
+  const isRecovered =
+    owner !== undefined &&
+    owner.renewedMs > atMs &&
+    owner.serial > (lineage?.serial ?? owner.serial);
+  const isCopy = isUsedElsewhere(lineage?.foundAt ?? '', folderOf(listed).leases, owner);
+  const user = [owner, ...leases].find(
+    (one) => one && (isRecovered || isCopy || one.renewedMs > atMs + rules.deleteAfterMs / 2),
+  );
   const objection = user
     ? `${user.name} still uses them. This store may be a copy of that server's`
     : objectionTo(mark, listed);

@@ -11,7 +11,8 @@ import type { Folder } from './bucket-keys.ts';
 import { type Inspection, inspectObject } from './inspect-object.ts';
 import type { StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
-import { isLeaseOf } from './old-leases.ts';
+import { isUsedElsewhere } from './old-leases.ts';
+import { readOwner } from './owner-object.ts';
 import type { Records } from './records.ts';
 
 export interface LineageChange {
@@ -72,25 +73,24 @@ export async function nextLineage(
     )?.differs === true;
   const reason = isOther
     ? otherMessages
-    : (doubtOfAssumed(context, view.folder) ?? (await findDivergence(context, view, records)));
+    : ((await doubtOfAssumed(context, view.folder)) ??
+      (await findDivergence(context, view, records)));
   if (reason === undefined)
-    return lineage.isAssumed ? { next: { ...lineage, isAssumed: false } } : undefined;
+    return lineage.isAssumed ? { next: { ...lineage, isAssumed: false, foundAt: '' } } : undefined;
   if (reason === otherMessages && (await wasDowngraded(context, view)))
     return { next: { ...lineage, epochs: [] } };
   return { next: fork(lineage, ancestorsOf(context, view, !isOther), context.host.random), reason };
 }
 
 /** A store without a lineage is new, comes from version 0.8.0, or has lost that file. */
-function doubtOfAssumed(
-  { owner, host: { server } }: OffloadContext,
+async function doubtOfAssumed(
+  { owner, host, signal }: OffloadContext,
   { claims, leases }: Folder,
-): string | undefined {
+): Promise<string | undefined> {
   if (!owner.lineage.isAssumed) return undefined;
   if (claims.length > 0) return 'the bucket has later histories that this store does not know';
-  const isCopy =
-    server?.cluster === '' &&
-    leases.length > 0 &&
-    !leases.some((key) => isLeaseOf(server.place, key));
+  const { foundAt, history } = owner.lineage;
+  const isCopy = isUsedElsewhere(foundAt, leases, await readOwner(host.bucket, history, signal));
   return isCopy ? 'its objects were used from another host or directory' : undefined;
 }
 

@@ -62,7 +62,8 @@ export class Flushes {
     await context.objects.refresh();
     await this.until(() => guard.confirm(() => false));
     for (const object of objectsOfWhole(context)) await checkUpload(context, object);
-    await this.until(() => uploads.hurry(through));
+    const last = guard.makeDraft();
+    await this.until(() => uploads.hurry(last));
     if (!(await missing.search())) throw new Error('the bucket lacks objects of the stream');
     await this.until(() => guard.confirm(() => true));
   }

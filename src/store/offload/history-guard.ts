@@ -8,8 +8,8 @@ import { type BucketView, findDivergence, nextLineage } from './divergence.ts';
 import { makeDurable } from './make-durable.ts';
 import type { OffloadContext } from './offload-context.ts';
 import { OldHistories } from './old-histories.ts';
-import type { HistoryOwner } from './owner-object.ts';
-import { Records } from './records.ts';
+import type { OwnerObject } from './owner-object.ts';
+import { type PreparedRecord, Records } from './records.ts';
 import { putJson } from './small-objects.ts';
 
 /** A server that may not write yet asks again after this time. */
@@ -24,13 +24,19 @@ export class HistoryGuard {
   confirmed = '';
   private readonly context: OffloadContext;
   private readonly line = new FewAtATime(1);
-  private readonly waitingBytes: () => number;
+  /** Whether all messages up to a sequence are uploaded, or need not be. */
+  private readonly isUploaded: (through: number) => boolean;
+  /**
+   * Where messages replace others, a record must not remove a value whose successor is not in the bucket. So it describes the stream
+   * before an upload, and is written when the objects have reached that state.
+   */
+  private draft: PreparedRecord | undefined;
   /** The history for which the leader has last done its regular work, and when that is due again. */
   private looked = { history: '', nextMs: 0 };
 
-  constructor(context: OffloadContext, waitingBytes: () => number) {
+  constructor(context: OffloadContext, isUploaded: (through: number) => boolean) {
     this.context = context;
-    this.waitingBytes = waitingBytes;
+    this.isUploaded = isUploaded;
     this.records = new Records(context);
     this.old = new OldHistories(context);
   }
@@ -44,9 +50,36 @@ export class HistoryGuard {
       const folder = await this.check();
       if (folder === undefined) return undefined;
       this.confirmed = this.context.owner.lineage.history;
-      if (wantsRecord()) await this.records.write();
+      if (wantsRecord()) await this.writeRecord();
       return folder;
     }, this.context.signal);
+  }
+
+  private async writeRecord(): Promise<void> {
+    const prepared = this.mayRecordPresent ? this.records.prepare() : this.ripeDraft;
+    if (prepared === undefined) return;
+    await this.records.write(prepared);
+    if (this.draft !== undefined && this.draft.record.last <= prepared.record.last)
+      this.draft = undefined;
+  }
+
+  get mayRecordPresent(): boolean {
+    const { owner, store } = this.context;
+    return !owner.replacesMessages || this.isUploaded(store.core.lastSequence);
+  }
+
+  private get ripeDraft(): PreparedRecord | undefined {
+    const { draft } = this;
+    return draft?.record.lineage === this.context.owner.lineage &&
+      this.isUploaded(draft.record.last)
+      ? draft
+      : undefined;
+  }
+
+  /** Returns the sequence up to which messages have to be uploaded before the present state can be recorded. */
+  makeDraft(): number {
+    if (this.context.owner.replacesMessages) this.draft = this.records.prepare();
+    return this.context.store.core.lastSequence;
   }
 
   private async check(): Promise<Folder | undefined> {
@@ -81,10 +114,13 @@ export class HistoryGuard {
 
   /** The record comes first, so that a restore finds no more messages than the limits of the stream allow. */
   async beforeUpload(): Promise<boolean> {
-    const { records } = this;
-    return (
-      (await this.confirm(() => records.isOutdated && records.restMs(true) <= 0)) !== undefined
-    );
+    const {
+      records,
+      context: { owner },
+    } = this;
+    if (!(await this.confirm(() => records.isOutdated && records.restMs(true) <= 0))) return false;
+    if (this.draft?.record.lineage !== owner.lineage) this.makeDraft();
+    return true;
   }
 
   /** A stream that has uploaded nothing leaves nothing in the bucket. */
@@ -97,11 +133,10 @@ export class HistoryGuard {
 
   /** The time until the leader writes a record without an upload. */
   recordDueMs(): number {
-    const { owner, objects } = this.context;
+    const { objects } = this.context;
     const { records } = this;
     const isNews = records.isOutdated || records.own?.uploaded !== objects.lastSequence;
-    // A restore should not find a message removed while the one that has replaced it is missing.
-    const isHeld = owner.replacesMessages && this.waitingBytes() > 0;
+    const isHeld = !this.mayRecordPresent && this.ripeDraft === undefined;
     return this.isInBucket && isNews && !isHeld ? records.restMs(false) : Number.POSITIVE_INFINITY;
   }
 
@@ -132,7 +167,13 @@ export class HistoryGuard {
       await this.old.update(isInBucket);
       const renewedMs = Math.floor(clock.nowMs());
       const name = `the server at ${server.place}${server.cluster && ` in the cluster ${server.cluster}`}`;
-      const self: HistoryOwner = { name, renewedMs, overdueMs: renewedMs + intervalMs };
+      const self: OwnerObject = {
+        name,
+        place: server.place,
+        serial: this.context.owner.lineage.serial,
+        renewedMs,
+        overdueMs: renewedMs + intervalMs,
+      };
       if (isInBucket) await putJson(host.bucket, ownerKey(history), self, signal);
     }
     this.looked = { history: isInBucket ? history : '', nextMs };

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import type { Bucket } from '../../s3/bucket.ts';
 import type { SequenceRange } from '../range-set.ts';
-import type { HistoryOwner } from './owner-object.ts';
+import type { HistoryOwner, OwnerObject } from './owner-object.ts';
 import { getJson } from './small-objects.ts';
 
 export interface Lease extends HistoryOwner {
@@ -20,6 +20,17 @@ export const isLeaseKey = (key: string): boolean => /^[^/]+\/lease-[\da-f]+-[\da
 /** Whether a server with this host and store directory has written it. */
 export const isLeaseOf = (place: string, key: string): boolean =>
   key.includes(`/lease-${createHash('sha256').update(place).digest('hex').slice(0, 16)}-`);
+
+/** Version 0.8.0 does not note the place of a store in the store. Its leases, or an upgraded owner, show whether this one is a copy. */
+export function isUsedElsewhere(
+  place: string,
+  leases: readonly string[],
+  owner: OwnerObject | undefined,
+): boolean {
+  if (place === '' || owner?.place === place || leases.some((key) => isLeaseOf(place, key)))
+    return false;
+  return owner !== undefined || leases.length > 0;
+}
 
 /** A lease that cannot be understood needs everything, for as long as it exists. */
 function decodeLease(

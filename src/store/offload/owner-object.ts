@@ -13,15 +13,23 @@ export interface HistoryOwner {
   readonly overdueMs: number;
 }
 
+export interface OwnerObject extends HistoryOwner {
+  readonly place: string;
+  /** That of its lineage, which grows whenever the stream begins to run again. */
+  readonly serial: number;
+}
+
 export async function readOwner(
   bucket: Pick<Bucket, 'get'>,
   history: string,
   signal: AbortSignal,
-): Promise<HistoryOwner | undefined> {
+): Promise<OwnerObject | undefined> {
   const json = await getJson(bucket, ownerKey(history), signal);
   return (
     json && {
       name: textOf(json.name).slice(0, 300) || 'an unknown server',
+      place: textOf(json.place),
+      serial: countOf(json.serial),
       renewedMs: countOf(json.renewedMs),
       overdueMs: countOf(json.overdueMs),
     }

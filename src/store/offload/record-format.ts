@@ -25,6 +25,7 @@ export interface HistoryRecord {
   readonly first: number;
   readonly last: number;
   readonly uploaded: number;
+  readonly messages: number;
   readonly removed: RangeSet;
   /** The part of `removed` that a restore may still need (replaced-values.ts). */
   readonly replaced: RangeSet;
@@ -73,6 +74,7 @@ function decodeContent(from: ByteReader): HistoryRecord {
       writtenMs: countOf(json.writtenMs),
       first: countOf(json.first),
       last: countOf(json.last),
+      messages: countOf(json.messages),
       uploaded: countOf(json.uploaded),
       removed: RangeSet.decode(from),
       replaced: RangeSet.decode(from),

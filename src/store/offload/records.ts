@@ -22,7 +22,7 @@ const smallBytes = 256 << 10;
 /** A ledger with more ranges forgets those that no object has any more. */
 const rangesMin = 10_000;
 
-interface Prepared {
+export interface PreparedRecord {
   readonly key: string;
   readonly record: HistoryRecord;
   readonly bytes: Buffer;
@@ -35,7 +35,7 @@ export class Records {
   private readonly context: OffloadContext;
   /** What each record in the bucket has as removed. It is empty for one that is outdated or cannot be read. */
   private known = new Map<string, RangeSet>();
-  private written: (Prepared & { readonly atMs: number }) | undefined;
+  private written: (PreparedRecord & { readonly atMs: number }) | undefined;
   /** A removal that a follower has missed in the records, and since when. */
   private awaited = { sequence: 0, sinceMs: 0 };
   /** It has read a record since it wrote its own. */
@@ -134,15 +134,10 @@ export class Records {
 
   /** A follower calls this once in each sweep. True: the leader has had the time to record a removal, and has not. */
   isLeftOut(): boolean {
-    const {
-      owner,
-      host: { clock, rules },
-    } = this.context;
+    const { clock, rules } = this.context.host;
     const [sequence, nowMs] = [this.firstUnrecorded, clock.monotonicMs()];
     if (sequence !== this.awaited.sequence) this.awaited = { sequence, sinceMs: nowMs };
-    const patienceMs =
-      rules.sweepIntervalMs / 2 + (owner.replacesMessages ? rules.uploadAfterMs : 0);
-    return sequence > 0 && nowMs - this.awaited.sinceMs > patienceMs;
+    return sequence > 0 && nowMs - this.awaited.sinceMs > rules.sweepIntervalMs / 2;
   }
 
   /** Bounds the memory of the ledger. To forget evidence is always safe. */
@@ -161,7 +156,7 @@ export class Records {
     this.rangesMax = Math.max(rangesMin, 2 * kept.size);
   }
 
-  prepare(): Prepared {
+  prepare(): PreparedRecord {
     const {
       host,
       owner,
@@ -176,6 +171,7 @@ export class Records {
       first: core.firstSequence,
       last: core.lastSequence,
       uploaded,
+      messages: core.msgs,
       removed: ledger.removed.copy(),
       replaced: owner.direction === 'disk' ? new RangeSet() : this.replaced.needed(uploaded),
     };
@@ -189,12 +185,11 @@ export class Records {
   }
 
   /** Writes a record and reads it back. Then a leader deletes those that it has merged, and a follower its own earlier one. */
-  async write(): Promise<void> {
+  async write(prepared: PreparedRecord): Promise<void> {
     const { host, owner, store, signal } = this.context;
     const outdated = [...this.known.keys()].filter(
-      (key) => owner.role === 'leader' || key === this.written?.key,
+      (key) => key !== prepared.key && (owner.role === 'leader' || key === this.written?.key),
     );
-    const prepared = this.prepare();
     const { key, bytes, record } = prepared;
     // A power cut must not bring the messages back.
     await makeDurable(store.core.parts.committer);

@@ -74,7 +74,10 @@ export class StreamOffload {
     const context = { host, shared, store, owner, objects, signal };
     this.context = context;
     this.reads = new ObjectReads(context);
-    this.guard = new HistoryGuard(context, () => this.waitingBytes);
+    this.guard = new HistoryGuard(
+      context,
+      (through) => owner.direction === 'disk' || this.uploads.isUploaded(through),
+    );
     this.uploads = new Uploads(context, this.guard);
     this.moves = new BlockMoves(context, (isEqual) => {
       this.uploads.onCompared(isEqual);
@@ -119,10 +122,6 @@ export class StreamOffload {
     return count;
   }
 
-  private get waitingBytes(): number {
-    return this.context.owner.direction === 'disk' ? 0 : this.uploads.waitingBytes;
-  }
-
   /** Hot. The messages or the settings of the stream have changed. */
   wake(): void {
     for (const chore of this.moving) chore.wake();
@@ -147,7 +146,7 @@ export class StreamOffload {
     );
     return {
       bucketBytes: objects.bytes,
-      waitingBytes: this.waitingBytes,
+      waitingBytes: owner.direction === 'disk' ? 0 : this.uploads.waitingBytes,
       error: errors.find((error) => error !== undefined),
       missing: missing && `message ${missing.sequence} cannot be read: ${missing.reason}`,
       missingRange: missing && this.missing.rangeAround(missing.sequence),
@@ -164,12 +163,12 @@ export class StreamOffload {
 
   /** Stops, and tries to record the last removals, because this store may be the only one that knows of them. */
   async leave(): Promise<void> {
-    const { host, owner, objects, store } = this.context;
+    const { host, owner, store } = this.context;
     const { records } = this.guard;
     const isDue =
       this.guard.confirmed === owner.lineage.history &&
       owner.role !== 'behind' &&
-      !(owner.replacesMessages && objects.lastSequence < store.core.lastSequence) &&
+      this.guard.mayRecordPresent &&
       records.firstUnrecorded > 0;
     const last = isDue ? records.prepare() : undefined;
     await this.stop();

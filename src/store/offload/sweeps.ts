@@ -98,7 +98,8 @@ export class Sweeps {
       const endMs =
         server && isLeaseOf(server.place, lease.key) ? lease.overdueMs : lease.expiresMs;
       if (endMs > clock.nowMs()) leases.push(lease);
-      else await bucket.delete(lease.key, signal);
+      // The leader may still need them to find out whether its store is a copy.
+      else if (owner.lineage.foundAt === '') await bucket.delete(lease.key, signal);
     }
     return {
       folders,

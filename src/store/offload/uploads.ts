@@ -114,14 +114,19 @@ export class Uploads {
     return (await this.send(batch)) ? 0 : unconfirmedMs;
   }
 
+  isUploaded(through: number): boolean {
+    const { store, owner } = this.context;
+    const mustBeChecked = owner.role === 'leader';
+    return store.local
+      .wholeBlocks()
+      .every((block) => (this.firstWaiting(block, [], mustBeChecked) || through + 1) > through);
+  }
+
   /** Uploads what waits up to a sequence. Resolves with whether nothing is left of that. */
   async hurry(through: number): Promise<boolean> {
-    const { local } = this.context.store;
     this.urgentThrough = Math.max(this.urgentThrough, through);
     await this.run();
-    const isDone = local
-      .wholeBlocks()
-      .every((block) => (this.firstWaiting(block, [], true) || through + 1) > through);
+    const isDone = this.isUploaded(through);
     if (!isDone && this.fault !== undefined) throw new Error(this.fault);
     return isDone;
   }

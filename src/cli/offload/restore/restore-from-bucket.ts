@@ -29,7 +29,7 @@ import { BadCopyError, checkCopy } from './check-copy.ts';
 import { CopyOffload } from './copy-offload.ts';
 import { CopyFiller, type FillParts } from './fill-copy.ts';
 import type { RestoreContext } from './restore-context.ts';
-import { planRestore } from './restore-plan.ts';
+import { planRestore, type RestorePlan } from './restore-plan.ts';
 import { describeCopy, withCopy } from './stream-copy.ts';
 import { TargetStore } from './target-store.ts';
 import { WorkFolder } from './work-folder.ts';
@@ -66,7 +66,7 @@ async function restoreInto(context: RestoreContext, target: TargetStore): Promis
     return host.say(`An earlier attempt has already restored ${label}.`);
   }
   const source = `${counted(plan.objects.length, 'object')} with ${sizeText(sizeOf(plan.objects))}`;
-  host.say(`Restoring ${label} from ${source}, sequences ${rangesText([plan])}.`);
+  host.say(`Restoring ${label} from ${source}, ${sequencesText(plan)}.`);
   const state = await folder.begin(plan, account);
   const copy = describeCopy(context, plan, state);
   const restore = { context, bucket, plan, folder, state, copy };
@@ -118,7 +118,7 @@ async function applyLimits(restore: Restore, store: FileStreamStore): Promise<Re
   await folder.save(state);
   if (plan.record?.replaced.size) await removeSuperseded(host, store, plan.record.replaced);
   await removeReplaced(host, store, copy.config);
-  refuseLoss(store.state(), copy.config, host.clock.nowNs());
+  if (plan.objects.length > 0) refuseLoss(store.state(), copy.config, host.clock.nowNs());
   const limit = exceededLimit(store, copy.config);
   if (limit !== undefined && !context.request.appliesLimits) throw new Error(exceededText(limit));
   state.isTrimmed ||= limit !== undefined;
@@ -129,8 +129,25 @@ async function applyLimits(restore: Restore, store: FileStreamStore): Promise<Re
   const firstNs = nanosToBigInt(result.firstTimeHi, result.firstTimeLo);
   return {
     ...result,
-    hasExpired: firstNs < (expiredBeforeNs(copy.config, host.clock.nowNs()) ?? 0n),
+    hasExpired:
+      result.msgs > 0 && firstNs < (expiredBeforeNs(copy.config, host.clock.nowNs()) ?? 0n),
   };
+}
+
+function sequencesText({ first, last }: { first: number; last: number }): string {
+  return first > 0 && first <= last
+    ? `sequences ${rangesText([{ first, last }])}`
+    : `next sequence ${last + 1}`;
+}
+
+function removalsText({ record, last }: RestorePlan, { msgs, firstSequence }: StoreState): string {
+  if (record === undefined)
+    return 'Warning: no record of removals was used, so deleted and purged messages may have returned.';
+  const isEarlier = firstSequence < record.first && !record.replaced.has(firstSequence);
+  const time = timeText(record.writtenMs);
+  return isEarlier || msgs > record.messages + Math.max(0, last - record.last)
+    ? `Warning: at ${time} the stream had only ${counted(record.messages, 'message')}, from sequence ${record.first}. Others have returned that it had lost, or had removed before it kept a record.`
+    : `Messages that were removed before ${time} are left out.`;
 }
 
 async function reportOf(restore: Restore, label: string, result: Result): Promise<string[]> {
@@ -140,11 +157,11 @@ async function reportOf(restore: Restore, label: string, result: Result): Promis
   const lastTime = rfc3339(nanosToBigInt(result.lastTimeHi, result.lastTimeLo));
   const removed = state.messages - msgs;
   const lines = [
-    `Restored and checked ${label}: ${counted(msgs, 'message')} with ${sizeText(bytes)}, sequences ${rangesText([{ first, last }])}. Its new id is ${state.id}.`,
-    `The newest message is from ${lastTime}. Later ones were not restored, and their sequences will be used again. The stream has no consumers.`,
-    plan.record === undefined
-      ? 'Warning: no record of removals was used, so deleted and purged messages may have returned.'
-      : `Messages that were removed before ${timeText(plan.record.writtenMs)} are left out.`,
+    `Restored and checked ${label}: ${counted(msgs, 'message')} with ${sizeText(bytes)}, ${sequencesText({ first, last })}. Its new id is ${state.id}.`,
+    msgs === 0
+      ? 'The stream was empty, and has no consumers. --include-removed restores removed messages whose objects still exist.'
+      : `The newest message is from ${lastTime}. Later ones were not restored, and their sequences will be used again. The stream has no consumers.`,
+    removalsText(plan, result),
     plan.first > 1 &&
       !plan.removed.has(plan.first - 1) &&
       `No object has the sequences before ${plan.first}.`,
@@ -157,7 +174,7 @@ async function reportOf(restore: Restore, label: string, result: Result): Promis
     num_replicas > 1 &&
       `The stream had ${num_replicas} replicas, and now has one. Scale it up in its cluster.`,
     (await folder.target.isOfCluster())
-      ? 'Warning: this store belongs to a cluster, which will move the stream to quarantine unless you run "tnatsd store adopt" first.'
+      ? 'This store belongs to a cluster. Start the server, and the cluster adopts the stream, unless it still has one of that name.'
       : 'Start the server, or run "tnatsd store adopt" to bring the stream into a cluster.',
   ];
   return lines.filter((line) => line !== false);

@@ -54,6 +54,8 @@ export async function planRestore(
   const end = lastOf(listed);
   const last = Math.min(removed.has(end + 1) ? removed.next(end + 1)!.last : end, until);
   const objects = listed.filter((one) => one.first <= last && !removed.hasAll([one]));
+  if (objects.length === 0 && record?.messages === 0 && record.last <= until)
+    return planEmpty(record);
   if (objects.length === 0) throw new Error(nothingText(request, listed));
   const ends = await readLastMessages(host, bucket, objects);
   const gaps = unexplainedGaps(
@@ -95,6 +97,21 @@ export async function planRestore(
     last,
     lastMessage,
     gaps,
+    description,
+    record,
+    removed,
+  };
+}
+
+function planEmpty(record: HistoryRecord): RestorePlan {
+  const { last, removed } = record;
+  const description = decodeDescription(Buffer.from(record.description));
+  return {
+    objects: [],
+    first: last + 1,
+    last,
+    lastMessage: 0,
+    gaps: [],
     description,
     record,
     removed,

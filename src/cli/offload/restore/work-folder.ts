@@ -2,7 +2,9 @@
  * `<store_dir>/jetstream.restore/<id>`, where the copy is made. It is a store of its own, with its own journal, in which no server looks.
  * So an unfinished stream is never served, and stays for the next attempt even if the server runs in between.
  */
+
 import { dirname } from 'node:path';
+import { ownerFile } from '../../../jetstream/context/owner-file.ts';
 import { namesIn, removeIfThere, removeTree } from '../../../platform/files/read-if-there.ts';
 import { makeDirectory } from '../../../platform/files/replace-file.ts';
 import { journalDirectoryName } from '../../../store/commit/open-committer.ts';
@@ -99,6 +101,8 @@ export class WorkFolder {
     const journal = await namesIn(this.target.disk, `${this.directory}/${journalDirectoryName}`);
     if (journal.some((name) => name.endsWith('.journal')))
       throw new Error('the files of the stream could not be written completely');
+    if (await this.target.isOfCluster())
+      await ownerFile.replace(this.target.disk, this.streamDirectory(state), { owner: 'offered' });
     state.step = 'moving';
     await this.save(state);
     await this.target.moveIn(this.streamDirectory(state), state);

@@ -116,11 +116,18 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
     await site.type('nats consumer info ARCHIVE audit --json', '"num_replicas": 3');
   });
 
-  await t.test('a stream with sources is restored with a warning', async () => {
-    await site.type('nats --context billing stream rm ALL --force');
+  await t.test('a stream with sources gets a warning only if it had removed messages', async () => {
+    const restoreFrom = async (folder: string): Promise<string> => {
+      await site.type('nats --context billing stream rm ALL --force');
+      return once(`tnatsd backup restore --partial --skip-existing ${folder} billing`);
+    };
+    assert.match(await restoreFrom('backups'), /Restored BILLING > ALL\n(?!Warning)/);
+    await site.type('nats --context billing stream get ALL 1', 'RATES');
+    await site.type('nats --context billing stream purge ALL --force');
+    await site.type('tnatsd backup create purged billing', 'is complete');
     assert.match(
-      await once('tnatsd backup restore --partial --skip-existing backups billing'),
-      /Restored BILLING > ALL\nWarning: BILLING > ALL has sources, and copies all messages/,
+      await restoreFrom('purged'),
+      /Warning: BILLING > ALL has sources, and had removed/,
     );
   });
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nameHash } from '../../src/base/name-hash.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { findingsOf } from '../dashboard/sim-findings.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -14,7 +15,7 @@ function listRoutes(node: SimJsNode, to: readonly SimJsNode[]): void {
 }
 
 /** Each side has a stream named BOTH. The second has `more` streams than the first. */
-async function meet(seed: number, more: number) {
+async function meet(seed: number, more: number, replicas = 1) {
   const cluster = new SimJsCluster({ servers: 6, seed });
   const sides = [cluster.nodes.slice(0, 3), cluster.nodes.slice(3)];
   for (const side of sides) for (const node of side) listRoutes(node, side);
@@ -25,7 +26,7 @@ async function meet(seed: number, more: number) {
     const client = cluster.client(side[0]);
     const own = Array.from({ length: 1 + at * more }, (_, i) => `S${at}_${i}`);
     for (const name of ['BOTH', ...own]) {
-      await create(client, name, { num_replicas: 1 });
+      await create(client, name, { num_replicas: replicas, allow_direct: true });
       const payload = `the message of ${name} on side ${at}`;
       await client.store(`${name}.x`, payload);
       streams.push({ name, payload, holder: side.find((node) => streamOf(node, name))! });
@@ -80,4 +81,40 @@ for (const more of [0, 2, 40]) {
       }
     });
   }
+}
+
+for (const replicas of [1, 3]) {
+  test(`R${replicas}: only the leader's history is healthy and serves a shared name, until the others join it`, async () => {
+    const { cluster } = await meet(1, 0, replicas);
+    const sideOf = (node: SimJsNode): number => Math.floor(cluster.nodes.indexOf(node) / 3);
+    const unhealthy = (): SimJsNode[] =>
+      cluster.nodes.filter((node) => clusterOf(node.jetstream!)!.peers.status.metaError);
+    const leader = cluster.nodes.find((node) => metaOf(node).leads)!;
+    const losers = cluster.nodes.filter((node) => sideOf(node) !== sideOf(leader));
+    for (const node of cluster.nodes) {
+      const response = await cluster.client(node).request('$JS.API.DIRECT.GET.BOTH.BOTH.x');
+      assert.equal(String(response?.payload), `the message of BOTH on side ${sideOf(leader)}`);
+    }
+    assert.deepEqual(
+      unhealthy().map(({ name }) => name),
+      losers.map(({ name }) => name),
+    );
+    const client = cluster.client(leader);
+    const names = cluster.nodes.map((_, at) => `NEW${at}`);
+    for (const name of names) {
+      await create(client, name, { num_replicas: 1 });
+      await client.store(`${name}.x`);
+    }
+    assert.ok(losers.some((node) => names.some((name) => streamOf(node, name))));
+    for (const node of losers) {
+      await node.stop();
+      for (const path of node.disk.filesBelow('/data'))
+        if (path.includes('/_js_/_meta_/')) await cluster.time.drive(node.disk.unlink(path));
+      await node.start();
+      await cluster.sleep(20_000);
+    }
+    assert.equal(unhealthy().length, 0);
+    for (const name of names)
+      assert.equal((await client.api(`STREAM.INFO.${name}`)).state.messages, 1, name);
+  });
 }

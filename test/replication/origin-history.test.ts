@@ -10,6 +10,8 @@ import { backUp, restore } from './meta-steps.ts';
 import { bothChanged, OriginWorld, originStories } from './origin-stories.ts';
 import { create } from './stream-works.ts';
 
+const bothAhead = ['C mirror_ahead', 'M mirror_ahead'];
+
 function simulated(replicas: number) {
   const cluster = new SimJsCluster({ servers: replicas + 1 });
   const hub = cluster.nodes.at(-1)!;
@@ -81,6 +83,109 @@ for (const replicas of [1, 3]) {
     await (await world.remember('backup'))();
     await restore(cluster, world.copies, backup);
     await world.expect('abcd', 'abcd');
+  });
+
+  for (const how of ['kill', 'stop'] as const) {
+    for (const seen of ['', 'xy']) {
+      const state = seen === '' ? 'is ahead' : 'has stopped';
+      test(`R${replicas}: a mirror that ${state} remembers it after a ${how}, although the origin is purged`, async () => {
+        const { world } = simulated(replicas);
+        await world.begin();
+        const goBack = await world.remember('files');
+        await world.publish('ab');
+        await world.expect('ab', 'ab');
+        await goBack();
+        await world.publish(seen);
+        await world.expect('ab', `ab${seen}`, seen === '' ? bothAhead : bothChanged);
+        for (const node of world.leaves) await node[how]();
+        await world.unseen(async () => {
+          await world.publish('qqq');
+          await world.origin.api('STREAM.PURGE.O');
+          await world.publish('z');
+        });
+        await world.expect('ab', `ab${seen}z`, ['M origin_changed']);
+      });
+    }
+  }
+
+  test(`R${replicas}: a short origin grows past filtered copies with other subjects`, async () => {
+    const { world } = simulated(replicas);
+    await world.begin({}, { filter_subject: 'O.a' });
+    const goBack = await world.remember('files');
+    await world.publish('a');
+    await world.expect('a', 'a');
+    await goBack();
+    await world.expect('a', 'a', bothAhead);
+    await world.publish('xa');
+    await world.expect('a', 'aa', bothChanged);
+  });
+
+  test(`R${replicas}: a mirror that has deleted its last message skips nothing of a fork`, async () => {
+    const { world } = simulated(replicas);
+    await world.begin();
+    await world.publish('a');
+    const goBack = await world.remember('files');
+    await world.publish('b');
+    await world.expect('ab', 'ab');
+    await world.copies.api('STREAM.MSG.DELETE.M', { seq: 2 });
+    await world.unseen(() => goBack().then(() => world.publish('xy')));
+    await world.expect('a', 'abxy', bothChanged);
+  });
+
+  test(`R${replicas}: a mirror that was purged beyond the end of its origin does not stop`, async () => {
+    const { world } = simulated(replicas);
+    await world.begin();
+    await world.publish('ab');
+    await world.expect('ab', 'ab');
+    await world.copies.api('STREAM.PURGE.M', { seq: 5 });
+    const { state } = await world.copies.api('STREAM.INFO.M');
+    await world.unseen(() => world.publish('cde'));
+    await world.expect('abcde'.slice(state.last_seq), 'abcde');
+  });
+
+  test(`R${replicas}: a mirror of another history does not respond for its origin`, async () => {
+    const cluster = new SimJsCluster({ servers: 3 });
+    await cluster.startAll();
+    await cluster.sleep(10_000);
+    const config = { num_replicas: replicas, allow_direct: true };
+    const responses = async (stream = 'O'): Promise<string[]> => {
+      await cluster.sleep(45_000);
+      const seen = new Set<string>();
+      for (const client of cluster.nodes.map((node) => cluster.client(node))) {
+        for (let i = 0; i < 20; i++)
+          seen.add(String((await client.request(`$JS.API.DIRECT.GET.${stream}.O.k`))?.payload));
+      }
+      return [...seen];
+    };
+    let client = cluster.client();
+    await create(client, 'O', config);
+    await create(client, 'M', {
+      ...config,
+      subjects: [],
+      mirror: { name: 'O' },
+      mirror_direct: true,
+    });
+    await client.store('O.k', 'old');
+    assert.deepEqual(await responses('M'), ['old']);
+    const backup = await backUp(cluster, client, 'O');
+    await client.api('STREAM.DELETE.O');
+    await create(client, 'O', config);
+    assert.deepEqual(await responses(), ['']);
+    await client.store('O.k', 'new');
+    assert.deepEqual(await responses(), ['new']);
+    for (const node of cluster.nodes) await node.stop();
+    await cluster.startAll();
+    assert.deepEqual(await responses(), ['new']);
+    client = cluster.client();
+    await client.api('STREAM.DELETE.O');
+    await restore(cluster, client, backup);
+    assert.deepEqual(await responses('M'), ['old']);
+    await client.api('STREAM.DELETE.O');
+    await create(client, 'O', config);
+    assert.deepEqual(await responses(), ['']);
+    await client.api('STREAM.DELETE.O');
+    await client.api('STREAM.UPDATE.M', { ...config, name: 'M' });
+    assert.deepEqual(await responses('M'), ['old'], 'it was promoted');
   });
 
   test(`R${replicas}: a clock that has gone back is no other history`, async () => {

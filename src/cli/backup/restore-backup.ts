@@ -3,6 +3,7 @@
  * end, every stream is compared with the backup, including those that were skipped.
  */
 import { errorText } from '../../base/error-text.ts';
+import { countOf } from '../../base/foreign-json.ts';
 import { findBackup } from './backup-folders.ts';
 import { type Login, placeText } from './login.ts';
 import {
@@ -15,6 +16,7 @@ import {
 import { completeOffloaded } from './offloaded-streams.ts';
 import { openLogins } from './open-logins.ts';
 import { differencesOf, restoreStream, scaleConsumers, type Target } from './restore-stream.ts';
+import { readDescription } from './saved-contents.ts';
 import { withProgress } from './with-progress.ts';
 
 export interface RestoreOptions {
@@ -34,9 +36,9 @@ interface Step extends SavedStream, Target {
   readonly exists: boolean;
 }
 
-/** A restored origin has a new creation time, by which its readers take it for another stream. */
-const copiesAgain =
-  'has sources, and copies all messages of a restored origin again. If the origins still have all the messages that you need, delete this stream and create it again to remove the duplicates';
+/** A backup has the position of a source only in the headers of its messages. */
+const mayLackPositions =
+  'has sources, and had removed messages before the backup. If the newest copy from a source was among them, it may copy messages of that source again, or skip those that it had not copied yet';
 
 /** Resolves with the errors. */
 export async function restoreBackup(
@@ -101,7 +103,10 @@ async function restore(
   const isRestored = !step.exists && (await restoreStream(step, replicas));
   if (replicas !== undefined) await scaleConsumers(step, replicas);
   say(isRestored ? `Restored ${step.label}` : `Skipped ${step.label}, which exists`);
-  if (step.hasSources && isRestored) say(`Warning: ${step.label} ${copiesAgain}`);
+  if (!step.hasSources || !isRestored) return;
+  const { state } = await readDescription(step.folder);
+  if (countOf(state.messages) < countOf(state.last_seq))
+    say(`Warning: ${step.label} ${mayLackPositions}`);
 }
 
 /** It never creates the stream, which would be empty and look restored. */

@@ -50,6 +50,8 @@ export interface ClusterContext {
   readonly checks: CheckExchange;
   /** See clock/clock-watch.ts. */
   readonly clockWatch: { readonly allowsStreams: boolean; isWrongOn(peer: PeerId): boolean };
+  /** See group/unknown-streams.ts. */
+  readonly unknownStreams: { readonly hasOtherHistory: boolean };
   readonly isStopped: boolean;
   /** Registers a part, which is notified of events from now on. */
   add<Part extends ClusterPart>(part: Part): Part;

@@ -16,6 +16,8 @@ import type { ConsumerConfig } from '../config/consumer-config.ts';
 export interface LastCopied {
   /** Its sequence in the origin. */
   readonly sequence: number;
+  /** The message may have an earlier sequence, and is recognized by its time. */
+  readonly mayBeEarlier?: boolean;
   /** Its time in the origin, or a time soon after that. */
   readonly timeNs: bigint;
   /** No copied message is known to be newer. It differs from `timeNs` if the origin's clock has gone back. */
@@ -88,6 +90,7 @@ export class HistoryCheck {
   onMessage(sequence: number, timeNs: bigint, payload: Buffer): MessageVerdict {
     const { last } = this;
     if (sequence > last.sequence) return 'passed';
+    if (last.mayBeEarlier && timeNs === last.timeNs) return 'same';
     const isLast = sequence === last.sequence;
     if (timeNs > last.newestNs && (isLast || this.trustsOrder)) return 'forked';
     if (!isLast) return 'copied';

@@ -6,10 +6,13 @@
 import { nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamSource } from '../config/stream-config.ts';
+import type { DirectGet } from '../stream/direct/direct-get.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
+import { changeRecordName, decodeChange, encodeChange } from './change-record.ts';
 import { mirrorConsumerName } from './consumer-names.ts';
 import { CopiedTimes } from './copied-times.ts';
 import type { LastCopied } from './history-check.ts';
+import type { HistoryChange } from './origin-history.ts';
 import { withoutForeignHeaders } from './source-header.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
@@ -21,7 +24,7 @@ import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
 type StreamView = Pick<
   StreamContext,
   'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'publishInternal'
->;
+> & { readonly directGet: Pick<DirectGet, 'start' | 'stop'> };
 
 export class Mirror implements StreamPart, UpstreamRules {
   readonly kind = 'mirror';
@@ -32,11 +35,14 @@ export class Mirror implements StreamPart, UpstreamRules {
   private readonly stream: StreamView;
   private readonly transforms: SourceTransforms;
   private readonly times: CopiedTimes;
+  private readonly positions: SourcePositions;
+  private leads = false;
   private readonly time = { hi: 0, lo: 0 };
 
   /** The stream's configuration has a mirror. */
   constructor(stream: StreamView, source: StreamSource, positions: SourcePositions) {
     this.times = new CopiedTimes(stream, positions, 'mirror');
+    this.positions = positions;
     this.stream = stream;
     this.source = source;
     this.consumerName = mirrorConsumerName(stream);
@@ -44,7 +50,42 @@ export class Mirror implements StreamPart, UpstreamRules {
     this.upstream = new Upstream(stream, this);
   }
 
+  get savedChange(): HistoryChange | undefined {
+    return decodeChange(this.positions.get(changeRecordName));
+  }
+
+  /** With `mirror_direct`, it would respond in its origin's name with messages of another history. */
+  get withholdsGets(): boolean {
+    return this.stream.config.mirror_direct && this.savedChange !== undefined;
+  }
+
+  onChange(change: HistoryChange | undefined): void {
+    const { stream } = this;
+    const last = this.upstream.history.check?.last;
+    // Later checks need it, even if the mirror removes the message meanwhile.
+    if (change !== undefined && last !== undefined)
+      this.times.note({ sequence: last.sequence, identity: '' }, String(last.timeNs));
+    const record = encodeChange(change);
+    // It holds at once, even if the disk refuses it.
+    if (stream.replica === undefined) this.positions.durable.set(changeRecordName, record);
+    this.positions.note(changeRecordName, record, 0);
+    stream.replica?.proposePosition(changeRecordName, record);
+    this.updateGets();
+  }
+
+  onConfig(): void {
+    this.updateGets();
+  }
+
+  /** A replica decides by itself when its direct gets begin. */
+  private updateGets(): void {
+    if (this.withholdsGets) this.stream.directGet.stop();
+    else if (this.leads && this.stream.replica === undefined) this.stream.directGet.start();
+  }
+
   onLeader(leads: boolean): void {
+    this.leads = leads;
+    this.updateGets();
     if (leads) this.upstream.start();
     else {
       this.upstream.close();
@@ -90,13 +131,15 @@ export class Mirror implements StreamPart, UpstreamRules {
     const stored = await lastOfMirror(this.stream);
     const { store, replica } = this.stream;
     const noted = this.times.resume('');
-    if (noted?.sequence === store.tailSequence) return noted;
+    const isNewest = noted !== undefined && noted.sequence >= (stored?.sequence ?? 0);
+    if (isNewest && noted.sequence <= store.tailSequence) return noted;
     // A replica that was filled does not know the time of a removed message.
     if (stored !== undefined || replica !== undefined) return stored;
     const { lastSequence: sequence, lastTimeHi, lastTimeLo } = store.state();
     const timeNs = nanosToBigInt(lastTimeHi, lastTimeLo);
     if (sequence === 0 || timeNs === 0n) return undefined;
-    return { sequence, timeNs, newestNs: timeNs, isSame: () => true };
+    // A purge may have moved the end of the store.
+    return { sequence, mayBeEarlier: true, timeNs, newestNs: timeNs, isSame: () => true };
   }
 
   async hasCopy(sequence: number, timeNs: bigint): Promise<boolean> {
@@ -125,10 +168,9 @@ export class Mirror implements StreamPart, UpstreamRules {
     };
   }
 
-  /** The store has the position, and without replicas also the time. */
+  /** The store has the position, but may remove the message or skip past it. */
   onTaken(origin: number, _sequence: number, time: string): void {
-    if (this.stream.replica !== undefined)
-      this.times.note({ sequence: origin, identity: '' }, time);
+    this.times.note({ sequence: origin, identity: '' }, time);
   }
 
   onIdentity(): boolean {

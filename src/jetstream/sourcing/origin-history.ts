@@ -5,6 +5,7 @@
  * | --- | --- | --- |
  * | ends before the last copied message | waits, and is `ahead` | the same |
  * | has new messages under copied sequences | has `stopped`, because it cannot store them | has `resumed` with the first of them |
+ * | ended before it, and has new messages after it | has `stopped` | has `resumed` |
  * | has another history that begins nobody knows where | has `stopped` | has `restarted` with the origin's first message |
  */
 
@@ -27,6 +28,10 @@ export interface HistoryRules {
   lastCopied(): Promise<LastCopied | undefined>;
   /** Only of a mirror: whether it has this message. */
   hasCopy?(sequence: number, timeNs: bigint): Promise<boolean>;
+  /** Only of a mirror: the change that was saved last, perhaps by another leader. */
+  readonly savedChange?: HistoryChange | undefined;
+  /** Only of a mirror: a check has found a change, perhaps again, or its end. */
+  onChange?(change: HistoryChange | undefined): void;
   /** Only of a source: the origin says that it is not the stream that was copied. */
   readonly isOtherStream?: boolean;
   /** Only of a source: the next consumer is to begin with the origin's first message. */
@@ -42,6 +47,7 @@ export class OriginHistory {
   /** The check of the present attempt, until it has a result. */
   check: HistoryCheck | undefined;
   change: HistoryChange | undefined;
+  private hasBegun = false;
   private readonly stream: Pick<StreamContext, 'account' | 'host' | 'name'>;
   private readonly rules: HistoryRules;
 
@@ -56,8 +62,12 @@ export class OriginHistory {
   }
 
   begin(last: LastCopied | undefined): void {
+    if (!this.hasBegun) this.change = this.rules.savedChange;
+    this.hasBegun = true;
     const known = last ?? (this.isStopped ? this.check?.last : undefined);
     this.check = known && new HistoryCheck(known);
+    // A server that ignores the saved change has gone on copying.
+    if (known === undefined || known.sequence > (this.change?.copied ?? 0)) this.endWait();
   }
 
   onConsumer(consumer: ConsumerStart): Detour | 'read' {
@@ -68,8 +78,10 @@ export class OriginHistory {
     if (verdict === 'ask') return verdict;
     if (this.isStopped) return consumer.delivered < check.last.sequence ? 'read' : 'stop';
     const { shortEnd } = check;
-    if (shortEnd === undefined || this.isRecreated(shortEnd + 1)) this.endWait();
-    else this.report('ahead', shortEnd, check);
+    if (shortEnd !== undefined && !this.isRecreated(shortEnd + 1))
+      this.report('ahead', shortEnd, check);
+    // Only a message shows a mirror whether its origin was restored or has grown.
+    else if (this.rules.kind === 'source') this.endWait();
     return 'read';
   }
 
@@ -84,6 +96,11 @@ export class OriginHistory {
     if (verdict === 'copied') return 'read';
     if (verdict === 'unrelated') return this.onUnrelated(check);
     if (verdict === 'passed' && this.isStopped) return 'stop';
+    if (verdict === 'passed' && this.wasShortBefore(timeNs)) {
+      const isMirror = this.rules.kind === 'mirror';
+      this.report(isMirror ? 'stopped' : 'resumed', check.last.sequence, check);
+      if (isMirror) return 'stop';
+    }
     if (verdict === 'forked' && this.rules.kind === 'mirror')
       return this.confirmFork(check, sequence, timeNs);
     this.check = undefined;
@@ -99,8 +116,15 @@ export class OriginHistory {
     return firstNew === 1 && this.rules.isOtherStream === true;
   }
 
+  /** An origin that is being filled again is short too, but then gets messages of the past. */
+  private wasShortBefore(timeNs: bigint): boolean {
+    return this.change?.reaction === 'ahead' && Number(timeNs) / 1e6 >= this.change.atMs;
+  }
+
   private endWait(): void {
-    if (this.isStopped || this.change?.reaction === 'ahead') this.change = undefined;
+    if (!this.isStopped && this.change?.reaction !== 'ahead') return;
+    this.change = undefined;
+    this.rules.onChange?.(undefined);
   }
 
   private async confirmFork(
@@ -130,7 +154,9 @@ export class OriginHistory {
   ): void {
     const { account, host, name } = this.stream;
     const isKnown = this.change?.reaction === reaction && this.change.copied === last.sequence;
-    this.change = { reaction, sequence, copied: last.sequence, atMs: host.clock.nowMs() };
+    const atMs = isKnown && reaction === 'ahead' ? this.change!.atMs : host.clock.nowMs();
+    this.change = { reaction, sequence, copied: last.sequence, atMs };
+    this.rules.onChange?.(this.change);
     if (isKnown) return;
     const what = describeChange(this.rules.source.name, this.change);
     host.logger.warn(`JetStream stream '${account.name} > ${name}' ${what}`);

@@ -53,6 +53,8 @@ export class SourcePositions implements CommitParticipant {
   private carried: 'nothing' | 'note' | 'file' = 'nothing';
   /** The stream's last sequence when sources.db was written. */
   private stamp = 0;
+  /** A mirror has no use for them, unless it is promoted and gets sources. */
+  private hasReadHeaders = false;
   /** Nothing is written before all that is stored was looked at, nor after the end. */
   private state: 'unknown' | 'known' | 'closed' = 'unknown';
 
@@ -103,7 +105,7 @@ export class SourcePositions implements CommitParticipant {
     if (this.writesFile) {
       const all = new Map([...this.durable, ...this.collected]);
       const through = Math.max(this.lastSequence, this.notedThrough);
-      batch.replace(this.path, withTrailer(encode(all, through + 1)));
+      batch.replace(this.path, withTrailer(encode(all, this.hasReadHeaders ? through + 1 : 1)));
       batch.voidNotes(this.path);
       this.writesFile = false;
       this.carried = 'file';
@@ -161,7 +163,8 @@ export class SourcePositions implements CommitParticipant {
       from = Math.max(from, saved.stamp);
       this.stamp = saved.stamp - 1;
     }
-    await this.readHeaders(from);
+    if (config.mirror === undefined) await this.readHeaders(from);
+    this.hasReadHeaders = config.mirror === undefined;
     const notes = isFile ? this.committer.takeNotes(this.path) : [];
     for (const note of notes) this.use(decodeSourcesDb(note)?.entries ?? []);
     this.notes = notes.length;

@@ -209,7 +209,8 @@ export class Sources implements StreamPart {
   /** Finds out where the sources were left. What the disk does not say now it is asked again. */
   async recover(): Promise<void> {
     const { config, account, name } = this.stream;
-    if ((config.sources ?? []).length === 0 && !this.positions.hasNotes) return;
+    const isCopy = config.mirror !== undefined || (config.sources ?? []).length > 0;
+    if (!isCopy && !this.positions.hasNotes) return;
     try {
       this.recovered ??= this.positions.recover();
       await this.recovered;
@@ -229,6 +230,9 @@ export class Sources implements StreamPart {
   }
 
   onConfig(old: StreamConfig): void {
+    // The headers of a promoted mirror have not been read yet.
+    if (old.mirror !== undefined && this.stream.config.mirror === undefined)
+      this.recovered = undefined;
     if (old.sources !== this.stream.config.sources) void this.follow();
   }
 

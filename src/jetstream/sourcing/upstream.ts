@@ -372,6 +372,11 @@ export class Upstream {
       this.ask(this.askedLevel > 4 ? 4 : 0);
       return;
     }
+    // nats-server before 2.12 ignores the level, and does not replace a consumer. Without a level, each gets a name of its own.
+    if (this.askedLevel > 0 && startIsFixed.test(error?.description ?? '')) {
+      this.ask(0);
+      return;
+    }
     const reported = error ?? this.setupFailed('invalid consumer create response');
     this.host.logger.warn(
       `JetStream error response for stream ${this.stream.name} create ${kind} consumer ` +
@@ -524,6 +529,7 @@ export class Upstream {
   }
 }
 
+const startIsFixed = /^(deliver policy|start sequence|start time) can not be updated/;
 const invalidJson = 10_025;
 const requiredApiLevel = 10_185;
 const identityMismatch = 10_225;

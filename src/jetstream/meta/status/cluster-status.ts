@@ -13,7 +13,7 @@ import type { ClusterInfos } from './cluster-info.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'name' | 'self' | 'system' | 'groups' | 'meta' | 'assets'
+  'js' | 'name' | 'self' | 'system' | 'groups' | 'meta' | 'assets' | 'unknownStreams'
 >;
 
 /** Go's zero time. */
@@ -74,7 +74,8 @@ export class ClusterStatus {
       return `JetStream meta layer apply error: ${group.faults.error}`;
     if (group.isClosed) return 'JetStream meta layer is not running';
     if (meta.state === 'replaying') return 'JetStream is still recovering meta layer';
-    if (group.core.conflict === undefined) return undefined;
+    if (group.core.conflict === undefined && !this.cluster.unknownStreams.hasOtherHistory)
+      return undefined;
     return 'JetStream meta layer conflicts with the log of the meta leader';
   }
 

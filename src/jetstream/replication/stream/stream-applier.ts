@@ -49,6 +49,8 @@ export interface ApplierHost {
   /** An entry that has the replicas compare their messages. */
   applyCheck(entry: Buffer, index: number): Promise<void> | undefined;
   isMixed(): boolean;
+  /** An entry or a snapshot has set positions of the mirror or the sources. */
+  onPositions?(): void;
   /** Resolves when the store has everything through this sequence, from a leader that has applied `index`. */
   fetch(through: number, index: number): Promise<void>;
 }
@@ -157,8 +159,10 @@ export class StreamApplier {
     if (type === entryTypes.expire)
       return this.host.store.expiry.apply(this.local, data, this.index);
     if (type === entryTypes.check) return this.host.applyCheck(data, this.index);
-    if (type === entryTypes.position)
+    if (type === entryTypes.position) {
       this.host.stream.sources.positions.durable.set(...decodePosition(data));
+      this.host.onPositions?.();
+    }
     const isState = type === entryTypes.snapshot || type === entryTypes.oldSnapshot;
     return isState ? this.restoreSnapshot(data, this.index) : undefined;
   }
@@ -393,6 +397,7 @@ export class StreamApplier {
     await this.removeGone(state);
     if (local.tailSequence < last) await host.fetch(last, index);
     for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);
+    host.onPositions?.();
   }
 
   /** Removes nothing after `last`. */

@@ -539,13 +539,20 @@ export class StreamReplica implements Replica, StateMachine {
     else read(false);
   }
 
+  onPositions(): void {
+    if (!this.stream.mirror?.withholdsGets) return;
+    this.stream.directGet.stop();
+    this.joinReadsSoon();
+  }
+
   private joinReadsSoon(): void {
     const { stream, group } = this;
     if (this.isEnding) return;
     this.joinTimer?.clear();
     this.joinTimer = stream.host.timers.after(joinReadsMs, () => {
       const isNear = group.applied >= group.core.commitIndex * 0.9;
-      if (group.isCurrent && isNear && this.rights.reads === 'all') stream.directGet.start();
+      const mayServe = this.rights.reads === 'all' && !stream.mirror?.withholdsGets;
+      if (group.isCurrent && isNear && mayServe) stream.directGet.start();
       else this.joinReadsSoon();
     });
   }

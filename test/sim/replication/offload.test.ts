@@ -1,4 +1,5 @@
 /** Random clusters with offloaded streams find nothing, and do find a loss once a safeguard of offloading is taken out. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCount } from '../../../src/base/test-support/sample.ts';
@@ -8,6 +9,7 @@ import { BlockMoves } from '../../../src/store/offload/block-moves.ts';
 import { copyMessages } from '../../../src/store/offload/copy-messages.ts';
 import { MissingObjects } from '../../../src/store/offload/missing-objects.ts';
 import type { RecordRun } from '../../../src/store/offload/record-run.ts';
+import { Uploads } from '../../../src/store/offload/uploads.ts';
 import { OffloadedReadError } from '../../../src/store/stream-store.ts';
 import { unreliable } from './offloading.ts';
 import { simulateOffload } from './replication-simulation.ts';
@@ -64,14 +66,21 @@ const withLateReader = script(setup, async (trial) => {
 const sabotages: readonly Sabotage[] = [
   {
     checker: 'offload',
-    when: 'a block is not compared before compaction',
-    spoil: (patches) =>
+    when: 'neither an upload nor a block is compared with the bucket',
+    spoil(patches) {
+      patches.around(Uploads, 'put', async (uploads, _, key, body) => {
+        const { host, objects, signal } = uploads['context'];
+        await host.bucket.put(key, body, signal);
+        objects.add({ key, size: body.length }).isChecked = true;
+      });
+      patches.around(Uploads, 'checkListed', async () => {});
       patches.around(BlockMoves, 'offload', async (moves, _, block) => {
         const copies: RecordRun[] = [];
         const range = { first: block.firstSequence, last: block.lastSequence };
         await copyMessages(moves['context'], range, 1000, (run) => copies.push(run));
         return moves['makeStubs'](block, copies);
-      }),
+      });
+    },
     play: withLyingBucket,
   },
   {

@@ -11,6 +11,8 @@ import { MissingObjects } from '../../../src/store/offload/missing-objects.ts';
 import type { RecordRun } from '../../../src/store/offload/record-run.ts';
 import { Uploads } from '../../../src/store/offload/uploads.ts';
 import { OffloadedReadError } from '../../../src/store/stream-store.ts';
+import { s3Error } from '../../offload/loopback.ts';
+import { isListing } from '../../offload/sim-s3.ts';
 import { unreliable } from './offloading.ts';
 import { simulateOffload } from './replication-simulation.ts';
 import { assertNoticed, type Sabotage } from './sabotages.ts';
@@ -56,8 +58,10 @@ const withLateReader = script(setup, async (trial) => {
   const [consumer] = users.consumers;
   for (let i = 0; i < 40; i++) await users.publish(consumer!.stream);
   await cluster.sleep(8000);
-  bucket!.service = unreliable(trial, users.random, 0.7);
+  bucket!.service = (request, pass) =>
+    request.method === 'GET' && !isListing(request) ? s3Error(404, 'NoSuchKey') : pass();
   for (let i = 0; i < 20; i++) {
+    if (i === 5) bucket!.service = unreliable(trial, users.random, 0.7);
     await users.consume(consumer!, 5, 0);
     await cluster.sleep(1000);
   }

@@ -40,6 +40,8 @@ const features = [
   'offload',
   /** Replicas follow the lineage of an offloaded stream (store/lineage.ts). */
   'offload_history',
+  /** A new leader ends the holds of other servers (deliver/holds.ts), and takes over the notes of its predecessor. */
+  'handover',
 ] as const;
 
 export type Feature = (typeof features)[number];

@@ -44,6 +44,12 @@ export interface ClusterHost extends ConnectionHost {
   onHubReach(account: string, isCutOff: boolean): void;
   /** A leaf node, or a hub, is connected and knows our interest. */
   onLeafNode(connection: Connection): void;
+  /** The names of the clusters that gateways lead to. */
+  readonly otherClusters: readonly string[] | undefined;
+  /** Whether this server leads what the key of a hold names (deliver/holds.ts). */
+  servesAsset(key: string): boolean;
+  /** One connection to a server has closed. Its subscriptions are removed afterwards; `interest` lists their subjects by account. */
+  onRouteClosed(serverName: string, interest: () => Map<string, Set<string>>): void;
   /** The last route to a server has closed. `isGone` finds out whether the server has ended. */
   onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void;
   /** The name of the cluster was made up, and others have a better one. */

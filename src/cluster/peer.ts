@@ -192,6 +192,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
         link!.checksSenders,
         jetstream === true,
       );
+    if (kind === connectionKinds.route && jetstream === true) this.host.deliverer.holds?.listen();
     if (max_payload > 0) link!.payloadMax = max_payload;
   }
 

@@ -35,6 +35,7 @@ import { borrowFor, buildMsg, buildMsgIn, withSubject } from './build-msg.ts';
 import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
+import { type Holds, isHeldFor, mayBeMarked, noMarks } from './holds.ts';
 import type { InternalClient } from './internal-client.ts';
 import { type ForeignReach, foreignQueue, InternalGate } from './internal-gate.ts';
 import { forLeafNode } from './leaf-request-info.ts';
@@ -86,6 +87,10 @@ export class Deliverer implements Courier {
   services: ServiceBorder | null = null;
   /** Wired when there are gateways. */
   beyond: Beyond | null = null;
+  /** Wired when there are routes or gateways. */
+  holds: Holds | null = null;
+  /** The message that is being delivered with marks of holds. */
+  private marked: { readonly msg: InboundMsg; readonly marks: readonly string[] } | null = null;
   /** Set with the option `sender_header`. */
   sender: SenderHeaders | null = null;
   readonly uncheckedServers = new UncheckedServers();
@@ -132,6 +137,51 @@ export class Deliverer implements Courier {
     const admission = this.gate.check(from, account, msg);
     if (admission === 'refused') return 0;
     const foreign = admission === 'foreign' ? this.gate.reachOfForeign(account) : undefined;
+    const { holds } = this;
+    if (holds === null || !(holds.isActive || mayBeMarked(msg)))
+      return this.fanOut(from, account, matched, msg, foreign);
+    const { throughService: imported, returning: returns } = this;
+    const origin = originOf(from, imported);
+    return this.passHolds(holds, {
+      from,
+      account,
+      matched,
+      msg,
+      origin,
+      imported,
+      returns,
+      foreign,
+    });
+  }
+
+  /** A hold counts as a receiver. */
+  private passHolds(holds: Holds, passage: Passage): number {
+    const { from, account, matched, msg, foreign } = passage;
+    const marks = holds.intercept(passage);
+    if (marks === 'taken') return 1;
+    const outer = this.marked;
+    if (marks.length > 0) this.marked = { msg, marks };
+    const count = this.fanOut(from, account, matched, msg, foreign);
+    this.marked = outer;
+    return count + marks.length;
+  }
+
+  /** Delivers to these internal subscriptions, and to nobody else. */
+  deliverOnly({ from, account, msg, foreign }: Passage, subs: readonly Subscription[]): void {
+    if (foreign?.isForHere === false) return;
+    this.depth++;
+    for (const sub of subs) this.deliverInside(from, account, sub, msg);
+    this.depth--;
+    if (this.depth === 0 && this.aftermath.due) this.settle();
+  }
+
+  private fanOut(
+    from: Connection | null,
+    account: Account,
+    matched: MatchResult,
+    msg: InboundMsg,
+    foreign: ForeignReach | undefined,
+  ): number {
     const isForHere = foreign === undefined || foreign.isForHere;
     let count = 0;
     this.depth++;
@@ -166,6 +216,7 @@ export class Deliverer implements Courier {
     this.returning = false;
     this.trace = null;
     this.source = null;
+    this.marked = null;
     this.depth = 0;
     this.uncounted = 0;
     this.settle();
@@ -214,7 +265,18 @@ export class Deliverer implements Courier {
   ): number {
     const origin = originOf(from, this.throughService);
     const { throughService: imported, returning } = this;
-    const passage = { from, account, matched, msg, origin, imported, returns: returning, foreign };
+    const marks = this.marked?.msg === msg ? this.marked.marks : noMarks;
+    const passage = {
+      from,
+      account,
+      matched,
+      msg,
+      origin,
+      imported,
+      returns: returning,
+      foreign,
+      marks,
+    };
     const returns = from?.link?.messageReturns === true;
     const served: string[] = matched.groups.length === 0 ? noNames : [];
     let picks = noPicks;
@@ -271,7 +333,7 @@ export class Deliverer implements Courier {
     queues: readonly string[],
     way: string,
   ): string {
-    const { from, account, origin, foreign } = passage;
+    const { from, account, origin, foreign, marks = noMarks } = passage;
     const to = sub.owner as Connection;
     const out = to.outbound;
     if (out.closed) return notDelivered.clientClosed;
@@ -286,7 +348,8 @@ export class Deliverer implements Courier {
     const msg = to.kind === leaf ? this.forLeaf(to, passage.msg) : passage.msg;
     if (msg.hasReply) to.link!.requests?.noteRequest(msg);
     sub.delivered++;
-    const named = foreign === undefined ? queues : [...queues, foreignQueue];
+    let named = foreign === undefined ? queues : [...queues, foreignQueue];
+    if (marks.length > 0 && to.kind !== leaf) named = [...named, ...marks];
     const line = { account, queues: named, origin, way };
     appendForwarded(out, sub, msg, line);
     if (to.trace) traceForwarded(sub, msg, line);
@@ -383,6 +446,7 @@ export class Deliverer implements Courier {
     // Requests cross the border of accounts where they are published; replies find their way everywhere.
     if (sub.role === roles.service && from !== null && isFromCluster(from)) return false;
     if (sub.scope === scopes.others && from === null) return false;
+    if (this.marked?.msg === msg && isHeldFor(sub.sink, this.marked.marks)) return false;
     sub.delivered++;
     if (sub.role !== roles.internal) {
       return this.services?.process(from, account, sub, msg) ?? false;

@@ -36,6 +36,8 @@ export interface Passage {
   readonly returns?: boolean;
   /** Of a message that the gate has found foreign. */
   readonly foreign?: ForeignReach | undefined;
+  /** See holds.ts. */
+  readonly marks?: readonly string[];
 }
 
 /** Hands messages over; implemented by the publish path. */

@@ -20,11 +20,13 @@ export const entryTypes = {
   check: 0xc2,
   repair: 0xc3,
   position: 0xc4,
+  handover: 0xc5,
+  puller: 0xc6,
 } as const;
 
-/** Most append entries of a mirror or source have a position, which must not make anybody look through their ops. */
+/** Positions and pullers are frequent, and must not make anybody look through the ops of an append entry. */
 export const countsAsNormal = (type: number): boolean =>
-  type === entryTypes.normal || type === entryTypes.position;
+  type === entryTypes.normal || type === entryTypes.position || type === entryTypes.puller;
 
 export interface Entry {
   /** One of `entryTypes`; others come from later versions and are kept as they are. */

@@ -1,7 +1,9 @@
 /** What connects servers to each other, loaded by those that do. */
+
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { OwnCluster } from '../cluster/gateway/own-cluster.ts';
+import type { HoldExchange, HoldLinks } from '../cluster/holds/hold-exchange.ts';
 import type { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
 import type { RouteReload } from '../cluster/route/route-reload.ts';
 import type { Routes } from '../cluster/route/routes.ts';
@@ -24,4 +26,9 @@ export async function createLeafNodes(host: ClusterHost): Promise<LeafNodes> {
 export async function createRouteReload(host: ClusterHost, routes: Routes): Promise<RouteReload> {
   const module = await import('../cluster/route/route-reload.ts');
   return new module.RouteReload(host, routes);
+}
+
+export async function createHolds(host: ClusterHost, links: HoldLinks): Promise<HoldExchange> {
+  const module = await import('../cluster/holds/hold-exchange.ts');
+  return new module.HoldExchange(host, links);
 }

@@ -3,6 +3,7 @@
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import { alone } from '../cluster/gateway/own-cluster.ts';
+import type { HoldExchange } from '../cluster/holds/hold-exchange.ts';
 import type { LeafNode } from '../cluster/leafnode/leaf-node.ts';
 import type { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
 import type { ListedAddress } from '../cluster/route/listed-addresses.ts';
@@ -12,7 +13,13 @@ import type { GatewayLinks } from '../events/events-host.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
 import type { ListenerName, Options, TlsOptions } from '../options/types.ts';
 import { encodePeerInfo } from '../wire/peer-info.ts';
-import { createGateways, createLeafNodes, createRouteReload, createRoutes } from './late-links.ts';
+import {
+  createGateways,
+  createHolds,
+  createLeafNodes,
+  createRouteReload,
+  createRoutes,
+} from './late-links.ts';
 import { listenError } from './listeners/listen-error.ts';
 
 export class ServerLinks {
@@ -21,6 +28,7 @@ export class ServerLinks {
   gateways: Gateways | undefined;
   /** Undefined for a server that stands alone. */
   leafNodes: LeafNodes | undefined;
+  private holds: HoldExchange | undefined;
 
   constructor(host: ClusterHost) {
     this.host = host;
@@ -32,6 +40,11 @@ export class ServerLinks {
     const ports = [cluster.port, gateway.port, leafNode.port];
     if (ports.every((port) => port === 0) && leafNode.remotes.length === 0) return;
     this.leafNodes = await createLeafNodes(this.host);
+    if (cluster.port !== 0 || gateway.port !== 0) {
+      this.holds = await createHolds(this.host, this);
+      this.host.deliverer.holds = this.holds;
+      if (this.host.options.jetstream.enabled) this.holds.listen();
+    }
     if (cluster.port !== 0) this.routes = await createRoutes(this.host);
     if (gateway.port === 0) return;
     this.gateways = await createGateways(this.host, this.routes ?? alone);
@@ -101,6 +114,10 @@ export class ServerLinks {
     }
   }
 
+  *outboundGateways(): Iterable<Connection> {
+    for (const { connection } of this.gateways?.outbound ?? []) yield connection;
+  }
+
   /** In both directions. */
   *allGateways(): Iterable<Connection> {
     const { outbound = [], inbound = [] } = this.gateways ?? {};
@@ -142,6 +159,7 @@ export class ServerLinks {
   }
 
   close(): void {
+    this.holds?.close();
     this.leafNodes?.close();
     this.gateways?.close();
     this.routes?.close();

@@ -423,6 +423,8 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.duck?.stop();
     this.httpApi?.drain();
     if (this.mqtt !== undefined) await this.mqtt.stop();
+    const cluster = clusterOf(this.jetstream?.current);
+    if (cluster !== undefined) await cluster.handovers.leave();
     // Before its clients go: waiting pull requests get an answer.
     await this.jetstream?.stop();
     this.listeners.close();
@@ -624,6 +626,14 @@ export class Server implements ClusterHost, ClientListenerHost {
 
   hasJetStream(account: Account): boolean {
     return this.jetstream?.current?.account(account.name) !== undefined;
+  }
+
+  servesAsset(key: string): boolean {
+    return clusterOf(this.jetstream?.current)?.handovers.serves(key) === true;
+  }
+
+  onRouteClosed(serverName: string, interest: () => Map<string, Set<string>>): void {
+    clusterOf(this.jetstream?.current)?.handovers.onRouteClosed(serverName, interest());
   }
 
   onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void {

@@ -16,7 +16,7 @@
  * Subjects are latin1 strings of their bytes. The obvious reference is match.ts.
  */
 import { MatchResult } from './match-result.ts';
-import { roles, type Subscription } from './subscription.ts';
+import { markQueuePrefix, roles, type Subscription } from './subscription.ts';
 import { TrieNode } from './trie.ts';
 import { findPath, makePath, prunePath } from './trie-paths.ts';
 import { collectBelow, piecesBelow, reverseWalk } from './trie-walk.ts';
@@ -107,7 +107,8 @@ export class Sublist {
 
   /** Adds a subscription. Throws InvalidSubjectError for empty tokens or a `>` that is not last. */
   insert(sub: Subscription): void {
-    if (!isInsertableSubject(sub.subject)) throw new InvalidSubjectError();
+    if (!isInsertableSubject(sub.subject) || sub.queue.startsWith(markQueuePrefix))
+      throw new InvalidSubjectError();
     makePath(this.root, sub.subject, this.hashOf).addSubscription(sub);
     this.count++;
     this.inserts++;

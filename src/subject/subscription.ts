@@ -21,6 +21,9 @@ export const roles = {
 } as const;
 export type SubscriptionRole = (typeof roles)[keyof typeof roles];
 
+/** Queue groups with this prefix are marks between servers (deliver/holds.ts), so nobody can subscribe with one. */
+export const markQueuePrefix = '$TNATSD.MARK.';
+
 /** Of role internal: who has to do with it. */
 export const scopes = {
   everybody: 0,
@@ -28,6 +31,8 @@ export const scopes = {
   here: 1,
   /** What this server says itself does not reach it. */
   others: 2,
+  /** Only gateways, and leaf nodes that have dialled this server, learn of it. */
+  entrance: 3,
 } as const;
 export type SubscriptionScope = (typeof scopes)[keyof typeof scopes];
 

@@ -10,6 +10,7 @@ import { simulateCluster } from './cluster/cluster-simulation.ts';
 import { type Topology, topologies } from './cluster/topology.ts';
 import { playRaft } from './raft/play-raft.ts';
 import { simulateHistories } from './replication/history-simulation.ts';
+import { simulateMaintenance } from './replication/maintenance-simulation.ts';
 import { simulateOffload, simulateReplication } from './replication/replication-simulation.ts';
 import { type Arguments, type Kind, parseArguments, usage } from './run-arguments.ts';
 import { simulate } from './simulation.ts';
@@ -52,6 +53,7 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
     replication: () => simulateReplication(seed, onLine),
     durability: () => simulateReplication(seed, onLine, 'replicated'),
     balance: () => simulateReplication(seed, onLine, 'balanced'),
+    maintenance: () => simulateMaintenance(seed),
     histories: () => simulateHistories(seed),
     offload: () => simulateOffload(seed, onLine),
   };
@@ -74,6 +76,7 @@ function again(
     balance: '',
     offload: '',
     histories: '',
+    maintenance: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

@@ -15,7 +15,7 @@ import { LargeMap } from '../../base/large-map.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Pieces } from '../../platform/work-turns.ts';
 import type { Sublist } from '../../subject/sublist.ts';
-import { roles, type Subscription } from '../../subject/subscription.ts';
+import { roles, type Subscription, scopes } from '../../subject/subscription.ts';
 import { announceBeforeReading } from '../announce-in-turns.ts';
 import { isTellable } from '../announced-interest.ts';
 import type { LeafPermissions } from './leaf-permissions.ts';
@@ -132,6 +132,7 @@ export class LeafInterest {
       const served = from === connectionKinds.leaf && !owner.link!.spoke;
       if (!served && from !== connectionKinds.gateway) return false;
     }
+    if (spoke && sub.scope === scopes.entrance) return false;
     if (sub.role === roles.response || (sub.role === roles.service && !spoke)) return true;
     return permissions.interest.admits(sub.subject);
   }

@@ -6,7 +6,7 @@
 import type { Account } from '../../account/account.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
-import { roles, type Subscription } from '../../subject/subscription.ts';
+import { roles, type Subscription, scopes } from '../../subject/subscription.ts';
 import { AnnouncedInterest, type Interest, isTellable } from '../announced-interest.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { Route } from './route.ts';
@@ -82,7 +82,7 @@ export class RouteInterest {
 
 /** Own subscriptions, and those of leaf nodes that dialled us; not what others tell. */
 function isOurs(sub: Subscription): boolean {
-  if (sub.role === roles.service) return false;
+  if (sub.role === roles.service || sub.scope === scopes.entrance) return false;
   if (sub.role !== roles.remote) return true;
   const { kind, link } = sub.owner as Connection;
   return kind === connectionKinds.leaf && link?.spoke === false;

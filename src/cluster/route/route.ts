@@ -486,9 +486,20 @@ export class Route extends Peer {
   /** Drops all interest that came over this connection, which has closed. */
   dropAll(): void {
     const { flushQueue } = this.connection.host;
+    if (this.connection.subs.size > 0)
+      this.host.onRouteClosed(this.link.remoteName, () => this.subjectsByAccount());
     const all = this.connection.subs.takeAll();
     void leaveInTurns(flushQueue.scheduler, all, (sub) => this.drop(sub));
     this.waiting.drop(() => true);
+  }
+
+  private subjectsByAccount(): Map<string, Set<string>> {
+    const all = new Map<string, Set<string>>();
+    for (const sub of this.connection.subs.values()) {
+      const name = accountNameOf(sub);
+      all.set(name, (all.get(name) ?? new Set<string>()).add(sub.subject));
+    }
+    return all;
   }
 
   /** Drops the interest that this connection no longer carries. */

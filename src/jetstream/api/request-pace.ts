@@ -17,6 +17,8 @@ export class RequestPace {
   private readonly jobs: PacedJobs;
   private readonly logger: Pick<Logger, 'error'>;
   private waitingBytes = 0;
+  /** The accounts that may have waiting requests. */
+  private readonly accounts = new Set<string>();
 
   constructor(jobs: PacedJobs, logger: Pick<Logger, 'error'>) {
     this.jobs = jobs;
@@ -32,6 +34,7 @@ export class RequestPace {
     this.waitingBytes += bytes;
     this.jobs.run(account, () => {
       this.waitingBytes -= bytes;
+      if (this.jobs.waitingOf(account) === 0) this.accounts.delete(account);
       held?.release();
       try {
         begin();
@@ -42,6 +45,14 @@ export class RequestPace {
       }
     });
     while (this.exceeds(account, requestPace.waitingMax)) this.jobs.runOldest(account);
+    if (this.jobs.waitingOf(account) > 0) this.accounts.add(account);
+  }
+
+  /** Resolves when the requests that wait now have begun. */
+  async whenBegun(): Promise<void> {
+    const turnOf = (account: string): Promise<void> =>
+      new Promise((resolve) => this.jobs.run(account, resolve));
+    await Promise.all([...this.accounts].map(turnOf));
   }
 
   private exceeds(account: string, most: { count: number; bytes: number }): boolean {

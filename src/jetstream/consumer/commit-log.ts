@@ -6,6 +6,7 @@
 import type { NumberedReply } from '../../deliver/numbered-reply.ts';
 import type { Shown } from '../../deliver/stored-delivery.ts';
 import type { StoredMsg } from '../../store/stored-msg.ts';
+import type { WaitingRequest } from './leader/wait-queue.ts';
 import type { DeliveryState } from './state/delivery-state.ts';
 
 export interface CommitLog {
@@ -32,6 +33,8 @@ export interface CommitLog {
   sendStatus(to: string, header: Buffer): void;
   /** A pull request begins or ends to wait. */
   onWaiting(reply: string, by: 1 | -1): void;
+  /** A client has sent this pull request. */
+  onRequest?(request: WaitingRequest): void;
   /** The leader has nothing more to do for now. */
   onIdle(): void;
   /** The filters or `max_deliver` may be others from now on. */

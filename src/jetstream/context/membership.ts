@@ -17,16 +17,13 @@ export interface GroupView {
   readonly applied: number;
   readonly changes: Pick<Condition, 'until'>;
   /** Hands over, to `preferred` if that is there. */
-  stepDown(preferred?: PeerId, manner?: Handover): Promise<void>;
+  stepDown(preferred?: PeerId): Promise<void>;
   /** Adds or removes a reason not to lead. */
   abstain(reason: Reason, holds?: boolean): Promise<void>;
   close(): Promise<void>;
   /** Removes its files, too. */
   destroy(): Promise<void>;
 }
-
-/** Waiting pull requests are either told of a new leader, as by nats-server, or served by it. */
-export type Handover = 'announced' | 'unnoticed';
 
 export interface GroupMembership {
   readonly group: GroupView;

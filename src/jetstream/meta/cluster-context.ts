@@ -8,9 +8,11 @@ import type { Waits } from '../../platform/waits.ts';
 import type { PeerId } from '../../raft/words.ts';
 import type { Condition } from '../context/condition.ts';
 import type { JetStream } from '../local/jetstream.ts';
+import type { Stream } from '../local/stream.ts';
 import type { CheckExchange } from '../replication/check/check-exchange.ts';
 import type { AccountTransports } from '../replication/driver/account-transports.ts';
 import type { RaftGroups } from '../replication/driver/raft-groups.ts';
+import type { Handover } from '../replication/replica.ts';
 import type { AssetInfos } from './assets/asset-infos.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
@@ -52,6 +54,11 @@ export interface ClusterContext {
   readonly clockWatch: { readonly allowsStreams: boolean; isWrongOn(peer: PeerId): boolean };
   /** See group/unknown-streams.ts. */
   readonly unknownStreams: { readonly hasOtherHistory: boolean };
+  /** See handovers.ts. */
+  readonly handovers: {
+    of(asset: LocalAsset): Handover;
+    endReads(streams: readonly Stream[]): Promise<void>;
+  };
   readonly isStopped: boolean;
   /** Registers a part, which is notified of events from now on. */
   add<Part extends ClusterPart>(part: Part): Part;

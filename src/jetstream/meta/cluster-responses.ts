@@ -1,7 +1,7 @@
 /** Responds to requests that another server may have received. The assignment names the requester. */
 
 import { Buffer } from 'node:buffer';
-import { type Waits, within } from '../../platform/waits.ts';
+import type { Waits } from '../../platform/waits.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ApiDispatch } from '../api/dispatch.ts';
 import type { Requester } from '../context/requester.ts';
@@ -13,9 +13,6 @@ import { accountOf } from './group/assignment.ts';
 const noPayload = Buffer.alloc(0);
 /** How long a response waits for a server that hangs: for the client's own server, and for any other. */
 const announcedMs = { own: 1000, others: 100 } as const;
-/** How long a leader waits for the last messages over its routes. A server that has sent something lately is probably only slow, and gets more time. */
-const withdrawnMs = { first: 500, more: 1000 } as const;
-const activeMs = 5000;
 
 interface ResponseParts {
   readonly js: JetStream;
@@ -69,21 +66,5 @@ export class ClusterResponses {
         return delays.wait(isOwn ? announcedMs.own : announcedMs.others, pings.roundTrip());
       }),
     );
-  }
-
-  /** Resolves when they know of subscriptions that have ended, so that nothing more is on its way to those. */
-  async whenWithdrawn(account: string): Promise<void> {
-    const { host, js } = this.cluster;
-    // Use the host's timers, because those of the cluster have ended when a stopping server transfers leadership.
-    const { timers } = js.host;
-    const routes = [...host.routesOf(account)];
-    const inputMs = routes.map(({ lastInMs }) => lastInMs);
-    const trips = routes.map(({ pings }) => pings.roundTrip());
-    if (await within(timers, withdrawnMs.first, Promise.all(trips))) return;
-    const isCutOff = routes.every((route, i) => route.lastInMs === inputMs[i]);
-    if (isCutOff) return;
-    const silentMs = routes.map((route) => route.host.clock.nowMs() - route.lastInMs);
-    const slow = trips.filter((_, i) => silentMs[i]! < activeMs);
-    await within(timers, withdrawnMs.more, Promise.all(slow));
   }
 }

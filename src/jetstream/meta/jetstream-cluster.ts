@@ -39,6 +39,7 @@ import { HubExtension } from './group/hub-extension.ts';
 import { LeaderWait } from './group/leader-wait.ts';
 import { MetaGroup } from './group/meta-group.ts';
 import { UnknownStreams } from './group/unknown-streams.ts';
+import { Handovers } from './handovers.ts';
 import { LeaderLog } from './leader-log.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
 import { RememberedPeers } from './place/remembered-peers.ts';
@@ -62,6 +63,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly changes: Condition;
   readonly checks: CheckExchange;
   readonly unknownStreams: UnknownStreams;
+  readonly handovers: Handovers;
   readonly usage: SharedUsage;
   readonly crashes: CrashWatch;
   readonly clockWatch: ClockWatch;
@@ -117,6 +119,7 @@ export class JetStreamCluster implements ClusterContext {
     this.assets = new LocalAssets(this);
     this.infos = new AssetInfos(this);
     this.unknownStreams = this.add(new UnknownStreams(this));
+    this.handovers = this.add(new Handovers(this));
     this.usage = this.add(new SharedUsage(this));
     this.crashes = new CrashWatch({
       self: this.self,
@@ -199,6 +202,8 @@ export class JetStreamCluster implements ClusterContext {
     );
     if (extension !== undefined)
       logger.notice('Turning JetStream metadata controller Observer Mode on');
+    this.js.host.deliverer.holds?.listen();
+    group.drain = () => this.handovers.drainMeta();
     group.start();
     this.clockWatch.start();
     extension?.update();

@@ -28,6 +28,14 @@ export interface Assigned<Config> {
 export const isBefore = (one: MetaPosition, other: MetaPosition): boolean =>
   one.term < other.term || (one.term === other.term && one.index < other.index);
 
+/** The steps of a planned change of leader in which other servers take part (meta/handovers.ts). */
+export interface Handover {
+  /** Resolves when the servers hold new requests for the successor, or with false if the group is not able to end such a hold. */
+  hold(): Promise<boolean>;
+  /** Resolves when nothing more is on its way between this server and the others. */
+  flush(): Promise<void>;
+}
+
 export interface ReplicaParts {
   readonly groups: RaftGroups;
   readonly rules: RaftGroupRules;
@@ -40,8 +48,7 @@ export interface ReplicaParts {
   readonly isKnown: (peer: PeerId) => boolean;
   /** One of its servers is known to be no tnatsd. */
   readonly isMixed: () => boolean;
-  /** See `ClusterResponses.whenWithdrawn`. */
-  readonly whenWithdrawn: () => Promise<void>;
+  readonly handover: Handover;
   /** It has begun to serve clients, or has ended. */
   onLeader(leads: boolean): void;
   /** See `StateMachine.onChange`. */

@@ -16,9 +16,12 @@
  *   (max_buffered_msgs and max_buffered_size) messages are refused with 429.
  */
 
+import type { Json } from '../../base/foreign-json.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
+import { holdKey, streamSinks } from '../../deliver/holds.ts';
+import type { InboundSink } from '../../deliver/internal-client.ts';
 import { traceDestHeader, traceDisabled } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { type Subscription, type SubscriptionScope, scopes } from '../../subject/subscription.ts';
@@ -64,6 +67,9 @@ export class StreamIngest implements StreamPart, IngestContext {
   readonly clock: IngestClock;
   /** The id of the last message, staged ones included; '' if it had none. */
   lastMsgId = '';
+  /** The open batches of the last leader, until this server begins to lead. */
+  inherited: Json[] = [];
+  private readonly sink: InboundSink = (from, msg) => this.takeOrRefuse(from, msg);
   private readonly timers: StreamTimers;
   readonly stager: Stager;
   private readonly validator: PublishValidator;
@@ -91,6 +97,8 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.deferred = new DeferredMsgs(this.validator);
     this.pressure = new BackPressure(host.options, host.timers);
     this.deliverer = host.deliverer;
+    const { js, name } = stream.account;
+    if (js.isClustered) streamSinks.set(this.sink, holdKey(js.domain, name, stream.name));
   }
 
   // ---- life ----
@@ -120,8 +128,18 @@ export class StreamIngest implements StreamPart, IngestContext {
   onLeader(leads: boolean): void {
     if (leads) {
       this.findEnd();
+      for (const note of this.inherited.splice(0)) {
+        this.validator.atomic.resume(note);
+        this.validator.fast.resume(note);
+      }
       this.start();
     } else this.unsubscribe();
+  }
+
+  /** The open batches, as notes for the next leader. Call it when all messages are confirmed. */
+  noteBatches(): Json[] {
+    const { atomic, fast } = this.validator;
+    return [...this.inherited, ...atomic.notes(), ...fast.notes()];
   }
 
   private unsubscribe(): void {
@@ -172,7 +190,7 @@ export class StreamIngest implements StreamPart, IngestContext {
       if (this.subs.has(subject)) continue;
       const sub = client.subscribeSink(
         subject,
-        (from, msg) => this.takeOrRefuse(from, msg),
+        this.sink,
         '',
         (_from, msg) => this.validator.validateOnly(msg),
         this.scope,

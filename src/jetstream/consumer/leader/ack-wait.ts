@@ -26,6 +26,7 @@ export class AckWait implements ExpiryRules {
   private readonly leader: LeaderView;
   private timer: Timer | null = null;
   private timerAtMs = 0;
+  private notBeforeMs = 0;
   /** `Clock.setBackMs` when the stamps were last looked at. */
   private setBackMs: number;
 
@@ -48,6 +49,14 @@ export class AckWait implements ExpiryRules {
   close(): void {
     this.timer?.clear();
     this.timer = null;
+  }
+
+  /** Nothing times out for this long, because acknowledgements may be waiting for a change of leader. */
+  putOff(ms: number): void {
+    this.notBeforeMs = this.consumer.host.clock.monotonicMs() + ms;
+    if (this.timer === null) return;
+    this.close();
+    this.arm(ms);
   }
 
   /** Called when the consumer's ack_wait has changed. */
@@ -95,10 +104,12 @@ export class AckWait implements ExpiryRules {
     return backoffMs[Math.min(done, backoffMs.length - 1)]! + ackWaitDelayMs;
   }
 
-  arm(ms: number): void {
+  arm(wantedMs: number): void {
     if (this.consumer.settings.ackWaitMs === 0 || !this.leader.isServing) return;
     const { clock, timers } = this.consumer.host;
-    const atMs = clock.monotonicMs() + ms;
+    const nowMs = clock.monotonicMs();
+    const ms = Math.max(wantedMs, this.notBeforeMs - nowMs);
+    const atMs = nowMs + ms;
     if (this.timer !== null) {
       if (this.timerAtMs <= atMs) return;
       this.timer.clear();

@@ -4,6 +4,7 @@
  * stays away for the priority timeout, or by order of an administrator. ADR-42.
  */
 
+import { type Json, textOf } from '../../../base/foreign-json.ts';
 import type { Jump, Timer } from '../../../platform/clock.ts';
 import { afterDuration } from '../../../platform/timer-kinds.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
@@ -25,6 +26,7 @@ export class PinnedClient {
   id = '';
   /** Nanoseconds since 1970; 0 while nobody is pinned. */
   sinceNs = 0n;
+  private group = '';
   private timer: Timer | null = null;
 
   constructor(consumer: ConsumerView, leader: LeaderView, isWaiting: (id: string) => boolean) {
@@ -62,7 +64,22 @@ export class PinnedClient {
     events.pinned(request.group, this.id);
   }
 
+  /** For the next leader. Undefined while nobody is pinned. */
+  note(): Json | undefined {
+    const { id, group, sinceNs } = this;
+    return id === '' ? undefined : { id, group, since: String(sinceNs) };
+  }
+
+  /** The timeout begins anew. */
+  resume({ id, group, since }: Json): void {
+    if (!/^\w+$/.test(textOf(id)) || !/^\d{1,19}$/.test(textOf(since))) return;
+    this.id = textOf(id);
+    this.sinceNs = BigInt(textOf(since));
+    this.armTimer(textOf(group));
+  }
+
   private armTimer(group: string): void {
+    this.group = group;
     this.timer?.clear();
     // During a test's jump, a client that waits would have renewed its pin, and so would one that is reconnecting.
     const skippedMs = ({ ms, lastFaultMs }: Jump): number =>

@@ -52,6 +52,7 @@ type ConsumerView = Pick<
   | 'count'
   | 'events'
   | 'closed'
+  | 'isHeld'
   | 'steadyMs'
 >;
 type LeaderView = Pick<
@@ -203,6 +204,7 @@ export class PullTarget {
       pinId: body.id,
       priority: body.formal ? body.priority : Number.MAX_SAFE_INTEGER,
     });
+    this.leader.log.onRequest?.(request);
     this.add(request, nowMs);
   }
 
@@ -417,7 +419,7 @@ export class PullTarget {
 
   private readonly onTimer = (): void => {
     this.timer = null;
-    if (!this.consumer.closed) this.sweep(true);
+    if (!this.consumer.closed) this.sweep(!this.consumer.isHeld);
   };
 }
 

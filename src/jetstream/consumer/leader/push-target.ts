@@ -10,7 +10,7 @@
  */
 
 import { base62Digits } from '../../../base/base62.ts';
-import { countOf } from '../../../base/foreign-json.ts';
+import { countOf, type Json, textOf } from '../../../base/foreign-json.ts';
 import { headerValue } from '../../../deliver/message-header.ts';
 import type { NumberedReply } from '../../../deliver/numbered-reply.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
@@ -126,6 +126,27 @@ export class PushTarget {
     this.beyondTimer?.clear();
     this.unanswered = 0;
     this.asked = '';
+  }
+
+  /** Flow control and the time of the next heartbeat, for the next leader. */
+  note(): Json {
+    const { window, unanswered, asked, askedBytes } = this;
+    const quietMs = Math.floor(this.consumer.steadyMs - this.lastSentMs);
+    return { window, unanswered, asked, askedBytes, quietMs };
+  }
+
+  resume(note: Json, notedMs: number): void {
+    const { settings, steadyMs } = this.consumer;
+    if (this.window > 0) {
+      this.window = countOf(note.window) || windowStart;
+      this.unanswered = countOf(note.unanswered);
+      this.asked = textOf(note.asked);
+      this.askedBytes = countOf(note.askedBytes);
+    }
+    if (settings.heartbeatMs <= 0) return;
+    this.lastSentMs = notedMs - countOf(note.quietMs);
+    this.beatTimer?.clear();
+    this.armBeat(Math.max(1, this.lastSentMs + settings.heartbeatMs - steadyMs));
   }
 
   private listen(subject: string): void {

@@ -130,7 +130,7 @@ export class RunningAsset implements LocalAsset {
 
   private async join(): Promise<void> {
     const { assignment, consumer, stream } = this;
-    const { groups, system, assets, meta, peers, checks, responses, changes } = this.record.cluster;
+    const { groups, system, assets, meta, peers, checks, handovers, changes } = this.record.cluster;
     const rules = this.rules();
     const parts: ReplicaParts = {
       groups,
@@ -140,7 +140,7 @@ export class RunningAsset implements LocalAsset {
       hasFeature: (peer, feature) => peers.table.hasFeature(peer, feature),
       isKnown: (peer) => peers.table.nameOf(peer) !== '',
       isMixed: () => this.assignment.group.peers.some((peer) => peers.table.isForeign(peer)),
-      whenWithdrawn: () => responses.whenWithdrawn(stream.account.name),
+      handover: handovers.of(this),
       onLeader: (leads) => this.onLeader(leads),
       onChange: () => this.onChange(),
     };
@@ -190,10 +190,15 @@ export class RunningAsset implements LocalAsset {
       origin: peers.length > 1 && desired === undefined ? this.origin() : undefined,
       inMemory: store === 'memory',
       notesSources: this.assignment.kind === 'stream',
+      mayLead: (peer) => this.maySucceed(peer),
       allowsEarly: () => this.allowsEarly(),
       areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };
+  }
+
+  private maySucceed(peer: string): boolean {
+    return !this.record.cluster.peers.table.isLeaving(peer) && !this.stream.replica?.lagOf(peer);
   }
 
   /** A group that is moved or scaled has more members than will stay. */

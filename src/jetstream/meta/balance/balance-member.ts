@@ -65,7 +65,7 @@ export class BalanceMember {
     if (assignment === undefined || assignment.group.desired !== undefined) return;
     const asset = assets.of(assignment);
     if (asset?.leads && to !== self && this.isReady(asset, to))
-      void asset.replica?.group.stepDown(to, 'unnoticed');
+      void asset.replica?.group.stepDown(to);
   }
 
   private async processLoad({ served, drainError }: LoadRequest, reply: string): Promise<void> {

@@ -57,6 +57,7 @@ export interface MetaGroupParts {
     readonly table: {
       get(peer: PeerId): Peer | undefined;
       isInside(peer: PeerId): boolean;
+      isLeaving(peer: PeerId): boolean;
       remember(): void;
     };
   };
@@ -117,7 +118,8 @@ export class MetaGroup implements StateMachine {
         isNew: false,
         peers,
         servers: () => this.presentServers(),
-        mayLead: (peer) => this.cluster.peers.table.isInside(peer),
+        mayLead: (peer) =>
+          this.cluster.peers.table.isInside(peer) && !this.cluster.peers.table.isLeaving(peer),
       },
       this,
     );

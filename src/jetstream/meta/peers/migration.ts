@@ -159,7 +159,7 @@ export class Migration {
         raft.act((core, nowMs) => core.heartbeat(nowMs));
         break;
       case 'handOver':
-        void this.busyWith(raft.stepDown(step.peer, 'unnoticed'));
+        void this.busyWith(raft.stepDown(step.peer));
         break;
       case 'snapshot':
         void this.busyWith(this.takeSnapshot());

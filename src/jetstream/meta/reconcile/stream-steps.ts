@@ -215,6 +215,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
     if (because === 'moved') {
       const members = [stream, ...stream.consumers];
       await Promise.all(members.map(async ({ replica }) => replica?.group.stepDown()));
+      await this.parts.record.cluster.handovers.endReads([stream]);
       // They go on elsewhere: nobody is told that they are deleted.
       await Promise.all([...stream.consumers].map((one) => stream.consumers.delete(one, true)));
     }

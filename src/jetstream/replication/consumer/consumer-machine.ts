@@ -4,6 +4,7 @@
  * Each member has made the consumer from its own replica of the stream, so they may differ in where it begins. The
  * first op of the group settles that: where the first leader begins, or its whole state if it has delivered before.
  */
+
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Entry, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
 import {
@@ -16,10 +17,9 @@ import { ackedPerPiece } from '../../consumer/retention.ts';
 import { restoreState, stateView } from '../../consumer/state/recovered-state.ts';
 import { applyAcked, applyDelivered, applySkip } from './apply-ops.ts';
 import { ConsumerOp, consumerOps, resetsOf } from './consumer-ops.ts';
+import { KnownPullers } from './known-pullers.ts';
 import type { LoggedSettings } from './logged-settings.ts';
 
-/** Pull requests that are remembered; then the oldest is forgotten. */
-const waitingMax = 65_536;
 type Applied = Pick<
   Consumer,
   | 'settings'
@@ -39,8 +39,7 @@ const reader = new ConsumerOp();
 export class ConsumerMachine {
   /** The state is the group's, and no longer this member's guess. */
   isAgreed = false;
-  /** Reply subjects of the pull requests that wait at the leader. */
-  readonly waiting = new Set<string>();
+  readonly pullers = new KnownPullers();
   private readonly consumer: Applied;
   private readonly settings: LoggedSettings;
   /** Of the entry that is being applied. */
@@ -68,6 +67,7 @@ export class ConsumerMachine {
       } else if (type === entryTypes.snapshot)
         this.applyState(decodeConsumerState(entries.entryAt(at).data));
       else if (type === entryTypes.config) this.applySettings(entries.entryAt(at).data);
+      else if (type === entryTypes.puller) this.pullers.apply(entries.entryAt(at).data);
       else {
         other(entries.entryAt(at));
         continue;
@@ -80,7 +80,7 @@ export class ConsumerMachine {
   }
 
   private applyOp(op: ConsumerOp, done: number[] | undefined, nowMs: number): void {
-    const { consumer, waiting } = this;
+    const { consumer, pullers } = this;
     const { committed } = consumer;
     switch (op.kind) {
       case consumerOps.delivered:
@@ -102,11 +102,10 @@ export class ConsumerMachine {
         this.applyReset(op);
         break;
       case consumerOps.waits:
-        if (waiting.size >= waitingMax) waiting.delete(waiting.values().next().value!);
-        waiting.add(op.reply);
+        pullers.onWaiting(op.reply);
         break;
       default:
-        waiting.delete(op.reply);
+        pullers.onEnded(op.reply);
     }
   }
 
@@ -153,7 +152,7 @@ export class ConsumerMachine {
   /** A snapshot of the group. */
   restore(state: Buffer, annex: Buffer): void {
     this.applySettings(annex);
-    this.waiting.clear();
+    this.pullers.restore(this.settings.takePullers());
     this.restoreSnapshot(decodeConsumerState(state));
   }
 

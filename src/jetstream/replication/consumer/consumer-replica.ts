@@ -16,7 +16,6 @@ import { decodeConsumerState } from '../../../store/format/consumer-state.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { abstainWhileLacking } from '../../consumer/consumer-cluster.ts';
-import { statusHeader } from '../../consumer/leader/pull-request.ts';
 import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import {
   encodedState,
@@ -24,7 +23,6 @@ import {
   restoreState,
 } from '../../consumer/state/recovered-state.ts';
 import type { Condition } from '../../context/condition.ts';
-import type { Handover } from '../../context/membership.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import { ConsumerChecks } from '../check/consumer-checks.ts';
 import type { FormerLog } from '../driver/former-log.ts';
@@ -32,13 +30,13 @@ import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
 import { MemberFeatures } from '../member-features.ts';
 import type { Assigned, Replica, ReplicaParts } from '../replica.ts';
-import { decodeCarried, encodeCarried } from './carried-pulls.ts';
 import { recordLog } from './consumer-log.ts';
 import { ConsumerMachine } from './consumer-machine.ts';
-import { encodePosition, encodeRequest } from './consumer-ops.ts';
+import { encodePosition } from './consumer-ops.ts';
 import { LoggedSettings } from './logged-settings.ts';
 import { RaftCommitLog } from './raft-commit-log.ts';
 import { resumeSkipList } from './resume-skip-list.ts';
+import { Succession } from './succession.ts';
 
 export interface ConsumerReplicaParts extends ReplicaParts {
   /** Notified when `assigned` may have changed, and when the consumer has followed it. */
@@ -47,13 +45,11 @@ export interface ConsumerReplicaParts extends ReplicaParts {
   readonly assigned: () => Assigned<ConsumerConfig> | undefined;
 }
 
-const noPayload = Buffer.alloc(0);
-const leadershipChange = statusHeader(409, 'Leadership Change');
 /** The log has every change: o.dat counts only without it (consumer-log.ts). */
 const writeWithinMs = 2000;
 const drainMsMax = 500;
-/** Clients get this time to respond to the last deliveries, because pull requests and acknowledgements fail between two leaders. */
-const lastPullsMs = 100;
+/** A successor could not commit any sooner, because it needs the same disks. */
+const handoverMsMax = 2000;
 /** How long a new consumer waits for a leader of its stream that does not say which consumers it knows. */
 const knownMsMax = 1000;
 /** How long a new leader waits for the meta group to tell it of settings that its predecessor had. */
@@ -68,6 +64,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   private readonly settings: LoggedSettings;
   private readonly machine: ConsumerMachine;
   private readonly features: MemberFeatures;
+  private readonly succession: Succession;
   /** The log of the term in which this member leads. */
   private log: RaftCommitLog | undefined;
   /** The cluster layer was told that it leads. */
@@ -79,6 +76,9 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.settings = new LoggedSettings(consumer, parts.assigned);
     this.machine = new ConsumerMachine(consumer, this.settings);
     this.features = new MemberFeatures(() => this.group.core, parts);
+    this.succession = new Succession(consumer, this.machine.pullers, () =>
+      this.features.isLacking('handover', false),
+    );
   }
 
   /** Rejects with the error of the disk, or when the consumer has ended meanwhile. */
@@ -91,7 +91,7 @@ export class ConsumerReplica implements Replica, StateMachine {
       throw new Error('consumer closed');
     }
     replica.checks = replica.makeChecks();
-    group.drain = (manner) => replica.prepareHandover(manner);
+    group.drain = () => replica.handOver();
     consumer.replica = replica;
     if (!replica.isOnlyMember || group.core.lastIndex > 0) replica.becomeFollower();
     group.start();
@@ -146,6 +146,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   // ---- StateMachine ----
 
   apply(entry: AppendEntry): void {
+    this.succession.notes.apply(entry);
     const count = this.machine.apply(entry, (other) =>
       this.applyOther(other, entry.previousIndex + 1),
     );
@@ -180,10 +181,11 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   encodeAnnex(): Buffer | undefined {
-    return this.settings.encodeAnnex();
+    return this.settings.encodeAnnex(this.machine.pullers.encode());
   }
 
   restoreSnapshot(state: Buffer, _index: number, annex: Buffer): void {
+    this.succession.notes.take();
     this.machine.restore(state, annex);
   }
 
@@ -213,6 +215,8 @@ export class ConsumerReplica implements Replica, StateMachine {
     if (this.settings.isOutdated) await this.awaitSettings();
     const isFirst = !machine.isAgreed;
     const { through } = consumer.skipList;
+    if (this.group.isHandingOver) return;
+    this.succession.onElected();
     const log = this.takeOver();
     if (!isFirst && through > 0)
       await resumeSkipList(
@@ -221,50 +225,36 @@ export class ConsumerReplica implements Replica, StateMachine {
       );
     await consumer.count.recount();
     if (isFirst) await this.makeKnown(log);
-    if (this.log !== log) return;
+    if (this.log !== log || this.group.isHandingOver) return;
     if (!consumer.leads) {
       consumer.leader?.serve();
-      this.inheritPulls(log);
+      this.succession.resume(log);
     }
     this.isAnnounced = true;
     this.parts.onLeader(true);
   }
 
-  /** Serves the pull requests that the last leader has handed over, and tells the others to ask again. */
-  private inheritPulls(log: RaftCommitLog): void {
-    const { consumer } = this;
-    const ended = new Set(this.machine.waiting);
-    for (const subject of this.machine.waiting) {
-      const request = decodeCarried(subject, consumer);
-      if (request === undefined) continue;
-      consumer.leader?.pull?.add(request, consumer.steadyMs);
-      ended.delete(subject);
-      ended.delete(request.reply);
-    }
-    for (const reply of ended) consumer.leader?.sendStatus(reply, leadershipChange);
-    // They leave the log before the first delivery, so that no later leader serves them again.
-    log.onIdle();
-  }
-
-  private async prepareHandover(manner: Handover): Promise<void> {
-    const { consumer, log } = this;
-    const pull = consumer.leader?.pull;
-    log?.repeatWaiting();
-    // A pin ends with its leader, and the client has to learn of that.
-    if (manner !== 'unnoticed' || !log || !pull || consumer.settings.priority === 'pinned_client')
-      return this.drain();
+  /** Its last deliveries reach the servers of their clients before the successor can send any. */
+  private async handOver(): Promise<void> {
+    const { consumer, log, group, succession } = this;
+    const { leader } = consumer;
+    const { handover } = this.parts;
+    if (log === undefined || leader === undefined) return;
+    const isIdle = (): boolean => log.isIdle || this.log !== log;
+    const settle = (withinMs: number): Promise<boolean> => {
+      if (this.log === log) log.onIdle();
+      group.hurry();
+      return group.changes.until(isIdle, withinMs);
+    };
     const release = consumer.hold();
-    await this.drain();
-    await this.group.changes.until(() => this.log !== log, lastPullsMs);
-    await this.drain();
-    pull.withdraw();
-    await this.parts.whenWithdrawn();
-    if (this.log === log && !log.held.hasMessages) {
-      log.onIdle();
-      for (let request = pull.waiting.head, i = 0; request !== null; request = request.next)
-        log.propose(encodeRequest('waits', encodeCarried(request, i++, consumer)));
-      pull.waiting.clear();
+    succession.onLeaving();
+    const isHeld = !consumer.closed && (await handover.hold());
+    if (await settle(isHeld ? handoverMsMax : drainMsMax)) {
+      leader.pull?.withdraw();
+      await handover.flush();
+      await settle(isHeld ? handoverMsMax : drainMsMax);
     }
+    if (this.log === log) succession.bequeath(log, group, isHeld);
     release();
   }
 
@@ -282,7 +272,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   private takeOver(): RaftCommitLog {
     const { consumer, machine } = this;
     const { committed } = consumer;
-    const log = new RaftCommitLog(consumer, this.group, this.settings, machine.waiting);
+    const log = new RaftCommitLog(consumer, this.group, this.settings, machine.pullers);
     this.log = log;
     log.onSettings();
     if (machine.isAgreed) consumer.skipList.clear();
@@ -338,12 +328,10 @@ export class ConsumerReplica implements Replica, StateMachine {
     const { consumer } = this;
     const { leader } = consumer;
     if (leader === undefined) return;
+    const sizes = this.log?.pulls.sizes;
     const waiting = this.endTerm() ?? [...(leader.pull?.waiting.replies() ?? [])];
     consumer.becomeFollower();
-    for (const reply of waiting) {
-      if (!this.machine.waiting.has(reply))
-        consumer.account.publish(reply, noPayload, leadershipChange);
-    }
+    this.succession.onDeposed(waiting, sizes);
     if (!this.isAnnounced) return;
     this.isAnnounced = false;
     this.parts.onLeader(false);
@@ -363,7 +351,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     await this.drain();
     const { log } = this;
     if (log !== undefined && this.isOnlyMember) this.goOnAlone();
-    else this.machine.waiting.clear();
+    else this.machine.pullers.restore(undefined);
     // Changes that it makes alone must not reach the disk while the log still counts, because a start would undo them.
     const isAlone = consumer.isLeader && this.isOnlyMember;
     const flushed = isAlone ? recordLog(consumer, undefined) : consumer.store?.flush();

@@ -68,7 +68,20 @@ export class LoggedSettings {
     return term === this.logged?.term ? this.maxDeliver : this.consumer.settings.maxDeliver;
   }
 
-  encodeAnnex(): Buffer | undefined {
-    return this.logged && encodeLoggedConfig(this.logged);
+  /** The annex has no other place for the pullers that older versions would accept. */
+  encodeAnnex(pullers: unknown): Buffer | undefined {
+    const { logged } = this;
+    if (logged === undefined || pullers === undefined) return logged && encodeLoggedConfig(logged);
+    const json = Buffer.from(JSON.stringify({ ...parseObject(logged.json.toString()), pullers }));
+    return encodeLoggedConfig({ ...logged, json });
+  }
+
+  /** Call it when an annex was applied. */
+  takePullers(): unknown {
+    const { logged } = this;
+    const { pullers, ...settings } = parseObject(logged?.json.toString() ?? '') ?? {};
+    if (logged !== undefined && pullers !== undefined)
+      this.logged = { ...logged, json: Buffer.from(JSON.stringify(settings)) };
+    return pullers;
   }
 }

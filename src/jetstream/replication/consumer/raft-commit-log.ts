@@ -1,22 +1,22 @@
 /**
  * Hot: the commit log of a consumer while this server leads its group; there is one for each term. It counts the ops that were
  * proposed and applied, and lets out what waited for them.
- *
- * Pull requests are told to the group at the end of a turn, so one that is served at once costs no op.
  */
 
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import type { CommitLog, Outlet } from '../../consumer/commit-log.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
+import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
 import type { DeliveryState } from '../../consumer/state/delivery-state.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
-import { carriedPrefix } from './carried-pulls.ts';
-import { encodeAcked, encodeDelivered, encodePosition, encodeRequest } from './consumer-ops.ts';
+import { encodeAcked, encodeDelivered, encodePosition } from './consumer-ops.ts';
+import type { KnownPullers } from './known-pullers.ts';
 import type { LoggedSettings } from './logged-settings.ts';
 import type { Proposer } from './proposing-state.ts';
 import { ProposingState } from './proposing-state.ts';
+import { PullReports } from './pull-reports.ts';
 import { UncommittedDeliveries } from './uncommitted-deliveries.ts';
 
 /** Ops in flight. Beyond them only acknowledgements are proposed, of which there is one for each delivery. */
@@ -39,17 +39,13 @@ export class RaftCommitLog implements CommitLog, Proposer {
   readonly state: DeliveryState;
   readonly outlet: Outlet;
   readonly held: UncommittedDeliveries;
+  readonly pulls: PullReports;
   proposed = 0;
   private applied = 0;
   private readonly consumer: Logged;
   private readonly group: RaftGroup;
   private readonly settings: LoggedSettings;
   private readonly waiters: Waiter[] = [];
-  /** How many pull requests wait, by reply subject. */
-  private readonly requests = new Map<string, number>();
-  /** Reply subjects that the group was told of, and those for which that may not be right any more. */
-  private readonly reported: Set<string>;
-  private readonly changed: Set<string>;
   /** A delivery that is not proposed yet, unless its sequence is 0. */
   private readonly latest = { delivery: 0, sequence: 0, nowMs: 0 };
   private latestTimer: Timer | undefined;
@@ -62,7 +58,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     consumer: Logged,
     group: RaftGroup,
     settings: LoggedSettings,
-    inherited: Iterable<string>,
+    inherited: KnownPullers,
   ) {
     this.settings = settings;
     this.consumer = consumer;
@@ -72,8 +68,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     // Nothing waits for a quorum where nothing is delivered again, or the receiver looks for gaps itself.
     const holds = this.state.policy !== 'none' && !consumer.settings.flowControl;
     this.outlet = holds ? this.held : consumer.account.delivery;
-    this.reported = new Set(inherited);
-    this.changed = new Set(inherited);
+    this.pulls = new PullReports(inherited, (op, type) => this.propose(op, type));
   }
 
   get isOverrun(): boolean {
@@ -206,29 +201,16 @@ export class RaftCommitLog implements CommitLog, Proposer {
     if (this.isIdle) account.host.deliverer.afterwards(() => this.held.release(this.applied));
   }
 
-  onWaiting(reply: string, by: 1 | -1): void {
-    if (reply.startsWith(carriedPrefix)) return;
-    const count = (this.requests.get(reply) ?? 0) + by;
-    if (count > 0) this.requests.set(reply, count);
-    else this.requests.delete(reply);
-    if (count > 0 === this.reported.has(reply)) this.changed.delete(reply);
-    else this.changed.add(reply);
+  onRequest(request: WaitingRequest): void {
+    if (!this.isOverrun) this.pulls.onRequest(request);
   }
 
-  /** A snapshot does not have the waiting pull requests, so a successor that began with one learns of them only in this way. */
-  repeatWaiting(): void {
-    for (const reply of this.requests.keys())
-      if (this.reported.has(reply)) this.propose(encodeRequest('waits', reply));
+  onWaiting(reply: string, by: 1 | -1): void {
+    this.pulls.onWaiting(reply, by);
   }
 
   onIdle(): void {
-    if (this.changed.size === 0 || this.isOverrun) return;
-    for (const reply of this.changed) {
-      const waits = !this.reported.delete(reply);
-      if (waits) this.reported.add(reply);
-      this.propose(encodeRequest(waits ? 'waits' : 'waitsNoMore', reply));
-    }
-    this.changed.clear();
+    if (!this.isOverrun) this.pulls.flush();
   }
 
   /** Returns the reply subjects of the pull requests that still expect something. */
@@ -237,6 +219,6 @@ export class RaftCommitLog implements CommitLog, Proposer {
     this.latestTimer?.clear();
     for (const waiter of this.waiters.splice(0)) waiter.reject(new LeadershipLost());
     if (this.consumer.settings.push) return new Set();
-    return new Set([...this.held.receivers(), ...this.requests.keys()]);
+    return new Set([...this.held.receivers(), ...this.pulls.requests.keys()]);
   }
 }

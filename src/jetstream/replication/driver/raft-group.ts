@@ -12,7 +12,6 @@ import type { Rest } from '../../../raft/rest.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
 import { Condition } from '../../context/condition.ts';
-import type { Handover } from '../../context/membership.ts';
 import { type Reason, Standing } from '../../context/standing.ts';
 import { ApplyPace } from './apply-pace.ts';
 import { ApplyQueue } from './apply-queue.ts';
@@ -70,7 +69,9 @@ export class RaftGroup implements Sleeper {
   /** Since when this follower has been current without a break; Infinity while it is not. */
   currentSinceMs = Number.POSITIVE_INFINITY;
   /** Runs before leadership is transferred, so that requests under way get their responses. It never rejects, and ends soon. */
-  drain: ((manner: Handover) => Promise<void>) | undefined;
+  drain: (() => Promise<void>) | undefined;
+  /** The transfer of this term's leadership, once it has begun. */
+  private transfer: Promise<void> | undefined;
   private readonly host: RaftGroupHost;
   private readonly rules: RaftGroupRules;
   private readonly files: GroupFiles;
@@ -316,8 +317,19 @@ export class RaftGroup implements Sleeper {
   }
 
   /** Transfers leadership, to `preferred` if that peer is reachable. */
-  async stepDown(preferred: PeerId = '', manner: Handover = 'announced'): Promise<void> {
-    if (this.leads && this.drain !== undefined) await this.drain(manner);
+  async stepDown(preferred: PeerId = ''): Promise<void> {
+    if (!this.leads || this.drain === undefined) return this.transferNow(preferred);
+    const { term } = this.core;
+    await (this.transfer ??= this.drain().then(() => {
+      if (this.core.term === term) this.transferNow(preferred);
+    }));
+  }
+
+  get isHandingOver(): boolean {
+    return this.transfer !== undefined;
+  }
+
+  private transferNow(preferred: PeerId): void {
     this.flush();
     this.act((core, nowMs) => core.stepDown(preferred, nowMs, this.rules.mayLead));
   }
@@ -369,6 +381,7 @@ export class RaftGroup implements Sleeper {
     if (leads && !this.standing.mayLead) void this.stepDown();
     else if (leads !== this.leads) {
       this.leads = leads;
+      this.transfer = undefined;
       this.proposed.clear();
       this.link?.lead(leads && this.machine.onForwarded !== undefined);
       this.machine.onLeader(leads);

@@ -1,5 +1,6 @@
 /** All Raft groups of this server, with their shared resources and the location of their files. */
 
+import { mapConcurrently } from '../../../base/concurrently.ts';
 import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
@@ -56,6 +57,10 @@ export const metaGroupName = storeNames.metaGroup;
 /** Differs from the delay of the other groups, because they would otherwise fail together again. */
 const metaRetryMs = 70;
 
+/** Clients wait during a handover, so a server with thousands of leaders must not begin them all at once. */
+const handoversMax = 128;
+const electedMsMax = 250;
+
 export class RaftGroups {
   private readonly parts: RaftGroupsParts;
   private readonly host: RaftGroupHost;
@@ -65,7 +70,8 @@ export class RaftGroups {
   readonly all = new Map<string, RaftGroup>();
   readonly stalls: StallLog;
   readonly early: EarlyDurability | undefined;
-  private isLeaving = false;
+  /** Only `transferLeadership` sets it. */
+  isLeaving = false;
   private diskTrial: Promise<'synced' | Error> | undefined;
 
   constructor(parts: RaftGroupsParts) {
@@ -160,7 +166,13 @@ export class RaftGroups {
   /** Called before the server stops. Transfers leadership of all its groups, and never leads again. */
   async transferLeadership(): Promise<void> {
     this.isLeaving = true;
-    await Promise.all([...this.all.values()].map((group) => group.abstain('leaving')));
+    const leading = [...this.all.values()].filter((group) => group.leads);
+    for (const group of this.all.values()) if (!group.leads) void group.abstain('leaving');
+    await mapConcurrently(leading, handoversMax, async (group) => {
+      await group.abstain('leaving');
+      if (leading.length > handoversMax)
+        await group.changes.until(() => group.core.leader !== '', electedMsMax);
+    });
   }
 
   /** Writes the ledger again, which takes the same way to the disk as an entry. Callers share a write that is under way. */

@@ -1,26 +1,35 @@
 /**
- * Ends the service of a stream's leader so that every publisher gets a response: an acknowledgement, or "no responders" at once.
- * A publisher without a response waits for its own time limit, which is five seconds in most clients. Leaders are changed when
- * their servers are overloaded, so the limits here allow for slow servers.
+ * Ends the service of a stream's leader, so that every request that has reached it gets its response. Later ones wait for the
+ * successor on the servers of their clients. A server that does not hold them responds with "no responders" at once.
  */
+import type { Json } from '../../../base/foreign-json.ts';
 import { within } from '../../../platform/waits.ts';
 import type { Stream } from '../../local/stream.ts';
+import type { Handover } from '../replica.ts';
 
 /** A successor could not commit any sooner, because it needs the same disks. */
 const commitMsMax = 2000;
 
-/** `whenWithdrawn` resolves when no more messages are on their way from other servers. */
-export async function drainStream(
-  stream: Stream,
-  whenWithdrawn: () => Promise<void>,
-): Promise<void> {
-  const { ingest, host } = stream;
-  if (stream.leads) {
+/** Resolves with the notes for the successor. */
+export async function drainStream(stream: Stream, handover: Handover): Promise<Json[]> {
+  const { ingest, host, strongReads } = stream;
+  const group = stream.replica?.group;
+  const term = group?.core.term;
+  const isSameTerm = (): boolean => group?.core.term === term;
+  if (stream.leads) await handover.hold();
+  if (stream.leads && isSameTerm()) {
     ingest.withdraw();
-    await whenWithdrawn();
+    await handover.flush();
+    await group?.changes.until(() => strongReads.counts.waiting === 0, commitMsMax);
   }
+  if (!isSameTerm()) return [];
   stream.setLeads(false);
   const confirmed = ingest.whenChecked().then(() => stream.store.confirmed());
   // If the disk has refused messages, their publishers got the error.
-  await within(host.timers, commitMsMax, confirmed).catch(() => {});
+  const isConfirmed = await within(
+    host.timers,
+    commitMsMax,
+    confirmed.then(() => true),
+  ).catch(() => false);
+  return isConfirmed && isSameTerm() ? ingest.noteBatches() : [];
 }

@@ -34,6 +34,7 @@ import { StreamChecks } from '../check/stream-checks.ts';
 import type { FormerLog } from '../driver/former-log.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
+import { HandoverNotes, proposeNotes } from '../handover-notes.ts';
 import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
 import type { ConfigSource } from './applied-config.ts';
@@ -91,6 +92,7 @@ export class StreamReplica implements Replica, StateMachine {
   unreadable!: UnreadableBlocks;
   private readonly repair: StoreRepair;
   private readonly poll = new CopyPoll(this);
+  private readonly notes = new HandoverNotes();
   private readonly part: StreamPart;
   private readonly features: MemberFeatures;
   private census: CensusTaker | undefined;
@@ -192,7 +194,7 @@ export class StreamReplica implements Replica, StateMachine {
     const { stream, store, committer } = this;
     while (store.local.isLagging) await store.local.settled().catch(() => {});
     if (stream.leads) {
-      await drainStream(stream, this.parts.whenWithdrawn);
+      stream.ingest.inherited = await drainStream(stream, this.parts.handover);
       await committer.settled().catch(() => {});
     }
     while (store.local.stagedCount > 0 || store.local.isLagging)
@@ -276,6 +278,7 @@ export class StreamReplica implements Replica, StateMachine {
   apply(entry: AppendEntry): Promise<void> | undefined {
     if (this.committer.hasBackPressure) return this.awaitDisk().then(() => this.apply(entry));
     const index = entry.previousIndex + 1;
+    this.notes.apply(entry);
     const waiting = this.applier.apply(entry);
     return waiting === undefined
       ? this.onApplied(index)
@@ -329,6 +332,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   async restoreSnapshot(state: Buffer, index: number, annex: Buffer): Promise<void> {
     const { applier, group, store } = this;
+    this.notes.take();
     // Such a store may lack messages because later entries have removed them.
     const mayBeAhead =
       this.state === 'unverified' || applier.correction.isDue || index < group.formerIndex;
@@ -367,6 +371,7 @@ export class StreamReplica implements Replica, StateMachine {
     const { group, applier, store } = this;
     const { term } = group.core;
     applier.position = store.local.tailSequence;
+    this.stream.ingest.inherited = [...this.stream.ingest.inherited, ...this.notes.take()];
     const configured = this.config.lead();
     // The last leader may have confirmed the long change that is still under way here.
     const caughtUp = store.isLagging ? store.local.settled().catch(() => {}) : undefined;
@@ -381,6 +386,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   private lead(): void {
     const { stream, store, group, parts } = this;
+    if (group.isHandingOver) return;
     const lastSequence = store.local.tailSequence;
     store.proposals = new Proposals(
       group,
@@ -404,11 +410,17 @@ export class StreamReplica implements Replica, StateMachine {
   }
 
   /** A replica with an error may never confirm its messages, so it waits only briefly. */
-  private drain(): Promise<void> {
-    const { stream } = this;
-    if (this.error === undefined) return drainStream(stream, this.parts.whenWithdrawn);
-    stream.setLeads(false);
-    return settledSoon(stream);
+  private async drain(): Promise<void> {
+    const { stream, group, parts } = this;
+    if (this.error !== undefined) {
+      void parts.handover.hold();
+      stream.setLeads(false);
+      return settledSoon(stream);
+    }
+    const notes = await drainStream(stream, parts.handover);
+    // The only member is its own successor, perhaps without a log.
+    if (group.core.members.size === 1) stream.ingest.inherited = notes;
+    else proposeNotes(group, notes);
   }
 
   private becomeFollower(): void {
@@ -419,6 +431,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.server = undefined;
     stream.setLeads(false);
     stream.ingest.abandon();
+    if (this.group.core.members.size > 1) stream.ingest.inherited = [];
     const { barrier } = this;
     this.barrier = undefined;
     barrier?.close();

@@ -7,6 +7,7 @@
  * remembers that, and the same message is looked at again later.
  */
 
+import { bytesOf, isText, type Json, textOf } from '../../../base/foreign-json.ts';
 import { goQuote } from '../../../base/go-quote.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
@@ -40,6 +41,8 @@ interface Batch {
 }
 
 const idMax = 64;
+/** Batches beyond this do not go to the next leader, because clients wait while they are copied. */
+const notedBytesMax = 16 << 20;
 const advisorySubject = '$JS.EVENT.ADVISORY.STREAM.BATCH_ABANDONED';
 const advisoryType = 'io.nats.jetstream.advisory.v1.stream_batch_abandoned';
 
@@ -155,7 +158,10 @@ export class AtomicBatches {
   }
 
   /** False: the messages of open batches fill the memory that is meant for them. */
-  private keep(batch: Batch, { subject, header, payload }: Candidate): boolean {
+  private keep(
+    batch: Batch,
+    { subject, header, payload }: Pick<Candidate, keyof BatchMsg>,
+  ): boolean {
     const open = openBatches(this.ingest.stream.account.js);
     const kept = withoutRequiredLevel(header!)!;
     const size = subject.length + kept.length + payload.length;
@@ -222,6 +228,31 @@ export class AtomicBatches {
     const open = openBatches(this.ingest.stream.account.js);
     open.atomic--;
     open.atomicBytes -= batch.bytes;
+  }
+
+  /** One note for each message. */
+  *notes(): Iterable<Json> {
+    let leftBytes = notedBytesMax;
+    for (const { id, msgs, bytes, committing } of this.batches.values()) {
+      if (committing || bytes > leftBytes) continue;
+      leftBytes -= bytes;
+      for (const { subject, header, payload } of msgs)
+        yield {
+          atomic: id,
+          subject,
+          header: header.toString('base64'),
+          payload: payload.toString('base64'),
+        };
+    }
+  }
+
+  /** A batch that lacks a message fails at its next one, because the sequence is not the expected one. */
+  resume({ atomic: id, subject, header, payload }: Json): void {
+    if (!isText(id)) return;
+    const batch = this.batches.get(id) ?? this.begin(id);
+    batch.idle.restart(batchLimits(this.ingest.stream.account.js).timeoutMs);
+    const msg = { subject: textOf(subject), header: bytesOf(header), payload: bytesOf(payload) };
+    if (this.keep(batch, msg)) batch.last++;
   }
 
   /** Called when the committing message cannot be validated. Its batch is dropped. */

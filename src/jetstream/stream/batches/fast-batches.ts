@@ -5,6 +5,7 @@
  * `stored` of a batch moves when a commit is durable: `pending` counts the messages that are staged.
  */
 
+import { countOf, isText, type Json, textOf } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import { goQuote } from '../../../base/go-quote.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
@@ -127,7 +128,7 @@ export class FastBatches {
     return full ? publishErrors.fastInflight : undefined;
   }
 
-  private begin({ id, gapOk, flow }: FastReply): Batch {
+  private begin({ id, gapOk, flow }: Pick<FastReply, 'id' | 'gapOk' | 'flow'>): Batch {
     const batch: Batch = {
       id,
       gapOk,
@@ -155,6 +156,27 @@ export class FastBatches {
 
   clear(): void {
     for (const batch of [...this.batches.values()]) this.drop(batch);
+  }
+
+  *notes(): Iterable<Json> {
+    for (const batch of this.batches.values()) {
+      const { id, gapOk, flowMax, flow, last, streamSequence, reported, reply } = batch;
+      yield { fast: id, gapOk, flowMax, flow, last, streamSequence, reported, reply };
+    }
+  }
+
+  resume(note: Json): void {
+    if (!isText(note.fast) || this.batches.has(note.fast)) return;
+    const flow = countOf(note.flowMax) || 1;
+    const batch = this.begin({ id: note.fast, gapOk: note.gapOk === true, flow });
+    batch.flow = countOf(note.flow) || 1;
+    batch.last = countOf(note.last);
+    batch.streamSequence = countOf(note.streamSequence);
+    batch.reported = countOf(note.reported);
+    batch.reply = textOf(note.reply);
+    batch.durable = { last: batch.last, streamSequence: batch.streamSequence };
+    batch.next = batch.durable;
+    batch.idle.restart(batchLimits(this.ingest.stream.account.js).timeoutMs);
   }
 
   // ---- messages ----

@@ -18,9 +18,14 @@ import { Buffer } from 'node:buffer';
 import { nanosWithin, secondsOf } from '../../../base/nanos.ts';
 import { rfc3339Of } from '../../../base/rfc3339.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
+import { sleep } from '../../../platform/waits.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { OffloadedReadError } from '../../../store/stream-store.ts';
-import type { Subscription } from '../../../subject/subscription.ts';
+import {
+  type Subscription,
+  type SubscriptionScope,
+  scopes,
+} from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
@@ -61,6 +66,9 @@ function status(text: string): Buffer {
   return Buffer.from(`NATS/1.0 ${text}\r\n\r\n`, 'latin1');
 }
 
+/** How long a replica that leaves waits for its reads. */
+const finishWait = { stepMs: 10, steps: 100 } as const;
+
 const none = Buffer.alloc(0);
 
 export class DirectGet implements StreamPart {
@@ -70,6 +78,7 @@ export class DirectGet implements StreamPart {
   private readonly msg = new StoredMsg();
   private waiting = 0;
   private isStarted = false;
+  private scope: SubscriptionScope = scopes.everybody;
 
   constructor(stream: StreamView) {
     this.stream = stream;
@@ -100,6 +109,23 @@ export class DirectGet implements StreamPart {
     this.onConfig();
   }
 
+  /** Other servers send no more requests, but those on their way are still taken. Returns false if it does not listen. */
+  withdraw(): boolean {
+    if (this.subs.length === 0) return false;
+    this.scope = scopes.here;
+    this.listening = '';
+    this.onConfig();
+    return true;
+  }
+
+  /** Stops, and resolves when the reads under way have ended, or after a short time. */
+  async finish(): Promise<void> {
+    this.stop();
+    this.scope = scopes.everybody;
+    for (let step = 0; step < finishWait.steps && this.waiting > 0; step++)
+      await sleep(this.stream.host.timers, finishWait.stepMs);
+  }
+
   private listen(subject: string): void {
     const { client } = this.stream.account;
     const keyStart = subject.length + 1;
@@ -108,12 +134,14 @@ export class DirectGet implements StreamPart {
         subject,
         (_subject, reply, header, payload) => this.processRequest(reply, header, payload),
         directGroup,
+        this.scope,
       ),
       client.subscribe(
         `${subject}.>`,
         (asked, reply, header, payload) =>
           this.processSubject(asked.slice(keyStart), reply, header, payload),
         directGroup,
+        this.scope,
       ),
     );
   }

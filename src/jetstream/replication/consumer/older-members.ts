@@ -1,5 +1,6 @@
 /**
- * Pull requests that a leader hands to its successor. In the log, each is a waiting request with a reply subject that nobody
+ * How pull requests are handed over in a group with a member that does not read notes (handover-notes.ts). Version 0.8.0 knows this form.
+ * In the log, each is a waiting request with a reply subject that nobody
  * listens to: `_tnatsd.pull.<numbers>.<reply>`. A successor of an older version, or a nats-server, sends its `409 Leadership Change`
  * there without harm, and also to the real reply subject, which the log still has.
  */

@@ -1,0 +1,215 @@
+/**
+ * How servers tell each other when to hold messages, in the system account. Servers without JetStream take part too.
+ *
+ * | Notice | Sent by | Says |
+ * | --- | --- | --- |
+ * | `hold` | a leader that is about to hand over | what is to wait |
+ * | `confirms` | a server of another cluster | that it holds. Within a cluster, a round trip shows that |
+ * | `serves` | a new leader, or one that was asked | the keys that it serves |
+ * | `asks` | a server that holds | the keys that it waits for, because it may have missed their notice |
+ */
+import { isTexts, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { nameHash } from '../../base/name-hash.ts';
+import type { Connection } from '../../connection/connection.ts';
+import type { Passage } from '../../deliver/forward.ts';
+import type { HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
+import { InternalClient } from '../../deliver/internal-client.ts';
+import type { Timer } from '../../platform/clock.ts';
+import { sleep, within } from '../../platform/waits.ts';
+import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
+import { isValidSubject } from '../../subject/validate.ts';
+import type { ClusterHost } from '../cluster-host.ts';
+import { HoldTable } from './hold-table.ts';
+import { roundTrips } from './round-trips.ts';
+
+export interface HoldLinks {
+  routeConnections(): Iterable<Connection>;
+  outboundGateways(): Iterable<Connection>;
+}
+
+const prefix = '$JSC.TNATSD.HOLD.';
+const everyCluster = `${prefix}ALL`;
+const askEveryMs = 250;
+const keysPerNotice = 2000;
+const confirmedMsMax = 1000;
+const emptyWait = { stepMs: 10, steps: 100 } as const;
+
+export class HoldExchange implements Holds {
+  private readonly host: ClusterHost;
+  private readonly links: HoldLinks;
+  private readonly table: HoldTable;
+  private system: InternalClient | undefined;
+  private timer: Timer | undefined;
+  private isAskDue = false;
+  private isClosed = false;
+  /** Called for each server of another cluster that has begun to hold, by key. */
+  private readonly confirmations = new Map<string, () => void>();
+
+  constructor(host: ClusterHost, links: HoldLinks) {
+    this.host = host;
+    this.links = links;
+    this.table = new HoldTable(host);
+  }
+
+  get isActive(): boolean {
+    return this.table.holds.size > 0;
+  }
+
+  get counts(): HoldCounts {
+    return this.table.counts;
+  }
+
+  intercept(passage: Passage): 'taken' | readonly string[] {
+    return this.table.intercept(passage);
+  }
+
+  listen(): void {
+    const { deliverer, systemAccount, clusterName } = this.host;
+    if (this.system !== undefined || this.isClosed) return;
+    this.system = new InternalClient(deliverer, systemAccount);
+    for (const subject of [everyCluster, prefix + nameHash(clusterName)]) {
+      this.system.subscribe(
+        subject,
+        (_subject, _reply, _header, payload) => this.process(parseObject(payload.toString()) ?? {}),
+        '',
+        scopes.others,
+      );
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.system?.close();
+    this.timer?.clear();
+    for (const hold of this.table.holds.values()) this.table.end(hold);
+  }
+
+  private send(isWide: boolean, notice: Json): void {
+    const { serverName: server, clusterName: cluster } = this.host;
+    const subject = isWide ? everyCluster : prefix + nameHash(cluster);
+    this.system?.publish(subject, Buffer.from(JSON.stringify({ server, cluster, ...notice })));
+  }
+
+  private process(notice: Json): void {
+    const { clusterName, otherClusters = [] } = this.host;
+    const cluster = textOf(notice.cluster);
+    const isDistant = cluster !== clusterName;
+    if (isDistant && !otherClusters.includes(cluster)) return;
+    const order = decodeOrder(objectOf(notice.hold));
+    if (order !== undefined) this.begin(order);
+    if (order !== undefined && isDistant) void this.confirm(order.key);
+    this.confirmations.get(textOf(notice.confirms))?.();
+    if (isTexts(notice.asks)) void this.announce(notice.asks, isDistant);
+    if (isTexts(notice.serves)) void this.release(notice.serves, textOf(notice.server), isDistant);
+  }
+
+  // ---- the beginning ----
+
+  private begin(order: HoldOrder): void {
+    if (this.isClosed) return;
+    this.table.begin(order);
+    this.timer ??= this.host.timers.every(askEveryMs, () => this.review());
+  }
+
+  holdHere(order: HoldOrder): void {
+    this.begin(order);
+    if (this.isAskDue) return;
+    this.isAskDue = true;
+    this.host.scheduler.endOfTurn(() => this.review());
+  }
+
+  async holdEverywhere(order: HoldOrder, distant: number): Promise<void> {
+    const { timers, deliverer } = this.host;
+    let missing = distant;
+    const confirmed = new Promise<void>((resolve) => {
+      this.confirmations.set(order.key, () => --missing === 0 && resolve());
+    });
+    await new Promise<void>((resolve) => deliverer.afterwards(resolve));
+    this.begin(order);
+    this.send(order.isWide, { hold: order });
+    await Promise.all([this.flush(), distant > 0 && within(timers, confirmedMsMax, confirmed)]);
+    this.confirmations.delete(order.key);
+  }
+
+  /** What this server has sent before its hold began is in the leader's cluster by then. */
+  private async confirm(key: string): Promise<void> {
+    await roundTrips(this.host.timers, this.links.outboundGateways());
+    this.send(true, { confirms: key });
+  }
+
+  flush(): Promise<void> {
+    return roundTrips(this.host.timers, this.links.routeConnections());
+  }
+
+  // ---- the end ----
+
+  onServing(key: string): void {
+    const hold = this.table.holds.get(key);
+    if (hold === undefined) return;
+    void this.announce([key], hold.order.isWide);
+    void this.release([key], this.host.serverName, false);
+  }
+
+  /** Other clusters learn of this server's subscriptions through the servers of its own. */
+  private async announce(keys: readonly string[], isWide: boolean): Promise<void> {
+    const served = (): string[] => keys.filter((key) => this.host.servesAsset(key));
+    if (isWide && served().length > 0) await this.flush();
+    const serves = served();
+    if (serves.length > 0) this.send(isWide, { serves });
+  }
+
+  /** The leader's subscriptions travel on other connections than its notice, and have to be here first. */
+  private async release(
+    keys: readonly string[],
+    leader: string,
+    isDistant: boolean,
+  ): Promise<void> {
+    const { table, links } = this;
+    const orders = keys.flatMap((key) => table.holds.get(key)?.order ?? []);
+    if (orders.length === 0) return;
+    const ways = isDistant
+      ? links.outboundGateways()
+      : [...links.routeConnections()].filter(({ link }) => link?.remoteName === leader);
+    await roundTrips(this.host.timers, ways);
+    for (const order of orders) {
+      const hold = table.holds.get(order.key);
+      if (hold?.order === order) table.end(hold, { name: leader, isDistant });
+    }
+  }
+
+  private review(): void {
+    const { table, host } = this;
+    const nowMs = host.clock.monotonicMs();
+    this.isAskDue = false;
+    for (const hold of table.holds.values()) {
+      if (host.servesAsset(hold.key)) this.onServing(hold.key);
+      else if (nowMs >= hold.endMs) table.end(hold);
+    }
+    const waiting = [...table.holds.values()];
+    const isWide = waiting.some(({ order }) => order.isWide);
+    for (let at = 0; at < waiting.length; at += keysPerNotice)
+      this.send(isWide, { asks: waiting.slice(at, at + keysPerNotice).map(({ key }) => key) });
+    if (waiting.length > 0) return;
+    this.timer?.clear();
+    this.timer = undefined;
+  }
+
+  async whenEmpty(): Promise<void> {
+    for (let step = 0; step < emptyWait.steps && this.table.bytes > 0; step++)
+      await sleep(this.host.timers, emptyWait.stepMs);
+  }
+}
+
+function decodeOrder(json: Json): HoldOrder | undefined {
+  const { stored, requests, api } = json;
+  const key = textOf(json.key);
+  if (!/^\w{1,32}$/.test(key) || !isTexts(stored) || !isTexts(requests) || !isTexts(api))
+    return undefined;
+  const isValid = (line: string): boolean => {
+    const [subject = '', queue = ''] = line.split(' ');
+    return isValidSubject(subject) && !/\s/.test(queue) && !queue.startsWith(markQueuePrefix);
+  };
+  if (![...stored, ...requests, ...api].every(isValid)) return undefined;
+  const [label, account] = [textOf(json.label), textOf(json.account)];
+  return { key, label, account, stored, requests, api, isWide: json.isWide === true };
+}

@@ -1,0 +1,87 @@
+/** The messages that wait on this server for one stream or consumer, and the subscriptions that stand in for its leader. */
+import type { Account } from '../../account/account.ts';
+import { type Connection, connectionKinds } from '../../connection/connection.ts';
+import type { HoldOrder } from '../../deliver/holds.ts';
+import { InternalClient } from '../../deliver/internal-client.ts';
+import { scopes } from '../../subject/subscription.ts';
+import type { ClusterHost } from '../cluster-host.ts';
+import { type HeldKind, type HeldMessage, heldBytesOf } from './held-message.ts';
+
+export const holdLimits = {
+  /** Most clients wait five seconds for a response. */
+  ms: 4000,
+  /** A client is not read while a hold that it sends to has this much, or while all holds have half of their limit. */
+  pauseBytes: 4 << 20,
+  /** For all holds of a server. It is half of what a route can have unsent by default. */
+  bytes: 32 << 20,
+} as const;
+
+/** What the subscriptions of holds stand for, by their sinks. */
+export const holdSinks = new WeakMap<object, { readonly hold: Hold; readonly kind: HeldKind }>();
+
+type HostView = Pick<ClusterHost, 'accounts' | 'systemAccount' | 'deliverer' | 'clock'>;
+
+export class Hold {
+  readonly key: string;
+  /** A new one replaces it if the next leader hands over too. */
+  order: HoldOrder;
+  readonly messages: HeldMessage[] = [];
+  bytes = 0;
+  /** By the monotonic clock. */
+  endMs = 0;
+  /** Messages without a reply subject that it has given up. */
+  dropped = 0;
+  private firstMessageMs: number | undefined;
+  private readonly host: HostView;
+  private clients: InternalClient[] = [];
+  private readonly paused = new Set<Connection>();
+
+  constructor(host: HostView, order: HoldOrder) {
+    this.host = host;
+    this.key = order.key;
+    this.order = order;
+  }
+
+  follow(order: HoldOrder): void {
+    const { accounts, systemAccount, clock } = this.host;
+    const account = accounts.get(order.account);
+    const before = this.clients;
+    this.order = order;
+    this.endMs = (this.firstMessageMs ?? clock.monotonicMs()) + holdLimits.ms;
+    this.clients = [this.subscribe(systemAccount, 'api')];
+    if (account !== undefined)
+      this.clients.push(this.subscribe(account, 'stored'), this.subscribe(account, 'requests'));
+    for (const client of before) client.close();
+  }
+
+  private subscribe(account: Account, kind: HeldKind): InternalClient {
+    const client = new InternalClient(this.host.deliverer, account, true);
+    // Messages are taken before they are delivered. One that reaches the sink is not for this server to hold.
+    const sink = (): boolean => false;
+    holdSinks.set(sink, { hold: this, kind });
+    for (const line of this.order[kind]) {
+      const [subject = '', queue = ''] = line.split(' ');
+      client.subscribeSink(subject, sink, queue, sink, scopes.entrance);
+    }
+    return client;
+  }
+
+  /** `allBytes` is what all holds of the server have. */
+  add(message: HeldMessage, allBytes: number): void {
+    const { from, msg } = message.passage;
+    this.firstMessageMs ??= this.host.clock.monotonicMs();
+    this.messages.push(message);
+    this.bytes += heldBytesOf(msg);
+    const isCrowded = this.bytes >= holdLimits.pauseBytes || allBytes >= holdLimits.bytes / 2;
+    if (!isCrowded || from?.kind !== connectionKinds.client || this.paused.has(from)) return;
+    this.paused.add(from);
+    from.hold();
+  }
+
+  /** Its messages are passed on by `send`, before paused clients can overtake them. */
+  close(send: (message: HeldMessage) => void): void {
+    for (const client of this.clients) client.close();
+    for (const message of this.messages) send(message);
+    for (const connection of this.paused) connection.release();
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * Hot: what the publish path and JetStream see of the holds (cluster/holds/), in which messages wait while a stream or consumer
+ * changes its leader. Budget: two tests of a field for a message while nothing is held.
+ *
+ * A message is held only by the server at which it enters the cluster. A request waits there as a whole. A published message goes
+ * on to core subscribers at once, with a mark that keeps it out of the stream. Its copy follows later, with a mark that admits it
+ * only there. So no receiver has to know when a hold began or ended. Between servers, a mark is the name of a queue group that
+ * nobody can subscribe with, and it counts only on routes and gateways.
+ */
+import { nameHash } from '../base/name-hash.ts';
+import { markQueuePrefix } from '../subject/subscription.ts';
+import type { InboundMsg } from '../wire/inbound-msg.ts';
+import type { Passage } from './forward.ts';
+
+/** What is to wait. All subjects are wire subjects. */
+export interface HoldOrder {
+  readonly key: string;
+  /** For the log. */
+  readonly label: string;
+  /** It is empty for the meta group, whose requests come from all accounts. */
+  readonly account: string;
+  /** The subjects of a stream. */
+  readonly stored: readonly string[];
+  /** Requests in the account, as `subject` or `subject queue`. */
+  readonly requests: readonly string[];
+  /** Requests that the account sends to the system account. */
+  readonly api: readonly string[];
+  /** The next leader may be in another cluster, so the servers of all clusters hold. */
+  readonly isWide: boolean;
+}
+
+export interface HoldCounts {
+  held: number;
+  /** Requests that were given up. */
+  refused: number;
+  /** Messages without a reply subject that were given up. */
+  dropped: number;
+}
+
+export interface Holds {
+  readonly isActive: boolean;
+  readonly counts: Readonly<HoldCounts>;
+  /** Returns `taken` if nobody else is to get the message now, and otherwise the marks with which it travels on. */
+  intercept(passage: Passage): 'taken' | readonly string[];
+  /** Call it when this server, or another one of the cluster, turns out to run JetStream. */
+  listen(): void;
+  /** Resolves when the servers hold, or have had their time. `distant` counts those of other clusters that will confirm it. */
+  holdEverywhere(order: HoldOrder, distant: number): Promise<void>;
+  holdHere(order: HoldOrder): void;
+  /** Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. */
+  flush(): Promise<void>;
+  /** This server has begun to serve what the key names. */
+  onServing(key: string): void;
+  /** Resolves when no message waits here, or after a short time. */
+  whenEmpty(): Promise<void>;
+}
+
+/** Names a stream or consumer, or without them the meta group. */
+export function holdKey(domain: string, account = '', stream = '', consumer = ''): string {
+  return nameHash(JSON.stringify([domain, account, stream, consumer]));
+}
+
+export const heldMark = (key: string): string => `${markQueuePrefix}HELD.${key}!`;
+export const releasedMark = (key: string): string => `${markQueuePrefix}RELEASED.${key}!`;
+export const noMarks: readonly string[] = [];
+
+/** Marks are the last queue groups of a line, and one blank follows them. */
+export function mayBeMarked({ buffer, queuesStart, queuesEnd }: InboundMsg): boolean {
+  return queuesEnd > queuesStart && buffer[queuesEnd - 2] === 0x21;
+}
+
+/** The keys of streams, by the sinks with which they subscribe. */
+export const streamSinks = new WeakMap<object, string>();
+
+export function isHeldFor(sink: object | null, marks: readonly string[]): boolean {
+  const key = sink === null ? undefined : streamSinks.get(sink);
+  return key !== undefined && marks.includes(heldMark(key));
+}

@@ -1,0 +1,193 @@
+/**
+ * Decides when servers hold requests (deliver/holds.ts): before a leader on this server hands over, and when the route to a leader
+ * is lost. A hold needs a successor that will end it, so all peers of the group must have the feature, and a majority must be there.
+ */
+import { nameHash } from '../../base/name-hash.ts';
+import { type HoldOrder, type Holds, holdKey } from '../../deliver/holds.ts';
+import type { PeerId } from '../../raft/words.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import type { RequestPace } from '../api/request-pace.ts';
+import { hasStrongReads } from '../config/feature-keys.ts';
+import type { Stream } from '../local/stream.ts';
+import type { Handover } from '../replication/replica.ts';
+import type { ClusterContext } from './cluster-context.ts';
+import type { ClusterPart, LocalAsset } from './cluster-part.ts';
+import { type Assignment, accountOf } from './group/assignment.ts';
+import { keyOf, metaOrder, orderFor } from './hold-orders.ts';
+import { majorityOf } from './place/choose-peers.ts';
+
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'host' | 'name' | 'self' | 'meta' | 'peers' | 'groups' | 'assets' | 'isStopped'
+> & { readonly api: { readonly dispatch: { readonly pace: RequestPace } } };
+
+const metaCommitMsMax = 2000;
+const pullPrefix = '$JS.API.CONSUMER.MSG.NEXT.';
+
+export class Handovers implements ClusterPart {
+  private readonly cluster: ClusterView;
+  /** The keys of what this server leads, and is not handing over. */
+  private readonly served = new Set<string>();
+
+  constructor(cluster: ClusterView) {
+    this.cluster = cluster;
+  }
+
+  private get holds(): Holds | null {
+    return this.cluster.js.host.deliverer.holds;
+  }
+
+  serves(key: string): boolean {
+    return this.served.has(key);
+  }
+
+  onAssetLeader({ assignment }: LocalAsset, leads: boolean): void {
+    this.setServed(keyOf(this.cluster.js.domain, assignment), leads);
+  }
+
+  onAssetGone(asset: LocalAsset): void {
+    this.onAssetLeader(asset, false);
+  }
+
+  onMetaLeader(leads: boolean): void {
+    this.setServed(holdKey(this.cluster.js.domain), leads);
+  }
+
+  stop(): void {
+    this.served.clear();
+  }
+
+  private setServed(key: string, isServed: boolean): void {
+    if (!isServed) this.served.delete(key);
+    else {
+      this.served.add(key);
+      this.holds?.onServing(key);
+    }
+  }
+
+  // ---- planned changes ----
+
+  of(asset: LocalAsset): Handover {
+    return {
+      hold: () => {
+        const { assignment, replica } = asset;
+        const members = replica?.group.core.members.peers ?? [this.cluster.self];
+        const order = orderFor(this.cluster.js.domain, assignment, this.isWide(members));
+        return this.hold(order, members);
+      },
+      flush: () => this.flush(),
+    };
+  }
+
+  async drainMeta(): Promise<void> {
+    const { js, meta } = this.cluster;
+    const { peers } = meta.group.core.members;
+    if (!(await this.hold(metaOrder(js.domain, this.isWide(peers)), peers))) return;
+    await this.flush();
+    await meta.group.changes.until(() => !meta.leads || meta.inFlight === 0, metaCommitMsMax);
+  }
+
+  private async hold(order: HoldOrder, members: readonly PeerId[]): Promise<boolean> {
+    const { holds } = this;
+    const { groups, self, peers, meta, isStopped } = this.cluster;
+    this.served.delete(order.key);
+    if (holds === null || isStopped || !this.canElect(members, this.routed())) return false;
+    const stays = (id: PeerId): boolean =>
+      id === self ? !groups.isLeaving : peers.table.isOnline(id);
+    if (!members.some(stays)) return false;
+    // Marks have to pass through servers outside the group on their way to another cluster.
+    const all = order.isWide ? meta.group.core.members.peers : [];
+    if (!all.every((id) => peers.table.hasFeature(id, 'handover'))) return false;
+    await holds.holdEverywhere(order, all.filter((id) => this.isDistant(id) && stays(id)).length);
+    return true;
+  }
+
+  private async flush(): Promise<void> {
+    await this.holds?.flush();
+    await this.cluster.api.dispatch.pace.whenBegun();
+  }
+
+  /** Lets the other replicas take over the direct gets of these streams, and responds to those that are on their way. */
+  async endReads(streams: readonly Stream[]): Promise<void> {
+    const reading = streams.filter(({ directGet }) => directGet.withdraw());
+    if (reading.length === 0) return;
+    await this.holds?.flush();
+    await Promise.all(reading.map(({ directGet }) => directGet.finish()));
+  }
+
+  /** Call it before the server stops. Hands over all that it leads, and passes on what it holds. */
+  async leave(): Promise<void> {
+    const { groups, assets } = this.cluster;
+    await groups.transferLeadership();
+    await this.holds?.whenEmpty();
+    const replicas = [...assets.all()].filter((one) => one.replica && !one.consumer);
+    await this.endReads(replicas.map(({ stream }) => stream));
+  }
+
+  // ---- crashes ----
+
+  /** `interest` has the subjects that the server had subscribed to over that connection, by account. */
+  onRouteClosed(server: string, interest: ReadonlyMap<string, ReadonlySet<string>>): void {
+    const { js, meta, isStopped } = this.cluster;
+    if (isStopped) return;
+    const lost = nameHash(server);
+    const routed = this.routed();
+    routed.delete(lost);
+    const hold = (order: HoldOrder, peers: readonly PeerId[]): void => {
+      if (!peers.includes(lost) || this.isWide(peers) || this.serves(order.key)) return;
+      if (this.canElect(peers, routed)) this.holds?.holdHere(order);
+    };
+    const { leader, members } = meta.group.core;
+    if (leader === lost) hold(metaOrder(js.domain, false), members.peers);
+    for (const assignment of this.ledWith(interest)) {
+      const order = orderFor(js.domain, assignment, false);
+      // Followers go on responding to direct gets.
+      const keepsGets = assignment.kind === 'stream' && !hasStrongReads(assignment.config);
+      hold(keepsGets ? { ...order, requests: [] } : order, assignment.group.peers);
+    }
+  }
+
+  /** A client may have had the same subscription. The real leader then ends the hold at once. */
+  private *ledWith(interest: ReadonlyMap<string, ReadonlySet<string>>): Iterable<Assignment> {
+    const { js, meta } = this.cluster;
+    const inSystem = interest.get(js.host.systemAccount.name);
+    for (const one of meta.applied.all()) {
+      const subject =
+        one.kind === 'stream' ? one.config.subjects?.[0] : `${pullPrefix}${one.stream}.${one.name}`;
+      const isLed =
+        subject === undefined
+          ? one.kind === 'stream' && inSystem?.has(one.sync)
+          : interest.get(accountOf(one))?.has(wireSubject(subject));
+      if (isLed) yield one;
+    }
+  }
+
+  // ---- peers ----
+
+  private routed(): Set<PeerId> {
+    const { host, self } = this.cluster;
+    return new Set([self, ...host.routedServers().map(({ name }) => nameHash(name))]);
+  }
+
+  private canElect(members: readonly PeerId[], routed: ReadonlySet<PeerId>): boolean {
+    const { table } = this.cluster.peers;
+    const present = members.filter(
+      (id) => routed.has(id) || (this.isDistant(id) && table.isOnline(id)),
+    );
+    const isBehindLeaf = (id: PeerId): boolean => table.isOnline(id) && !table.isInside(id);
+    return (
+      present.length >= majorityOf(members.length) &&
+      members.every((id) => table.hasFeature(id, 'handover') && !isBehindLeaf(id))
+    );
+  }
+
+  private isWide(members: readonly PeerId[]): boolean {
+    return members.some((id) => this.isDistant(id));
+  }
+
+  /** Whether a gateway leads to it. */
+  private isDistant(id: PeerId): boolean {
+    const { peers, name } = this.cluster;
+    return peers.table.isInside(id) && peers.table.get(id)?.cluster !== name;
+  }
+}

@@ -1,0 +1,109 @@
+/** What the clients of a consumer get when its leader changes: nothing after a handover, and otherwise the end of their pull requests. */
+import { type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import { resumeMemory, takeMemory } from '../../consumer/leader/leader-memory.ts';
+import { type PullLeft, statusHeader } from '../../consumer/leader/pull-request.ts';
+import type { RaftGroup } from '../driver/raft-group.ts';
+import { HandoverNotes, proposeNotes } from '../handover-notes.ts';
+import { encodeRequest } from './consumer-ops.ts';
+import { endedStatus, type KnownPullers } from './known-pullers.ts';
+import { decodeCarried, encodeCarried } from './older-members.ts';
+import type { RaftCommitLog } from './raft-commit-log.ts';
+
+type ConsumerView = Pick<
+  Consumer,
+  'account' | 'settings' | 'leader' | 'state' | 'marks' | 'nowMs' | 'steadyMs'
+>;
+
+const noPayload = Buffer.alloc(0);
+const leadershipChange = statusHeader(409, 'Leadership Change');
+/** No delivery times out during a handover, nor until the held acknowledgements have reached the successor. */
+const putOffMs = { leaving: 60_000, elected: 300 } as const;
+
+export class Succession {
+  readonly notes = new HandoverNotes();
+  private readonly consumer: ConsumerView;
+  private readonly pullers: KnownPullers;
+  private readonly hasOlderMember: () => boolean;
+  /** The notes of the predecessor, between the election and the beginning of the service. */
+  private inherited: Json[] = [];
+
+  constructor(consumer: ConsumerView, pullers: KnownPullers, hasOlderMember: () => boolean) {
+    this.consumer = consumer;
+    this.pullers = pullers;
+    this.hasOlderMember = hasOlderMember;
+  }
+
+  onElected(): void {
+    this.inherited = this.notes.take();
+  }
+
+  /** Serves the pull requests that the last leader has handed over, and tells the other clients to ask again. */
+  resume(log: RaftCommitLog): void {
+    const { consumer } = this;
+    const { leader } = consumer;
+    const { waiting, sizes } = this.pullers;
+    const notes = this.inherited.splice(0);
+    if (leader === undefined) return;
+    const ended = new Set(waiting);
+    if (notes.length > 0) leader.ackWait.putOff(putOffMs.elected);
+    else if (!this.hasOlderMember()) for (const reply of sizes.keys()) ended.add(reply);
+    resumeMemory(consumer, leader, notes);
+    for (const { pull } of notes) ended.delete(textOf(objectOf(pull).reply));
+    for (const subject of waiting) {
+      const request = decodeCarried(subject, consumer);
+      if (request === undefined) continue;
+      leader.pull?.add(request, consumer.steadyMs);
+      ended.delete(subject);
+      ended.delete(request.reply);
+    }
+    for (const reply of ended) leader.sendStatus(reply, this.statusFor(sizes.get(reply)));
+    // They leave the log before the first delivery, so that no later leader serves them again.
+    log.onIdle();
+  }
+
+  onLeaving(): void {
+    this.consumer.leader?.ackWait.putOff(putOffMs.leaving);
+  }
+
+  /** The last act of a leader. `isHeld`: the group has a successor that reads notes. */
+  bequeath(log: RaftCommitLog, group: Pick<RaftGroup, 'propose'>, isHeld: boolean): void {
+    const { consumer } = this;
+    const { leader } = consumer;
+    if (leader?.isServing !== true) {
+      proposeNotes(group, this.inherited.splice(0));
+      return;
+    }
+    // Requests have been charged for these messages, which their clients will not get.
+    if (log.held.hasMessages) return;
+    log.onIdle();
+    if (isHeld) proposeNotes(group, takeMemory(consumer, leader));
+    else if (this.hasOlderMember()) this.bequeathToOlder(log);
+  }
+
+  private bequeathToOlder(log: RaftCommitLog): void {
+    const { consumer } = this;
+    const waiting = consumer.leader?.pull?.waiting;
+    // A pin ends with its leader there, and the client has to learn of that.
+    const carries = consumer.settings.priority !== 'pinned_client';
+    for (let request = waiting?.head, i = 0; request; request = request.next) {
+      // A member that began with a snapshot does not know the request yet.
+      log.propose(encodeRequest('waits', request.reply));
+      if (carries) log.propose(encodeRequest('waits', encodeCarried(request, i++, consumer)));
+    }
+    waiting?.clear();
+  }
+
+  /** The next leader notifies the pull requests that the group knows of. */
+  onDeposed(waiting: Iterable<string>, sizes: ReadonlyMap<string, PullLeft> | undefined): void {
+    for (const reply of waiting) {
+      if (!this.pullers.waiting.has(reply))
+        this.consumer.account.publish(reply, noPayload, this.statusFor(sizes?.get(reply)));
+    }
+  }
+
+  /** An older leader does not log the sizes, and with a wrong one the Go client would not pull again. */
+  private statusFor(size: PullLeft | undefined): Buffer {
+    return this.hasOlderMember() ? leadershipChange : endedStatus(size);
+  }
+}

@@ -31,6 +31,8 @@ export const shortTier = [
   'offload/copies.test.ts',
   'offload/histories.test.ts',
   'sim/replication/histories.test.ts',
+  'sim/replication/maintenance.test.ts',
+  'replication/holds.test.ts',
 
   // Models.
   'store/file/file-store-contract.test.ts',

@@ -41,6 +41,7 @@ export const slowTests = [
   'offload/copies.test.ts',
   'offload/histories.test.ts',
   'sim/replication/histories.test.ts',
+  'sim/replication/maintenance.test.ts',
   'offload/lost-cluster.test.ts',
   'sim/replication/offload.test.ts',
   'offload/restoring.test.ts',

@@ -2,6 +2,7 @@
  * The metrics in /metrics that only tnatsd has: order per key, dead letters, strong reads, declared streams, lost messages. Features that
  * are off have none.
  */
+import type { HoldCounts } from '../deliver/holds.ts';
 import type { Consumer } from '../jetstream/consumer/consumer.ts';
 import type { DeclaredStatus } from '../jetstream/context/declared-status.ts';
 import type { StrongReads } from '../jetstream/stream/direct/strong-reads.ts';
@@ -15,6 +16,18 @@ export function addDeclared(
   const help = 'Declared streams and consumers, as found at the last start or reload';
   for (const [state, count] of Object.entries(declared?.counts ?? {}))
     text.add('tnatsd_declared_assets', 'gauge', help, count, [...labels, ['state', state]]);
+}
+
+const holdHelp = {
+  held: 'Messages that have waited on this server for a new leader',
+  refused: 'Requests that were refused because they could not wait any longer for a new leader',
+  dropped: 'Messages without a reply subject that could not wait any longer for a new leader',
+} as const;
+
+export function addHolds(text: MetricsText, counts: HoldCounts | undefined, labels: Labels): void {
+  if (counts === undefined) return;
+  for (const kind of ['held', 'refused', 'dropped'] as const)
+    text.add(`tnatsd_handover_${kind}_total`, 'counter', holdHelp[kind], counts[kind], labels);
 }
 
 export function addStrongReads(

@@ -17,6 +17,7 @@ import {
   addConsumerFeatures,
   addConsumerLosses,
   addDeclared,
+  addHolds,
   addStrongReads,
 } from './feature-metrics.ts';
 import { accountStats, jetStreamTotals } from './jetstream-numbers.ts';
@@ -51,6 +52,7 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
   add('server_jetstream_disabled', 'JetStream disabled or not', js === undefined ? 1 : 0);
   if (js === undefined) return;
   addServer(add, js);
+  addHolds(text, js.host.deliverer.holds?.counts, labels);
   addDeclared(text, js.declared, labels);
   if (js.offload !== undefined) addOffload(text, js.offload, labels);
   if (cluster !== undefined) {

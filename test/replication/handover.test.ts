@@ -118,19 +118,24 @@ test('a pull keeps its limit of bytes across a move', async () => {
   assert.deepEqual(await after(1000, 'a', 'x'.repeat(380)), ['before', 'a', '409']);
 });
 
-test('a pull that was handed over is not served again by the next leader', async () => {
+test('a pull that is handed over twice gets its batch once', async () => {
   const { after, far } = await pullsAcrossMove(3, [{ batch: 3 }]);
   await after(100, 'a');
   await far.api('CONSUMER.LEADER.STEPDOWN.S0.P');
   await after(1000);
-  assert.deepEqual(await after(1000, 'b'), ['before', 'a', '409']);
+  assert.deepEqual(await after(1000, 'b', 'c'), ['before', 'a', 'b']);
 });
 
 for (const replicas of [1, 2]) {
-  test(`a pinned client is told to ask again when its consumer with ${replicas} replicas has moved`, async () => {
+  test(`a pinned client keeps its pin when its consumer with ${replicas} replicas has moved`, async () => {
     const config = { priority_policy: 'pinned_client', priority_groups: ['g'] };
-    const { after } = await pullsAcrossMove(replicas, [{ batch: 5, group: 'g' }], config);
-    assert.deepEqual(await after(1000, 'a'), ['before', '409']);
+    const { after, responses } = await pullsAcrossMove(
+      replicas,
+      [{ batch: 5, group: 'g' }],
+      config,
+    );
+    assert.deepEqual(await after(1000, 'a'), ['before', 'a']);
+    assert.equal(responses[1]!.header, responses[0]!.header);
   });
 }
 

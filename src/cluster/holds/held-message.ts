@@ -21,6 +21,7 @@ export class HeldMessage {
   readonly kind: HeldKind;
   readonly passage: Omit<Passage, 'matched'>;
   private readonly deliverer: Deliverer;
+  private readonly messageReturns: boolean;
 
   constructor(deliverer: Deliverer, kind: HeldKind, { matched: _, ...passage }: Passage) {
     const { msg, from } = passage;
@@ -35,6 +36,7 @@ export class HeldMessage {
     // An empty list would mean all groups.
     if (from?.link) copy.queueNames = msg.queueNames ?? ['', ...msg.queues()];
     this.deliverer = deliverer;
+    this.messageReturns = from?.link?.messageReturns === true;
     this.kind = kind;
     this.passage = { ...passage, msg: copy };
   }
@@ -48,9 +50,12 @@ export class HeldMessage {
     const { throughService, returning } = deliverer;
     deliverer.throughService = passage.imported === true;
     deliverer.returning = passage.returns === true;
+    const link = this.messageReturns ? passage.from?.link : undefined;
+    if (link) link.messageReturns = true;
     try {
       return use({ ...passage, matched });
     } finally {
+      if (link) link.messageReturns = false;
       deliverer.throughService = throughService;
       deliverer.returning = returning;
       sublist.release(matched);

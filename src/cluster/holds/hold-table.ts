@@ -124,11 +124,11 @@ export class HoldTable {
       deliverer.deliverOnly(passage, own);
       return true;
     }
-    if (from?.kind === route) return false;
+    if (leader === undefined && from?.kind === route) return false;
     const marked = { ...passage, marks: [releasedMark(key)] };
     if (leader?.isDistant) {
       // The queue groups have received it already, and ignore it now because of its mark.
-      return from?.kind !== gateway && deliverer.beyond?.send(marked, []) === true;
+      return deliverer.beyond?.send(marked, []) === true;
     }
     const ways = new Map<Connection, Subscription>();
     for (const sub of matched.remotes) {
@@ -145,10 +145,15 @@ function marksOf({ from, msg }: Passage): readonly string[] {
   return msg.queues().filter((name) => name.startsWith(markQueuePrefix));
 }
 
-/** The holds that the message has to wait in. A hub sends to each server of a leaf cluster by itself, so none of those is an entrance. */
+/**
+ * The holds that the message has to wait in. A hub sends to each server of a leaf cluster by itself, so none of those is an
+ * entrance. A reply from another cluster, such as an acknowledgement, enters at the server that its subject names.
+ */
 function holdsOf({ from, matched, msg, imported }: Passage): { hold: Hold; kind: HeldKind }[] {
-  if (from?.kind === route || from?.link?.spoke === true) return [];
-  const isChosen = (queue: string): boolean => !from?.link || imported || msg.isForQueue(queue);
+  const via = from?.link?.messageReturns === false ? from.kind : undefined;
+  if (via === route || from?.link?.spoke === true) return [];
+  const isChosen = (queue: string): boolean =>
+    via === undefined || imported || msg.isForQueue(queue);
   const lists = [
     matched.plain,
     ...matched.groups.flatMap(({ name, members }) => (isChosen(name) ? [members] : [])),
@@ -158,7 +163,7 @@ function holdsOf({ from, matched, msg, imported }: Passage): { hold: Hold; kind:
     .filter((sub) => sub.imported === null || !imported)
     .map(({ sink }) => holdSinks.get(sink!)!)
     .filter(({ hold: { order }, kind }) => {
-      if (order.isWide && from?.kind === gateway) return false;
+      if (order.isWide && via === gateway) return false;
       if (kind !== 'api' || order.account === '') return true;
       const requester = requesterIn(msg.header());
       return (requester?.svc ?? requester?.acc) === order.account;

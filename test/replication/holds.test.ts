@@ -1,0 +1,261 @@
+/** What waits for a new leader, for how long, and what the successor knows. test/sim/replication/maintenance.test.ts has the load. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { heldMark, holdKey } from '../../src/deliver/holds.ts';
+import type { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
+import { streamsOf } from '../sim/replication/replicas.ts';
+import { SteadyApplication } from '../sim/replication/steady-application.ts';
+import type { Received } from './harness/js-client.ts';
+import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
+import { addConsumer } from './peers-world.ts';
+import { create, messagesOf, update } from './stream-works.ts';
+import { superCluster } from './super-cluster.ts';
+
+const next = '$JS.API.CONSUMER.MSG.NEXT.S.C';
+const countsOf = (node: SimJsNode) => node.program!.server.deliverer.holds!.counts;
+const shown = (all: Received[]) =>
+  all.map(({ header, payload }) => `${payload}` || header.split(' ')[1]);
+
+async function scene(config: object = {}, options: SimJsClusterOptions = {}) {
+  const cluster = await SimJsCluster.start(options);
+  await create(cluster.client(), 'S', config);
+  const leader = await cluster.leaderOf('S');
+  const home = cluster.others(leader)[0]!;
+  const client = await cluster.connect(home);
+  /** Begins a handover that cannot end before the returned function is called. */
+  const stall = async () => {
+    const group = streamsOf(leader).find(({ account }) => account.name === 'A')!.replica!
+      .group as RaftGroup;
+    const drain = group.drain!;
+    const goOn = new Promise<() => void>((stalled) => {
+      group.drain = () => drain().then(() => new Promise(stalled));
+    });
+    void group.stepDown();
+    const end = await cluster.time.drive(goOn);
+    return async () => {
+      end();
+      await cluster.sleep(500);
+    };
+  };
+  const stored = async () => (await messagesOf(client, 'S')).map(({ data }) => atob(data));
+  return { cluster, leader, home, client, stall, stored };
+}
+
+test('core subscribers get a held message at once and once, and other subjects do not wait', async () => {
+  const { cluster, client, stall, stored } = await scene();
+  const plain = cluster.nodes.map((node) => cluster.client(node).collect('S.a'));
+  const grouped = cluster.nodes.map((node) => cluster.client(node).collect('S.a group'));
+  await cluster.sleep(50);
+  const resume = await stall();
+  client.publish('S.a', 'one');
+  assert.match((await client.request('nothing', '', { timeoutMs: 10 }))!.header, /503/);
+  await cluster.sleep(10);
+  const heard = () => [...plain.map(shown), shown(grouped.flat())];
+  assert.deepEqual(heard(), [['one'], ['one'], ['one'], ['one']]);
+  await resume();
+  assert.deepEqual(heard(), [['one'], ['one'], ['one'], ['one']]);
+  assert.deepEqual(await stored(), ['one']);
+});
+
+test('after four seconds a request is refused, and a dropped message is counted and logged', async () => {
+  const { cluster, home, client, stall, stored } = await scene();
+  const resume = await stall();
+  const beganMs = cluster.time.nowMs();
+  client.publish('S.a', 'dropped');
+  assert.match((await client.request('S.a', 'refused'))!.header, /503/);
+  assert.ok(cluster.time.nowMs() - beganMs > 3900);
+  assert.deepEqual(countsOf(home), { held: 2, refused: 1, dropped: 1 });
+  assert.ok(home.log.some((line) => /'A > S' had no leader.* 1 messages without/.test(line)));
+  await resume();
+  await client.store('S.a', 'later');
+  assert.deepEqual(await stored(), ['later']);
+});
+
+test('a fast publisher is paused, and loses nothing', async () => {
+  const { cluster, home, client, stall } = await scene();
+  const resume = await stall();
+  for (let i = 0; i < 16; i++) client.publish('S.a', Buffer.alloc(1e6));
+  await cluster.sleep(1000);
+  assert.ok(countsOf(home).held < 7);
+  await resume();
+  assert.equal(await client.store('S.a'), 17);
+});
+
+test('beyond the limit of bytes a request is refused at once, and is not stored', async () => {
+  const { cluster, home, client, stall } = await scene();
+  const resume = await stall();
+  const responses = Array.from({ length: 40 }, () => {
+    const one = cluster.client(home);
+    return one.request('S.a', Buffer.alloc(1e6), { timeoutMs: 9000 });
+  });
+  await cluster.sleep(500);
+  assert.deepEqual(countsOf(home), { held: 34, refused: 6, dropped: 0 });
+  await resume();
+  assert.equal(
+    (await Promise.all(responses)).filter((one) => one!.header.includes('503')).length,
+    6,
+  );
+  assert.equal(await client.store('S.a'), 35);
+});
+
+test('imported messages and requests wait too, and keep their sender', async () => {
+  const accounts = `accounts {
+    A { jetstream: enabled, users: [{ user: a, password: a }], exports: [{ service: "S.asked" }],
+        imports: [{ stream: { account: B, subject: told }, prefix: S }] }
+    B { jetstream: enabled, users: [{ user: b, password: b }], exports: [{ stream: told }],
+        imports: [{ service: { account: A, subject: "S.asked" }, to: ask }] }
+    SYS { users: [{ user: sys, password: sys }] }
+  }, system_account: SYS, sender_header: ">"`;
+  const { cluster, home, client, stall } = await scene({}, { accounts });
+  const other = await cluster.connect(home, 'B');
+  await other.api('STREAM.CREATE.S', { name: 'S', subjects: ['told'] });
+  const send = () => {
+    other.publish('told', 'one');
+    return other.store('ask', 'two').then(() => client.store('S.own', 'three'));
+  };
+  await send();
+  const resume = await stall();
+  const sent = send();
+  await cluster.sleep(50);
+  assert.equal((await other.api('STREAM.INFO.S', '', { timeoutMs: 50 })).state.messages, 2);
+  await Promise.all([resume(), sent]);
+  const all = (await messagesOf(client, 'S')).map(({ subject, data, hdrs = '' }) => [
+    subject,
+    data,
+    atob(hdrs).replace(/"rtt":\d+/, ''),
+  ]);
+  assert.deepEqual(all.slice(3), all.slice(0, 3));
+  assert.equal((await other.api('STREAM.INFO.S')).state.messages, 2);
+});
+
+test('a client can neither mark messages nor begin a hold', async () => {
+  const { cluster, leader, client } = await scene();
+  const key = holdKey('', 'A', 'S');
+  const marked = cluster.client(leader).collect(`S.a ${heldMark(key)}`);
+  const hold = { key, account: 'A', stored: ['S.>'], requests: [], api: [] };
+  cluster.client(leader).publish('$JSC.TNATSD.HOLD.ALL', { cluster: 'C', hold });
+  await cluster.sleep(50);
+  assert.equal(await client.store('S.a', '', { timeoutMs: 50 }), 1);
+  assert.equal(marked.length, 0);
+});
+
+test('a server without JetStream holds for its clients', async () => {
+  const { cluster, stall, stored } = await scene();
+  const front = cluster.add();
+  front.config = front.config.replace(/^jetstream \{[^}]*\}/m, '');
+  await front.start();
+  await cluster.sleep(2000);
+  const resume = await stall();
+  cluster.client(front).publish('S.a', 'one');
+  await cluster.sleep(50);
+  await resume();
+  assert.deepEqual(await stored(), ['one']);
+});
+
+test('after a crash, new requests wait for the election, also on a server outside the group', async () => {
+  const { cluster, leader } = await scene({}, { servers: 4 });
+  const clients = await Promise.all(cluster.others(leader).map((node) => cluster.connect(node)));
+  await leader.kill();
+  const briefly = { timeoutMs: 1000 };
+  const infos = clients.map((client) => client.api('STREAM.INFO.S', '', briefly));
+  const sequences = await Promise.all(clients.map((client) => client.store('S.a', '', briefly)));
+  assert.deepEqual(
+    sequences.toSorted((a, b) => a - b),
+    [1, 2, 3],
+  );
+  await Promise.all(infos);
+});
+
+for (const restarts of [false, true]) {
+  test(`after a crash, pulls end with their sizes${restarts ? ', also if the followers began with snapshots' : ''}`, async () => {
+    const { cluster, client: admin } = await scene({}, { servers: 4 });
+    await addConsumer(admin, 'S', { durable_name: 'C' });
+    const leader = await cluster.leaderOf('S', 'C');
+    const outside = cluster.nodes.find((node) => streamsOf(node).length === 0)!;
+    const client = cluster.client(outside);
+    const [steady, waiting] = [client.collect('steady'), client.collect('waiting')];
+    for (let i = 0; i < 5; i++) await client.store('S.a', 'x');
+    for (const batch of [4, 1])
+      client.publish(next, { batch, expires: 60e9, idle_heartbeat: 30e9 }, {}, 'steady');
+    await cluster.sleep(100);
+    client.publish(next, { batch: 7, max_bytes: 900 }, {}, 'waiting');
+    await cluster.sleep(100);
+    for (const node of restarts ? cluster.others(leader, outside) : []) {
+      await node.stop();
+      await node.start();
+      await cluster.sleep(3000);
+    }
+    await leader.kill();
+    await cluster.sleep(1000);
+    assert.match(steady[5]!.header, /408 .*Pending-Messages: 4\r\nNats-Pending-Bytes: 0/s);
+    assert.match(waiting[0]!.header, /408 .*Pending-Messages: 7\r\nNats-Pending-Bytes: 900/s);
+  });
+}
+
+test('a message with a nak is due at the successor', async () => {
+  const { client } = await scene();
+  await addConsumer(client, 'S', { durable_name: 'C' });
+  await client.store('S.a', 'job');
+  await client.request((await client.fetch('S', 'C'))[0]!.reply, '-NAK');
+  await client.api('CONSUMER.LEADER.STEPDOWN.S.C');
+  assert.deepEqual(shown(await client.fetch('S', 'C')), ['job']);
+});
+
+test('a push consumer keeps the time of its heartbeat, and accepts the response to flow control', async () => {
+  const { cluster, client } = await scene();
+  const pushed = client.collect('to');
+  const config = { deliver_subject: 'to', flow_control: true, idle_heartbeat: 5e9 };
+  await addConsumer(client, 'S', { durable_name: 'C', ...config });
+  for (let i = 0; i < 4; i++) await client.store('S.a', Buffer.alloc(900_000));
+  await cluster.sleep(4000);
+  await client.api('CONSUMER.LEADER.STEPDOWN.S.C');
+  await cluster.sleep(1100);
+  const count = () => pushed.filter(({ payload }) => payload.length > 0).length;
+  assert.deepEqual([count(), /Idle Heartbeat/.test(pushed.at(-1)!.header)], [3, true]);
+  client.publish(pushed.find(({ reply }) => reply.startsWith('$JS.FC'))!.reply);
+  await cluster.sleep(100);
+  assert.equal(count(), 4);
+});
+
+test('a fast batch goes on at the successor', async () => {
+  const { cluster, client } = await scene({ allow_batched: true });
+  const responses = client.collect('fast.>');
+  client.publish('S.a', '', {}, 'fast.id.10.fail.1.0.$FI');
+  await client.api('STREAM.LEADER.STEPDOWN.S');
+  client.publish('S.a', '', {}, 'fast.id.10.fail.2.2.$FI');
+  await cluster.sleep(500);
+  assert.match(`${responses.at(-1)!.payload}`, /"seq":2,"batch":"id","count":2/);
+});
+
+test('applications in both clusters notice nothing of a move from one to the other', async () => {
+  const cluster = superCluster({});
+  await cluster.startAll();
+  await cluster.metaLeader();
+  await cluster.sleep(3000);
+  const admin = cluster.client();
+  const config = { num_replicas: 1, allow_direct: true, allow_atomic: true };
+  await create(admin, 'S', { ...config, placement: { cluster: 'EAST' } });
+  await admin.store('S.first');
+  const applications = cluster.nodes.map(
+    (node) => new SteadyApplication(cluster, cluster.client(node), node.name),
+  );
+  for (const [at, one] of applications.entries())
+    await one.start(cluster.client(cluster.nodes[3 - at]));
+  for (const to of ['WEST', 'EAST']) {
+    await cluster
+      .client(undefined, 'SYS')
+      .api('META.LEADER.STEPDOWN', { placement: { cluster: to } });
+    await update(admin, { placement: { cluster: to } });
+    await cluster.until(`the move to ${to}`, async () => {
+      const { name, desired, replicas } = (await admin.api('STREAM.INFO.S')).cluster;
+      return name === to && !desired && !replicas;
+    });
+  }
+  await Promise.all(applications.map((one) => one.stop()));
+  assert.deepEqual(
+    applications.flatMap(({ problems }) => problems),
+    [],
+  );
+});

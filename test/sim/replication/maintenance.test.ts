@@ -1,0 +1,42 @@
+/** Applications notice no planned change, and they do once a part of the handover is taken out. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { sampleCount } from '../../../src/base/test-support/sample.ts';
+import { eachSeed } from '../../../src/base/test-support/seeds.ts';
+import { HoldTable } from '../../../src/cluster/holds/hold-table.ts';
+import { HandoverNotes } from '../../../src/jetstream/replication/handover-notes.ts';
+import { simulateMaintenance } from './maintenance-simulation.ts';
+import { Patches } from './patches.ts';
+
+test('applications that never repeat anything see no error, loss, duplicate or reordering', async () => {
+  for (const { problems, story, held } of await eachSeed(sampleCount(3, 21), simulateMaintenance)) {
+    assert.ok(problems.length === 0, [...problems, ...story].join('\n'));
+    assert.ok(held > 0);
+  }
+});
+
+const sabotages: [string, RegExp, (patches: Patches) => void][] = [
+  ['nothing is held', /^error:/, (patches) => patches.around(HoldTable, 'begin', () => {})],
+  [
+    'a held message travels on without its mark',
+    /^order:/,
+    (patches) =>
+      patches.around(HoldTable, 'intercept', (_, intercept) =>
+        intercept() === 'taken' ? 'taken' : [],
+      ),
+  ],
+  [
+    'the successor gets no notes',
+    /the worker gets status/,
+    (patches) => patches.around(HandoverNotes, 'apply', () => {}),
+  ],
+];
+
+for (const [when, expected, spoil] of sabotages) {
+  test(`it is noticed when ${when}`, async (t) => {
+    const patches = new Patches();
+    t.after(() => patches.undo());
+    spoil(patches);
+    assert.ok((await simulateMaintenance(2)).problems.some((problem) => expected.test(problem)));
+  });
+}

@@ -24,7 +24,7 @@ export async function clusterWithNeighbours(seed: number) {
     node.config += `lame_duck_duration: 30s, lame_duck_grace_period: 1s
       gateway { name: C, listen: "${node.address}:7222" }\n`;
   }
-  members[0]!.config += 'leafnodes { listen: "10.0.0.1:7422" }';
+  members[0]!.config += 'leafnodes { listen: "10.0.0.1:7422" }, default_js_domain { A: "" }';
   await cluster.form();
   await cluster.ready();
   const [leaf, far] = [cluster.add(), cluster.add()];

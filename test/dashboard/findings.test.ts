@@ -57,8 +57,6 @@ test('a healthy busy cluster has no finding for ten minutes', async () => {
     if (beat % 100 === 30) pull('RARE.now-and-then', 1);
     if (beat % 100 === 50) await client.api('STREAM.LEADER.STEPDOWN.S');
     if (beat % 100 === 70) await client.api('CONSUMER.LEADER.STEPDOWN.S.full');
-    // That can lose two deliveries, which block it for ack_wait. A healthy worker then makes up for the 50 messages.
-    if (beat > 100 && beat % 100 < 25) pull('S.full', 2);
     if (beat % 100 === 90) await addStream(client, `NEW${beat}`);
     await cluster.sleep(beatMs - 10);
     for (let i = 0; i < 2; i++) client.publish(`s.${i}`);

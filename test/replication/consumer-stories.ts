@@ -48,18 +48,6 @@ export const consumerStories: Record<string, Story> = {
   'interest ends with a delivery that needs no acknowledgement': (s) =>
     removals(s, 'interest', 'none'),
 
-  async 'the next leader tells waiting pull requests'(s) {
-    await s.create();
-    for (const turn of turns) {
-      const got = s.pull({ batch: 2 }, `inbox.${s.name}.${turn}`);
-      await s.store(1);
-      await s.cluster.until('the message', () => got.length > 0);
-      await s.handOver();
-      await s.cluster.until('the status', () => got.length > 1);
-      assert.deepEqual(got.map(shown), [`${turn + 1}`, '409 Leadership Change']);
-    }
-  },
-
   async 'the next leader knows a reset'(s) {
     await s.create();
     await s.store(9);
@@ -122,6 +110,21 @@ export const consumerStories: Record<string, Story> = {
         if (num_replicas > 1) await s.handOver();
         assert.deepEqual(await s.position(), [2 * turn + 2, 0, turn + 1, 0, 4 - 2 * turn]);
       }
+    }
+  },
+};
+
+/** Among tnatsd alone the requests go on instead, as handover.test.ts shows. */
+export const mixedStories: typeof consumerStories = {
+  async 'the next leader tells waiting pull requests'(s) {
+    await s.create();
+    for (const turn of turns) {
+      const got = s.pull({ batch: 2 }, `inbox.${s.name}.${turn}`);
+      await s.store(1);
+      await s.cluster.until('the message', () => got.length > 0);
+      await s.handOver();
+      await s.cluster.until('the status', () => got.length > 1);
+      assert.deepEqual(got.map(shown), [`${turn + 1}`, '409 Leadership Change']);
     }
   },
 };

@@ -1,13 +1,13 @@
 /** Groups of consumers with members of both servers. */
 import { test } from 'node:test';
 import { ConsumedStream } from './consumed-stream.ts';
-import { consumerStories } from './consumer-stories.ts';
+import { consumerStories, mixedStories } from './consumer-stories.ts';
 import { ProcessJsCluster } from './harness/process-js-cluster.ts';
 
 test('consumers in a cluster with nats-server', { concurrency: 4 }, async (t) => {
   const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'nats-server', 'nats-server']);
   await Promise.all(
-    Object.entries(consumerStories).map(([name, story], i) =>
+    Object.entries({ ...consumerStories, ...mixedStories }).map(([name, story], i) =>
       t.test(name, () => story(new ConsumedStream(cluster, `S${i}`))),
     ),
   );

@@ -77,7 +77,7 @@ test('a deposed leader tells the pull requests that its group has not heard of',
   cluster.partition(leader);
   const got = s.pull({ batch: 2 });
   await cluster.sleep(30_000);
-  assert.deepEqual(got.map(shown), ['409 Leadership Change']);
+  assert.deepEqual(got.map(shown), ['408 Request Timeout']);
   cluster.heal();
   await s.leadBy(leader);
   assert.deepEqual((await s.fetch(2)).map(shown), ['1', '2']);
@@ -266,7 +266,7 @@ test('a new leader keeps what is older than the stream, as after a restore witho
   assert.equal(await s.stored(), 2);
 });
 
-test('pause and priority groups hold under the next leader, which pins anew', async () => {
+test('pause and priority groups hold under the next leader, which keeps the pin', async () => {
   const { cluster, s } = await begin({ priority_groups: ['g'], priority_policy: 'pinned_client' });
   const advisories = s.client.collect('$JS.EVENT.ADVISORY.CONSUMER.PAUSE.>');
   await s.store(2);
@@ -275,12 +275,14 @@ test('pause and priority groups hold under the next leader, which pins anew', as
   const pause_until = new Date(cluster.platform.clock.nowMs() + 10_000).toISOString();
   await s.client.api('CONSUMER.PAUSE.S.C', { pause_until });
   await s.handOver();
-  const after = s.pull({ batch: 1, group: 'g' }, 'after');
+  const id = /Nats-Pin-Id: (\w+)/.exec(before[0]!.header)![1];
+  const other = s.pull({ batch: 1, group: 'g' }, 'other');
+  const after = s.pull({ batch: 1, group: 'g', id }, 'after');
   await cluster.sleep(3000);
   assert.equal(after.length, 0);
   await cluster.sleep(8000);
-  assert.match(after[0]!.header, /Nats-Pin-Id/);
-  assert.notEqual(after[0]!.header, before[0]!.header);
+  assert.equal(other.length, 0);
+  assert.equal(after[0]!.header, before[0]!.header);
   assert.deepEqual(
     advisories.map(({ payload }) => JSON.parse(String(payload)).paused),
     [true, false],

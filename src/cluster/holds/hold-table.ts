@@ -14,7 +14,7 @@ import { requesterIn } from '../../deliver/service-imports.ts';
 import { markQueuePrefix, type Subscription, scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type HeldKind, HeldMessage, heldBytesOf } from './held-message.ts';
-import { Hold, holdLimits, holdSinks } from './hold.ts';
+import { Hold, holdClients, holdLimits } from './hold.ts';
 
 const { route, gateway } = connectionKinds;
 
@@ -161,7 +161,7 @@ function holdsOf({ from, matched, msg, imported }: Passage): { hold: Hold; kind:
   return lists
     .flatMap(({ subs }) => subs.filter(({ scope }) => scope === scopes.entrance))
     .filter((sub) => sub.imported === null || !imported)
-    .map(({ sink }) => holdSinks.get(sink!)!)
+    .map(({ owner }) => holdClients.get(owner)!)
     .filter(({ hold: { order }, kind }) => {
       if (order.isWide && via === gateway) return false;
       if (kind !== 'api' || order.account === '') return true;

@@ -16,8 +16,8 @@ export const holdLimits = {
   bytes: 32 << 20,
 } as const;
 
-/** What the subscriptions of holds stand for, by their sinks. */
-export const holdSinks = new WeakMap<object, { readonly hold: Hold; readonly kind: HeldKind }>();
+/** What the subscriptions of holds stand for, by their owners. */
+export const holdClients = new WeakMap<object, { readonly hold: Hold; readonly kind: HeldKind }>();
 
 type HostView = Pick<ClusterHost, 'accounts' | 'systemAccount' | 'deliverer' | 'clock'>;
 
@@ -58,7 +58,7 @@ export class Hold {
     const client = new InternalClient(this.host.deliverer, account, true);
     // Messages are taken before they are delivered. One that reaches the sink is not for this server to hold.
     const sink = (): boolean => false;
-    holdSinks.set(sink, { hold: this, kind });
+    holdClients.set(client, { hold: this, kind });
     for (const line of this.order[kind]) {
       const [subject = '', queue = ''] = line.split(' ');
       client.subscribeSink(subject, sink, queue, sink, scopes.entrance);

@@ -5,8 +5,10 @@
  *
  *     JSON: [reply subject, messages, bytes, whether it has pulled there repeatedly]
  */
+
 import { countOf, listOf, parseJson, textOf } from '../../../base/foreign-json.ts';
 import { type PullLeft, pendingStatus } from '../../consumer/leader/pull-request.ts';
+import { withLine } from '../../consumer/leader/shown-header.ts';
 
 export interface Puller extends PullLeft {
   /** Such a client may have a request on its way even if none waits. */
@@ -34,8 +36,9 @@ const rowOf = (reply: string, { messages, bytes, isSteady }: Puller): unknown[] 
 export const encodePuller = (reply: string, puller: Puller): Buffer =>
   Buffer.from(JSON.stringify(rowOf(reply, puller)));
 
+/** The HTTP API must not take this timeout for the end of the stream. */
 export const endedStatus = (left: PullLeft = single): Buffer =>
-  pendingStatus(408, 'Request Timeout', left);
+  withLine(pendingStatus(408, 'Request Timeout', left), 'Tnatsd-Unread: leader');
 
 export class KnownPullers {
   /** Reply subjects of the pull requests that wait at the leader. */

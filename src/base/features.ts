@@ -42,6 +42,8 @@ const features = [
   'offload_history',
   /** A new leader ends the holds of other servers (deliver/holds.ts), and takes over the notes of its predecessor. */
   'handover',
+  /** The old copies of a move stay until its end, and a server that leaves passes its consumers on (jetstream/meta/peers/). */
+  'safe_moves',
 ] as const;
 
 export type Feature = (typeof features)[number];

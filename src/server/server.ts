@@ -424,6 +424,8 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.httpApi?.drain();
     if (this.mqtt !== undefined) await this.mqtt.stop();
     const cluster = clusterOf(this.jetstream?.current);
+    const moving = cluster?.peers.departure.finish();
+    if (moving !== undefined) await moving;
     if (cluster !== undefined) await cluster.handovers.leave();
     // Before its clients go: waiting pull requests get an answer.
     await this.jetstream?.stop();
@@ -453,7 +455,8 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.events?.onLameDuck();
     this.mqtt?.service.others.ask();
     // Long before the first client is closed; without clients the shutdown waits for it.
-    void clusterOf(this.jetstream?.current)?.groups.transferLeadership();
+    void clusterOf(this.jetstream?.current)?.groups.transferLeadership('replicated');
+    clusterOf(this.jetstream?.current)?.peers.departure.begin();
     const { routes, gateways } = this.links;
     const { httpApi } = this;
     const staying = [routes?.listener, gateways?.listener];

@@ -23,7 +23,7 @@ import {
   logNameOf,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import { isOnlyHolder, sourceOf } from '../place/peer-sets.ts';
+import { isOnlyHolder, isSingle, sourceOf } from '../place/peer-sets.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
 
@@ -192,6 +192,7 @@ export class RunningAsset implements LocalAsset {
       notesSources: this.assignment.kind === 'stream',
       mayLead: (peer) => this.maySucceed(peer),
       allowsEarly: () => this.allowsEarly(),
+      isSingle: () => isSingle(this.assignment.group),
       areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };

@@ -62,10 +62,10 @@ const desiredType = pointerTo(
   'desiredGroup',
   ...fieldsOf('string', 'created', 'id', 'cluster', 'preferred'),
   ...fieldsOf({ list: peerIdType }, 'peers', 'removed', 'members'),
-  ...fieldsOf('bool', 'scale_down', 'move', 'cancel_move'),
+  ...fieldsOf('bool', 'scale_down', 'move', 'cancel_move', 'tnatsd_spares'),
   field('term', 'int'),
   field('origin', originType),
-  field('tnatsd_to', peerIdType),
+  ...fieldsOf(peerIdType, 'tnatsd_to', 'tnatsd_from'),
 );
 
 const groupType = pointerTo(
@@ -275,5 +275,7 @@ function orderedDesired(desired: DesiredGroup): DesiredGroup {
       retention: origin.retention,
     },
     tnatsd_to: desired.tnatsd_to,
+    tnatsd_from: desired.tnatsd_from,
+    tnatsd_spares: desired.tnatsd_spares,
   };
 }

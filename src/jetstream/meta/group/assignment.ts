@@ -40,6 +40,10 @@ export interface DesiredGroup {
   readonly origin?: GroupOrigin | undefined;
   /** Of a stream: the server that gets one replica. The old replica stays until this one has everything. */
   readonly tnatsd_to?: string | undefined;
+  /** Of a stream with one replica: its old server, until the stream and its consumers have arrived (peers/old-copies.ts). */
+  readonly tnatsd_from?: string | undefined;
+  /** Of a consumer: its Raft group has only the desired peer left, and the other peers are spares (peers/old-copies.ts). */
+  readonly tnatsd_spares?: boolean | undefined;
 }
 
 export interface AssignedGroup {

@@ -28,6 +28,8 @@ export interface RaftGroupRules extends RaftRules {
   readonly allowsEarly?: () => boolean;
   /** The peers that a leader prefers as its successor. Leaf nodes do not lead the meta group. */
   readonly mayLead?: (peer: PeerId) => boolean;
+  /** It is to have one member. A server that is leaving leads it until it stops, because only a leader can move it. */
+  readonly isSingle?: () => boolean;
   /** Replaces the transport of the system account. */
   readonly transport?: RaftTransport;
   /**

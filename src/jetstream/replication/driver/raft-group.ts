@@ -73,7 +73,7 @@ export class RaftGroup implements Sleeper {
   /** The transfer of this term's leadership, once it has begun. */
   private transfer: Promise<void> | undefined;
   private readonly host: RaftGroupHost;
-  private readonly rules: RaftGroupRules;
+  readonly rules: RaftGroupRules;
   private readonly files: GroupFiles;
   private readonly machine: StateMachine;
   private link: GroupLink | undefined;

@@ -72,6 +72,7 @@ export class RaftGroups {
   readonly early: EarlyDurability | undefined;
   /** Only `transferLeadership` sets it. */
   isLeaving = false;
+  private isGivenUp: (group: RaftGroup) => boolean = () => false;
   private diskTrial: Promise<'synced' | Error> | undefined;
 
   constructor(parts: RaftGroupsParts) {
@@ -154,7 +155,7 @@ export class RaftGroups {
     const group = new RaftGroup(host, { rules, files: opened.files, found, machine, sources });
     if (found.isDamaged) logDamagedGroup(this.parts, name);
     this.all.set(name, group);
-    if (this.isLeaving) void group.abstain('leaving');
+    if (this.isGivenUp(group)) void group.abstain('leaving');
     return group;
   }
 
@@ -163,11 +164,13 @@ export class RaftGroups {
     return openFormerLog(this.parts, name);
   }
 
-  /** Called before the server stops. Transfers leadership of all its groups, and never leads again. */
-  async transferLeadership(): Promise<void> {
+  /** Called before the server stops. Transfers leadership of these groups, and never leads them again. */
+  async transferLeadership(which: 'all' | 'replicated' = 'all'): Promise<void> {
+    this.isGivenUp = ({ rules }) => which === 'all' || rules.isSingle?.() !== true;
+    const groups = [...this.all.values()].filter(this.isGivenUp);
     this.isLeaving = true;
-    const leading = [...this.all.values()].filter((group) => group.leads);
-    for (const group of this.all.values()) if (!group.leads) void group.abstain('leaving');
+    const leading = groups.filter((group) => group.leads);
+    for (const group of groups) if (!group.leads) void group.abstain('leaving');
     await mapConcurrently(leading, handoversMax, async (group) => {
       await group.abstain('leaving');
       if (leading.length > handoversMax)

@@ -28,6 +28,8 @@ export const slowTests = [
   'test/replication/balance.test.ts',
   'replication/balance-growth.test.ts',
   'replication/drain.test.ts',
+  'replication/departure.test.ts',
+  'replication/interrupted-moves.test.ts',
   'replication/handover.test.ts',
   'sim/replication/balance.test.ts',
   'release/instances.test.ts',

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstSeed as seed } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { holdersOf } from '../../src/jetstream/meta/place/peer-sets.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { addConsumer, assertWhole, filled, settled, tagged } from './peers-world.ts';
@@ -58,12 +59,12 @@ for (const joined of [0, 1, 2]) {
   });
 }
 
-test('a consumer that had already moved to the removed target starts again beside its stream', async () => {
+test('a consumer that had already moved to the removed target goes on beside its stream', async () => {
   const { cluster, client, system, meta } = await startMove();
   const [source] = meta.applied.stream('A', 'S')!.group.peers;
-  const hasMoved = () => !meta.applied.consumer('A', 'S', 'C')!.group.peers.includes(source!);
+  const hasMoved = () => !holdersOf(meta.applied.consumer('A', 'S', 'C')!.group).includes(source!);
   await cluster.until('the move of the consumer', hasMoved, 10_000, 0.25);
   await removeTarget(cluster, system);
   await settled(cluster, 'S.C', ['n1']);
-  assert.equal((await client.fetch('S', 'C'))[0]!.payload.toString(), 'm0');
+  assert.equal((await client.fetch('S', 'C'))[0]!.payload.toString(), 'm4');
 });

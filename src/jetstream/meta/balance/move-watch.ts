@@ -4,9 +4,14 @@
  */
 import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import { accountOf, labelOf, type StreamAssignment } from '../group/assignment.ts';
+import {
+  type AssignedGroup,
+  accountOf,
+  labelOf,
+  type StreamAssignment,
+} from '../group/assignment.ts';
 import { cancelChange } from '../peers/regroup.ts';
-import { among, isWithin } from '../place/peer-sets.ts';
+import { among, holdersOf, isWithin, type Peers, without } from '../place/peer-sets.ts';
 import { balanceRules } from './balance-rules.ts';
 import { keyOf, type Look, leaderReport } from './load-history.ts';
 
@@ -27,6 +32,12 @@ interface Progress {
 }
 
 const failuresMax = 32;
+
+/** A consumer first gains its new servers, and then loses the old one. */
+function stepsLeft(consumer: AssignedGroup, targets: Peers): number {
+  const holders = holdersOf(consumer);
+  return isWithin(holders, targets) ? 0 : 1 + without(targets, holders).length;
+}
 
 export class MoveWatch {
   private readonly cluster: ClusterView;
@@ -74,7 +85,7 @@ export class MoveWatch {
       wanted === undefined || copied === undefined ? Infinity : Math.max(0, wanted - copied);
     const consumers = this.cluster.peers.planner
       .consumersOf(stream)
-      .filter(({ group }) => !isWithin(group.peers, desired!.peers)).length;
+      .reduce((steps, { group }) => steps + stepsLeft(group, desired!.peers), 0);
     if (best !== undefined && lag >= best.lag && consumers >= best.consumers) return best;
     return {
       lag: Math.min(lag, best?.lag ?? lag),

@@ -9,6 +9,7 @@ import { PeerTable } from '../place/peer-table.ts';
 import { ClusterAdvisories } from '../status/cluster-advisories.ts';
 import { type ClusterInfo, ClusterInfos } from '../status/cluster-info.ts';
 import { ClusterStatus } from '../status/cluster-status.ts';
+import { Departure } from './departure.ts';
 import { LeaderMigration } from './leader-migration.ts';
 import { LeaderlessWatch } from './leaderless-watch.ts';
 import { MetaPlanner } from './meta-planner.ts';
@@ -18,12 +19,14 @@ import { OperatorRequests } from './operator-requests.ts';
 import { peerApis } from './peer-apis.ts';
 import { Reassignments } from './reassignments.ts';
 import { ServerRemoval } from './server-removal.ts';
+import { StuckChanges } from './stuck-changes.ts';
 
 export class ClusterPeers implements PeerDirectory {
   readonly table: PeerTable;
   readonly planner: MetaPlanner;
   readonly infos: ClusterInfos;
   readonly status: ClusterStatus;
+  readonly departure: Departure;
   readonly balancer: Balancer;
   readonly balanceMember: BalanceMember;
   /** They take the place of those with which a single server refuses. */
@@ -44,6 +47,7 @@ export class ClusterPeers implements PeerDirectory {
     this.status = new ClusterStatus(cluster, table, this.infos);
     this.balancer = cluster.add(new Balancer(cluster, planner));
     this.balanceMember = new BalanceMember(cluster, this.status);
+    this.departure = new Departure(cluster);
     this.handlers = peerApis(parts);
     this.migrations = cluster.add(new Migrations(cluster, table));
     table.onArrived = (peer, isRestart) => {
@@ -51,6 +55,7 @@ export class ClusterPeers implements PeerDirectory {
       if (isRestart) this.balanceMember.onRestarted(peer);
       cluster.notify((part) => part.onPeerArrived?.());
     };
+    cluster.add(new StuckChanges(cluster));
     cluster.add(new LeaderMigration(cluster));
     cluster.add(new OperatorRequests(cluster, operatorApis(parts, reassignments, removal)));
     cluster.add(

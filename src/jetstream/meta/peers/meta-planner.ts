@@ -56,7 +56,7 @@ export class MetaPlanner implements Planner, ClusterPart {
   }
 
   isOnline(id: PeerId): boolean {
-    return this.table.isOnline(id);
+    return this.table.isOnline(id) && !this.table.isLeaving(id);
   }
 
   isCaughtUp(id: PeerId): boolean {

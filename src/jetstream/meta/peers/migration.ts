@@ -16,12 +16,14 @@ import {
   holdersOf,
   involvedPeers,
   isSameSet,
+  isSingle,
   type Peers,
   targetPeers,
   union,
 } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import { type ChangeStatus, nextStep, type Standing, type Step } from './next-step.ts';
+import { activePeers, haveArrived } from './old-copies.ts';
 import { encodeReport, reportSubjects } from './progress-report.ts';
 import { StreamCopies } from './stream-copies.ts';
 
@@ -103,7 +105,8 @@ export class Migration {
       live,
       caughtUp,
       term: core.term,
-      heir: stream.group.desired?.tnatsd_to,
+      heir: isSingle(group) ? targetPeers(group)[0] : stream.group.desired?.tnatsd_to,
+      keeper: stream.group.desired?.tnatsd_from,
       canChangeMembers: core.canChangeMembers,
       needsSnapshot: !this.hasSnapshot,
       servers: meta.group.core.members.peers,
@@ -118,6 +121,7 @@ export class Migration {
       consumers: new Map(),
       complete: among(among(members, caughtUp), union([self], holdersOf(stream.group))),
       isFetching: false,
+      hasConsumersThere: false,
     };
   }
 
@@ -125,16 +129,17 @@ export class Migration {
     const { copies } = this;
     copies.ask(liveMembers, () => this.reconcileSoon());
     const consumers = new Map<PeerId, string>();
-    for (const { name, group, unsupported } of this.cluster.meta.applied.consumers(
-      accountOf(stream),
-      stream.stream,
-    )) {
-      if (unsupported === undefined) for (const peer of group.peers) consumers.set(peer, name);
+    const all = [...this.cluster.meta.applied.consumers(accountOf(stream), stream.stream)];
+    for (const { name, group, unsupported } of all) {
+      if (unsupported === undefined)
+        for (const peer of activePeers(group)) consumers.set(peer, name);
     }
     return {
       replicas: stream.config.num_replicas,
       hosts: involvedPeers(stream.group),
       consumers,
+      hasConsumersThere:
+        stream.group.desired?.tnatsd_from !== undefined && haveArrived(stream, all),
       complete: among(liveMembers, caughtUp).filter((peer) => copies.isComplete(peer)),
       isFetching: targetPeers(stream.group).some((peer) => copies.isFetching(peer)),
     };

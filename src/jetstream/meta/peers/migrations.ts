@@ -5,7 +5,7 @@ import type { PeerTable } from '../place/peer-table.ts';
 import { isChanging, Migration } from './migration.ts';
 import type { ChangeStatus } from './next-step.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'questions'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'assets' | 'questions'>;
 
 export class Migrations implements ClusterPart {
   private readonly cluster: ClusterView;
@@ -22,6 +22,7 @@ export class Migrations implements ClusterPart {
   }
 
   onAssetChange(asset: LocalAsset): void {
+    if (asset.consumer === undefined) this.wakeConsumersOf(asset);
     const raft = asset.replica?.group;
     const isNeeded = raft?.leads === true && isChanging(asset.assignment, raft);
     if (!isNeeded || this.running.get(asset)?.raft !== raft) this.onAssetGone(asset);
@@ -30,6 +31,16 @@ export class Migrations implements ClusterPart {
       this.running.get(asset) ?? new Migration(this.cluster, this.table, asset, raft);
     this.running.set(asset, migration);
     migration.reconcileSoon();
+  }
+
+  /** They wait for the steps of their stream. */
+  private wakeConsumersOf({ stream, assignment }: LocalAsset): void {
+    if (assignment.group.desired === undefined) return;
+    const { meta, assets } = this.cluster;
+    for (const one of meta.applied.consumers(stream.account.name, stream.name)) {
+      const consumer = assets.of(one);
+      if (consumer !== undefined) this.running.get(consumer)?.reconcileSoon();
+    }
   }
 
   onAssetLeader(asset: LocalAsset): void {

@@ -42,8 +42,12 @@ export interface Standing {
   readonly complete: Peers;
   /** A desired peer is fetching messages, and getting on with it. */
   readonly isFetching: boolean;
-  /** The server to which a replica of the stream moves. It must have everything before a member goes, and succeeds a leader that goes. */
+  /** The server to which one replica moves. It must have everything before a member goes, and succeeds a leader that goes. */
   readonly heir: PeerId | undefined;
+  /** The old server of a stream with one replica, while it has to stay a member (old-copies.ts). */
+  readonly keeper: PeerId | undefined;
+  /** Of a stream with a keeper: its new server has its consumers. */
+  readonly hasConsumersThere: boolean;
   nameOf(peer: PeerId): string;
 }
 
@@ -99,6 +103,7 @@ export function nextStep(now: Standing): Step {
     awaitReplacement(now, desired) ??
     addLearner(now, desired) ??
     notifyMetaLeader(now, desired) ??
+    keepOldMember(now, desired) ??
     shrink(now, desired) ??
     report('waiting for peer set to settle', {
       meta_peers: now.members.toSorted(),
@@ -176,6 +181,21 @@ function notifyMetaLeader(now: Standing, desired: DesiredGroup): Step | undefine
   return report('reporting membership to meta leader', {
     meta_peers: group.peers.toSorted(),
     members,
+  });
+}
+
+/** Only the new server says that all has arrived, as the stream's leader. So a move does not end on a server that has just died. */
+function keepOldMember(now: Standing, desired: DesiredGroup): Step | undefined {
+  const { keeper, heir, members, complete } = now;
+  if (keeper === undefined || heir === undefined || desired.peers.includes(keeper))
+    return undefined;
+  if (!complete.includes(heir)) return wait('catchup', 'for desired peers to catch up');
+  if (!now.hasConsumersThere)
+    return { ...report('waiting for all consumers to migrate'), type: 'blocked' };
+  if (now.self !== heir) return change(now, 'handOver', heir, 'stepping down to');
+  return report('reporting arrival to meta leader', {
+    meta_peers: members.toSorted(),
+    members: complete,
   });
 }
 

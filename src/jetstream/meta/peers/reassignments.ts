@@ -12,13 +12,15 @@ import type { Planner } from '../place/place-group.ts';
 import { decodeReport, reportSubjects } from './progress-report.ts';
 import { recordConsumerProgress, recordStreamProgress } from './record-progress.ts';
 import { healStream, isStranded, replaceInStream, withConsumers } from './replace-peers.ts';
+import { decodeRestartRequest, restartChange, restartSubject } from './restart-change.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta' | 'notify'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'system' | 'meta' | 'changes' | 'notify'>;
 
 /** Servers that come together are heard before one of them gets everything. */
 const healAfterMs = 250;
 /** So many are looked at in one piece of work. */
 const pieceStreams = 128;
+const commitMs = 1000;
 
 export class Reassignments implements ClusterPart {
   private readonly cluster: ClusterView;
@@ -39,6 +41,12 @@ export class Reassignments implements ClusterPart {
       this.cluster.system.subscribe(subject, (_subject, _reply, _header, payload) =>
         this.processReport(payload),
       ),
+    );
+    this.subs.push(
+      this.cluster.system.subscribe(restartSubject, (_subject, reply, _header, payload) => {
+        this.processRestart(payload);
+        if (reply !== '') void this.confirm(reply);
+      }),
     );
     this.healSoon();
   }
@@ -104,6 +112,31 @@ export class Reassignments implements ClusterPart {
 
   private propose(ops: readonly MetaOp[]): void {
     for (const op of ops) this.cluster.meta.propose(op);
+  }
+
+  private processRestart(payload: Buffer): void {
+    const { proposed, leads } = this.cluster.meta;
+    const request = decodeRestartRequest(payload);
+    if (request === undefined || !leads) return;
+    const stream = proposed.stream(request.account, request.stream);
+    const asset = proposed.find(request.account, request.stream, request.consumer);
+    if (stream === undefined || asset === undefined || stream.unsupported || asset.unsupported)
+      return;
+    this.propose(restartChange(this.planner, stream, asset, request));
+    if (proposed.current(asset)?.group.name === asset.group.name) return;
+    const why =
+      request.reason === 'stalled'
+        ? 'its other server does not respond'
+        : 'its servers have lost what they had in memory';
+    this.cluster.js.host.logger.warn(
+      `JetStream ${asset.kind} '${labelOf(asset)}' begins its change of servers again, because ${why}`,
+    );
+  }
+
+  private async confirm(reply: string): Promise<void> {
+    const { meta, changes, system } = this.cluster;
+    if ((await changes.until(meta.appliedAll(), commitMs)) && meta.leads)
+      system.publish(reply, Buffer.alloc(0));
   }
 
   private processReport(payload: Buffer): void {

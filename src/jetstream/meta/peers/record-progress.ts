@@ -13,12 +13,14 @@ import {
   holdersOf,
   isSameSet,
   isWithin,
+  type Peers,
   union,
   without,
 } from '../place/peer-sets.ts';
 import { newGroupName, type Planner } from '../place/place-group.ts';
 import { aimAt, withGroup } from './desired-group.ts';
 import { followStream } from './follow-stream.ts';
+import { activePeers, dropSpares, haveArrived, sparesOf } from './old-copies.ts';
 import type { ProgressReport } from './progress-report.ts';
 
 export function recordStreamProgress(
@@ -30,19 +32,36 @@ export function recordStreamProgress(
   // A server keeps the stream for as long as it has one of its consumers.
   const hosts = planner
     .consumersOf(stream)
-    .flatMap(({ group, unsupported }) => (unsupported ? [] : group.peers));
+    .flatMap(({ group, unsupported }) => (unsupported ? [] : activePeers(group)));
+  // These are being aimed anew, so their spares may be needed.
+  for (const { assignment } of ops) hosts.push(...assignment.group.peers);
   const kept = report.meta_peers && {
     meta_peers: union(report.meta_peers, among(stream.group.peers, hosts)),
   };
-  const group = advanced(
-    planner,
-    stream,
-    { ...report, ...kept, match: report.match && isDone },
-    stream.config.num_replicas,
-  );
-  return group === undefined
-    ? ops
-    : [{ op: 'update', assignment: withGroup(stream, group) }, ...ops];
+  const group =
+    advanced(
+      planner,
+      stream,
+      { ...report, ...kept, match: report.match && isDone },
+      stream.config.num_replicas,
+    ) ?? arrived(planner, stream, report);
+  if (group === undefined) return ops;
+  const update: MetaOp = { op: 'update', assignment: withGroup(stream, group) };
+  return [...dropSpares(planner, stream, group.peers), update, ...ops];
+}
+
+/** The group without its mark `tnatsd_from`. Undefined: it has none, or keeps it. */
+function arrived(
+  planner: Planner,
+  stream: StreamAssignment,
+  { id, term, members = [] }: ProgressReport,
+): AssignedGroup | undefined {
+  const { desired } = stream.group;
+  if (desired === undefined || id !== desired.id || term !== desired.term) return undefined;
+  const { tnatsd_from: from, peers } = desired;
+  if (from === undefined || peers.includes(from) || !isWithin(peers, members)) return undefined;
+  if (!haveArrived(stream, planner.consumersOf(stream))) return undefined;
+  return { ...stream.group, desired: { ...desired, id: planner.newId(), tnatsd_from: undefined } };
 }
 
 export function recordConsumerProgress(
@@ -58,6 +77,7 @@ export function recordConsumerProgress(
     consumer,
     report,
     consumerReplicas(consumer.config, stream.config),
+    sparesOf(planner, stream.group, consumer.group, report.meta_peers ?? []),
   );
   return group === undefined ? [] : [{ op: 'assign', assignment: withGroup(consumer, group) }];
 }
@@ -68,6 +88,7 @@ function advanced(
   { kind, group }: Assignment,
   report: ProgressReport,
   replicas: number,
+  spares: Peers = [],
 ): AssignedGroup | undefined {
   const { desired } = group;
   const { id, term, scale_down_peers: staying, meta_peers: peers } = report;
@@ -84,6 +105,8 @@ function advanced(
       : undefined;
   }
   if (peers === undefined) return undefined;
+  if (spares.length > 0)
+    return desired.tnatsd_spares ? undefined : changed({ members: peers, tnatsd_spares: true });
   if (report.match && isSameSet(peers, desired.peers)) {
     const { store } = group;
     const name = peers.length === 1 ? newGroupName(planner, kind, { peers, store }) : group.name;
@@ -93,7 +116,11 @@ function advanced(
   const members = among(union(holdersOf(group), report.members ?? []), peers);
   if (isSameSet(peers, group.peers) && isSameSet(members, holdersOf(group))) return undefined;
   return {
-    ...changed({ members, removed: without(desired.removed ?? [], peers) }),
+    ...changed({
+      members,
+      tnatsd_spares: undefined,
+      removed: without(desired.removed ?? [], peers),
+    }),
     peers,
     scale_up: group.scale_up || !isWithin(peers, group.peers),
   };

@@ -33,6 +33,7 @@ import {
 import { Refusals } from '../place/refusals.ts';
 import { aimAt, namedFor, withGroup } from './desired-group.ts';
 import { followStream, hostsOf } from './follow-stream.ts';
+import { withWayBack } from './old-copies.ts';
 
 export function regroupStream(
   planner: Planner,
@@ -83,7 +84,8 @@ function moved(
   old: StreamAssignment,
   to: { cluster: string; peers: Peers; tnatsd_to?: PeerId },
 ): AssignedGroup {
-  return withOrigin(aimAt(planner, old.group, { ...to, move: true }), old);
+  const group = aimAt(planner, old.group, { ...to, move: true });
+  return withOrigin(withWayBack(planner, old.group, group), old);
 }
 
 function requirementsOf(
@@ -209,7 +211,12 @@ export function cancelChange(planner: Planner, old: StreamAssignment): StreamAss
   const { cluster, replicas, placement, retention = old.config.retention } = origin;
   const peers = among(origin.peers, planner.members);
   if (peers.length === 0) throw apiError('JSPeerRemap');
-  const group = aimAt(planner, old.group, { peers, cluster, cancel_move: true });
+  const group = aimAt(planner, old.group, {
+    peers,
+    cluster,
+    cancel_move: true,
+    tnatsd_from: old.group.desired?.tnatsd_from,
+  });
   return {
     ...withGroup(old, group),
     config: { ...old.config, num_replicas: replicas, placement, retention },

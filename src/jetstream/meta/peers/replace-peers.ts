@@ -31,6 +31,7 @@ import { type Planner, presentFirst } from '../place/place-group.ts';
 import { Refusals } from '../place/refusals.ts';
 import { aimAt, dropPeers, withGroup } from './desired-group.ts';
 import { followStream, hostsOf } from './follow-stream.ts';
+import { withWayBack } from './old-copies.ts';
 
 export type Parting = 'drop' | 'evacuate';
 
@@ -105,7 +106,7 @@ export function replaceInStream(
     peers.length < stream.config.num_replicas
       ? union(stream.group.excluded ?? [], [peer])
       : undefined;
-  return group && withGroup(stream, { ...group, excluded });
+  return group && withGroup(stream, { ...withWayBack(planner, stream.group, group), excluded });
 }
 
 /** By another server of its stream. Undefined: there is none. */

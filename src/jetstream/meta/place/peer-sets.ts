@@ -25,6 +25,9 @@ export function targetPeers({ peers, desired }: AssignedGroup): Peers {
   return desired === undefined || desired.scale_down ? peers : desired.peers;
 }
 
+/** It has one replica, or is on its way to that. */
+export const isSingle = (group: AssignedGroup): boolean => targetPeers(group).length === 1;
+
 /** Who runs it, or is to. */
 export function involvedPeers({ peers, desired }: AssignedGroup): Peers {
   return union(peers, desired?.peers ?? []);

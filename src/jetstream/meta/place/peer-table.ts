@@ -46,6 +46,7 @@ export class PeerTable {
   private readonly js: JetStream;
   private readonly client: InternalClient;
   private readonly own: Peer;
+  private isSelfLeaving = false;
   private asking: Timer | undefined;
   /** In the order in which they were heard last. */
   private readonly heard = new Map<PeerId, KnownPeer>();
@@ -116,7 +117,7 @@ export class PeerTable {
 
   /** It has announced lame duck mode or its shutdown. */
   isLeaving(id: PeerId): boolean {
-    return this.heard.get(id)?.isLeaving === true;
+    return id === this.self ? this.isSelfLeaving : this.heard.get(id)?.isLeaving === true;
   }
 
   isOnline(id: PeerId): boolean {
@@ -171,7 +172,9 @@ export class PeerTable {
     for (const id of this.heard.keys()) if (!members.includes(id) && this.heard.delete(id)) return;
   }
 
-  private processLeaving(serverId: string): void {
+  /** It may be this server. */
+  processLeaving(serverId: string): void {
+    if (serverId === this.js.host.serverId) this.isSelfLeaving = true;
     for (const peer of this.heard.values()) if (peer.serverId === serverId) peer.isLeaving = true;
   }
 }

@@ -159,6 +159,7 @@ export function placeConsumer(
 function consumerHosts(group: AssignedGroup): Peers {
   const { peers, desired } = group;
   if (desired?.members === undefined) return peers;
+  if (desired.tnatsd_from !== undefined) return [desired.tnatsd_from];
   if (!holdsConsumersBack(group)) return among(peers, targetPeers(group));
   return desired.move && desired.origin ? among(peers, desired.origin.peers) : peers;
 }

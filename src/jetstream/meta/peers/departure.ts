@@ -1,0 +1,112 @@
+/**
+ * Before a server stops, its consumers with one replica move to other servers of their streams. Every watcher of a bucket is one.
+ *
+ * The server repeats its request until it stops. So it also reaches a meta leader that is new, or has missed its announcement.
+ */
+import { parseObject, textOf } from '../../../base/foreign-json.ts';
+import type { PeerId } from '../../../raft/words.ts';
+import type { ClusterContext } from '../cluster-context.ts';
+import { type Movable, movableConsumers, vacate } from './vacate-server.ts';
+
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'system' | 'meta' | 'peers' | 'delays' | 'isStopped'
+>;
+
+/** Takes a `LeaveRequest` as JSON, and has no response. All servers listen. */
+const leaveSubject = '$JSC.TNATSD.LEAVE';
+
+interface LeaveRequest {
+  readonly peer: PeerId;
+  readonly serverId: string;
+  /** It has consumers that are to begin their moves. */
+  readonly vacate: boolean;
+}
+
+export const departureTimes = {
+  /** Before the first request, so that servers which stop together hear of each other, and between two requests. */
+  busyMs: 100,
+  idleMs: 1000,
+  /** How long a shutdown waits at most, without and with lame duck mode before it. */
+  shutdownMs: 2000,
+  lameDuckMs: 10_000,
+  /** No move begins this close to the end. */
+  lastMovesMs: 700,
+} as const;
+
+export class Departure {
+  private readonly cluster: ClusterView;
+  private hasBegun = false;
+  private endMs = Number.POSITIVE_INFINITY;
+
+  constructor(cluster: ClusterView) {
+    this.cluster = cluster;
+    cluster.system.subscribe(leaveSubject, (_subject, _reply, _header, payload) =>
+      this.processLeave(payload),
+    );
+  }
+
+  private get nowMs(): number {
+    return this.cluster.js.host.clock.monotonicMs();
+  }
+
+  /** Lame duck mode begins. */
+  begin(): void {
+    if (this.hasBegun) return;
+    this.hasBegun = true;
+    this.cluster.peers.table.processLeaving(this.cluster.js.host.serverId);
+    void this.keepAsking();
+  }
+
+  /** The shutdown begins. Resolves when the consumers have moved, or the time is up. Undefined: there is nothing to wait for. */
+  finish(): Promise<void> | undefined {
+    this.endMs =
+      this.nowMs + (this.hasBegun ? departureTimes.lameDuckMs : departureTimes.shutdownMs);
+    if (this.remaining().length === 0) return undefined;
+    this.begin();
+    return this.awaitMoves();
+  }
+
+  private async awaitMoves(): Promise<void> {
+    const { delays, js } = this.cluster;
+    js.host.logger.notice('JetStream is moving consumers with one replica to other servers');
+    while (await delays.wait(departureTimes.busyMs)) {
+      const { length } = this.remaining();
+      if (length === 0) return;
+      if (this.nowMs < this.endMs) continue;
+      js.host.logger.warn(
+        `JetStream consumers that have not moved in time are unavailable until this server is back: ${length}`,
+      );
+      return;
+    }
+  }
+
+  private remaining(): Movable[] {
+    const { meta, peers, self, isStopped } = this.cluster;
+    if (isStopped || !meta.hasCaughtUp) return [];
+    const { leader } = meta.group.core;
+    if (leader !== '' && !peers.table.hasFeature(leader, 'safe_moves')) return [];
+    return movableConsumers(peers.planner, meta.applied, self);
+  }
+
+  private async keepAsking(): Promise<void> {
+    const { delays, system, self, js } = this.cluster;
+    const { busyMs, idleMs, lastMovesMs } = departureTimes;
+    let isBusy = true;
+    while (!this.cluster.isStopped && (await delays.wait(isBusy ? busyMs : idleMs))) {
+      isBusy = this.nowMs < this.endMs - lastMovesMs && this.remaining().length > 0;
+      const request: LeaveRequest = { peer: self, serverId: js.host.serverId, vacate: isBusy };
+      system.publish(leaveSubject, Buffer.from(JSON.stringify(request)));
+    }
+  }
+
+  private processLeave(payload: Buffer): void {
+    const { meta, peers, js, isStopped } = this.cluster;
+    const request = parseObject(payload.toString()) ?? {};
+    const [peer, serverId] = [textOf(request.peer), textOf(request.serverId)];
+    if (serverId !== js.host.serverId) peers.table.processLeaving(serverId);
+    if (isStopped || !meta.leads || request.vacate !== true || !peers.table.isLeaving(peer)) return;
+    const movable = movableConsumers(peers.planner, meta.proposed, peer);
+    for (const op of vacate(peers.planner, movable)) meta.propose(op);
+  }
+}

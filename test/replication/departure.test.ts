@@ -1,0 +1,119 @@
+/** A server that stops passes its consumers with one replica on. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { firstSeed as seed } from '../../src/base/test-support/seeds.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { departureTimes } from '../../src/jetstream/meta/peers/departure.ts';
+import { vacatingMax } from '../../src/jetstream/meta/peers/vacate-server.ts';
+import { logged } from './balance-world.ts';
+import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
+import { addConsumer, filled, settled } from './peers-world.ts';
+
+const single = { num_replicas: 1, inactive_threshold: 300e9 };
+
+/** `node` has the watcher W. `client` is connected to another server. */
+async function watched(isMetaLeader = false) {
+  const cluster = await SimJsCluster.start({ seed });
+  const first = cluster.client();
+  await filled(first, { name: 'S', num_replicas: 3 });
+  const config = {
+    ...single,
+    name: 'W',
+    deliver_subject: 'w',
+    ack_policy: 'none',
+    mem_storage: true,
+  };
+  const node = cluster.node((await addConsumer(first, 'S', config)).cluster.leader);
+  first.close();
+  const other = cluster.others(node)[0]!;
+  const placement = { preferred: (isMetaLeader ? node : other).name };
+  await cluster.client(other, 'SYS').tryApi('META.LEADER.STEPDOWN', { placement });
+  const client = cluster.client(other);
+  const got = client.collect('w');
+  await cluster.sleep(2000);
+  return { cluster, node, client, got };
+}
+
+async function timeToStop(cluster: SimJsCluster, nodes: SimJsNode[]): Promise<number> {
+  const beganMs = cluster.time.nowMs();
+  await Promise.all(nodes.map((node) => node.stop()));
+  return cluster.time.nowMs() - beganMs;
+}
+
+for (const isMetaLeader of [false, true]) {
+  for (const how of ['a shutdown', 'lame duck mode without clients', 'lame duck mode']) {
+    test(`a watcher goes on after ${how}${isMetaLeader ? ' of the meta leader' : ''}`, async () => {
+      const { cluster, node, client, got } = await watched(isMetaLeader);
+      if (how === 'lame duck mode') await cluster.connect(node);
+      if (how !== 'a shutdown') node.program!.lameDuck();
+      if (how === 'lame duck mode') await cluster.sleep(1000).then(() => node.kill());
+      else assert.ok((await timeToStop(cluster, [node])) < 1000);
+      await cluster.sleep(200);
+      assert.equal(await client.store('S', 'm10'), 11);
+      await cluster.sleep(200);
+      assert.deepEqual(
+        got.map(({ payload }) => payload.toString()),
+        Array.from({ length: 11 }, (_, i) => `m${i}`),
+      );
+    });
+  }
+}
+
+test('many durable consumers move a few at a time, and keep their state', async () => {
+  const { cluster, node, client } = await watched();
+  const names: string[] = [];
+  for (let i = 0; names.length < vacatingMax + 5; i++) {
+    const info = await addConsumer(client, 'S', { ...single, durable_name: `D${i}` });
+    if (info.cluster.leader !== node.name) continue;
+    names.push(info.name);
+    assert.ok(await client.ack((await client.fetch('S', info.name))[0]!));
+  }
+  const { meta } = clusterOf(node.jetstream)!;
+  const stopped = node.stop();
+  await cluster.sleep(departureTimes.busyMs + 50);
+  assert.equal([...meta.applied.all()].filter(({ group }) => group.desired).length, vacatingMax);
+  await stopped;
+  for (const name of names)
+    assert.equal((await settled(cluster, `S.${name}`, 1)).ack_floor.stream_seq, 1);
+});
+
+test('a meta leader that has missed the announcement places no consumer on a lame duck', async () => {
+  const { cluster, node } = await watched();
+  node.program!.server.options.lameDuckGracePeriodNs = 100_000_000_000n;
+  const client = await cluster.connect(node);
+  node.program!.lameDuck();
+  for (const other of cluster.others(node)) {
+    await cluster.sleep(5000);
+    await other.stop();
+    await other.start();
+  }
+  await cluster.sleep(15_000);
+  for (let i = 0; i < 20; i++)
+    assert.notEqual((await addConsumer(client, 'S', { name: `N${i}` })).cluster.leader, node.name);
+});
+
+test('a cluster that stops as a whole moves nothing, and hardly waits', async () => {
+  const { cluster, node } = await watched();
+  assert.ok((await timeToStop(cluster, cluster.nodes)) < 500);
+  await cluster.startAll();
+  await settled(cluster, 'S.W', [node.name]);
+});
+
+test('a shutdown waits only briefly for servers that do not respond', async () => {
+  const { cluster, node } = await watched();
+  for (const other of cluster.others(node)) await other.kill();
+  assert.ok((await timeToStop(cluster, [node])) < departureTimes.shutdownMs + 500);
+  assert.equal(logged(cluster, /have not moved in time .*: 1$/).length, 1);
+});
+
+test('a consumer works again if the rest of the cluster stops in the middle of its move', async () => {
+  for (let afterMs = 100; afterMs < 500; afterMs += 45) {
+    const { cluster, node } = await watched();
+    const rest = cluster.sleep(afterMs).then(() => timeToStop(cluster, cluster.others(node)));
+    assert.ok((await timeToStop(cluster, [node])) < afterMs + 1000);
+    await rest;
+    await cluster.startAll();
+    await settled(cluster, 'S.W', 1);
+  }
+});

@@ -72,7 +72,7 @@ export class Stream implements StreamContext, StoreListener {
   beginsGiven: boolean;
   private readonly parts: StreamPart[] = [];
   /** Bytes that the account counts for this stream. */
-  private countedBytes = 0;
+  countedBytes = 0;
   private countedLocalBytes = 0;
   /** Damage that was found, for health and monitoring; bounded. */
   readonly damage: DamageReport[] = [];

@@ -11,7 +11,8 @@ import { selectLimits, tierName } from '../context/account-tiers.ts';
 import { emptyUsage, type Usage, type UsageOfCluster } from '../local/account-usage.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import type { ClusterContext } from './cluster-context.ts';
-import type { ClusterPart } from './cluster-part.ts';
+import type { ClusterPart, LocalAsset } from './cluster-part.ts';
+import { ExtraCopies } from './peers/extra-copies.ts';
 import {
   decodeUsageReport,
   encodeUsageReport,
@@ -28,6 +29,7 @@ const repeatEvery = 6;
 class AccountShares implements UsageOfCluster {
   readonly account: JsAccount;
   readonly sub: Subscription;
+  readonly extra: ExtraCopies;
   /** By the id of the server. */
   readonly reports = new Map<string, UsageReport>();
   private readonly cluster: ClusterView;
@@ -38,6 +40,7 @@ class AccountShares implements UsageOfCluster {
   constructor(cluster: ClusterView, account: JsAccount) {
     this.cluster = cluster;
     this.account = account;
+    this.extra = new ExtraCopies(cluster.self, cluster.js.host.clock);
     this.sub = cluster.system.subscribe(this.subjectOf('*'), (subject, _reply, _header, bytes) => {
       const peer = subject.slice(subject.lastIndexOf('.') + 1);
       if (peer === cluster.self || !cluster.meta.group.core.members.peers.includes(peer)) return;
@@ -60,7 +63,7 @@ class AccountShares implements UsageOfCluster {
     )
       return;
     const now = `${usage.memory} ${usage.store} ${apiTotal}`;
-    if (now === this.reported && !isRepeated) return;
+    if (now === this.reported && !isRepeated && this.extra.isEmpty) return;
     this.reported = now;
     this.beyond.clear();
     const report = encodeUsageReport({ tiers: this.ownTiers(), apiTotal, apiErrors });
@@ -73,15 +76,19 @@ class AccountShares implements UsageOfCluster {
   }
 
   private ownTiers(): Map<string, HeldBytes> {
-    const { usage, account } = this.account;
+    const { account } = this.account;
     const names = [...(account.spec?.jetstreamTiers?.keys() ?? [])];
-    if (names.length === 0) return new Map([['', usage]]);
-    return new Map(names.map((tier) => [tier, usage.here(tier)]));
+    if (names.length === 0) return new Map([['', this.heldHere('')]]);
+    return new Map(names.map((tier) => [tier, this.heldHere(tier)]));
+  }
+
+  private heldHere(tier: string): HeldBytes {
+    const { usage } = this.account;
+    return this.extra.deduct(tier === '' ? usage : usage.here(tier), tier);
   }
 
   private held(tier: string): HeldBytes {
-    const { usage } = this.account;
-    let { memory, store } = tier === '' ? usage : usage.here(tier);
+    let { memory, store } = this.heldHere(tier);
     for (const { tiers } of this.reports.values()) {
       for (const [name, bytes] of tiers) {
         if (tier !== '' && name !== tier) continue;
@@ -162,6 +169,14 @@ export class SharedUsage implements ClusterPart {
     const shares = new AccountShares(cluster, account);
     accounts.set(name, shares);
     account.usage.ofCluster = shares;
+  }
+
+  onAssetChange(asset: LocalAsset): void {
+    this.accounts.get(asset.stream.account.name)?.extra.follow(asset, false);
+  }
+
+  onAssetGone(asset: LocalAsset): void {
+    this.accounts.get(asset.stream.account.name)?.extra.follow(asset, true);
   }
 
   onMetaChange(): void {

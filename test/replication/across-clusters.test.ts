@@ -5,10 +5,12 @@ import { test } from 'node:test';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { findingsOf } from '../dashboard/sim-findings.ts';
+import { setOption } from './balance-world.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { asHub, asLeaf, placeStream } from './hub-stories.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
+import { settled } from './peers-world.ts';
 import { slow, slowCluster, superCluster } from './super-cluster.ts';
 
 const seeds = [1, 2, 3].slice(0, sampleCount(1, 3));
@@ -29,6 +31,17 @@ test('large streams that are created at once go to the cluster that has room', a
     answers.map((one) => one.cluster?.name ?? one.error.err_code),
     ['EAST', 'WEST', 10_005],
   );
+});
+
+test('a stopped server does not hold up a drain in another cluster', async () => {
+  const cluster = await started(superCluster({}));
+  const client = cluster.client(cluster.node('n1'));
+  await placeStream(cluster, client, 'S', { num_replicas: 1, placement: { cluster: 'EAST' } });
+  await placeStream(cluster, client, 'T', { num_replicas: 2, placement: { cluster: 'WEST' } });
+  const node = await cluster.leaderOf('S');
+  await cluster.node('n4').stop();
+  await setOption([node], 'drain', node.name);
+  await settled(cluster, 'S', [node.name === 'n1' ? 'n2' : 'n1']);
 });
 
 test('a consumer that is created paused says so, in another cluster too', async () => {

@@ -34,6 +34,9 @@ test('three loaded servers grow to twelve, are balanced within five minutes, and
   assert.equal(mostMoving, 4);
   const busiest = await busiestOf(cluster, client);
   assert.ok(busiest <= 1.3, `${busiest}`);
+  const { streams } = await client.api('STREAM.LIST');
+  const ledByOld = streams.filter((one: Json) => /^n[123]$/.test(one.cluster.leader)).length;
+  assert.ok(ledByOld >= 5, `the old servers lead ${ledByOld}, and their share is 6`);
   const steps = logged(cluster, /Balancer moves/);
   for (const line of steps) assert.match(line, /because n\d+ has \d\.\d\d times the average load$/);
 

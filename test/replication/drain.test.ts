@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import {
   busyCluster,
   found,
@@ -47,19 +48,46 @@ test('a drained server gives all its streams away, gets no new ones, and says wh
   assert.equal(await found(cluster, 'server_draining'), undefined);
 });
 
-test('a stream does not move while its account has no room for another replica', async () => {
-  const accounts = `accounts {
-    A { jetstream { max_file: 350000 }, users: [{ user: a, password: a }] }
-    SYS { users: [{ user: sys, password: sys }] }
+for (const replicas of [1, 3]) {
+  test(`${replicas} replicas that nearly fill their account move, and its limit holds as before`, async () => {
+    const accounts = `accounts {
+      A { jetstream { max_file: ${replicas * 120_000} }, users: [{ user: a, password: a }] }
+      SYS { users: [{ user: sys, password: sys }] }
+    }
+    system_account: SYS`;
+    const { cluster, client } = await busyCluster([{ num_replicas: replicas }], { accounts }, 0);
+    await client.store('S0', Buffer.alloc(100_000));
+    await grow(cluster, 4);
+    const node = await cluster.leaderOf('S0');
+    await setOption([node], 'drain', node.name);
+    await cluster.until('the move', () => logged(cluster, /Balancer moves/).length > 0);
+    for (let i = 0; i < 150; i++) {
+      client.publish('S0');
+      await cluster.sleep(20);
+    }
+    await untilFound(cluster, 'server_drained');
+    assert.deepEqual(logged(cluster, /limits exceeded/), []);
+    // Servers report their usage four times a second.
+    await cluster.sleep(500);
+    const { state } = await client.api('STREAM.INFO.S0');
+    assert.equal((await client.api('INFO')).storage, replicas * state.bytes);
+    assert.equal((await client.ask('S0', Buffer.alloc(30_000))).error.err_code, 10_002);
+  });
+}
+
+test('an empty server is drained only when the meta leader knows of the drain, each time', async () => {
+  const { cluster, client } = await busyCluster([], tagged, 0);
+  const node = cluster.others(await cluster.metaLeader())[0]!;
+  const { drain } = clusterOf(node.jetstream)!.peers.balanceMember;
+  for (let round = 0; round < 2; round++) {
+    await cluster.sleep(4000);
+    await setOption([node], 'drain', '[]');
+    await cluster.sleep(300);
+    await setOption([node], 'drain', node.name);
+    await cluster.until('the drain', () => drain.state?.streams === 0);
+    const pinned = { name: 'NEW', placement: { tags: [node.name] } };
+    assert.match(await errorOf(client, 'STREAM.CREATE.NEW', pinned), /exclude tag set/);
   }
-  system_account: SYS`;
-  const { cluster, client } = await busyCluster(plainStreams(1), { accounts }, 0);
-  const seq = await client.store('S0', Buffer.alloc(100_000));
-  await grow(cluster, 4);
-  await setOption([cluster.node('n2')], 'drain', 'n2');
-  await untilFound(cluster, 'server_draining', /the limit of its account has no room/);
-  await client.api('STREAM.MSG.DELETE.S0', { seq });
-  await untilFound(cluster, 'server_drained');
 });
 
 test('a drained meta leader steps down, because the CLI does not remove a leader', async () => {

@@ -3,8 +3,6 @@ import { parseObject } from '../../../base/foreign-json.ts';
 import { tnatsdVersion } from '../../../base/version.ts';
 import { inTurns, type Pieces, workTurns } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
-import { selectLimits } from '../../context/account-tiers.ts';
-import type { Stream } from '../../local/stream.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import { isReadyToLead } from '../peers/step-down.ts';
@@ -68,12 +66,15 @@ export class BalanceMember {
       void asset.replica?.group.stepDown(to);
   }
 
-  private async processLoad({ served, drainError }: LoadRequest, reply: string): Promise<void> {
+  private async processLoad(
+    { served, drainError, isInUse }: LoadRequest,
+    reply: string,
+  ): Promise<void> {
     const { js, isStopped } = this.cluster;
     if (reply === '' || isStopped) return;
     for (const peer of this.returned()) if (served.includes(peer)) this.restartedMs.delete(peer);
     if (this.isReporting) return;
-    this.drain.onLook(drainError);
+    this.drain.onLook(drainError, isInUse);
     this.isReporting = true;
     await inTurns(workTurns(js.host.scheduler), this.report(reply));
     this.isReporting = false;
@@ -124,7 +125,6 @@ export class BalanceMember {
       msgs: state?.msgs ?? 0,
       bytes: state ? (stream.offload?.localBytes ?? state.bytes) : 0,
       behind: followers.filter((peer) => !this.isReady(asset, peer)),
-      fitsAccount: state && fitsAccount(stream, state.bytes),
     };
   }
 
@@ -143,13 +143,4 @@ export class BalanceMember {
     }
     return due;
   }
-}
-
-/** A move must not make the account refuse messages. */
-function fitsAccount({ account, config }: Stream, bytes: number): boolean | undefined {
-  const limits = selectLimits(account, config.num_replicas)?.limits;
-  const limit = config.storage === 'memory' ? limits?.maxMemory : limits?.maxStore;
-  if (limit === undefined || limit < 0n) return undefined;
-  const bytesPerReplica = (bytes * (1 + balanceRules.reserveShare)) / config.num_replicas;
-  return account.usage.ofCluster?.fits(config, bytesPerReplica) === true;
 }

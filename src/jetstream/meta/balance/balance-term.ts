@@ -7,7 +7,7 @@ import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { MetaPlanner } from '../peers/meta-planner.ts';
 import { hasTag } from '../place/peer.ts';
-import { without } from '../place/peer-sets.ts';
+import { involvedPeers, without } from '../place/peer-sets.ts';
 import { askLoad } from './ask-load.ts';
 import { balanceRules } from './balance-rules.ts';
 import { ClusterBalance, type ClusterLoad } from './cluster-balance.ts';
@@ -33,8 +33,6 @@ export type ClusterView = Pick<
 export class BalanceTerm {
   readonly moves: MoveWatch;
   saturated: readonly LoadedGroup[] = [];
-  /** Why no data may move. */
-  pause: string | undefined;
   private readonly cluster: ClusterView;
   private readonly planner: MetaPlanner;
   private readonly history = new LoadHistory();
@@ -42,7 +40,7 @@ export class BalanceTerm {
   /** By the name of the cluster. Streams do not move between the clusters of a supercluster. */
   private readonly balances = new Map<string, ClusterBalance>();
   private readonly drainErrors = new Map<PeerId, string>();
-  private loggedPause: string | undefined;
+  private readonly loggedPauses = new WeakMap<ClusterBalance, string | undefined>();
   private isOver = false;
 
   constructor(cluster: ClusterView, planner: MetaPlanner) {
@@ -55,6 +53,12 @@ export class BalanceTerm {
   /** One plan for each cluster with an imbalance that matters. */
   get advice(): (readonly BalanceStep[])[] {
     return [...this.balances.values()].map((one) => one.advice).filter(({ length }) => length > 0);
+  }
+
+  /** Why no data may move in a cluster that has such a plan. */
+  get pause(): string | undefined {
+    return [...this.balances.values()].find(({ advice, pause }) => advice.length > 0 && pause)
+      ?.pause;
   }
 
   private get isAuto(): boolean {
@@ -84,14 +88,35 @@ export class BalanceTerm {
     const { questions, peers } = this.cluster;
     const { served } = this.returning;
     const reports = new Map<PeerId, LoadReport>();
+    const unused = this.unusedServers();
     const asked = this.planner.members.map(async (peer) => {
       if (!peers.table.isOnline(peer) || !peers.table.hasFeature(peer, 'balance')) return;
-      const drainError = this.pause ?? this.drainErrors.get(peer) ?? '';
-      const report = await askLoad(questions, peer, { served, drainError });
+      const drainError = this.drainErrors.get(peer) ?? '';
+      const report = await askLoad(questions, peer, {
+        served,
+        drainError,
+        isInUse: !unused.has(peer),
+      });
       if (report !== undefined) reports.set(peer, report);
     });
     await Promise.all(asked);
     return reports;
+  }
+
+  /** Those that have no stream, not even a proposed one, and are known to take none. */
+  private unusedServers(): Set<PeerId> {
+    const {
+      planner,
+      cluster: { meta },
+    } = this;
+    const unused = new Set(
+      planner.members.filter((id) => planner.peer(id)?.tags.includes('!jetstream')),
+    );
+    for (const { kind, group } of (meta.leads ? meta.proposed : meta.applied).all()) {
+      if (unused.size === 0) break;
+      if (kind === 'stream') for (const peer of involvedPeers(group)) unused.delete(peer);
+    }
+    return unused;
   }
 
   /** Returns whether something is under way. */
@@ -101,53 +126,62 @@ export class BalanceTerm {
     const assignments = meta.leads ? meta.proposed : meta.applied;
     const look = yield* this.history.look(assignments, reports, askedMs);
     this.saturated = yield* saturatedStreams(look);
-    this.notePause(look);
     if (meta.leads) this.moves.check(look);
     const offers = yield* this.returning.plan(look);
     for (const step of offers) askToTransfer(cluster, step);
     if (offers.length > 0 || this.returning.served.length > 0) return true;
-    if (meta.leads && this.planner.members.every((peer) => reports.has(peer)))
-      return (yield* this.balance(look)) || look.moving.length > 0;
-    // Without the load of every server, a plan would be a guess.
-    this.balances.clear();
-    return false;
+    return yield* this.balanceAll(look);
   }
 
-  private notePause(look: Look): void {
-    const { peers, js } = this.cluster;
-    this.pause = pauseReason(peers, look);
-    const isWanted = this.isAuto || [...look.reports.values()].some((one) => one.server.isDraining);
-    const pause = isWanted ? this.pause : undefined;
-    if (pause !== undefined && pause !== this.loggedPause)
-      js.host.logger.notice(`Balancer pauses, because ${pause}`);
-    this.loggedPause = pause;
-  }
-
-  /** Returns whether it has taken a step. */
-  private *balance(look: Look): Pieces<boolean> {
-    const { planner, history, balances } = this;
-    const isPaused = this.pause !== undefined;
-    const names = new Set(planner.members.map((peer) => planner.peer(peer)?.cluster ?? ''));
-    let movesLeft = balanceRules.movesMax - look.moving.length;
-    let hasActed = false;
+  /** Each cluster of a supercluster is balanced by itself. Returns whether something is under way. */
+  private *balanceAll(look: Look): Pieces<boolean> {
+    const { planner, balances } = this;
+    const names = new Set(planner.members.flatMap((peer) => planner.peer(peer)?.cluster ?? []));
+    let isBusy = false;
     for (const name of balances.keys()) if (!names.has(name)) balances.delete(name);
     this.drainErrors.clear();
-    yield* planner.countLoads();
     for (const name of names) {
       const balance = balances.get(name) ?? new ClusterBalance();
       balances.set(name, balance);
       const load = yield* this.loadOf(look, name);
-      const allowed = { isAuto: this.isAuto, isPaused, movesMax: movesLeft };
-      const { steps, stuck } = yield* balance.plan(look, load, allowed);
-      for (const [peer, stream] of stuck) this.drainErrors.set(peer, this.stuckText(stream));
-      for (const step of steps) {
-        if (!takeStep(this.cluster, step, history.assignmentOf(step.group))) continue;
-        history.noteStep(step, look.nowMs);
-        if (step.act === 'move') movesLeft--;
-        hasActed = true;
-      }
+      this.notePause(look, load, balance);
+      if (!this.cluster.meta.leads || load.concerned.some((peer) => !look.reports.has(peer)))
+        balance.forget();
+      else if (yield* this.balance(look, load, balance)) isBusy = true;
     }
-    return hasActed;
+    return isBusy;
+  }
+
+  private notePause(
+    look: Look,
+    { concerned, draining }: ClusterLoad,
+    balance: ClusterBalance,
+  ): void {
+    const { peers, js, meta } = this.cluster;
+    // Only a meta leader moves data, and this one may be in another cluster.
+    const needed = meta.leads ? concerned : [...concerned, meta.group.core.leader];
+    balance.pause = pauseReason(peers, look, needed);
+    for (const peer of draining) this.drainErrors.set(peer, balance.pause ?? '');
+    const pause = this.isAuto || draining.length > 0 ? balance.pause : undefined;
+    if (pause !== undefined && pause !== this.loggedPauses.get(balance))
+      js.host.logger.notice(`Balancer pauses, because ${pause}`);
+    this.loggedPauses.set(balance, pause);
+  }
+
+  private *balance(look: Look, load: ClusterLoad, balance: ClusterBalance): Pieces<boolean> {
+    const { planner, history } = this;
+    const moving = load.streams.filter(({ movingTo }) => movingTo !== undefined).length;
+    let isBusy = moving > 0;
+    yield* planner.countLoads();
+    const allowed = { isAuto: this.isAuto, movesMax: balanceRules.movesMax - moving };
+    const { steps, stuck } = yield* balance.plan(look, load, allowed);
+    for (const [peer, stream] of stuck) this.drainErrors.set(peer, this.stuckText(stream));
+    for (const step of steps) {
+      if (!takeStep(this.cluster, step, history.assignmentOf(step.group))) continue;
+      history.noteStep(step, look.nowMs);
+      isBusy = true;
+    }
+    return isBusy;
   }
 
   private *loadOf(look: Look, name: string): Pieces<ClusterLoad> {
@@ -158,7 +192,8 @@ export class BalanceTerm {
     const used = new Set<PeerId>();
     yield* eachInPieces(look.streams, 1024, (stream) => {
       const { peers } = stream.groups[0]!;
-      if (peers.some((peer) => members.includes(peer))) streams.push(stream);
+      if (!peers.some((peer) => members.includes(peer))) return;
+      streams.push(stream);
       for (const peer of peers) used.add(peer);
     });
     const isOpen = (peer: PeerId): boolean => {
@@ -168,7 +203,9 @@ export class BalanceTerm {
     // A server that can get nothing, and has nothing, would only lower the average.
     const servers = without(members, draining).filter((peer) => used.has(peer) || isOpen(peer));
     const targets = servers.filter((peer) => isOpen(peer) && !cluster.clockWatch.isWrongOn(peer));
-    return { topology: planner, servers, targets, draining, streams };
+    // The cluster of a server that has been down since this one started is not known.
+    const concerned = planner.members.filter((peer) => members.includes(peer) || used.has(peer));
+    return { topology: planner, servers, targets, draining, streams, concerned };
   }
 
   private stuckText({ groups, obstacle }: LoadedStream): string {

@@ -1,26 +1,39 @@
 /** Decides for one cluster when an imbalance counts, and which steps are only shown and which are carried out. */
 import type { Pieces } from '../../../platform/work-turns.ts';
+import type { Peers } from '../place/peer-sets.ts';
 import { balanceRules } from './balance-rules.ts';
 import type { Look } from './load-history.ts';
 import { type Plan, type PlanRequest, planBalance } from './plan-balance.ts';
 import type { BalanceStep } from './plan-types.ts';
 
-export type ClusterLoad = Omit<PlanRequest, 'ratio' | 'stepsMax' | 'movesMax'>;
+export type ClusterLoad = Omit<PlanRequest, 'ratio' | 'stepsMax' | 'movesMax'> & {
+  /** Its servers, and all others that have one of its streams. */
+  readonly concerned: Peers;
+};
 
 interface Allowed {
   readonly isAuto: boolean;
-  readonly isPaused: boolean;
   readonly movesMax: number;
 }
 
 export class ClusterBalance {
   /** The plan against an imbalance that matters, while the balancer does not carry it out. */
   advice: readonly BalanceStep[] = [];
+  /** Why no data may move in this cluster. */
+  pause: string | undefined;
   private unevenSinceMs: number | undefined;
   private isBalancing = false;
 
+  /** Without the load of every server, a plan would be a guess. */
+  forget(): void {
+    this.advice = [];
+    this.unevenSinceMs = undefined;
+    this.isBalancing = false;
+  }
+
   /** Returns what is to be carried out. Unless `isAuto` is set, that only drains servers. */
-  *plan(look: Look, load: ClusterLoad, { isAuto, isPaused, movesMax }: Allowed): Pieces<Plan> {
+  *plan(look: Look, load: ClusterLoad, { isAuto, movesMax }: Allowed): Pieces<Plan> {
+    const isPaused = this.pause !== undefined;
     const { beginRatio, endRatio, stepsMax, lastingMs } = balanceRules;
     const { steps, loads } = yield* planBalance({
       ...load,

@@ -109,7 +109,6 @@ export class LoadHistory {
       bytes: report?.bytes ?? 0,
       obstacle: obstacleOf([stream, ...consumers], report),
       movingTo: group.desired?.tnatsd_to,
-      hasAccountLimit: report === undefined || report.fitsAccount !== undefined,
       resting: remembered.rests.map(({ peer }) => peer),
       requirements: { config, features, ignored: group.excluded ?? [] },
     };
@@ -185,7 +184,5 @@ function obstacleOf(
   if (assets.some((one) => one.group.desired !== undefined || isBeingRestored(one)))
     return 'it is being changed';
   if (report === undefined) return 'it has no leader';
-  if (report.fitsAccount === false)
-    return 'the limit of its account has no room for another replica';
   return undefined;
 }

@@ -18,6 +18,8 @@ export interface LoadRequest {
   readonly served: Peers;
   /** Why the receiver cannot be drained now. It is empty if nothing is in the way. */
   readonly drainError: string;
+  /** The sender has assigned the receiver a stream, or may still do so. An older version does not say. */
+  readonly isInUse: boolean;
 }
 
 export interface LeadRequest {
@@ -37,8 +39,6 @@ export interface GroupReport {
   readonly bytes: number;
   /** The followers that have not caught up. Only a leader knows them. */
   readonly behind: Peers;
-  /** Whether the account's limit allows one more replica of the stream. Undefined: it has no limit. */
-  readonly fitsAccount: boolean | undefined;
 }
 
 export interface ServerReport {
@@ -59,8 +59,8 @@ export interface LoadReport {
 const peersOf = (value: unknown): Peers => listOf(value).slice(0, peersMax).filter(isPeerId);
 const shortText = (value: unknown): string => textOf(value).slice(0, textLengthMax);
 
-export function decodeLoadRequest({ served, drainError }: Json): LoadRequest {
-  return { served: peersOf(served), drainError: shortText(drainError) };
+export function decodeLoadRequest({ served, drainError, isInUse }: Json): LoadRequest {
+  return { served: peersOf(served), drainError: shortText(drainError), isInUse: isInUse === true };
 }
 
 export function decodeLeadRequest({ account, stream, consumer, to }: Json): LeadRequest {
@@ -73,7 +73,7 @@ export function decodeLeadRequest({ account, stream, consumer, to }: Json): Lead
 }
 
 export function decodeGroupReport(value: unknown): GroupReport {
-  const { name, leader, count, msgs, bytes, behind, fitsAccount } = objectOf(value);
+  const { name, leader, count, msgs, bytes, behind } = objectOf(value);
   return {
     name: shortText(name),
     leader: shortText(leader),
@@ -81,7 +81,6 @@ export function decodeGroupReport(value: unknown): GroupReport {
     msgs: countOf(msgs),
     bytes: countOf(bytes),
     behind: peersOf(behind),
-    fitsAccount: fitsAccount === undefined ? undefined : fitsAccount === true,
   };
 }
 

@@ -7,6 +7,8 @@ type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta'>;
 export class OwnDrain {
   private readonly cluster: ClusterView;
   private error = '';
+  /** The option as it was when the meta leader had no more use for this server. A reload replaces it, so an earlier drain does not count. */
+  private confirmed: readonly string[] | undefined;
   private wasEmpty = false;
   private unknownNames = '';
 
@@ -19,7 +21,7 @@ export class OwnDrain {
     return options.jetstream.drain?.includes(serverName) === true;
   }
 
-  /** Undefined if it is not being drained, or may not know all its assignments. */
+  /** Undefined if it is not being drained, may not know all its assignments, or is empty and may still get some. */
   get state(): { streams: number; error: string } | undefined {
     const { meta, self } = this.cluster;
     if (!this.isOn || !meta.hasCaughtUp || !meta.group.isCurrent) return undefined;
@@ -28,11 +30,14 @@ export class OwnDrain {
       if (kind !== 'stream') continue;
       if (group.peers.includes(self) || group.desired?.peers.includes(self)) streams++;
     }
+    if (streams === 0 && this.confirmed !== this.cluster.js.host.options.jetstream.drain)
+      return undefined;
     return { streams, error: this.error };
   }
 
   /** The balancer has asked for a report, and has said what is in the way. */
-  onLook(error: string): void {
+  onLook(error: string, isInUse: boolean): void {
+    this.confirmed = isInUse ? undefined : this.cluster.js.host.options.jetstream.drain;
     const isEmpty = this.state?.streams === 0;
     if (isEmpty && !this.wasEmpty) this.onEmptied();
     this.wasEmpty = isEmpty;

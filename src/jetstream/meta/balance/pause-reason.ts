@@ -2,13 +2,14 @@
 import { tnatsdVersion } from '../../../base/version.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { PeerDirectory } from '../cluster-context.ts';
+import type { Peers } from '../place/peer-sets.ts';
 import type { Look } from './load-history.ts';
 
-type Directory = Pick<PeerDirectory, 'table' | 'planner'>;
+type Directory = Pick<PeerDirectory, 'table'>;
 
-/** Returns undefined if all servers are fit. */
-export function pauseReason(directory: Directory, look: Look): string | undefined {
-  for (const peer of directory.planner.members) {
+/** Returns undefined if all these servers are fit. */
+export function pauseReason(directory: Directory, look: Look, peers: Peers): string | undefined {
+  for (const peer of peers) {
     const error = errorOf(directory, look, peer);
     if (error !== undefined) return `server ${directory.table.nameOf(peer) || peer} ${error}`;
   }

@@ -27,7 +27,6 @@ function stream(
     bytes: 0,
     obstacle: undefined,
     movingTo: undefined,
-    hasAccountLimit: false,
     resting: [],
     requirements: { config },
     ...more,
@@ -105,7 +104,6 @@ test('a replica goes only where it may be placed, and where it has room', () => 
     ['bytes', small, { bytes: 100 }, 2],
     ['the reserve', { ...small, limits: { file: 1000, memory: 0 } }, { bytes: 100 }, 1],
     ['max_bytes', small, { requirements: { config: { ...config, max_bytes: 200n } } }, 1],
-    ['a limit of the account', {}, { hasAccountLimit: true }, 1],
     ['an obstacle', {}, { obstacle: 'it has no leader' }, 0],
     ['it has just left', {}, { resting: ['b'] }, 0],
     ['it has just come', {}, { resting: ['a'] }, 0],
@@ -125,7 +123,7 @@ test('a drain spreads idle streams too', () => {
   ]);
 });
 
-test('plans for random loads end below 1.3 times the average, and keep unique_tag', () => {
+test('plans for random loads end below 1.3 times the average, keep unique_tag, and leave the old servers leaders', () => {
   const random = new SimRandom(firstSeed);
   for (let run = 0; run < 50; run++) {
     const count = random.pick([6, 9, 12]);
@@ -145,6 +143,11 @@ test('plans for random loads end below 1.3 times the average, and keep unique_ta
         streams[at] = stream(group.stream, peers, group.leaderLoad, { resting });
       }
     }
+    const ledByOld = streams.filter(({ groups }) => /^n[012]$/.test(groups[0]!.leader)).length;
+    assert.ok(
+      ledByOld >= (0.6 * 3 * streams.length) / count,
+      `${ledByOld} of ${streams.length}, ${count} servers`,
+    );
     const loads = [...plan().loads.values()];
     const ratio = (Math.max(...loads) * count) / loads.reduce((a, b) => a + b);
     assert.ok(ratio <= 1.3, `${ratio}`);

@@ -2,7 +2,8 @@
  * The planner. It is pure: the servers of one cluster and their streams go in, and a short list of steps comes out.
  *
  * It first moves replicas off servers that are being drained. Then it relieves the busiest server again and again, by a
- * change of leader if one helps, and otherwise by the move that helps most for its bytes.
+ * change of leader if one helps, and otherwise by the move that helps most for its bytes. A server that leads no more than its
+ * share gives up followers first. Leaders have more load, so new servers would otherwise end up leading everything.
  *
  * Each such step passes load from one server to another, which ends with clearly less than the first had. That lowers the sum
  * of the squared loads, so plans for a steady load come to an end. A stream that moves has no other step in the same plan, so
@@ -12,6 +13,7 @@ import type { Pieces } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { Topology } from '../place/choose-peers.ts';
 import { among, type Peers, without } from '../place/peer-sets.ts';
+import { LeaderShares } from './leader-shares.ts';
 import { PlanRoom } from './plan-room.ts';
 import { type BalanceStep, type LoadedGroup, type LoadedStream, loadOn } from './plan-types.ts';
 
@@ -40,6 +42,8 @@ export interface Plan {
   readonly stuck: ReadonlyMap<PeerId, LoadedStream>;
 }
 
+type GroupFilter = (group: LoadedGroup) => boolean;
+
 interface Choice {
   readonly act: BalanceStep['act'];
   readonly stream: LoadedStream;
@@ -65,6 +69,7 @@ export function planBalance(request: PlanRequest): Pieces<Plan> {
 class Planning {
   private readonly request: PlanRequest;
   private readonly room: PlanRoom;
+  private readonly leaders: LeaderShares;
   private readonly loads = new Map<PeerId, number>();
   private readonly streamsOn = new Map<PeerId, LoadedStream[]>();
   /** For each server, the number of its groups that have any load. */
@@ -77,6 +82,7 @@ class Planning {
 
   constructor(request: PlanRequest) {
     this.request = request;
+    this.leaders = new LeaderShares(request.servers.length);
     this.room = new PlanRoom(request.topology);
   }
 
@@ -93,6 +99,7 @@ class Planning {
   }
 
   private count(stream: LoadedStream): void {
+    this.leaders.count(stream.groups[0]!);
     if (stream.movingTo !== undefined) this.room.take(stream, stream.movingTo);
     for (const peer of stream.groups[0]!.peers) {
       if (!this.streamsOn.has(peer)) this.streamsOn.set(peer, []);
@@ -109,9 +116,8 @@ class Planning {
       if (!this.hasMovesLeft) return;
       if (this.isPieceOver(this.request.targets.length)) yield;
       if (this.acts.has(stream) || stream.movingTo !== undefined) continue;
-      if (stream.obstacle !== undefined) this.stuck.set(from, stream);
-      if (!this.room.mayMove(stream)) continue;
-      const to = this.targetsByLoad().find((peer) => this.room.fits(stream, from, peer));
+      const targets = stream.obstacle === undefined ? this.targetsByLoad() : [];
+      const to = targets.find((peer) => this.room.fits(stream, from, peer));
       const load = loadOn(stream.groups, from);
       if (to === undefined) this.stuck.set(from, stream);
       else this.add(from, { act: 'move', stream, group: stream.groups[0]!, to, load, score: 0 });
@@ -129,19 +135,33 @@ class Planning {
       const targets = this.targetsByLoad().filter(
         (peer) => ratio * this.loadOf(peer) < this.loadOf(from),
       );
-      const choice = (yield* this.bestLead(from, targets)) ?? (yield* this.bestMove(from, targets));
+      const choice = yield* this.bestStep(from, targets);
       if (choice === undefined) open = without(open, [from]);
       else this.add(from, choice, this.loadOf(from) / average);
     }
   }
 
-  private *bestLead(from: PeerId, targets: Peers): Pieces<Choice | undefined> {
+  private *bestStep(from: PeerId, targets: Peers): Pieces<Choice | undefined> {
+    const isSpare: GroupFilter = (group) => this.leaders.canSpare(group, from);
+    const choice =
+      (yield* this.bestLead(from, targets, isSpare)) ??
+      (yield* this.bestMove(from, targets, isSpare));
+    // A follower may move in a later plan.
+    if (choice !== undefined || !this.hasMovesLeft) return choice;
+    const isOther: GroupFilter = (group) => !isSpare(group);
+    return (
+      (yield* this.bestLead(from, targets, isOther)) ??
+      (yield* this.bestMove(from, targets, isOther))
+    );
+  }
+
+  private *bestLead(from: PeerId, targets: Peers, mayGo: GroupFilter): Pieces<Choice | undefined> {
     let best: Choice | undefined;
     for (const stream of this.streamsOn.get(from) ?? []) {
       if (this.acts.get(stream) === 'move') continue;
       for (const group of stream.groups) {
         if (this.isPieceOver(1)) yield;
-        if (group.leader !== from || this.acts.has(group)) continue;
+        if (group.leader !== from || this.acts.has(group) || !mayGo(group)) continue;
         const load = group.leaderLoad - group.followerLoad;
         for (const to of among(group.successors, targets)) {
           const score = this.gainOf(from, to, load);
@@ -152,14 +172,16 @@ class Planning {
     return best;
   }
 
-  private *bestMove(from: PeerId, targets: Peers): Pieces<Choice | undefined> {
+  private *bestMove(from: PeerId, targets: Peers, mayGo: GroupFilter): Pieces<Choice | undefined> {
     if (!this.hasMovesLeft) return undefined;
     const targetsFor = this.room.narrowing(from, targets);
     let best: Choice | undefined;
     for (const stream of this.streamsOn.get(from) ?? []) {
       const { groups, resting, bytes } = stream;
       if (this.isPieceOver(groups.length)) yield;
-      if (this.acts.has(stream) || resting.includes(from) || !this.room.mayMove(stream)) continue;
+      if (this.acts.has(stream) || resting.includes(from) || stream.obstacle !== undefined)
+        continue;
+      if (!mayGo(groups[0]!)) continue;
       const load = loadOn(groups, from);
       if (load === 0) continue;
       if (this.isPieceOver(targets.length / 4)) yield;
@@ -187,6 +209,7 @@ class Planning {
     this.steps.push({ act, group, from, to, ratio });
     this.acts.set(stream, act).set(group, act);
     this.loads.set(from, this.loadOf(from) - load).set(to, this.loadOf(to) + load);
+    this.leaders.pass(group, from, to);
     if (act === 'lead') return;
     this.moves++;
     this.room.take(stream, to);

@@ -14,15 +14,9 @@ const haCostOf = ({ groups }: LoadedStream): number =>
 export class PlanRoom {
   private readonly topology: Topology;
   private readonly taken = new Loads();
-  /** An account with a limit is known to have room for one extra replica only. */
-  private readonly fullAccounts = new Set<string>();
 
   constructor(topology: Topology) {
     this.topology = topology;
-  }
-
-  mayMove({ obstacle, groups }: LoadedStream): boolean {
-    return obstacle === undefined && !this.fullAccounts.has(groups[0]!.account);
   }
 
   fits(stream: LoadedStream, from: PeerId, to: PeerId): boolean {
@@ -76,7 +70,6 @@ export class PlanRoom {
   take(stream: LoadedStream, to: PeerId): void {
     const { storage } = stream.requirements.config;
     this.taken.add(to, { ha: haCostOf(stream), [storage]: sizeOf(stream) });
-    if (stream.hasAccountLimit) this.fullAccounts.add(stream.groups[0]!.account);
   }
 }
 

@@ -24,8 +24,6 @@ export interface LoadedStream {
   readonly obstacle: string | undefined;
   /** The server that is getting a replica of it now. */
   readonly movingTo: PeerId | undefined;
-  /** The extra replica of a move counts towards a limit of its account. */
-  readonly hasAccountLimit: boolean;
   /** The servers that have lately gained or lost its replica. */
   readonly resting: Peers;
   readonly requirements: Pick<PeerRequirements, 'config' | 'features' | 'ignored'>;

@@ -8,6 +8,8 @@ import type { ViewProps } from '../state/route.ts';
 import { useDocument } from '../state/use-document.ts';
 import { BalancePlan } from './balance-plan.tsx';
 import { ClusterServers } from './cluster-servers.tsx';
+import { Moves } from './moves.tsx';
+import { ServerLoads } from './server-loads.tsx';
 import { ServerMap } from './server-map.tsx';
 
 const columns: Column<LinkRow>[] = [
@@ -35,7 +37,9 @@ export function Servers({ status }: ViewProps) {
   return (
     <>
       {status.cluster && <ClusterServers status={status} />}
+      {links?.meta && <ServerLoads />}
       {status.cluster && <BalancePlan />}
+      {links?.meta && <Moves status={status} />}
       <Card title="Map" tools={meta}>
         {links && <ServerMap status={status} links={links} />}
       </Card>

@@ -5,7 +5,7 @@
 
 import type { Finding, Severity } from '../findings/finding.ts';
 import type { Group } from '../survey/facts.ts';
-import type { ConsumerRow, Rate, ServerRow, StreamRow } from '../survey/rows.ts';
+import type { ConsumerRow, LoadRow, MoveRow, Rate, ServerRow, StreamRow } from '../survey/rows.ts';
 
 export type { Rate };
 
@@ -181,7 +181,15 @@ export interface Links extends ListPage<LinkRow> {
 }
 
 /** These have the whole cluster when a user of the system account asks for them on `dashboardSubject`. */
-export const surveyedNames = ['findings', 'servers', 'streams', 'consumers', 'receivers'] as const;
+export const surveyedNames = [
+  'findings',
+  'servers',
+  'loads',
+  'moves',
+  'streams',
+  'consumers',
+  'receivers',
+] as const;
 export type SurveyedName = (typeof surveyedNames)[number];
 
 export const dashboardSubject = (serverId: string): string =>
@@ -196,6 +204,8 @@ export interface Documents {
   subjects: ListPage<SubjectRow>;
   findings: Findings;
   servers: ListPage<ServerRow>;
+  loads: ListPage<LoadRow>;
+  moves: ListPage<MoveRow>;
   receivers: ListPage<ReceiverRow>;
   streams: ListPage<StreamRow>;
   consumers: Consumers;

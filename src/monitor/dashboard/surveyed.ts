@@ -7,6 +7,8 @@ import type { ServerRow } from '../survey/rows.ts';
 import type { Survey } from '../survey/survey.ts';
 import type { Documents, Findings, ReceiverRow, SurveyedName } from './documents.ts';
 import { type ListRules, listPage, type Steps } from './list-page.ts';
+import { buildLoads } from './loads.ts';
+import { buildMoves } from './moves.ts';
 import { findReceivers } from './receivers.ts';
 import { buildConsumers, buildStreams, namedConsumer } from './streams.ts';
 
@@ -25,6 +27,9 @@ export const surveyed: {
   findings: buildFindings,
   servers: async (viewer, query) =>
     listPage((await surveyOf(viewer)).servers.values(), serverRules, query),
+  loads: async (viewer, query) => buildLoads(await surveyOf(viewer), query),
+  moves: async (viewer, query) =>
+    buildMoves(viewer.inspection.context, await surveyOf(viewer), query),
   streams: async (viewer, query) => buildStreams(await surveyOf(viewer), query),
   consumers: async (viewer, query) =>
     buildConsumers(viewer.inspection.context, await surveyOf(viewer), query),

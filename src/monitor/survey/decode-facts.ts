@@ -180,6 +180,7 @@ export const decodeServer = record<ServerFacts>({
   startMs: amount,
   version: text,
   connections: amount,
+  busyMs: knownAmount,
   isLameDuck: flag,
   isStarting: flag,
   clockError: text,

@@ -222,6 +222,8 @@ export interface ServerFacts {
   /** With the name of the program. */
   version: string;
   connections: number;
+  /** How long its main thread has been busy since it started. Undefined: it does not say. */
+  busyMs: number | undefined;
   isLameDuck: boolean;
   /** It has started seconds ago, and has not caught up with its JetStream cluster yet. */
   isStarting: boolean;

@@ -5,12 +5,18 @@ import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
 import { type LimitFacts, listedMax } from './facts.ts';
 
-/** The fullest first; the disk in any case. */
+/** The fullest first; the disk and the limits of the server in any case. */
 export function limitsOf(context: MonitorContext): LimitFacts[] {
-  const fullest = [...serverLimits(context), ...accountLimits(context)]
-    .filter(({ max }) => max > 0)
-    .sort((a, b) => b.used / b.max - a.used / a.max);
-  return [...diskLimit(context), ...fullest].slice(0, listedMax);
+  const [disk, own] = [diskLimit(context), [...serverLimits(context)]];
+  const ofAccounts = fullestFirst([...accountLimits(context)]).slice(
+    0,
+    listedMax - disk.length - own.length,
+  );
+  return [...disk, ...fullestFirst([...own, ...ofAccounts])];
+}
+
+function fullestFirst(limits: LimitFacts[]): LimitFacts[] {
+  return limits.filter(({ max }) => max > 0).sort((a, b) => b.used / b.max - a.used / a.max);
 }
 
 const limit = (name: string, used: number, max: number, account = ''): LimitFacts => ({

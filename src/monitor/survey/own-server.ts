@@ -47,6 +47,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     startMs: context.startMs,
     version: `tnatsd ${context.tnatsdVersion}`,
     connections: context.openConnectionCount(),
+    busyMs: Math.round(clusterOf(js)?.host.busyMs() ?? 0) || undefined,
     isLameDuck: context.isLameDuck?.() ?? false,
     isStarting: isStarting(context),
     clockError: clockWatch?.isChecked === true ? (clockWatch.error ?? '') : '',

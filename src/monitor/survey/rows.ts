@@ -22,6 +22,36 @@ export interface ServerRow {
   /** Those that nobody serves, and that have a copy on it. */
   downStreams: number;
   downConsumers: number;
+  /** Of streams, with those that it leads. */
+  replicas: number;
+  /** Messages a second, weighed as the balancer does. */
+  load: number;
+  /** The share of the time since the last survey for which its main thread was busy. */
+  busyShare: number | undefined;
+}
+
+/** An examined server with JetStream. */
+export interface LoadRow extends Pick<ServerRow, 'name' | 'replicas' | 'load' | 'busyShare'> {
+  /** The load of the busiest server. */
+  loadMax: number;
+  store: { used: number; max: number } | undefined;
+  memory: { used: number; max: number } | undefined;
+  isDraining: boolean;
+}
+
+/** A stream, or a consumer on its own, whose servers are changing. */
+export interface MoveRow {
+  account: string;
+  stream: string;
+  /** Empty for a stream. */
+  consumer: string;
+  /** The servers that it leaves, and those that it gains, or else those that keep it. */
+  from: string[];
+  to: string[];
+  phase: 'copying' | 'finishing' | 'cancelling';
+  /** The size of the stream. */
+  bytes: number | undefined;
+  beganMs: number;
 }
 
 export interface AssetRow extends AssetFacts {

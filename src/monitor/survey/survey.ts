@@ -19,6 +19,7 @@ import {
 import { inTurns } from './in-turns.ts';
 import { type Member, peerName } from './roll-call.ts';
 import type { AssetRow, ConsumerRow, Rate, ServerRow, StreamRow } from './rows.ts';
+import { addLoad, busyShareOf } from './server-loads.ts';
 
 /** Names of streams and consumers have no blanks. */
 export const streamKey = (account: string, stream: string): string => `${stream} ${account}`;
@@ -114,9 +115,12 @@ export class Survey {
   /** The last step. Derives the values that depend on all rows, and on those of the previous survey. */
   async complete(before: Survey | undefined): Promise<void> {
     const { scheduler } = this.context;
+    for (const [name, facts] of this.serverFacts)
+      this.servers.get(name)!.busyShare = busyShareOf(facts, before?.serverFacts.get(name));
     await inTurns(scheduler, this.streams, ([key, row]) => {
       this.place(row, 'streams');
       row.rate = rateOf(row, before?.streams.get(key), ({ lastSequence }) => lastSequence);
+      addLoad(this.servers, row, row);
     });
     await inTurns(scheduler, this.consumers, ([key, row]) => {
       this.place(row, 'consumers');
@@ -124,6 +128,7 @@ export class Survey {
       const stream = this.streams.get(streamKey(row.account, row.stream));
       if (stream === undefined) return;
       stream.consumers++;
+      addLoad(this.servers, row, stream);
       stream.lag = Math.max(stream.lag, row.lag ?? 0);
     });
   }
@@ -182,6 +187,9 @@ function serverRow(name: string, loss: string | undefined): ServerRow {
     consumers: 0,
     downStreams: 0,
     downConsumers: 0,
+    replicas: 0,
+    load: 0,
+    busyShare: undefined,
   };
 }
 

@@ -85,6 +85,7 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
   raft: { seeds: 3, reaches: ['$NRG.AE.*', '$NRG.V.*', '$NRG.R.*', '$NRG.CR.*'] },
   restores: { seeds: 8, reaches: ['$SYS.JSC.CONSUMER.ASSIGNMENT.CREATE'] },
   balance: { seeds: 4, reaches: ['$JSC.TNATSD.LOAD.*', '$JSC.TNATSD.LEAD.*', '$JSC.R.*'] },
+  moves: { seeds: 4, reaches: ['$JSC.TNATSD.LEAVE', '$JSC.TNATSD.RESTART'] },
   origins: { seeds: 4, reaches: ['$JSC.R.*', '$JS.M.*', '$JS.S.*'] },
   features: { seeds: 10, reaches: ofFeatures },
   replicatedFeatures: { seeds: 3, reaches: [...ofFeatures, ...ofLetters] },

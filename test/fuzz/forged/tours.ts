@@ -529,6 +529,29 @@ async function balance(cluster: SimJsCluster, answers: string[]): Promise<void> 
   answers.push(JSON.stringify(await findingsOf(cluster, n3)));
 }
 
+/** A server with single consumers stops, and the only holder of a moving memory stream restarts. */
+async function moves(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const client = cluster.client();
+  await client.tryApi('STREAM.CREATE.S', { name: 'S', num_replicas: 3 });
+  for (let i = 0; i < 12; i++)
+    await client.tryApi('CONSUMER.CREATE.S', {
+      stream_name: 'S',
+      config: { inactive_threshold: 300e9 },
+    });
+  const config = { name: 'M', storage: 'memory' };
+  const node = cluster.node((await client.api('STREAM.CREATE.M', config)).cluster.leader);
+  await client.tryApi('STREAM.UPDATE.M', { ...config, num_replicas: 3 });
+  await node.kill();
+  await node.start();
+  await cluster.sleep(15_000);
+  node.program!.lameDuck();
+  await cluster.sleep(500);
+  await node.stop();
+  await node.start();
+  await cluster.sleep(10_000);
+  answers.push(JSON.stringify(await findingsOf(cluster, node)));
+}
+
 const callout = `accounts { A { users: [{ user: a, password: a }] }, B {} }
 authorization { auth_callout { issuer: ${publicKeyOf('account-issuer')}, account: A, auth_users: [a] } }`;
 
@@ -546,6 +569,13 @@ export const tours = {
     only: /^\$JSC\.(R|TNATSD\.L[EO]AD)\./,
     start: three,
     play: balance,
+  },
+  moves: {
+    accounts: ['SYS'],
+    oneIn: 1,
+    only: /^\$JSC\.TNATSD\.(LEAVE|RESTART)/,
+    start: three,
+    play: moves,
   },
   origins: { accounts: [], oneIn: 1, start: alone(`${accounts}\n${leafListener}`), play: origins },
   features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },

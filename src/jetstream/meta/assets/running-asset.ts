@@ -23,6 +23,7 @@ import {
   logNameOf,
   type StreamAssignment,
 } from '../group/assignment.ts';
+import { hasLongestCopy } from '../peers/longest-copy.ts';
 import { isOnlyHolder, isSingle, sourceOf } from '../place/peer-sets.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
@@ -157,6 +158,7 @@ export class RunningAsset implements LocalAsset {
         source,
         isForeign: (peer) => peers.table.isForeign(peer),
         isOnline: (peer) => peers.table.isOnline(peer),
+        hasLongestCopy: () => hasLongestCopy(this.record.cluster, this),
         hasAssignmentsOf: (ms) =>
           meta.state === 'current' &&
           (meta.leads || meta.group.lastContactMs > ms + raftTimes.heartbeat),

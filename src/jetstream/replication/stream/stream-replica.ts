@@ -66,6 +66,7 @@ export interface StreamReplicaParts extends ReplicaParts {
   /** Whether the peer is known not to be a tnatsd. */
   readonly isForeign: (peer: PeerId) => boolean;
   readonly isOnline: (peer: PeerId) => boolean;
+  readonly hasLongestCopy: () => Promise<boolean>;
 }
 
 /** How often a follower checks whether it may answer direct gets, as in nats-server. */

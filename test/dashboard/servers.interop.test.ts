@@ -6,7 +6,7 @@ import { openTab } from './browser.ts';
 import { pageOf } from './watched-cluster.ts';
 
 const [loads, moves] = ['Load and storage', 'Moves in progress'].map(
-  (title) => `section:has(h2:text("${title}"))`,
+  (title) => `section:has(h2:has-text("${title}"))`,
 );
 
 test('the page shows what each server does and holds, and a move for as long as it lasts', async (t) => {

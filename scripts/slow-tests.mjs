@@ -29,6 +29,7 @@ export const slowTests = [
   'replication/balance-growth.test.ts',
   'replication/drain.test.ts',
   'replication/departure.test.ts',
+  'replication/forgotten-messages.test.ts',
   'replication/interrupted-moves.test.ts',
   'replication/handover.test.ts',
   'sim/replication/balance.test.ts',

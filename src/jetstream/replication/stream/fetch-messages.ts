@@ -1,7 +1,7 @@
 /**
  * A member's side of `$JSC.SYNC`: gets the messages that a snapshot speaks of from the leader. They must come without a
  * hole, so that one which the network lost is not taken for a deleted one. After anything else it asks again from where
- * it is, for as long as it takes.
+ * it is, for as long as it takes. Only messages in memory can be gone from all servers, and are then given up.
  *
  * Two things go beyond nats-server, which ignores them. Without a leader the other members answer: this one may have
  * the best log, and then nobody else can be elected. And the sender adds its state of that moment
@@ -19,6 +19,7 @@ import { type SyncHost, SyncRounds } from './sync-round.ts';
 export interface FetchHost extends SyncHost {
   readonly store: ReplicatedStore;
   readonly applier: StreamApplier;
+  readonly parts: SyncHost['parts'] & { readonly hasLongestCopy: () => Promise<boolean> };
 }
 
 interface Range {
@@ -41,6 +42,7 @@ export class MessageFetch {
   private readonly op = new MessageOp();
   /** The final op of the fetch, if it has arrived in this round. It is staged when the round ends. */
   private last: Buffer | undefined;
+  private progress = { lag: 0, atMs: 0 };
   private onCancel = (): void => {};
 
   constructor(host: FetchHost, through: number, index: number) {
@@ -76,10 +78,33 @@ export class MessageFetch {
         if (committer.hasBackPressure) resolve();
         else turns.run(ask).then(resolve, reject);
       });
+      if (this.isStalledInMemory()) await this.skipIfForgotten();
       if (this.lag > 0 && !this.rounds.isCancelled) await this.wakeup.untilWoken(retryMs);
       if (this.rounds.isCancelled) throw new Error('the stream was closed');
     }
     await store.local.settled();
+  }
+
+  /** True once for each period without progress. */
+  private isStalledInMemory(): boolean {
+    const { config, host } = this.host.stream;
+    const { lag, progress } = this;
+    if (config.storage !== 'memory' || lag === 0 || this.rounds.isCancelled) return false;
+    const nowMs = host.clock.monotonicMs();
+    if (lag === progress.lag && nowMs - progress.atMs < stalledMs) return false;
+    this.progress = { lag, atMs: nowMs };
+    return lag === progress.lag;
+  }
+
+  /** The sequences stay unused, so that none is given twice. The other members then fetch from this one. */
+  private async skipIfForgotten(): Promise<void> {
+    const { parts, stream, store } = this.host;
+    if (!(await parts.hasLongestCopy()) || this.rounds.isCancelled) return;
+    const first = store.local.tailSequence + 1;
+    stream.host.logger.warn(
+      `JetStream stream ${stream.label} has lost sequences ${first} to ${this.through}, because no server has them in memory any more`,
+    );
+    this.stage({ first, last: this.through, isMessage: false });
   }
 
   private describe(): string {

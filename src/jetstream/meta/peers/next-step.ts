@@ -136,6 +136,8 @@ function removeEvicted(now: Standing): Step | undefined {
 function removeSilentHeir(now: Standing): Step | undefined {
   const { heir, members, live, replicas } = now;
   if (heir === undefined || !members.includes(heir) || live.includes(heir)) return undefined;
+  // On the way back the heir is the old server, which the meta leader may let go on alone (restart-change.ts).
+  if (heir === now.keeper || !holdersOf(now.group).includes(now.self)) return undefined;
   const present = among(members, live).length;
   const isInTheWay =
     present < majorityOf(members.length) && present >= majorityOf(members.length - 1);
@@ -156,7 +158,8 @@ function addLearner(now: Standing, desired: DesiredGroup): Step | undefined {
   const [peer] = bestFirst(now, learners);
   if (peer === undefined) return undefined;
   if (!now.caughtUp.includes(peer)) {
-    if (peer === now.heir || now.live.includes(peer))
+    const isAwaited = peer === now.heir && (peer === desired.tnatsd_to || desired.peers.length > 1);
+    if (isAwaited || now.live.includes(peer))
       return wait('catchup', 'for peer to catch up before adding it', 'heartbeat');
     const canDoWithout = among(now.members, now.live).length >= majorityOf(now.members.length + 1);
     // One that is asked to shrink need not wait for who is not there.

@@ -117,3 +117,19 @@ test('a consumer works again if the rest of the cluster stops in the middle of i
     await settled(cluster, 'S.W', 1);
   }
 });
+
+test('a watcher gets each message once and in order while it moves', async () => {
+  const { cluster, node, client, got } = await watched();
+  node.program!.lameDuck();
+  for (let i = 10; i < 400; i++) {
+    client.publish('S', `m${i}`);
+    await cluster.sleep(2);
+  }
+  await node.stop();
+  await cluster.sleep(500);
+  // An ordered consumer starts again if the count of deliveries has a gap.
+  assert.deepEqual(
+    got.map(({ payload, reply }) => `${payload.toString()} ${reply.split('.').at(-3)}`),
+    Array.from({ length: 400 }, (_, i) => `m${i} ${i + 1}`),
+  );
+});

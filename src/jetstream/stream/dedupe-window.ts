@@ -10,6 +10,8 @@ import { IdPage, idsPerPage } from './id-page.ts';
 
 /** Expired entries that one new entry removes. */
 const expiredPerAdd = 4;
+/** What one `slice` looks at, and returns, at most. One id may exceed the bytes. */
+const sliceMax = { looked: 65_536, ids: 4096, bytes: 128 << 10 } as const;
 /** The table holds the lower bits of an id's number. */
 const rowMask = 2 ** 30 - 1;
 const atMask = idsPerPage - 1;
@@ -34,6 +36,9 @@ export class DedupeWindow {
   private tail = 0;
   /** The first page is that of `head`. */
   private pages: IdPage[] = [];
+  /** The id of a stream's last message counts beyond the window. */
+  private keptId = '';
+  private keptSequence = 0;
   private readonly table = new RowTable((row) =>
     this.pageOf(this.numberOf(row)).hash(row & atMask),
   );
@@ -55,9 +60,12 @@ export class DedupeWindow {
     return page.timeMs(n & atMask) + this.windowMs > nowMs ? page.sequence(n & atMask) : 0;
   }
 
-  /** Times ascend; sequences as well. */
+  /** An id that comes after newer ones takes memory until those have left. */
   add(id: string, sequence: number, timeMs: number): void {
-    if (this.windowMs <= 0) return;
+    if (this.windowMs <= 0) {
+      this.keepLast(id, sequence);
+      return;
+    }
     this.expire(timeMs, expiredPerAdd);
     const hash = hashOf(id);
     const older = this.search(id, hash);
@@ -70,12 +78,28 @@ export class DedupeWindow {
 
   /** The same for an id that may be known already: a log is applied again after a start. */
   learn(id: string, sequence: number, timeMs: number): void {
+    if (this.size > 0 && this.sequenceOf(this.tail - 1) > sequence) this.keepTail();
+    this.keepLast(id, sequence);
     if (this.find(id, timeMs) < sequence) this.add(id, sequence, timeMs);
+  }
+
+  /** `idOf` knows this id until a later one is kept, however old it gets. */
+  keepLast(id: string, sequence: number): void {
+    if (id === '' || sequence < this.keptSequence) return;
+    this.keptId = id;
+    this.keptSequence = sequence;
+  }
+
+  private keepTail(): void {
+    const n = this.tail - 1;
+    if (this.sequenceOf(n) > this.keptSequence)
+      this.keepLast(this.pageOf(n).id(n & atMask), this.sequenceOf(n));
   }
 
   /** Forgets what is past the window, at most `max` entries; returns `nextExpiryMs`. */
   expire(nowMs: number, max: number = Number.POSITIVE_INFINITY): number {
     for (let i = 0; i < max && this.nextExpiryMs <= nowMs; i++) {
+      if (this.size === 1) this.keepTail();
       this.unlist(this.head);
       if (++this.head === this.tail) this.clear();
       else if ((this.head & atMask) === 0) this.pages.shift();
@@ -91,6 +115,7 @@ export class DedupeWindow {
 
   /** What was stored above `sequence` never was. */
   dropAfter(sequence: number): void {
+    if (this.keptSequence > sequence) [this.keptId, this.keptSequence] = ['', 0];
     while (this.tail > this.head && this.sequenceOf(this.tail - 1) > sequence) {
       this.unlist(--this.tail);
     }
@@ -98,6 +123,7 @@ export class DedupeWindow {
 
   /** The id of the message with this sequence, '' when it is not known. */
   idOf(sequence: number): string {
+    if (sequence === this.keptSequence) return this.keptId;
     for (let n = this.tail - 1; n >= this.head; n--) {
       const found = this.sequenceOf(n);
       if (found === sequence) return this.pageOf(n).id(n & atMask);
@@ -106,13 +132,29 @@ export class DedupeWindow {
     return '';
   }
 
-  /** All that is remembered, in the order of their times. What expires or comes meanwhile may be left out. */
+  /** All that is remembered, in the order in which it came. What expires or comes meanwhile may be left out. */
   *entries(): Generator<MsgIdEntry, void> {
     for (let n = this.head; n < this.tail; n = Math.max(n + 1, this.head)) {
       const page = this.pageOf(n);
       const at = n & atMask;
       yield { id: page.id(at), sequence: page.sequence(at), timeMs: page.timeMs(at) };
     }
+  }
+
+  /** Some ids of these sequences. `from` is 0, or `next` of the previous slice; after the last one `next` is 0. */
+  slice(from: number, after: number, through: number): { ids: MsgIdEntry[]; next: number } {
+    const ids: MsgIdEntry[] = [];
+    let n = Math.max(from, this.head);
+    const end = Math.min(this.tail, n + sliceMax.looked);
+    for (let bytes = 0; n < end && ids.length < sliceMax.ids && bytes < sliceMax.bytes; n++) {
+      const page = this.pageOf(n);
+      const sequence = page.sequence(n & atMask);
+      if (sequence <= after || sequence > through) continue;
+      const id = page.id(n & atMask);
+      ids.push({ id, sequence, timeMs: page.timeMs(n & atMask) });
+      bytes += id.length;
+    }
+    return { ids, next: n < this.tail ? n : 0 };
   }
 
   clear(): void {

@@ -7,7 +7,12 @@
 import { millisOf, setNanosFromBigInt } from '../../base/nanos.ts';
 import { inTurns, turnsOfAccount } from '../../platform/work-turns.ts';
 import { filePermissions } from '../../store/file/store-parts.ts';
-import { decodeMsgIds, encodeMsgIds, msgIdsName } from '../../store/format/msg-ids-db.ts';
+import {
+  decodeMsgIds,
+  encodeMsgIds,
+  type MsgIdEntry,
+  msgIdsName,
+} from '../../store/format/msg-ids-db.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
 import { everything, headsOf } from '../../store/stream-store.ts';
 import { HeaderScan, headers } from './header-scan.ts';
@@ -24,14 +29,16 @@ export async function recoverMsgIds(ingest: IngestView): Promise<void> {
   const { stream, dedupe } = ingest;
   const { store, account } = stream;
   const { msgs, lastSequence } = store.state();
-  if (msgs === 0) return;
-  await findLastId(ingest, lastSequence);
+  if (lastSequence === 0) return;
+  if (msgs > 0) await findLastId(ingest, lastSequence);
+  dedupe.keepLast(ingest.lastMsgId, lastSequence);
   if (dedupe.windowMs <= 0) return;
   const since = { hi: 0, lo: 0 };
   const windowNs = stream.config.duplicate_window ?? 0n;
   setNanosFromBigInt(since, account.host.clock.nowNs() - windowNs);
   const known = Math.max(await readSaved(ingest, lastSequence), store.msgIdsFrom ?? 0);
-  if (known > lastSequence) return;
+  ingest.lastMsgId = dedupe.idOf(lastSequence);
+  if (msgs === 0 || known > lastSequence) return;
   const first = await store.sequenceFromTime(since.hi, since.lo);
   await readIds(ingest, Math.max(first, known), lastSequence);
 }
@@ -44,6 +51,7 @@ async function readSaved({ stream, dedupe }: IngestView, last: number): Promise<
   if (file === undefined) return 0;
   const endedMs = account.host.clock.nowMs() - dedupe.windowMs;
   const pieces = decodeMsgIds(file, last + 1, (id, sequence, timeMs) => {
+    if (sequence === last) dedupe.keepLast(id, sequence);
     if (timeMs > endedMs) dedupe.add(id, sequence, timeMs);
   });
   const stamp = await inTurns(turnsOfAccount(account), pieces);
@@ -57,13 +65,18 @@ export async function saveMsgIds({ stream, dedupe }: IngestView): Promise<void> 
   if (config.storage !== 'file' || dedupe.windowMs <= 0 || dedupe.size > savedMax) return;
   if (dedupe.size > 0 && account.encryption !== undefined) return;
   const { msgs, lastSequence } = store.state();
-  // A start looks for ids only where there are messages.
-  if (msgs === 0) return;
+  const lastId = account.encryption === undefined ? dedupe.idOf(lastSequence) : '';
+  if (msgs === 0 && dedupe.size === 0 && lastId === '') return;
+  function* entries(): Generator<MsgIdEntry, void> {
+    yield* dedupe.entries();
+    // Its time puts it outside of every window.
+    if (lastId !== '') yield { id: lastId, sequence: lastSequence, timeMs: 0 };
+  }
   // What is still staged will be read.
-  const pieces = encodeMsgIds(lastSequence + 1, dedupe.entries());
+  const pieces = encodeMsgIds(lastSequence + 1, entries());
   const file = await inTurns(turnsOfAccount(account), pieces);
   const { disk, directory } = account.storeParts(name);
-  // The file only saves reading, and its checksum shows if a crash has cut it off.
+  // A start can do without the file, and its checksum shows if a crash has cut it off.
   await disk.writeFile(`${directory}/${msgIdsName}`, file, filePermissions).catch(() => {});
 }
 

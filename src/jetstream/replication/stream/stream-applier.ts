@@ -11,13 +11,14 @@
  */
 
 import { invariant } from '../../../base/invariant.ts';
-import { millisOf } from '../../../base/nanos.ts';
+import { millisOf, nanosToBigInt } from '../../../base/nanos.ts';
 import { replication, workTurns } from '../../../platform/work-turns.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Entry, EntryList, entryHeadBytes, entryTypes } from '../../../raft/entry-list.ts';
 import { hasLimits } from '../../../store/changes/limits.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
+import { nextInRhythm } from '../../../store/schedule-time.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { headsOf, type PurgeRequest, type StreamStore } from '../../../store/stream-store.ts';
 import type { Stream } from '../../local/stream.ts';
@@ -28,6 +29,8 @@ import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { AppliedConfig } from './applied-config.ts';
 import { Correction } from './correction.ts';
+import type { StreamEnd } from './id-transfer.ts';
+import type { MissingIds } from './missing-ids.ts';
 import { decodePosition } from './position-entry.ts';
 import { validatedReply } from './proposals.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
@@ -46,6 +49,8 @@ export interface ApplierHost {
   readonly store: ReplicatedStore;
   readonly committer: DeferredCommitter;
   readonly config: Pick<AppliedConfig, 'apply' | 'applyAnnex' | 'beforeEntry'>;
+  /** Undefined where there is nobody to ask. */
+  readonly ids?: Pick<MissingIds, 'onSnapshot' | 'fetchIfPossible'>;
   /** An entry that has the replicas compare their messages. */
   applyCheck(entry: Buffer, index: number): Promise<void> | undefined;
   isMixed(): boolean;
@@ -80,6 +85,8 @@ export class StreamApplier {
   private rules!: IngestRules;
   /** Why a purge has failed that the log did not wait for. */
   private lateError: Error | undefined;
+  /** The last message of the last snapshot, if another member has described it. */
+  private end: StreamEnd | undefined;
 
   constructor(host: ApplierHost) {
     this.host = host;
@@ -274,10 +281,21 @@ export class StreamApplier {
         scan,
         this.host.stream.ingest,
       );
+      if (this.rules.allowSchedules && scan.has(headers.schedule)) this.keepRhythm();
     }
     this.host.store.expiry.markersDue.onMessage(subject);
     const stored = local.stage(staged);
     invariant(stored === sequence, 'a message is stored under the sequence that the log gives it');
+  }
+
+  /** The message that says when the staged schedule is due next may be gone. Counting from now would put it off with every move. */
+  private keepRhythm(): void {
+    const storedNs = nanosToBigInt(staged.timeHi, staged.timeLo);
+    const nowNs = this.host.stream.ingest.nowNs();
+    const dueNs = nextInRhythm(scan.text(headers.schedule), storedNs, nowNs);
+    if (dueNs === undefined) return;
+    staged.scheduleHi = Number(BigInt.asUintN(32, dueNs >> 32n));
+    staged.scheduleLo = Number(BigInt.asUintN(32, dueNs));
   }
 
   /** Records the fields of the header in `scan` that the next leader needs. */
@@ -300,6 +318,13 @@ export class StreamApplier {
     else scan.scan(msg.header, 0, msg.header.length);
     this.stage(msg, msg.subject, msg.number);
     this.remember(msg, msg.number);
+  }
+
+  /** Sequences whose messages another member no longer has. The last one keeps its time, if that is known. */
+  stageFetchedGap(through: number): void {
+    const { local, end } = this;
+    if (end?.sequence === through) local.stageSkip(through, end.timeHi, end.timeLo);
+    else local.stageSkip(through, local.stagedLastTimeHi, local.stagedLastTimeLo);
   }
 
   private applySkip(through: number): undefined {
@@ -382,9 +407,17 @@ export class StreamApplier {
 
   async restoreSnapshot(bytes: Buffer, index: number, annex: Buffer = emptyPayload): Promise<void> {
     const state = decodeStreamState(bytes);
-    this.position = state.last;
-    await this.host.config.applyAnnex(annex, index);
+    const { config, ids, stream } = this.host;
+    const { first, last } = state;
+    const before = this.position;
+    ids?.onSnapshot(before, last);
+    this.position = last;
+    await config.applyAnnex(annex, index);
+    this.end = await ids?.fetchIfPossible();
+    if (this.end?.sequence === last && first > last) this.stageFetchedGap(last);
     await this.adopt(state, index);
+    if (before < last && !this.isStoreAhead)
+      stream.ingest.lastMsgId = stream.ingest.dedupe.idOf(last);
   }
 
   /** Takes the state that a member had at this index: removes what that did not have, and fetches what follows the store's end. */

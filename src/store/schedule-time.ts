@@ -68,6 +68,20 @@ function every(text: string, fromNs: bigint, nowNs: bigint): ScheduleTime | unde
   return { atNs: next < nowNs ? roundToSecond(nowNs) + interval : next, repeats: true };
 }
 
+/**
+ * When an interval that has run without a break since `fromNs` is due next. Undefined for other patterns, whose times do not depend
+ * on when somebody looks.
+ */
+export function nextInRhythm(pattern: string, fromNs: bigint, nowNs: bigint): bigint | undefined {
+  const first = pattern.startsWith('@every ')
+    ? every(pattern.slice(7), fromNs, 0n)?.atNs
+    : undefined;
+  if (first === undefined || first >= nowNs) return first;
+  // Each run counts from the whole second that is nearest to the one before.
+  const step = roundToSecond(first) - roundToSecond(fromNs);
+  return first + ((nowNs - first + step - 1n) / step) * step;
+}
+
 /** Half a second rounds up. */
 function roundToSecond(ns: bigint): bigint {
   return ((ns + second / 2n) / second) * second;

@@ -118,11 +118,9 @@ export class MessageFetch {
 
   /** Stages the op that was decoded last. */
   private stage({ last, isMessage }: Range): void {
-    const { store, applier } = this.host;
-    const { local } = store;
+    const { applier } = this.host;
     if (isMessage) applier.stageFetched(this.op);
-    else
-      local.stageSkip(Math.min(last, this.through), local.stagedLastTimeHi, local.stagedLastTimeLo);
+    else applier.stageFetchedGap(Math.min(last, this.through));
   }
 
   /** Returns undefined at the end, and for bytes that cannot be decoded. */

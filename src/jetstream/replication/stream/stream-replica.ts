@@ -43,6 +43,7 @@ import { CopyPoll } from './copy-poll.ts';
 import { drainStream } from './drain-stream.ts';
 import { MessageFetch } from './fetch-messages.ts';
 import { isBeyond, isChangedBy, lacksMessagesOf } from './lost-messages.ts';
+import { MissingIds } from './missing-ids.ts';
 import { OrderedConfig } from './ordered-config.ts';
 import { encodePosition } from './position-entry.ts';
 import { Proposals } from './proposals.ts';
@@ -85,6 +86,7 @@ export class StreamReplica implements Replica, StateMachine {
   readonly committer: DeferredCommitter;
   readonly applier: StreamApplier;
   readonly fault = new ReplicaFault(this);
+  readonly ids: MissingIds = new MissingIds(this);
   /** These four are set by `open`. */
   group!: RaftGroup;
   config!: OrderedConfig;
@@ -171,6 +173,7 @@ export class StreamReplica implements Replica, StateMachine {
     ]);
     this.repair.searchDamage();
     this.poll.open();
+    this.ids.server.open();
     this.census = new CensusTaker({
       committer,
       timers: stream.host.timers,
@@ -241,6 +244,7 @@ export class StreamReplica implements Replica, StateMachine {
       return `stream write error: ${this.group.faults.error}`;
     if (this.group.retries.error !== undefined)
       return `stream disk error: ${this.group.retries.error}`;
+    if (this.ids.isFetching && !this.differs) return replicaRights.fetching.error;
     return this.differs ? differsError : this.rights.error;
   }
 
@@ -250,7 +254,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   /** The lag of a follower, as its leader knows it. */
   lagOf(peer: string): number {
-    return this.server?.lagOf(peer) ?? 0;
+    return this.server?.lagOf(peer) || Number(this.ids.server.isServing(peer));
   }
 
   hasMemberWithout(feature: Feature, evenSilent: boolean): boolean {
@@ -353,6 +357,8 @@ export class StreamReplica implements Replica, StateMachine {
     this.checks?.close();
     this.features.close();
     this.poll.close();
+    this.ids.cancel();
+    this.ids.server.close();
   }
 
   onStep(): void {
@@ -465,6 +471,7 @@ export class StreamReplica implements Replica, StateMachine {
       this.standIn = undefined;
     }
     this.watchUnwanted();
+    this.ids.onChange();
     if (group.isCurrent) this.repair.checkStubs();
     if (!this.isEnding) this.parts.onChange();
   }
@@ -620,8 +627,10 @@ export class StreamReplica implements Replica, StateMachine {
     this.standIn?.close();
     this.watchUnwanted();
     repair.stop();
-    if (!this.rights.leads || committer.hasBackPressure) void group.queue.stop();
+    if (!this.rights.leads || this.ids.isFetching || committer.hasBackPressure)
+      void group.queue.stop();
     this.fetching?.cancel();
+    this.ids.cancel();
     await (deleted ? group.end() : group.close());
     this.census?.close();
     this.store.expiry.markersDue.clear();

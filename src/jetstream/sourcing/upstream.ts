@@ -28,6 +28,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamSource } from '../config/stream-config.ts';
+import { leavingHeader } from '../context/upstreams.ts';
 import { type ApiErrorBody, decodeApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
@@ -50,6 +51,8 @@ const stalledMs = { least: 10_000, most: 180_000 } as const;
 const healthEveryMs = 1000;
 /** A consumer that may be gone counts as gone if no heartbeat arrives for this long. */
 const suspectMs = 2000;
+/** The same after the origin has elected a leader. An idle consumer is replaced without need then, which costs little. */
+const electedMs = 250;
 /** How long an answer is still waited for when the link to the origin may have been another one. */
 const hurriedMs = 2000;
 const createWaitMs = 30_000;
@@ -133,7 +136,9 @@ export class Upstream {
   private timer: Timer | undefined;
   private awaited: Promise<unknown> | undefined;
   private health: Timer | undefined;
+  private electedTimer: Timer | undefined;
   private hurried = false;
+  private isDurable = false;
   private silenceMsMax: number = stalledMs.least;
   /** When something was last heard; undefined: never. */
   private lastContactMs: number | undefined;
@@ -166,14 +171,19 @@ export class Upstream {
   }
 
   start(): void {
-    this.stream.account.js.upstreams.add(this);
+    const { js } = this.stream.account;
+    js.upstreams.add(this);
     const { external, name } = this.rules.source;
-    const events = wireSubject(`$JS.EVENT.ADVISORY.STREAM.*.${name}`);
+    const kind = external === undefined ? 'LEADER_ELECTED' : '*';
+    const events = wireSubject(`$JS.EVENT.ADVISORY.STREAM.${kind}.${name}`);
     // If the origin's server shares our account, it publishes advisories of its streams. The name of an external stream is not
     // validated.
-    if (external !== undefined && isValidSubject(events)) {
-      this.eventSub = this.client.subscribe(events, () => this.hurry());
+    if ((external !== undefined || js.isClustered) && isValidSubject(events)) {
+      this.eventSub = this.client.subscribe(events, (subject) =>
+        subject.includes('.STREAM.LEADER_ELECTED.') ? this.onElected() : this.hurry(),
+      );
     }
+    if (js.isClustered && this.stream.store.tailSequence > 0) this.pace.beginEager();
     this.health = this.host.timers.every(healthEveryMs, () => this.checkHealth());
     this.again();
   }
@@ -207,6 +217,26 @@ export class Upstream {
     }
   }
 
+  /** The former leader may have crashed, with the consumer or the request. Any client can say so, so a busy link stays. */
+  private onElected(): void {
+    const { state, lastContactMs, pace } = this;
+    if (state === 'open' && this.isDurable) {
+      this.hurry();
+      return;
+    }
+    if (state !== 'open') pace.beginEager();
+    const waitMs = state === 'asking' ? pace.eagerResponseMs : electedMs;
+    this.electedTimer ??= this.host.timers.after(waitMs, () => {
+      this.electedTimer = undefined;
+      if (this.lastContactMs === lastContactMs && this.awaited === undefined) this.followLeader();
+    });
+  }
+
+  private followLeader(): void {
+    this.pace.beginEager();
+    this.again();
+  }
+
   private get host() {
     return this.stream.host;
   }
@@ -219,6 +249,8 @@ export class Upstream {
   private cancel(): void {
     this.timer?.clear();
     this.timer = undefined;
+    this.electedTimer?.clear();
+    this.electedTimer = undefined;
     this.awaited = undefined;
     this.inflow?.close();
     this.inflow = undefined;
@@ -275,6 +307,7 @@ export class Upstream {
 
   private fail(error: ApiErrorBody | undefined): void {
     if (error !== undefined) this.error = error;
+    this.pace.endEager();
     this.pace.fails++;
     this.again();
   }
@@ -314,8 +347,11 @@ export class Upstream {
     this.replySub = this.client.subscribe(reply, (_subject, _reply, header, payload) =>
       this.onResponse(header, payload),
     );
-    this.timer = this.host.timers.after(durable ? resetWaitMs : this.createWaitMs, () => {
-      this.fail(undefined);
+    const { isEager, eagerResponseMs } = this.pace;
+    const usualMs = durable ? resetWaitMs : this.createWaitMs;
+    this.timer = this.host.timers.after(isEager ? eagerResponseMs : usualMs, () => {
+      if (isEager) this.again();
+      else this.fail(undefined);
       if (durable) this.probe();
     });
 
@@ -325,7 +361,7 @@ export class Upstream {
     this.pace.asked(receivers);
     if (receivers > 0) return;
     // A new link or a reload may soon bring a responder, so this is reported only after several attempts.
-    if (this.pace.unheard >= unheardMax) {
+    if (this.pace.unheard >= unheardMax && !isEager) {
       this.error = this.setupFailed(`no responders on ${utf8FromLatin1(subject)}`);
     }
     this.again();
@@ -335,6 +371,7 @@ export class Upstream {
 
   private onResponse(header: Buffer | undefined, payload: Buffer): void {
     if (this.state !== 'asking') return;
+    this.pace.onResponse();
     let response: UpstreamResponse;
     try {
       response = decodeUpstreamResponse(payload);
@@ -377,6 +414,10 @@ export class Upstream {
       this.ask(0);
       return;
     }
+    if (this.pace.isEager && passingErrors.includes(code ?? 0)) {
+      this.again();
+      return;
+    }
     const reported = error ?? this.setupFailed('invalid consumer create response');
     this.host.logger.warn(
       `JetStream error response for stream ${this.stream.name} create ${kind} consumer ` +
@@ -405,10 +446,13 @@ export class Upstream {
     }
   }
 
-  private open({ name, deliverSubject, heartbeatMs, delivered, identity }: OpenedConsumer): void {
+  private open(opened: OpenedConsumer): void {
+    const { name, deliverSubject, heartbeatMs, delivered, identity } = opened;
     const { check } = this.history;
     this.cancel();
     this.state = 'open';
+    this.isDurable = opened.isDurable;
+    this.pace.endEager();
     this.pace.fails = 0;
     this.silenceMsMax = Math.min(stalledMs.most, Math.max(stalledMs.least, 3 * heartbeatMs));
     this.consumer = name;
@@ -451,8 +495,9 @@ export class Upstream {
     if (this.state !== 'open') return;
     this.lastContactMs = this.host.clock.monotonicMs();
     if (payload.length === 0 && header?.latin1Slice(0, 13) === 'NATS/1.0 100 ') {
-      if (reply === '') this.onHeartbeat(header);
-      else this.onFlowControl(reply);
+      if (reply !== '') this.onFlowControl(reply);
+      else if (headerValue(header, leavingHeader) === undefined) this.onHeartbeat(header);
+      else this.followLeader();
       return;
     }
     const ack = parseAckReply(reply);
@@ -530,6 +575,8 @@ export class Upstream {
 }
 
 const startIsFixed = /^(deliver policy|start sequence|start time) can not be updated/;
+/** While leaders change: not available, not the leader, the consumer is still in use, the stream or the consumer is offline. */
+const passingErrors = [10_008, 10_009, 10_013, 10_118, 10_119];
 const invalidJson = 10_025;
 const requiredApiLevel = 10_185;
 const identityMismatch = 10_225;

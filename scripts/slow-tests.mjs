@@ -79,6 +79,8 @@ export const slowTests = [
   'replication/streams.test.ts',
   'replication/replica-check.test.ts',
   'replication/healing.test.ts',
+  'replication/inherited-ids.test.ts',
+  'replication/copies-continue.test.ts',
   'replication/keys.test.ts',
   'dashboard/findings.test.ts',
   'dashboard/scope.test.ts',

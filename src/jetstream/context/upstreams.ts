@@ -4,6 +4,9 @@
  */
 import type { StreamSource } from '../config/stream-config.ts';
 
+/** In a heartbeat, it says that the origin is leaving the consumer's server (consumer/leaving-origin.ts). */
+export const leavingHeader = 'Tnatsd-Leaving';
+
 /** A mirror or a source (sourcing/upstream.ts). */
 interface Upstream {
   readonly rules: { readonly kind: string; readonly source: StreamSource };

@@ -17,6 +17,7 @@ import type { StreamStore } from '../../store/stream-store.ts';
 import { offloadIdOf } from '../config/offload-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { StreamLetterTarget } from '../consumer/dead-letters/letter-target.ts';
+import { LeavingOrigin } from '../consumer/leaving-origin.ts';
 import { StreamConsumers } from '../consumer/stream-consumers.ts';
 import { apiError } from '../errors/error-table.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
@@ -132,6 +133,7 @@ export async function openStream(
     stream.consumers = stream.add(new StreamConsumers(stream, account.js.cluster));
     stream.directGet = stream.add(new DirectGet(stream));
     stream.sources = stream.add(new Sources(stream));
+    stream.add(new LeavingOrigin(stream));
     stream.add(new StreamLetterTarget(stream));
     followMirror(stream);
   } catch (error) {

@@ -30,6 +30,8 @@ npm run bench -- large [options]: large requests and large data
   --scale N        multiplies the sizes; it may be a fraction (1)
   --only TEXT      only the rows whose name contains this text
 
+npm run bench -- maintenance [options]: what applications notice; --scale is the stream's size in MB
+
 npm run bench -- spread [options]: 24 streams on three servers and on twelve; takes --scale too`;
 
 const options = {

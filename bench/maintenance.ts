@@ -1,0 +1,59 @@
+/** `npm run bench -- maintenance`: what applications notice of step-downs, moves, scaling, restarts and a crash. */
+import type { Cleanup } from '../test/conformance/spawned-server.ts';
+import type { TargetKind } from '../test/conformance/target.ts';
+import { gatherLeaders, killLeader, plannedOperations } from '../test/maintenance/operations.ts';
+import { addBallast, startSite } from '../test/maintenance/site.ts';
+import type { Figures } from '../test/maintenance/tally.ts';
+import { portable, Workload } from '../test/maintenance/workload.ts';
+import { withCleanup } from '../test/offload/outside-tests.ts';
+
+const megabytes = Math.ceil(Number(process.argv[2]));
+const isQuick = process.argv[3] === 'quick';
+
+const printRow = (...cells: readonly (string | number)[]): void =>
+  console.log(`| ${cells.join(' | ')} |`);
+
+function printFigures(kind: TargetKind, title: string, all: ReadonlyMap<string, Figures>): void {
+  for (const place of ['cluster', 'leaf', 'gateway']) {
+    const here = [...all].filter(([name]) => name.endsWith(place));
+    const sum = (count: (figures: Figures) => number): number =>
+      here.reduce((total, [, figures]) => total + count(figures), 0);
+    const [slowest, { pauseMs }] = here.toSorted(([, a], [, b]) => b.pauseMs - a.pauseMs)[0]!;
+    const pause = `${(pauseMs / 1000).toFixed(2)} s (${slowest.split('-')[0]})`;
+    printRow(
+      kind,
+      title,
+      place,
+      sum(({ errors }) => errors.length),
+      sum(({ losses }) => losses),
+      sum(({ redeliveries }) => redeliveries),
+      pause,
+    );
+  }
+}
+
+async function measure(t: Cleanup, kind: TargetKind): Promise<void> {
+  const site = await startSite(t, kind);
+  await addBallast(site, megabytes);
+  const workload = await Workload.start(t, site, portable);
+  for (const [title, operation] of Object.entries(plannedOperations)) {
+    printFigures(kind, title, await workload.measure(operation));
+    if (isQuick) return;
+  }
+  await workload.measure(gatherLeaders);
+  printFigures(kind, '`kill -9` of a leader', await workload.measure(killLeader));
+}
+
+const heads = [
+  'Server',
+  'Operation',
+  'Clients at',
+  'Errors',
+  'Losses',
+  'Redeliveries',
+  'Longest pause',
+];
+console.log(`The stream has ${megabytes} MB.\n`);
+printRow(...heads);
+printRow(...heads.map(() => '---'));
+for (const kind of ['tnatsd', 'nats-server'] as const) await withCleanup((t) => measure(t, kind));

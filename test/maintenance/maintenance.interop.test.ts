@@ -1,0 +1,42 @@
+/** Real processes and the official clients. `npm run bench -- maintenance` measures the pauses of the same applications. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { gatherLeaders, killLeader, plannedOperations } from './operations.ts';
+import { startSite } from './site.ts';
+import { portable, Workload } from './workload.ts';
+
+/** It allows for a busy machine. A worker or a source that has to find out by itself takes ten seconds or more. */
+const pauseMsMax = 8000;
+
+test('applications notice no planned change', async (t) => {
+  const site = await startSite(t, 'tnatsd');
+  const workload = await Workload.start(t, site, [
+    'python-cluster',
+    ...portable,
+    'letters-cluster',
+    'http-cluster',
+  ]);
+  for (const [title, operation] of Object.entries(plannedOperations)) {
+    await t.test(title, async () => {
+      const noticed = [...(await workload.measure(operation))].filter(
+        ([, { errors, losses, redeliveries, pauseMs }]) =>
+          errors.length + losses + redeliveries > 0 || pauseMs > pauseMsMax,
+      );
+      assert.ok(noticed.length === 0, noticed.map((one) => JSON.stringify(one)).join('\n'));
+    });
+  }
+});
+
+test('workers resume after the leader of their consumers was killed', async (t) => {
+  const site = await startSite(t, 'tnatsd');
+  const workload = await Workload.start(t, site, [
+    'go-cluster',
+    'python-cluster',
+    'javascript-cluster',
+  ]);
+  await workload.measure(gatherLeaders);
+  for (const [name, { losses, pauseMs }] of await workload.measure(killLeader)) {
+    assert.equal(losses, 0, name);
+    assert.ok(pauseMs < pauseMsMax, `${name} paused for ${pauseMs} ms`);
+  }
+});

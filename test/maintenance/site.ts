@@ -1,0 +1,98 @@
+/** Four servers with JetStream, a leaf node, and a server behind a gateway. Applications use n1 and the last two, which stay up. */
+import { randomBytes } from 'node:crypto';
+import type { Cleanup } from '../conformance/spawned-server.ts';
+import { startTarget, type TargetKind } from '../conformance/target.ts';
+import { freePort } from '../free-port.ts';
+import type { JsClient } from '../replication/harness/js-client.ts';
+import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
+
+export type Place = 'cluster' | 'leaf' | 'gateway';
+
+/** Addresses as `host:port`. */
+export interface Door {
+  readonly nats: string;
+  readonly mqtt: string;
+  readonly http?: string;
+}
+
+export interface Site {
+  readonly cluster: ProcessJsCluster;
+  readonly client: JsClient;
+  readonly doors: Readonly<Record<Place, Door>>;
+}
+
+/** A lost acknowledgement shows as a redelivery after this time. */
+export const ackWaitSeconds = 5;
+
+const accounts = `accounts {
+  A { jetstream: enabled, users: [{ user: a, password: a }] }
+  SYS { users: [{ user: sys, password: sys }] }
+}
+system_account: SYS
+no_auth_user: a`;
+
+const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
+const mqttBlock = (listen: string): string =>
+  `mqtt { listen: "${listen}", stream_replicas: 3, ack_wait: "${ackWaitSeconds}s" }\n`;
+
+async function startOutside(
+  t: Cleanup,
+  kind: TargetKind,
+  name: Place,
+  config: string,
+): Promise<Door> {
+  const mqtt = await freeAddress();
+  const target = await startTarget(kind, {
+    text: `server_name: ${name}\n${mqttBlock(mqtt)}${config}`,
+  });
+  t.after(() => target.stop());
+  return { nats: `127.0.0.1:${target.clientPort}`, mqtt };
+}
+
+export async function startSite(t: Cleanup, kind: TargetKind): Promise<Site> {
+  const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind, kind], { accounts });
+  const first = cluster.node('n1');
+  const [mqtt, http, hub, near] = await Promise.all([
+    freeAddress(),
+    freeAddress(),
+    freeAddress(),
+    freeAddress(),
+  ]);
+  for (const node of cluster.nodes) {
+    node.config += `gateway { name: C, listen: "${node === first ? near : await freeAddress()}" }\n`;
+    node.config += 'lame_duck_grace_period: "1s"\nlame_duck_duration: "30s"\n';
+  }
+  first.config += `${mqttBlock(mqtt)}leafnodes { listen: "${hub}" }\ndefault_js_domain { A: "" }\n`;
+  if (kind === 'tnatsd') first.config += `http_api { listen: "${http}", no_tls: true }\n`;
+  await cluster.startAll();
+  await cluster.ready();
+  const remotes = `leafnodes { remotes: [{ url: "nats://a:a@${hub}" }] }\ndefault_js_domain { "$G": "" }`;
+  const gateways = `gateway { name: FAR, listen: "${await freeAddress()}", gateways: [{ name: C, url: "nats://${near}" }] }`;
+  const doors = {
+    cluster: { nats: `127.0.0.1:${first.ports.client}`, mqtt, http },
+    leaf: await startOutside(t, kind, 'leaf', remotes),
+    gateway: await startOutside(t, kind, 'gateway', `${accounts}\n${gateways}`),
+  };
+  const client = cluster.client(first);
+  t.after(() => client.close());
+  const sources = [{ name: 'JOBS', filter_subject: 'jobs.source-cluster' }];
+  for (const config of [
+    { name: 'JOBS', subjects: ['jobs.*'] },
+    { name: 'AFTER', subjects: ['_DLQ.>'], sources },
+  ])
+    await client.api(`STREAM.CREATE.${config.name}`, { ...config, num_replicas: 3 });
+  for (const { ports } of cluster.nodes) {
+    await cluster.until('the gateway', async () => {
+      const response = await fetch(`http://127.0.0.1:${ports.http}/gatewayz`);
+      return 'FAR' in ((await response.json()) as { outbound_gateways: object }).outbound_gateways;
+    });
+  }
+  return { cluster, client, doors };
+}
+
+/** Adds messages of 10 kB that nobody reads, and that every move has to copy. */
+export async function addBallast({ client }: Site, megabytes: number): Promise<void> {
+  const store = () => client.store('jobs.ballast', randomBytes(10_000), { timeoutMs: 60_000 });
+  for (let done = 0; done < megabytes; done++)
+    await Promise.all(Array.from({ length: 100 }, store));
+}

@@ -233,16 +233,22 @@ async function large(options) {
   });
 }
 
-/** Runs bench/offload.ts, and resolves with the exit code. */
-async function offload({ quick, scale, node }) {
+/** Runs a bench that uses the servers of the tests, and resolves with its exit code. */
+async function runBundled(node, file, args, env = process.env) {
   ensureInstalled();
   await ensureBuilt();
   const { bundleTests } = await import('./bundle.mjs');
-  const { pathOf } = await bundleTests(['bench/offload.ts']);
-  return (
-    spawnSync(node, [pathOf('bench/offload.ts'), `${quick ? 0.03 : scale}`], { stdio: 'inherit' })
-      .status ?? 1
-  );
+  const { pathOf } = await bundleTests([file]);
+  return spawnSync(node, [pathOf(file), ...args], { stdio: 'inherit', env }).status ?? 1;
+}
+
+function offload({ quick, scale, node }) {
+  return runBundled(node, 'bench/offload.ts', [`${quick ? 0.03 : scale}`]);
+}
+
+function maintenance({ quick, scale, node, reference }) {
+  const env = { ...process.env, NATS_SERVER: reference ?? ensureReference(root) };
+  return runBundled(node, 'bench/maintenance.ts', [`${scale}`, quick ? 'quick' : 'all'], env);
 }
 
 async function spread(options) {
@@ -263,7 +269,9 @@ async function main() {
     return;
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
-  const ownRun = new Map(Object.entries({ large, offload, spread })).get(options.names.join());
+  const ownRun = new Map(Object.entries({ large, maintenance, offload, spread })).get(
+    options.names.join(),
+  );
   if (ownRun !== undefined) {
     process.exitCode = await ownRun(options);
     return;

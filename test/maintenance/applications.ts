@@ -71,7 +71,10 @@ async function consume(
     tally.onReceived(Number(msg.string()), msg.redelivered);
     msg.ack();
   };
-  const consumer = await jetstream(nc).consumers.get(stream, name);
+  const consumer = await jetstream(nc, door.domain ? { domain: door.domain } : {}).consumers.get(
+    stream,
+    name,
+  );
   const messages = await consumer.consume({ callback: work ?? finish });
   void messages.closed().then((error) => error && tally.onError(error));
   t.after(() => messages.close().then(() => nc.close()));
@@ -137,7 +140,7 @@ async function runWorker(
 ): Promise<void> {
   const { t, door, name, tally } = app;
   await addWorkerConsumer(app);
-  const child = spawn(command, [...args, `nats://${door.nats}`, name], {
+  const child = spawn(command, [...args, `nats://${door.nats}`, name, door.domain], {
     env: { ...process.env, ...env },
   });
   t.after(() => void child.kill('SIGKILL'));

@@ -1,5 +1,5 @@
 /** What an operator does to a site. Each operation resolves when its streams and consumers have leaders again. */
-import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
+import { infoSubject } from '../replication/peers-world.ts';
 import { PlannedChanges } from '../replication/planned-changes.ts';
 import type { Site } from './site.ts';
 
@@ -11,7 +11,17 @@ const streams = [...scalable, '$MQTT_msgs'];
 
 async function consumersOf({ cluster, client }: Site, stream: string): Promise<string[]> {
   const ask = () => client.tryApi(`CONSUMER.NAMES.${stream}`, '', { timeoutMs: 1000 });
-  return cluster.until('the names of consumers', async () => (await ask())?.consumers);
+  const names: string[] = await cluster.until(
+    'the consumers',
+    async () => (await ask())?.consumers,
+  );
+  return names.map((name) => `${stream}.${name}`);
+}
+
+/** Unlike `JsCluster.leaderOf`, it does not wait for a moment in which no follower lags, which is rare under load. */
+function leaderOf({ cluster, client }: Site, asset: string): Promise<string> {
+  const ask = () => client.tryApi(infoSubject(asset), '', { timeoutMs: 2000 });
+  return cluster.until(`a leader of ${asset}`, async () => (await ask())?.cluster?.leader);
 }
 
 function change(
@@ -21,32 +31,29 @@ function change(
   return async (site) => {
     for (const stream of names) {
       await how(new PlannedChanges(site.cluster, stream));
-      for (const name of await consumersOf(site, stream)) await site.cluster.leaderOf(stream, name);
+      await Promise.all((await consumersOf(site, stream)).map((asset) => leaderOf(site, asset)));
     }
   };
 }
 
-function times(count: number, operation: Operation): Operation {
-  return async (site) => {
-    for (let done = 0; done < count; done++) await operation(site);
-  };
+/** `asset` is `S`, or its consumer `S.C`. */
+async function stepDown(site: Site, asset: string, preferred?: string): Promise<void> {
+  const before = await leaderOf(site, asset);
+  if (before === preferred) return;
+  const subject = infoSubject(asset).replace('INFO', 'LEADER.STEPDOWN');
+  await site.client.api(subject, preferred && { placement: { preferred } });
+  await site.cluster.until(
+    `another leader of ${asset}`,
+    async () => (await leaderOf(site, asset)) !== before,
+  );
 }
 
-async function stepDownConsumers(site: Site, stream: string, to?: ProcessJsNode): Promise<void> {
-  const { cluster, client } = site;
-  const stepDown = async (name: string): Promise<void> => {
-    const before = await cluster.leaderOf(stream, name);
-    if (before === to) return;
-    await client.api(
-      `CONSUMER.LEADER.STEPDOWN.${stream}.${name}`,
-      to && { placement: { preferred: to.name } },
-    );
-    await cluster.until(
-      `another leader of ${name}`,
-      async () => (await cluster.leaderOf(stream, name)) !== before,
-    );
-  };
-  await Promise.all((await consumersOf(site, stream)).map(stepDown));
+async function fiveStepDowns(site: Site, assets: readonly string[]): Promise<void> {
+  for (let done = 0; done < 5; done++) {
+    await Promise.all(assets.map((asset) => stepDown(site, asset)));
+    // Otherwise the pauses would add up.
+    await site.cluster.sleep(500);
+  }
 }
 
 function restarts(signal: NodeJS.Signals): Operation {
@@ -68,13 +75,11 @@ function restarts(signal: NodeJS.Signals): Operation {
 
 /** In the order in which they can follow each other. */
 export const plannedOperations: Readonly<Record<string, Operation>> = {
-  'five step-downs of each stream': times(
-    5,
-    change(streams, (changes) => changes.stepDown()),
-  ),
-  'five step-downs of each consumer': times(5, async (site) => {
-    for (const stream of streams) await stepDownConsumers(site, stream);
-  }),
+  'five step-downs of each stream': (site) => fiveStepDowns(site, streams),
+  'five step-downs of each consumer': async (site) => {
+    const consumers = await Promise.all(streams.map((stream) => consumersOf(site, stream)));
+    await fiveStepDowns(site, consumers.flat());
+  },
   'move with three replicas': change(streams, (changes) => changes.move()),
   'scale from 3 to 1': change(scalable, (changes) => changes.scale(1)),
   'move with one replica': change(scalable, (changes) => changes.move()),
@@ -85,10 +90,11 @@ export const plannedOperations: Readonly<Record<string, Operation>> = {
 
 /** Lets one server without applications lead the stream of jobs and all its consumers. */
 export async function gatherLeaders(site: Site): Promise<void> {
-  const changes = new PlannedChanges(site.cluster, 'JOBS');
-  const node = site.cluster.node((await changes.members()).at(-1)!.name);
-  await changes.stepDown(node);
-  await stepDownConsumers(site, 'JOBS', node);
+  if ((await leaderOf(site, 'JOBS')) === 'n1') await stepDown(site, 'JOBS');
+  const leader = await leaderOf(site, 'JOBS');
+  await Promise.all(
+    (await consumersOf(site, 'JOBS')).map((asset) => stepDown(site, asset, leader)),
+  );
 }
 
 /** Call `gatherLeaders` first. The server stays down. */

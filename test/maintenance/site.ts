@@ -12,7 +12,10 @@ export type Place = 'cluster' | 'leaf' | 'gateway';
 export interface Door {
   readonly nats: string;
   readonly mqtt: string;
+  /** The domain that clients have to name; empty if none. */
+  readonly domain: string;
   readonly http?: string;
+  log(): string;
 }
 
 export interface Site {
@@ -32,8 +35,8 @@ system_account: SYS
 no_auth_user: a`;
 
 const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
-const mqttBlock = (listen: string): string =>
-  `mqtt { listen: "${listen}", stream_replicas: 3, ack_wait: "${ackWaitSeconds}s" }\n`;
+const mqttBlock = (listen: string, domain = ''): string =>
+  `mqtt { listen: "${listen}", js_domain: "${domain}", stream_replicas: 3, ack_wait: "${ackWaitSeconds}s" }\n`;
 
 async function startOutside(
   t: Cleanup,
@@ -42,15 +45,19 @@ async function startOutside(
   config: string,
 ): Promise<Door> {
   const mqtt = await freeAddress();
+  const domain = name === 'leaf' ? 'hub' : '';
   const target = await startTarget(kind, {
-    text: `server_name: ${name}\n${mqttBlock(mqtt)}${config}`,
+    text: `server_name: ${name}\n${mqttBlock(mqtt, domain)}${config}`,
   });
   t.after(() => target.stop());
-  return { nats: `127.0.0.1:${target.clientPort}`, mqtt };
+  return { nats: `127.0.0.1:${target.clientPort}`, mqtt, domain, log: () => target.log() };
 }
 
 export async function startSite(t: Cleanup, kind: TargetKind): Promise<Site> {
-  const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind, kind], { accounts });
+  const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind, kind], {
+    accounts,
+    jetstream: 'domain: hub',
+  });
   const first = cluster.node('n1');
   const [mqtt, http, hub, near] = await Promise.all([
     freeAddress(),
@@ -62,16 +69,27 @@ export async function startSite(t: Cleanup, kind: TargetKind): Promise<Site> {
     node.config += `gateway { name: C, listen: "${node === first ? near : await freeAddress()}" }\n`;
     node.config += 'lame_duck_grace_period: "1s"\nlame_duck_duration: "30s"\n';
   }
-  first.config += `${mqttBlock(mqtt)}leafnodes { listen: "${hub}" }\ndefault_js_domain { A: "" }\n`;
+  first.config += `${mqttBlock(mqtt)}leafnodes { listen: "${hub}" }\n`;
   if (kind === 'tnatsd') first.config += `http_api { listen: "${http}", no_tls: true }\n`;
   await cluster.startAll();
   await cluster.ready();
-  const remotes = `leafnodes { remotes: [{ url: "nats://a:a@${hub}" }] }\ndefault_js_domain { "$G": "" }`;
+  const remotes = `leafnodes { remotes: [{ url: "nats://a:a@${hub}" }] }`;
   const gateways = `gateway { name: FAR, listen: "${await freeAddress()}", gateways: [{ name: C, url: "nats://${near}" }] }`;
   const doors = {
-    cluster: { nats: `127.0.0.1:${first.ports.client}`, mqtt, http },
+    cluster: {
+      nats: `127.0.0.1:${first.ports.client}`,
+      mqtt,
+      http,
+      domain: '',
+      log: () => first.log.join('\n'),
+    },
     leaf: await startOutside(t, kind, 'leaf', remotes),
-    gateway: await startOutside(t, kind, 'gateway', `${accounts}\n${gateways}`),
+    gateway: await startOutside(
+      t,
+      kind,
+      'gateway',
+      `${accounts}\n${gateways}\njetstream { enabled: false, domain: hub }`,
+    ),
   };
   const client = cluster.client(first);
   t.after(() => client.close());

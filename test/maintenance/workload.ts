@@ -40,7 +40,17 @@ export class Workload {
       const [kind, place] = name.split('-') as [keyof typeof applications, Place];
       const tally = new Tally();
       workload.tallies.set(name, tally);
-      await applications[kind]({ name, t, door: site.doors[place], tally, admin: site.client });
+      await applications[kind]({
+        name,
+        t,
+        door: site.doors[place],
+        tally,
+        admin: site.client,
+      }).catch((cause: unknown) => {
+        throw new Error(`${name} does not start:\n${site.doors[place].log().slice(-2000)}`, {
+          cause,
+        });
+      });
       await site.cluster.until(`a job of ${name}`, () => tally.lastReceived > 0);
     }
     await workload.measure(() => Promise.resolve());

@@ -1,4 +1,4 @@
-"""worker.py <url> <name> publishes jobs and works them off, for test/maintenance/applications.ts."""
+"""worker.py <url> <name> <domain> publishes jobs and works them off, for test/maintenance/applications.ts."""
 
 import asyncio
 import itertools
@@ -29,8 +29,8 @@ async def work(subscription: JetStreamContext.PullSubscription) -> None:
             await asyncio.sleep(0.05)
 
 
-async def main(url: str, name: str) -> None:
-    js = (await nats.connect(url)).jetstream()
+async def main(url: str, name: str, domain: str) -> None:
+    js = (await nats.connect(url)).jetstream(domain=domain or None)
     subscription = await js.pull_subscribe_bind(name, "JOBS")
     tasks = asyncio.gather(publish(js, name), work(subscription))
     await asyncio.to_thread(sys.stdin.read)

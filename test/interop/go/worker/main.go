@@ -1,4 +1,4 @@
-// worker <url> <name> publishes jobs and works them off, for test/maintenance/applications.ts.
+// worker <url> <name> <domain> publishes jobs and works them off, for test/maintenance/applications.ts.
 package main
 
 import (
@@ -37,8 +37,11 @@ func publish(js jetstream.JetStream, subject string, job int) {
 }
 
 func main() {
-	url, name := os.Args[1], os.Args[2]
+	url, name, domain := os.Args[1], os.Args[2], os.Args[3]
 	js := must(jetstream.New(must(nats.Connect(url))))
+	if domain != "" {
+		js = must(jetstream.NewWithDomain(js.Conn(), domain))
+	}
 	consumer := must(js.Consumer(context.Background(), "JOBS", name))
 	must(consumer.Consume(work, jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) {
 		fmt.Println("consume:", err)

@@ -9,6 +9,7 @@ import { withCleanup } from '../test/offload/outside-tests.ts';
 
 const megabytes = Math.ceil(Number(process.argv[2]));
 const isQuick = process.argv[3] === 'quick';
+const only = process.argv[4] ?? '';
 
 const printRow = (...cells: readonly (string | number)[]): void =>
   console.log(`| ${cells.join(' | ')} |`);
@@ -56,4 +57,5 @@ const heads = [
 console.log(`The stream has ${megabytes} MB.\n`);
 printRow(...heads);
 printRow(...heads.map(() => '---'));
-for (const kind of ['tnatsd', 'nats-server'] as const) await withCleanup((t) => measure(t, kind));
+for (const kind of ['tnatsd', 'nats-server'] as const)
+  if (kind.includes(only)) await withCleanup((t) => measure(t, kind));

@@ -246,9 +246,9 @@ function offload({ quick, scale, node }) {
   return runBundled(node, 'bench/offload.ts', [`${quick ? 0.03 : scale}`]);
 }
 
-function maintenance({ quick, scale, node, reference }) {
+function maintenance({ quick, scale, node, reference, only = '' }) {
   const env = { ...process.env, NATS_SERVER: reference ?? ensureReference(root) };
-  return runBundled(node, 'bench/maintenance.ts', [`${scale}`, quick ? 'quick' : 'all'], env);
+  return runBundled(node, 'bench/maintenance.ts', [`${scale}`, quick ? 'quick' : 'all', only], env);
 }
 
 async function spread(options) {

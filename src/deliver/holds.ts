@@ -47,8 +47,11 @@ export interface Holds {
   /** Resolves when the servers hold, or have had their time. `distant` counts those of other clusters that will confirm it. */
   holdEverywhere(order: HoldOrder, distant: number): Promise<void>;
   holdHere(order: HoldOrder): void;
-  /** Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. */
-  flush(): Promise<void>;
+  /**
+   * Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. The
+   * result is false if none of them responds.
+   */
+  flush(): Promise<boolean>;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
   /** Resolves when no message waits here, or after a short time. */

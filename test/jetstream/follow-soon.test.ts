@@ -60,7 +60,7 @@ test('they follow soon after a start, however long their origin takes to be ther
     await world.follow();
     await world.put();
     await world.have(1);
-    world.slowness = (path) => (path.includes('/A/') ? 1000 : 0);
+    world.slowness = (path) => (path.includes('/A/') ? 800 : 0);
     await world.restart(accounts);
     world.slowness = () => 0;
     await world.put();

@@ -20,7 +20,7 @@ import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { HoldTable } from './hold-table.ts';
-import { roundTrips } from './round-trips.ts';
+import { isOverdue, roundTrips } from './round-trips.ts';
 
 export interface HoldLinks {
   routeConnections(): Iterable<Connection>;
@@ -137,8 +137,10 @@ export class HoldExchange implements Holds {
     this.send(true, { confirms: key });
   }
 
-  flush(): Promise<void> {
-    return roundTrips(this.host.timers, this.links.routeConnections());
+  async flush(): Promise<boolean> {
+    const routes = [...this.links.routeConnections()];
+    await roundTrips(this.host.timers, routes);
+    return !routes.every(isOverdue);
   }
 
   // ---- the end ----

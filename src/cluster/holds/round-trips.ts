@@ -10,6 +10,8 @@ const activeMs = 5000;
 /** These have missed their time. Nobody waits for them again until they have responded. */
 const overdue = new WeakSet<Connection>();
 
+export const isOverdue = (connection: Connection): boolean => overdue.has(connection);
+
 export async function roundTrips(timers: Timers, connections: Iterable<Connection>): Promise<void> {
   const all = [...connections].filter((one) => !overdue.has(one));
   const inputMs = all.map(({ lastInMs }) => lastInMs);

@@ -102,9 +102,10 @@ export class Handovers implements ClusterPart {
     return true;
   }
 
-  private async flush(): Promise<void> {
-    await this.holds?.flush();
+  private async flush(): Promise<boolean> {
+    const isConnected = await this.holds?.flush();
     await this.cluster.api.dispatch.pace.whenBegun();
+    return isConnected === true;
   }
 
   /** Lets the other replicas take over the direct gets of these streams, and responds to those that are on their way. */

@@ -32,8 +32,8 @@ export const isBefore = (one: MetaPosition, other: MetaPosition): boolean =>
 export interface Handover {
   /** Resolves when the servers hold new requests for the successor, or with false if the group is not able to end such a hold. */
   hold(): Promise<boolean>;
-  /** Resolves when nothing more is on its way between this server and the others. */
-  flush(): Promise<void>;
+  /** Resolves when nothing more is on its way between this server and the others, or with false if it is cut off. */
+  flush(): Promise<boolean>;
 }
 
 export interface ReplicaParts {

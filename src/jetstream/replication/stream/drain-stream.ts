@@ -19,8 +19,8 @@ export async function drainStream(stream: Stream, handover: Handover): Promise<J
   if (stream.leads) await handover.hold();
   if (stream.leads && isSameTerm()) {
     ingest.withdraw();
-    await handover.flush();
-    await group?.changes.until(() => strongReads.counts.waiting === 0, commitMsMax);
+    if (await handover.flush())
+      await group?.changes.until(() => strongReads.counts.waiting === 0, commitMsMax);
   }
   if (!isSameTerm()) return [];
   stream.setLeads(false);

@@ -271,6 +271,8 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['Waiting pull requests survive the move', 'test/replication/handover.test.ts', 'a pull keeps its heartbeats and its time limit across a move, and keeps its consumer alive'],
   ['While a leader changes', 'test/sim/replication/maintenance.test.ts', 'applications that never repeat anything see no error, loss, duplicate or reordering'],
   ['After an unplanned change of leader', 'test/replication/consumers.test.ts', 'a deposed leader tells the pull requests that its group has not heard of'],
+  ['A server that stops moves consumers', 'test/replication/departure.test.ts', 'a watcher gets each message once and in order while it moves'],
+  ['The additional copy of a stream', 'test/replication/drain.test.ts', '${replicas} replicas that nearly fill their account move, and its limit holds as before'],
   ['A queue group whose name begins', 'test/replication/holds.test.ts', 'a client can neither mark messages nor begin a hold'],
   ['An interest stream keeps its messages', 'test/replication/consumers.test.ts', 'nothing is removed or refused for lack of interest while a consumer may be unknown'],
   ['The preferred leader of a new', 'test/sim/replication/replication.test.ts', 'a preferred leader that was cut off is not elected by a member that lost its disk'],

@@ -14,6 +14,7 @@
  *    (monitor/survey/fetch-report.ts). On a request for /healthz it asks for a test of the disk (monitor/stop/checked-health.ts).
  * 7. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. A
  *    member that does not know these characters responds to that subject as usual (jetstream/replication/driver/raft-transport.ts).
+ * 8. A subscription to `$JSC.TNATSD.IDS.<peer>` says that the peer sends message ids (jetstream/replication/stream/id-transfer.ts).
  */
 
 /** The cluster features that this version has beyond those of nats-server. */

@@ -282,15 +282,17 @@ async function login(server: StoryServer, user: string): Promise<Peer> {
 /** The system's user at the first server, once both servers answer to it. */
 export async function enter(servers: readonly StoryServer[]): Promise<Peer> {
   const sys = await login(servers[0]!, 'sys');
-  await sys.send('SUB inbox 1\r\n');
+  // A late response to these requests must not reach a story.
+  await sys.send('SUB inbox 1\r\nSUB probe probe\r\n');
   await until(
     async () => {
-      const text = await sys.send(publish('$SYS.REQ.SERVER.PING.IDZ', 'inbox'));
+      const text = await sys.send(publish('$SYS.REQ.SERVER.PING.IDZ', 'probe'));
       await pause(50);
       return messagesIn(text + (await sys.send('')));
     },
     (answers) => answers.length >= servers.length,
   );
+  await sys.send('UNSUB probe\r\n');
   return sys;
 }
 

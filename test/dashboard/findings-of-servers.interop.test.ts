@@ -100,7 +100,7 @@ test('three servers with JetStream', async (t) => {
   });
 
   await t.test(
-    'lame duck mode is a warning; then a consumer is offline with its server',
+    'a consumer is offline with its crashed server; lame duck mode is a warning',
     async () => {
       await stream('WIDE', { num_replicas: 3 });
       // Its server is chosen by chance.
@@ -108,16 +108,19 @@ test('three servers with JetStream', async (t) => {
         const { cluster: group } = await consumer('WIDE', 'single', { num_replicas: 1 });
         return group.leader === 'n3' || !(await a.api('CONSUMER.DELETE.WIDE.single'));
       });
+      await n3.kill();
+      await seesAll(tab, [
+        /The server n3 is offline: .* As a result, 0 streams and 1 consumer are unavailable\./,
+        /Unhealthy .* The consumer A > WIDE > single is offline: its only copy is on n3\. Start/,
+      ]);
+      await n3.start();
+      await isWell(tab);
       await cluster.connect(n3);
       n3.target!.signal('SIGUSR2');
       await seesAll(tab, [
         /Needs attention .* The server n3 is in lame duck mode, and is closing its client connections\. Start/,
       ]);
       await n3.stop();
-      await seesAll(tab, [
-        /The server n3 is offline: .* As a result, 0 streams and 1 consumer are unavailable\./,
-        /Unhealthy .* The consumer A > WIDE > single is offline: its only copy is on n3\. Start/,
-      ]);
       await n3.start();
       await isWell(tab);
     },

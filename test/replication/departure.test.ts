@@ -1,10 +1,13 @@
 /** A server that stops passes its consumers with one replica on. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstSeed as seed } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { departureTimes } from '../../src/jetstream/meta/peers/departure.ts';
 import { vacatingMax } from '../../src/jetstream/meta/peers/vacate-server.ts';
+import { StreamReplica } from '../../src/jetstream/replication/stream/stream-replica.ts';
+import { Patches } from '../sim/replication/patches.ts';
 import { logged } from './balance-world.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -60,8 +63,27 @@ for (const isMetaLeader of [false, true]) {
   }
 }
 
+test('a watcher moves before the consumers that nobody uses', async () => {
+  const { cluster, node, client } = await watched();
+  for (let i = 0; i < 20; i++) await addConsumer(client, 'S', { ...single, name: `U${i}` });
+  await cluster.connect(node);
+  node.program!.lameDuck();
+  const moving = await cluster.until(
+    'the first move',
+    () => {
+      const all = [...clusterOf(node.jetstream)!.meta.applied.consumers('A', 'S')];
+      const names = all.filter(({ group }) => group.desired).map(({ name }) => name);
+      return names.length > 0 && names;
+    },
+    1000,
+    1,
+  );
+  assert.deepEqual(moving, ['W']);
+});
+
 test('many durable consumers move a few at a time, and keep their state', async () => {
   const { cluster, node, client } = await watched();
+  await client.api('CONSUMER.DELETE.S.W');
   const names: string[] = [];
   for (let i = 0; names.length < vacatingMax + 5; i++) {
     const info = await addConsumer(client, 'S', { ...single, durable_name: `D${i}` });
@@ -132,4 +154,49 @@ test('a watcher gets each message once and in order while it moves', async () =>
     got.map(({ payload, reply }) => `${payload.toString()} ${reply.split('.').at(-3)}`),
     Array.from({ length: 400 }, (_, i) => `m${i} ${i + 1}`),
   );
+});
+
+test('a consumer that moves goes on with its list of last values', async () => {
+  const cluster = await SimJsCluster.start({ seed });
+  const first = cluster.client();
+  await first.api('STREAM.CREATE.S', { name: 'S', subjects: ['S.*'], num_replicas: 3 });
+  for (let i = 0; i < 9; i++) await first.store(`S.${Math.floor(i / 3)}`, `${i}`);
+  const config = {
+    ...single,
+    name: 'L',
+    deliver_policy: 'last_per_subject',
+    filter_subject: 'S.*',
+  };
+  const node = cluster.node((await addConsumer(first, 'S', config)).cluster.leader);
+  const client = cluster.client(cluster.others(node)[0]);
+  const got = await client.fetch('S', 'L');
+  await node.stop();
+  got.push(...(await client.fetch('S', 'L', 9)));
+  assert.deepEqual(
+    got.map(({ payload }) => `${payload}`),
+    ['2', '5', '8'],
+  );
+});
+
+test('a server that is back gets new consumers only when its streams have caught up', async (t) => {
+  const { cluster, node, client } = await watched();
+  await node.stop();
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  const caughtUp = new Promise<void>((resolve) => cluster.time.after(20_000, resolve));
+  patches.around(StreamReplica, 'restoreSnapshot', (_, restore) => caughtUp.then(() => restore()));
+  await node.start();
+  const placed = async (prefix: string): Promise<boolean> => {
+    const names = Array.from({ length: 20 }, (_, i) => prefix + i);
+    const infos = [];
+    for (const name of names) {
+      infos.push(await addConsumer(client, 'S', { ...single, name }));
+      await cluster.sleep(50);
+    }
+    return infos.some((info) => info.cluster.leader === node.name);
+  };
+  await cluster.sleep(5000);
+  assert.equal(await placed('early'), false);
+  await cluster.sleep(20_000);
+  assert.equal(await placed('late'), true);
 });

@@ -50,6 +50,9 @@ test('the stream goes on if the replicas on tnatsd 0.8.0 are damaged', {
     await node.stop();
     writeFileSync(`${node.storeDir}/jetstream/A/streams/S/damaged.tnatsd`, 'to be repaired\n');
   }
+  // Two caretakers of 0.8.0 that start at the same moment split the vote in every round.
+  await cluster.node('n1').start();
+  await cluster.sleep(2000);
   const sequences = await sequencesOn(cluster, n3);
   assert.ok(sequences.includes(1) && sequences.includes(4));
 });

@@ -205,6 +205,7 @@ export class JetStreamCluster implements ClusterContext {
     this.js.host.deliverer.holds?.listen();
     group.drain = () => this.handovers.drainMeta();
     group.start();
+    void this.peers.departure.reportUntilCurrent();
     this.clockWatch.start();
     extension?.update();
     void this.leaderWait.run();

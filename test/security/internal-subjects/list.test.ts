@@ -70,6 +70,7 @@ test('each pattern finds its own row, also behind the way to another cluster', (
 /** They listen where a configuration says: the subjects of a stream, and the deliver subject of its mirror or source. */
 const isChosen = (file: string, subject: string): boolean =>
   file === 'src/jetstream/stream/ingest.ts' ||
+  (file === 'src/cluster/holds/hold.ts' && !subject.startsWith('$')) ||
   (file === 'src/jetstream/sourcing/upstream.ts' && !subject.startsWith('$'));
 
 /** They call methods of these names on other things than an InternalClient. */

@@ -2,18 +2,21 @@
  * Before a server stops, its consumers with one replica move to other servers of their streams. Every watcher of a bucket is one.
  *
  * The server repeats its request until it stops. So it also reaches a meta leader that is new, or has missed its announcement.
+ * When it is back, it asks to get no new consumers until its streams have caught up, because their clients would have to wait for that.
  */
-import { parseObject, textOf } from '../../../base/foreign-json.ts';
+
+import { listOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import { type Movable, movableConsumers, vacate } from './vacate-server.ts';
+import type { LocalAsset } from '../cluster-part.ts';
+import { type Movable, movableConsumers, vacate, vacatingMax } from './vacate-server.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'self' | 'system' | 'meta' | 'peers' | 'delays' | 'isStopped'
+  'js' | 'self' | 'system' | 'meta' | 'peers' | 'delays' | 'isStopped' | 'assets'
 >;
 
-/** Takes a `LeaveRequest` as JSON, and has no response. All servers listen. */
+/** Takes a `LeaveRequest`, or `{ behind: <peer> }`, as JSON, and has no response. All servers listen. */
 const leaveSubject = '$JSC.TNATSD.LEAVE';
 
 interface LeaveRequest {
@@ -21,12 +24,15 @@ interface LeaveRequest {
   readonly serverId: string;
   /** It has consumers that are to begin their moves. */
   readonly vacate: boolean;
+  /** The groups of those for which a client is waiting. No others move until these have. */
+  readonly urgent: readonly string[];
 }
 
 export const departureTimes = {
   /** Before the first request, so that servers which stop together hear of each other, and between two requests. */
   busyMs: 100,
   idleMs: 1000,
+  behindMs: 500,
   /** How long a shutdown waits at most, without and with lame duck mode before it. */
   shutdownMs: 2000,
   lameDuckMs: 10_000,
@@ -37,6 +43,8 @@ export const departureTimes = {
 export class Departure {
   private readonly cluster: ClusterView;
   private hasBegun = false;
+  /** Until then, lame duck mode keeps waiting as long as moves finish. */
+  private latestMs = 0;
   private endMs = Number.POSITIVE_INFINITY;
 
   constructor(cluster: ClusterView) {
@@ -50,10 +58,24 @@ export class Departure {
     return this.cluster.js.host.clock.monotonicMs();
   }
 
+  /** Call it at the start. */
+  async reportUntilCurrent(): Promise<void> {
+    const { meta, assets, delays, system, self } = this.cluster;
+    if (meta.group.core.lastIndex === 0) return;
+    const isBehind = ({ stream: { replica } }: LocalAsset): boolean =>
+      replica !== undefined && !(replica.group.isCurrent && replica.rights.leads);
+    while (!meta.hasCaughtUp || [...assets.all()].some(isBehind)) {
+      system.publish(leaveSubject, Buffer.from(JSON.stringify({ behind: self })));
+      if (!(await delays.wait(departureTimes.behindMs))) return;
+    }
+  }
+
   /** Lame duck mode begins. */
   begin(): void {
     if (this.hasBegun) return;
     this.hasBegun = true;
+    if (this.endMs === Number.POSITIVE_INFINITY)
+      this.latestMs = this.nowMs + Number(this.cluster.js.host.options.lameDuckDurationNs) / 1e6;
     this.cluster.peers.table.processLeaving(this.cluster.js.host.serverId);
     void this.keepAsking();
   }
@@ -70,9 +92,13 @@ export class Departure {
   private async awaitMoves(): Promise<void> {
     const { delays, js } = this.cluster;
     js.host.logger.notice('JetStream is moving consumers with one replica to other servers');
+    let before = this.remaining().length;
     while (await delays.wait(departureTimes.busyMs)) {
       const { length } = this.remaining();
       if (length === 0) return;
+      if (length < before && this.nowMs < this.latestMs)
+        this.endMs = this.nowMs + departureTimes.lameDuckMs;
+      before = length;
       if (this.nowMs < this.endMs) continue;
       js.host.logger.warn(
         `JetStream consumers that have not moved in time are unavailable until this server is back: ${length}`,
@@ -94,19 +120,39 @@ export class Departure {
     const { busyMs, idleMs, lastMovesMs } = departureTimes;
     let isBusy = true;
     while (!this.cluster.isStopped && (await delays.wait(isBusy ? busyMs : idleMs))) {
-      isBusy = this.nowMs < this.endMs - lastMovesMs && this.remaining().length > 0;
-      const request: LeaveRequest = { peer: self, serverId: js.host.serverId, vacate: isBusy };
+      const remaining = this.nowMs < this.endMs - lastMovesMs ? this.remaining() : [];
+      const urgent = remaining
+        .filter((one) => this.hasClient(one))
+        .slice(0, vacatingMax)
+        .map(({ consumer }) => consumer.group.name);
+      isBusy = remaining.length > 0;
+      const request: LeaveRequest = {
+        peer: self,
+        serverId: js.host.serverId,
+        vacate: isBusy,
+        urgent,
+      };
       system.publish(leaveSubject, Buffer.from(JSON.stringify(request)));
     }
+  }
+
+  /** Each list of a bucket's keys leaves a consumer behind, so most may be of no use. */
+  private hasClient({ consumer }: Movable): boolean {
+    const leader = this.cluster.assets.of(consumer)?.consumer?.leader;
+    return leader?.push?.active === true || leader?.pull?.hasWaiting() === true;
   }
 
   private processLeave(payload: Buffer): void {
     const { meta, peers, js, isStopped } = this.cluster;
     const request = parseObject(payload.toString()) ?? {};
     const [peer, serverId] = [textOf(request.peer), textOf(request.serverId)];
-    if (serverId !== js.host.serverId) peers.table.processLeaving(serverId);
+    if (request.behind !== undefined) peers.table.processBehind(textOf(request.behind));
+    else if (serverId !== js.host.serverId) peers.table.processLeaving(serverId);
     if (isStopped || !meta.leads || request.vacate !== true || !peers.table.isLeaving(peer)) return;
-    const movable = movableConsumers(peers.planner, meta.proposed, peer);
+    const urgent = new Set(listOf(request.urgent));
+    const movable = movableConsumers(peers.planner, meta.proposed, peer).filter(
+      ({ consumer }) => urgent.size === 0 || urgent.has(consumer.group.name),
+    );
     for (const op of vacate(peers.planner, movable)) meta.propose(op);
   }
 }

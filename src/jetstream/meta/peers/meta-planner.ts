@@ -63,6 +63,10 @@ export class MetaPlanner implements Planner, ClusterPart {
     return this.cluster.meta.group.core.isCaughtUp(id, this.cluster.js.host.clock.monotonicMs());
   }
 
+  isBehind(id: PeerId): boolean {
+    return this.table.isBehind(id);
+  }
+
   loadOf(id: PeerId): Load {
     this.loads ??= new PeerLoads(this.cluster.meta.proposed);
     return this.loads.of(id);

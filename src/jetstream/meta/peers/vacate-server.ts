@@ -17,7 +17,7 @@ import { activePeers, movesSafely } from './old-copies.ts';
 import { isPresent } from './replace-peers.ts';
 
 /** So many move at a time. Then most have either moved or not begun when the server's time is up. */
-export const vacatingMax = 128;
+export const vacatingMax = 32;
 
 export interface Movable {
   readonly consumer: ConsumerAssignment;

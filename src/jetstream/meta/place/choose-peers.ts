@@ -35,6 +35,8 @@ export interface Topology {
   isOnline(id: PeerId): boolean;
   /** In the meta group. */
   isCaughtUp(id: PeerId): boolean;
+  /** Its streams are catching up after a restart. */
+  isBehind?(id: PeerId): boolean;
   loadOf(id: PeerId): Load;
 }
 

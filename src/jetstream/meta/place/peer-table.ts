@@ -23,6 +23,9 @@ const silentMs = 35_000;
 /** Until its next broadcast has come in any case. */
 const askAgain = { afterMs: 500, times: 20 } as const;
 
+/** How long a restart, or a server's own word, shows that it is catching up. */
+const behindMs = 1500;
+
 interface KnownPeer extends ReportedPeer {
   readonly features: readonly Feature[];
   readonly lastContactMs: number;
@@ -47,6 +50,8 @@ export class PeerTable {
   private readonly client: InternalClient;
   private readonly own: Peer;
   private isSelfLeaving = false;
+  /** When members of the meta group were last known to be catching up. */
+  private readonly behind = new Map<PeerId, number>();
   private asking: Timer | undefined;
   /** In the order in which they were heard last. */
   private readonly heard = new Map<PeerId, KnownPeer>();
@@ -154,6 +159,7 @@ export class PeerTable {
     const isSame = before?.serverId === reported.serverId;
     const wasThere = isSame && before.free !== undefined && this.isOnline(id);
     const isLeaving = isSame && before.isLeaving;
+    if (before !== undefined && !isSame) this.processBehind(id);
     this.heard.delete(id);
     if (this.heard.size >= peersMax) this.forgetOldest();
     this.heard.set(id, {
@@ -170,6 +176,16 @@ export class PeerTable {
   private forgetOldest(): void {
     const { members } = this;
     for (const id of this.heard.keys()) if (!members.includes(id) && this.heard.delete(id)) return;
+  }
+
+  processBehind(id: PeerId): void {
+    if (this.members.includes(id)) this.behind.set(id, this.js.host.clock.monotonicMs());
+  }
+
+  /** It has restarted, and its streams are not current yet. */
+  isBehind(id: PeerId): boolean {
+    const heardMs = this.behind.get(id);
+    return heardMs !== undefined && this.js.host.clock.monotonicMs() - heardMs < behindMs;
   }
 
   /** It may be this server. */

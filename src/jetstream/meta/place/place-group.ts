@@ -138,7 +138,8 @@ export function placeConsumer(
   const hosts = consumerHosts(stream.group);
   // While the stream has fewer servers than it should, so has the consumer: it grows with the stream.
   const count = Math.min(consumerReplicas(config, stream.config), hosts.length);
-  const online = presentFirst(planner, hosts).filter((id) => planner.isOnline(id));
+  const costOf = (id: string): number => (planner.isBehind?.(id) ? 1 : 0);
+  const online = presentFirst(planner, hosts, costOf).filter((id) => planner.isOnline(id));
   const isOnAll = count === hosts.length;
   if (online.length < (isOnAll ? majorityOf(count) : count))
     throw apiError('JSInsufficientResources');

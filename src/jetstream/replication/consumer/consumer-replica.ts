@@ -35,7 +35,7 @@ import { ConsumerMachine } from './consumer-machine.ts';
 import { encodePosition } from './consumer-ops.ts';
 import { LoggedSettings } from './logged-settings.ts';
 import { RaftCommitLog } from './raft-commit-log.ts';
-import { resumeSkipList } from './resume-skip-list.ts';
+import { rebuildSkipList, resumeSkipList } from './resume-skip-list.ts';
 import { Succession } from './succession.ts';
 
 export interface ConsumerReplicaParts extends ReplicaParts {
@@ -218,7 +218,9 @@ export class ConsumerReplica implements Replica, StateMachine {
     if (this.group.isHandingOver) return;
     this.succession.onElected();
     const log = this.takeOver();
-    if (!isFirst && through > 0)
+    const { listThrough } = this.succession;
+    if (listThrough !== undefined) await rebuildSkipList(consumer, listThrough);
+    else if (!isFirst && through > 0)
       await resumeSkipList(
         consumer,
         consumer.skipList.mayEndEarly ? Number.POSITIVE_INFINITY : through,

@@ -1,5 +1,5 @@
 /** What the clients of a consumer get when its leader changes: nothing after a handover, and otherwise the end of their pull requests. */
-import { type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
+import { countOf, type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { resumeMemory, takeMemory } from '../../consumer/leader/leader-memory.ts';
 import { type PullLeft, statusHeader } from '../../consumer/leader/pull-request.ts';
@@ -12,7 +12,7 @@ import type { RaftCommitLog } from './raft-commit-log.ts';
 
 type ConsumerView = Pick<
   Consumer,
-  'account' | 'settings' | 'leader' | 'state' | 'marks' | 'nowMs' | 'steadyMs'
+  'account' | 'settings' | 'leader' | 'state' | 'marks' | 'skipList' | 'nowMs' | 'steadyMs'
 >;
 
 const noPayload = Buffer.alloc(0);
@@ -36,6 +36,12 @@ export class Succession {
 
   onElected(): void {
     this.inherited = this.notes.take();
+  }
+
+  /** Where the predecessor's list of `last_per_subject` ended, or 0 if it had none left. Undefined without a handover. */
+  get listThrough(): number | undefined {
+    const note = this.inherited.find(({ listThrough }) => listThrough !== undefined);
+    return note && countOf(note.listThrough);
   }
 
   /** Serves the pull requests that the last leader has handed over, and tells the other clients to ask again. */

@@ -197,7 +197,7 @@ export function onElectionTimeout(state: RaftState): void {
     if (isStalled(state)) state.catchUp = undefined;
     state.awaitLeader();
   } else if (applied < commitIndex && !isCaretaker)
-    waitFor(state, state.hurries ? raftTimes.transfer : raftTimes.applying);
+    waitFor(state, state.hurries || state.isSuccessor ? raftTimes.transfer : raftTimes.applying);
   else if (!mayCampaign(state)) {
     state.leader = '';
     waitFor(state, raftTimes.electionMin);

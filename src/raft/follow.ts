@@ -39,7 +39,10 @@ export function processAppendEntry(state: RaftState, arrived: Arrived): void {
   state.hearLeader();
   state.hurriesUntilMs = 0;
   // Even a member that cannot store the handover votes for the successor.
-  if (isLive && successorIn(entry) !== undefined) state.leaderLivesUntilMs = 0;
+  if (isLive && successorIn(entry) !== undefined) {
+    state.leaderLivesUntilMs = 0;
+    state.awaitSuccessor();
+  }
   if (isBusy(state, arrived)) return;
   if (isLive) state.leader = entry.leader;
   if (isResting(state)) return;

@@ -244,6 +244,7 @@ export function transferLeadership(
     );
   }
   state.becomeFollower('');
+  if (successor !== undefined) state.awaitSuccessor();
 }
 
 /**

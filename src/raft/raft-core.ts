@@ -273,6 +273,10 @@ export class RaftCore {
     return isLive && progress.matchIndex > 0 && progress.matchIndex >= progress.target;
   }
 
+  isBeingCaughtUp(peer: PeerId): boolean {
+    return this.state.leadership?.catchUps.has(peer) === true;
+  }
+
   /** Stops leading. `preferred` takes over if it was heard lately, else another one. */
   stepDown(preferred: PeerId, nowMs: number, mayLead?: (peer: PeerId) => boolean): void {
     this.advance(nowMs);

@@ -237,6 +237,11 @@ export class RaftState {
     this.electionMs = this.nowMs + this.between(raftTimes.electionMin, raftTimes.electionMax);
   }
 
+  /** Call it after `awaitLeader`. A successor may have missed the transfer, and clients wait for only a few seconds. */
+  awaitSuccessor(): void {
+    this.electionMs = this.nowMs + Math.ceil((this.electionMs - this.nowMs) / 4);
+  }
+
   get hurries(): boolean {
     return this.nowMs < this.hurriesUntilMs;
   }

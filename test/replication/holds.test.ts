@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { heldMark, holdKey } from '../../src/deliver/holds.ts';
 import type { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
+import { Queries } from '../../src/store/file/queries.ts';
+import { Patches } from '../sim/replication/patches.ts';
 import { streamsOf } from '../sim/replication/replicas.ts';
 import { SteadyApplication } from '../sim/replication/steady-application.ts';
 import type { Received } from './harness/js-client.ts';
@@ -258,4 +260,27 @@ test('applications in both clusters notice nothing of a move from one to the oth
     applications.flatMap(({ problems }) => problems),
     [],
   );
+});
+
+test('another member takes over in time if the successor misses the transfer', async () => {
+  const { cluster, leader, home, client } = await scene();
+  const successor = cluster.others(leader, home)[0]!;
+  void streamsOf(successor)[0]!.replica!.group.abstain('cutOffFromHub');
+  await client.api('STREAM.LEADER.STEPDOWN.S', { placement: { preferred: successor.name } });
+  assert.equal(await client.store('S.a', '', { timeoutMs: 2500 }), 1);
+});
+
+test('a successor takes acknowledgements while it counts a long backlog', async (t) => {
+  const { cluster, client } = await scene();
+  await addConsumer(client, 'S', { durable_name: 'C' });
+  for (let i = 0; i < 3; i++) await client.store('S.a');
+  const [job] = await client.fetch('S', 'C');
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  const late = new Promise<void>((resolve) => cluster.time.after(6000, resolve));
+  patches.around(Queries, 'numPending', (_, count) => late.then(() => count()));
+  await client.api('CONSUMER.LEADER.STEPDOWN.S.C');
+  assert.ok(await client.ack(job!, { timeoutMs: 500 }));
+  assert.equal((await client.api('CONSUMER.INFO.S.C')).num_pending, 2);
+  assert.equal((await client.fetch('S', 'C', 2, 7000)).length, 2);
 });

@@ -7,7 +7,10 @@ import type { ConsumerContext } from '../consumer-context.ts';
 import type { ConsumerLeader } from './consumer-leader.ts';
 import { WaitingRequest } from './wait-queue.ts';
 
-type ConsumerView = Pick<ConsumerContext, 'state' | 'marks' | 'skipList' | 'nowMs' | 'steadyMs'>;
+type ConsumerView = Pick<
+  ConsumerContext,
+  'state' | 'marks' | 'skipList' | 'count' | 'nowMs' | 'steadyMs'
+>;
 type LeaderView = Pick<ConsumerLeader, 'pull' | 'push' | 'signal'>;
 
 const duePerNote = 10_000;
@@ -20,7 +23,7 @@ export function takeMemory(consumer: ConsumerView, { pull, push }: LeaderView): 
   const deliveredMs = Math.floor(marks.lastDeliveredMs);
   const ackedMs = Math.floor(marks.lastAckedMs);
   const notes: Json[] = [{ atMs, deliveredMs, ackedMs, pin: pull?.pin.note(), push: push?.note() }];
-  notes.push({ listThrough: consumer.skipList.through });
+  notes.push({ listThrough: consumer.skipList.through, pending: consumer.count.reported });
   while (queue.size > 0) {
     const due: number[] = [];
     for (let next = queue.first(); next > 0 && due.length < duePerNote; next = queue.first()) {

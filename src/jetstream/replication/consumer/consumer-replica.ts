@@ -67,6 +67,8 @@ export class ConsumerReplica implements Replica, StateMachine {
   private readonly succession: Succession;
   /** The log of the term in which this member leads. */
   private log: RaftCommitLog | undefined;
+  /** From the beginning of a handover, it delivers nothing until its term has ended. */
+  private resumeDeliveries: (() => void) | undefined;
   /** The cluster layer was told that it leads. */
   private isAnnounced = false;
 
@@ -225,7 +227,7 @@ export class ConsumerReplica implements Replica, StateMachine {
         consumer,
         consumer.skipList.mayEndEarly ? Number.POSITIVE_INFINITY : through,
       );
-    await consumer.count.recount();
+    await this.succession.count();
     if (isFirst) await this.makeKnown(log);
     if (this.log !== log || this.group.isHandingOver) return;
     if (!consumer.leads) {
@@ -248,7 +250,7 @@ export class ConsumerReplica implements Replica, StateMachine {
       group.hurry();
       return group.changes.until(isIdle, withinMs);
     };
-    const release = consumer.hold();
+    this.resumeDeliveries = consumer.hold();
     succession.onLeaving();
     const isHeld = !consumer.closed && (await handover.hold());
     if (await settle(isHeld ? handoverMsMax : drainMsMax)) {
@@ -257,7 +259,6 @@ export class ConsumerReplica implements Replica, StateMachine {
       await settle(isHeld ? handoverMsMax : drainMsMax);
     }
     if (this.log === log) succession.bequeath(log, group, isHeld);
-    release();
   }
 
   /** Rejects with LeadershipLost. If the settings do not arrive in time, it transfers leadership. */
@@ -342,6 +343,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   private endTerm(): Set<string> | undefined {
     const { log } = this;
     this.log = undefined;
+    this.resumeDeliveries?.();
     return log?.end();
   }
 

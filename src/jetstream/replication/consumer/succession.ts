@@ -1,5 +1,7 @@
 /** What the clients of a consumer get when its leader changes: nothing after a handover, and otherwise the end of their pull requests. */
+
 import { countOf, type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
+import { within } from '../../../platform/waits.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { resumeMemory, takeMemory } from '../../consumer/leader/leader-memory.ts';
 import { type PullLeft, statusHeader } from '../../consumer/leader/pull-request.ts';
@@ -12,13 +14,23 @@ import type { RaftCommitLog } from './raft-commit-log.ts';
 
 type ConsumerView = Pick<
   Consumer,
-  'account' | 'settings' | 'leader' | 'state' | 'marks' | 'skipList' | 'nowMs' | 'steadyMs'
+  | 'account'
+  | 'settings'
+  | 'leader'
+  | 'state'
+  | 'marks'
+  | 'skipList'
+  | 'count'
+  | 'complain'
+  | 'nowMs'
+  | 'steadyMs'
 >;
 
 const noPayload = Buffer.alloc(0);
 const leadershipChange = statusHeader(409, 'Leadership Change');
 /** No delivery times out during a handover, nor until the held acknowledgements have reached the successor. */
 const putOffMs = { leaving: 60_000, elected: 300 } as const;
+const countMsMax = 250;
 
 export class Succession {
   readonly notes = new HandoverNotes();
@@ -42,6 +54,20 @@ export class Succession {
   get listThrough(): number | undefined {
     const note = this.inherited.find(({ listThrough }) => listThrough !== undefined);
     return note && countOf(note.listThrough);
+  }
+
+  /**
+   * Counts the pending messages. After a handover, a long count holds up only the deliveries, because held acknowledgements would
+   * be dropped. The predecessor's number is reported meanwhile.
+   */
+  async count(): Promise<void> {
+    const { count, account } = this.consumer;
+    const note = this.inherited.find(({ pending }) => pending !== undefined);
+    if (note === undefined) return count.recount();
+    count.value = countOf(note.pending);
+    const counted = count.recount();
+    await within(account.host.timers, countMsMax, counted);
+    counted.catch((error: unknown) => this.consumer.complain(error));
   }
 
   /** Serves the pull requests that the last leader has handed over, and tells the other clients to ask again. */

@@ -44,6 +44,7 @@ export interface OpenedGroup {
 const currentMs = 2500;
 /** A real heartbeat follows this many shared ones, for listeners that the leader does not know. */
 const sharedInRowMax = 60;
+const successorMsMax = 500;
 
 export class RaftGroup implements Sleeper {
   readonly name: string;
@@ -320,9 +321,16 @@ export class RaftGroup implements Sleeper {
   async stepDown(preferred: PeerId = ''): Promise<void> {
     if (!this.leads || this.drain === undefined) return this.transferNow(preferred);
     const { term } = this.core;
-    await (this.transfer ??= this.drain().then(() => {
-      if (this.core.term === term) this.transferNow(preferred);
+    await (this.transfer ??= this.drain().then(async () => {
+      const successor = await this.awaitSuccessor(preferred);
+      if (this.core.term === term) this.transferNow(successor);
     }));
+  }
+
+  /** A member that is being caught up misses the transfer, and the group would wait for an ordinary election. */
+  private async awaitSuccessor(preferred: PeerId): Promise<PeerId> {
+    const isReady = (): boolean => !this.leads || !this.core.isBeingCaughtUp(preferred);
+    return (await this.changes.until(isReady, successorMsMax)) ? preferred : '';
   }
 
   get isHandingOver(): boolean {

@@ -87,7 +87,7 @@ test('one intact and two wiped replicas wait for a meta leader, and then elect a
   await assertWhole(cluster, 'S', 3);
 });
 
-test('a memory stream that restarts during a move waits for its target, and names it', async () => {
+test('a memory stream that restarts during a move goes on without its target', async () => {
   const cluster = await SimJsCluster.start({ seed, servers: 4, ...tagged });
   const client = cluster.client(cluster.node('n1'));
   const [source, target] = [cluster.node('n2'), cluster.node('n3')];
@@ -100,9 +100,10 @@ test('a memory stream that restarts during a move waits for its target, and name
   await source.stop();
   await source.start();
   await cluster.sleep(30_000);
-  assert.match(ailmentOf(source) ?? 'healthy', /is waiting for a leader among n3$/);
+  assert.equal(ailmentOf(source), undefined);
+  assert.equal(await client.store('S'), 1);
 
   await cluster.client(cluster.node('n1'), 'SYS').api('SERVER.REMOVE', { peer: 'n3' });
   await cluster.sleep(20_000);
-  assert.equal(await client.store('S'), 1);
+  assert.equal(await client.store('S'), 2);
 });

@@ -34,7 +34,11 @@ async function twoLeaders(trial: Trial): Promise<void> {
   await cluster.until('another leader', () =>
     copiesOf(cluster, 'LOCKS').some(({ node, stream }) => node !== old && stream.leads),
   );
-  await trial.work(30);
+  // Its values are outdated before it gets the first request.
+  trial.users.avoided = old;
+  await trial.work(10);
+  trial.users.avoided = undefined;
+  await trial.work(20);
 }
 
 /** An old leader refuses a stale compare-and-set only before it has proposed a write of its own to that key. */

@@ -35,10 +35,13 @@ export class Users {
     this.random = cluster.platform.random.fork('users');
   }
 
+  /** A server that gets no requests for now. */
+  avoided: object | undefined;
+
   /** Of a server that may well be paused, or cut off. */
   get client(): JsClient {
     const { nodes } = this.cluster;
-    const up = nodes.filter(({ isUp }) => isUp);
+    const up = nodes.filter((one) => one.isUp && one !== this.avoided);
     const node = this.random.pick(up.length > 0 ? up : nodes);
     if (this.clients.get(node)?.isClosed !== false)
       this.clients.set(node, this.cluster.client(node));

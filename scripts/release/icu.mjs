@@ -1,13 +1,13 @@
 // A quarter of Node is ICU's data about the languages of the world, which a server that speaks English does not read. The data is
 // one package: a header, a count, for each item the offsets of its name and of its bytes (from the count), the names, the bytes.
 
-/** Unicode's properties, time zones, and English. */
+/** Unicode's properties, time zones, and English. Node has no API for the rules of line breaking. */
 function isNeeded(name) {
   const file = name.split('/').at(-1);
   const isLanguage = /^[a-z]{2,3}(_\w*)?\.res$/.test(file);
   return isLanguage
     ? /^(en|en_US|en_US_POSIX|res_index)\.res$/.test(file)
-    : !/\.(cnv|dict)$/.test(file);
+    : !/\.(cnv|dict)$|^line\w*\.brk$/.test(file);
 }
 
 const padded = (bytes) => Buffer.concat([bytes], Math.ceil(bytes.length / 16) * 16);

@@ -284,3 +284,15 @@ test('a successor takes acknowledgements while it counts a long backlog', async 
   assert.equal((await client.api('CONSUMER.INFO.S.C')).num_pending, 2);
   assert.equal((await client.fetch('S', 'C', 2, 7000)).length, 2);
 });
+
+test('after a crash, a pull that began with a single replica ends with its size', async () => {
+  const { cluster, leader, client } = await scene({ num_replicas: 1 });
+  await addConsumer(client, 'S', { durable_name: 'C' });
+  const responses = client.collect('waiting');
+  client.publish(next, { batch: 500 }, {}, 'waiting');
+  await update(client, { num_replicas: 3 });
+  await cluster.sleep(5000);
+  await leader.kill();
+  await cluster.sleep(1000);
+  assert.match(responses[0]!.header, /408 .*Pending-Messages: 500/s);
+});

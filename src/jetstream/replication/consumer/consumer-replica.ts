@@ -284,7 +284,10 @@ export class ConsumerReplica implements Replica, StateMachine {
     else log.propose(encodePosition('skip', committed.deliveredStream + 1));
     moveDue(committed, log.state);
     const { pull } = consumer.lead(log);
-    for (const reply of pull?.waiting.replies() ?? []) log.onWaiting(reply, 1);
+    for (let request = pull?.waiting.head; request; request = request.next) {
+      log.onRequest(request);
+      log.onWaiting(request.reply, 1);
+    }
     recoveredStart(log.state, consumer.stream.store, { restart: false, removesAcked: true });
     return log;
   }

@@ -267,6 +267,8 @@ export const slowTests = [
   'test/http/listener.test.ts',
   'test/oidc/over-http.test.ts',
   'test/replication/backup-consumers.test.ts',
+  'test/replication/backup-in-maintenance.test.ts',
+  'test/replication/crash-in-handover.test.ts',
   'src/store/systems.test.ts',
   'src/store/memory/memory-store.contract.test.ts',
   'test/sim/timing/handshakes.test.ts',

@@ -140,18 +140,20 @@ export class Deliverer implements Courier {
     const { holds } = this;
     if (holds === null || !(holds.isActive || mayBeMarked(msg)))
       return this.fanOut(from, account, matched, msg, foreign);
+    return this.passHolds(holds, this.passageOf(from, account, matched, msg, foreign));
+  }
+
+  private passageOf(
+    from: Connection | null,
+    account: Account,
+    matched: MatchResult,
+    msg: InboundMsg,
+    foreign: ForeignReach | undefined,
+  ): Passage {
     const { throughService: imported, returning: returns } = this;
     const origin = originOf(from, imported);
-    return this.passHolds(holds, {
-      from,
-      account,
-      matched,
-      msg,
-      origin,
-      imported,
-      returns,
-      foreign,
-    });
+    const marks = this.marked?.msg === msg ? this.marked.marks : noMarks;
+    return { from, account, matched, msg, origin, imported, returns, foreign, marks };
   }
 
   /** A hold counts as a receiver. */
@@ -263,20 +265,7 @@ export class Deliverer implements Courier {
     msg: InboundMsg,
     foreign: ForeignReach | undefined,
   ): number {
-    const origin = originOf(from, this.throughService);
-    const { throughService: imported, returning } = this;
-    const marks = this.marked?.msg === msg ? this.marked.marks : noMarks;
-    const passage = {
-      from,
-      account,
-      matched,
-      msg,
-      origin,
-      imported,
-      returns: returning,
-      foreign,
-      marks,
-    };
+    const passage = this.passageOf(from, account, matched, msg, foreign);
     const returns = from?.link?.messageReturns === true;
     const served: string[] = matched.groups.length === 0 ? noNames : [];
     let picks = noPicks;

@@ -54,7 +54,7 @@ export interface Holds {
   flush(): Promise<boolean>;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
-  /** Resolves when no message waits here, or after a short time. */
+  /** Resolves when no message waits here, or after the time limit of a hold. */
   whenEmpty(): Promise<void>;
 }
 

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { firstSeed as seed } from '../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { departureTimes } from '../../src/jetstream/meta/peers/departure.ts';
+import { Migration } from '../../src/jetstream/meta/peers/migration.ts';
 import { vacatingMax } from '../../src/jetstream/meta/peers/vacate-server.ts';
 import { StreamReplica } from '../../src/jetstream/replication/stream/stream-replica.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -199,4 +200,15 @@ test('a server that is back gets new consumers only when its streams have caught
   assert.equal(await placed('early'), false);
   await cluster.sleep(20_000);
   assert.equal(await placed('late'), true);
+});
+
+test('a watcher that cannot move does not hold up the other consumers', async (t) => {
+  const { cluster, node, client } = await watched();
+  for (let i = 0; i < 20; i++) await addConsumer(client, 'S', { ...single, name: `U${i}` });
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  patches.around(Migration, 'take', (_, take, _step, { name }) => name === 'W' || take());
+  node.program!.lameDuck();
+  await cluster.sleep(20_000);
+  assert.ok(node.log.some((line) => /until this server is back: 1$/m.test(line)));
 });

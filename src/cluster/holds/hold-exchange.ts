@@ -15,7 +15,7 @@ import type { Passage } from '../../deliver/forward.ts';
 import type { HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Timer } from '../../platform/clock.ts';
-import { sleep, within } from '../../platform/waits.ts';
+import { within } from '../../platform/waits.ts';
 import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ClusterHost } from '../cluster-host.ts';
@@ -32,7 +32,6 @@ const everyCluster = `${prefix}ALL`;
 const askEveryMs = 250;
 const keysPerNotice = 2000;
 const confirmedMsMax = 1000;
-const emptyWait = { stepMs: 10, steps: 100 } as const;
 
 export class HoldExchange implements Holds {
   private readonly host: ClusterHost;
@@ -196,9 +195,8 @@ export class HoldExchange implements Holds {
     this.timer = undefined;
   }
 
-  async whenEmpty(): Promise<void> {
-    for (let step = 0; step < emptyWait.steps && this.table.bytes > 0; step++)
-      await sleep(this.host.timers, emptyWait.stepMs);
+  whenEmpty(): Promise<void> {
+    return this.table.whenEmpty();
   }
 }
 

@@ -1,4 +1,5 @@
 /** The holds of this server: which messages go into them, and where these go afterwards. deliver/holds.ts has the idea. */
+
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
 import {
@@ -11,6 +12,7 @@ import {
   streamSinks,
 } from '../../deliver/holds.ts';
 import { requesterIn } from '../../deliver/service-imports.ts';
+import { Waits } from '../../platform/waits.ts';
 import { markQueuePrefix, type Subscription, scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type HeldKind, HeldMessage, heldBytesOf } from './held-message.ts';
@@ -20,7 +22,7 @@ const { route, gateway } = connectionKinds;
 
 type HostView = Pick<
   ClusterHost,
-  'accounts' | 'systemAccount' | 'deliverer' | 'clock' | 'logger' | 'serverName'
+  'accounts' | 'systemAccount' | 'deliverer' | 'clock' | 'timers' | 'logger' | 'serverName'
 >;
 
 interface Leader {
@@ -33,11 +35,13 @@ interface Leader {
 export class HoldTable {
   readonly holds = new Map<string, Hold>();
   readonly counts: HoldCounts = { held: 0, refused: 0, dropped: 0 };
-  bytes = 0;
+  private bytes = 0;
   private readonly host: HostView;
+  private readonly emptied: Waits;
 
   constructor(host: HostView) {
     this.host = host;
+    this.emptied = new Waits(host.timers);
   }
 
   begin(order: HoldOrder): void {
@@ -57,10 +61,15 @@ export class HoldTable {
           : leader !== undefined && message.resume((one) => this.toStream(one, hold.key, leader));
       if (!isSent) this.giveUp(hold, message);
     });
+    if (this.bytes === 0) this.emptied.wake();
     if (hold.dropped === 0) return;
     this.host.logger.warn(
       `JetStream ${hold.order.label} had no leader for too long, so ${hold.dropped} messages without a reply subject were dropped`,
     );
+  }
+
+  async whenEmpty(): Promise<void> {
+    if (this.bytes > 0) await this.emptied.wait(holdLimits.ms);
   }
 
   intercept(passage: Passage): 'taken' | readonly string[] {

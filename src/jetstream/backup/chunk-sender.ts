@@ -43,6 +43,7 @@ export class ChunkSender {
   private waiting: Buffer[] = [];
   private waitingBytes = 0;
   private interest: boolean;
+  private error: ChunkError | undefined;
   private wake: () => void = () => {};
   private readonly onInterest = (interest: boolean): void => {
     this.interest = interest;
@@ -77,25 +78,29 @@ export class ChunkSender {
   }
 
   private async sendChunk(): Promise<void> {
-    while (this.slots === 0) {
+    while (this.slots === 0 && this.error === undefined) {
       if (!(await this.wait(responseWaitMs)))
         throw new ChunkError('408 No Flow Response', 'no flow response');
-      this.checkInterest();
+      this.checkOpen();
     }
-    this.checkInterest();
+    this.checkOpen();
     this.slots--;
     const chunk = this.take(this.chunkSize);
     const reply = `${this.responseSubject}.${chunk.length}.${this.index++}`;
     this.account.publish(this.deliverSubject, chunk, undefined, reply);
   }
 
-  private checkInterest(): void {
+  private checkOpen(): void {
+    if (this.error !== undefined) throw this.error;
     if (!this.interest) throw new ChunkError('408 No Interest', 'no interest');
   }
 
   /** Sends the rest and the end; `error` instead of an end that is well. */
   close(error?: ChunkError): void {
     const { account, deliverSubject } = this;
+    if (this.error !== undefined) return;
+    this.error = error;
+    this.wake();
     if (error === undefined && this.waitingBytes > 0) {
       account.publish(deliverSubject, this.take(this.waitingBytes));
     }

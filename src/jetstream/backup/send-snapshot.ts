@@ -40,6 +40,11 @@ export async function sendSnapshot(
   source: BackupSource,
 ): Promise<string | undefined> {
   const sender = new ChunkSender(stream.account, { ...request, stream: stream.name });
+  // The receiver has to hear of the end while the server still has its connections.
+  const part = stream.add({
+    stop: () => sender.close(new ChunkError('500 stream closed', 'stream closed')),
+  });
+  stream.backups++;
   try {
     await sender.open();
     await sendEntries(stream, request.consumers, source, sender);
@@ -50,6 +55,8 @@ export async function sendSnapshot(
     sender.close(error instanceof ChunkError ? error : new ChunkError(`500 ${message}`, message));
     return message;
   } finally {
+    stream.backups--;
+    if (!stream.closed) stream.remove(part);
     source.messages.close();
   }
 }

@@ -68,6 +68,8 @@ export class Stream implements StreamContext, StoreListener {
   readonly strongReads: StrongReads = new StrongReads(this);
   /** The stream is closed or deleted. Code must check this after each await. */
   closed = false;
+  /** How many backups are being read from this copy. */
+  backups = 0;
   /** It was given a first sequence, so it does not report 0 as its first sequence while it is empty. */
   beginsGiven: boolean;
   private readonly parts: StreamPart[] = [];

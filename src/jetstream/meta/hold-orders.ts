@@ -1,7 +1,8 @@
 /** Everything that clients send to the leader of a stream, a consumer or the meta group. */
-import { nameHash } from '../../base/name-hash.ts';
+
 import { type HoldOrder, holdKey } from '../../deliver/holds.ts';
 import { wireSubject } from '../../subject/tokens.ts';
+import { newNames, oldNames } from '../consumer/leader/subject-names.ts';
 import { directGroup } from '../stream/direct/direct-get.ts';
 import {
   type Assignment,
@@ -52,8 +53,8 @@ function ofStream(assignment: StreamAssignment): Subjects {
 function ofConsumer(domain: string, assignment: ConsumerAssignment): Subjects {
   const { config, stream, name } = assignment;
   const account = accountOf(assignment);
-  const names = wireSubject(`${stream}.${name}`);
-  const longNames = `${wireSubject(domain) || '_'}.${nameHash(account)}.${names}`;
+  const named = { account: { name: account, js: { domain } }, stream: { name: stream }, name };
+  const [names, longNames] = [oldNames(named), newNames(named)];
   const takesAcks = config.ack_policy !== 'none' && config.ack_policy !== 'flow_control';
   return {
     label: `consumer '${account} > ${stream} > ${name}'`,

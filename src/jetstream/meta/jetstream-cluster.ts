@@ -42,6 +42,7 @@ import { UnknownStreams } from './group/unknown-streams.ts';
 import { Handovers } from './handovers.ts';
 import { LeaderLog } from './leader-log.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
+import { reportUntilCurrent } from './peers/comeback.ts';
 import { RememberedPeers } from './place/remembered-peers.ts';
 import { Questions } from './questions.ts';
 import { SharedUsage } from './shared-usage.ts';
@@ -205,7 +206,7 @@ export class JetStreamCluster implements ClusterContext {
     this.js.host.deliverer.holds?.listen();
     group.drain = () => this.handovers.drainMeta();
     group.start();
-    void this.peers.departure.reportUntilCurrent();
+    void reportUntilCurrent(this);
     this.clockWatch.start();
     extension?.update();
     void this.leaderWait.run();

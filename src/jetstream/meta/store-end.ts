@@ -10,13 +10,17 @@ export interface StoreEnd {
   readonly lastSequence: number;
   /** Why the store has stubs or may get some. It is empty otherwise. */
   readonly whyNotWhole: string;
+  /** A backup is being read from it. */
+  readonly hasBackup: boolean;
 }
 
 export function decodeStoreEnd(response: Buffer): StoreEnd {
-  const { peer, state, tnatsd_not_whole } = parseObject(response.toString('utf8')) ?? {};
+  const { peer, state, tnatsd_not_whole, tnatsd_backups } =
+    parseObject(response.toString('utf8')) ?? {};
   return {
     peer: textOf(peer),
     lastSequence: countOf(objectOf(state).last_seq),
     whyNotWhole: textOf(tnatsd_not_whole).slice(0, 200),
+    hasBackup: countOf(tnatsd_backups) > 0,
   };
 }

@@ -8,12 +8,12 @@ import { wireSubject } from '../../../subject/tokens.ts';
 import type { AccountContext } from '../../context/account-context.ts';
 
 interface Named {
-  readonly account: AccountContext;
+  readonly account: { readonly name: string; readonly js: { readonly domain: string } };
   readonly stream: { readonly name: string };
   readonly name: string;
 }
 
-export function subjectNames(consumer: Named): string {
+export function subjectNames(consumer: Named & { readonly account: AccountContext }): string {
   const { js_ack_fc_v2: newForm } = consumer.account.host.options.featureFlags;
   return newForm === true ? newNames(consumer) : oldNames(consumer);
 }

@@ -227,6 +227,7 @@ export class AssetInfos {
           peer: self,
           state: streamState(stream),
           tnatsd_not_whole: stream.offload?.whyNotWhole(),
+          tnatsd_backups: stream.backups || undefined,
         });
     });
   }

@@ -9,6 +9,7 @@ import { PeerTable } from '../place/peer-table.ts';
 import { ClusterAdvisories } from '../status/cluster-advisories.ts';
 import { type ClusterInfo, ClusterInfos } from '../status/cluster-info.ts';
 import { ClusterStatus } from '../status/cluster-status.ts';
+import { listenForComebacks } from './comeback.ts';
 import { Departure } from './departure.ts';
 import { LeaderMigration } from './leader-migration.ts';
 import { LeaderlessWatch } from './leaderless-watch.ts';
@@ -48,6 +49,7 @@ export class ClusterPeers implements PeerDirectory {
     this.balancer = cluster.add(new Balancer(cluster, planner));
     this.balanceMember = new BalanceMember(cluster, this.status);
     this.departure = new Departure(cluster);
+    listenForComebacks(cluster);
     this.handlers = peerApis(parts);
     this.migrations = cluster.add(new Migrations(cluster, table));
     table.onArrived = (peer, isRestart) => {

@@ -1,14 +1,13 @@
 /**
  * Before a server stops, its consumers with one replica move to other servers of their streams. Every watcher of a bucket is one.
+ * Backups that are being read from it get the same time to finish.
  *
  * The server repeats its request until it stops. So it also reaches a meta leader that is new, or has missed its announcement.
- * When it is back, it asks to get no new consumers until its streams have caught up, because their clients would have to wait for that.
  */
 
 import { listOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import type { LocalAsset } from '../cluster-part.ts';
 import { type Movable, movableConsumers, vacate, vacatingMax } from './vacate-server.ts';
 
 type ClusterView = Pick<
@@ -16,7 +15,7 @@ type ClusterView = Pick<
   'js' | 'self' | 'system' | 'meta' | 'peers' | 'delays' | 'isStopped' | 'assets'
 >;
 
-/** Takes a `LeaveRequest`, or `{ behind: <peer> }`, as JSON, and has no response. All servers listen. */
+/** Takes a `LeaveRequest` as JSON, and has no response. All servers listen. */
 const leaveSubject = '$JSC.TNATSD.LEAVE';
 
 interface LeaveRequest {
@@ -24,7 +23,7 @@ interface LeaveRequest {
   readonly serverId: string;
   /** It has consumers that are to begin their moves. */
   readonly vacate: boolean;
-  /** The groups of those for which a client is waiting. No others move until these have. */
+  /** The groups of those for which a client is waiting. No others begin to move before these. */
   readonly urgent: readonly string[];
 }
 
@@ -32,7 +31,8 @@ export const departureTimes = {
   /** Before the first request, so that servers which stop together hear of each other, and between two requests. */
   busyMs: 100,
   idleMs: 1000,
-  behindMs: 500,
+  /** If no move has finished for this long, the urgent ones no longer hold up the others. */
+  stuckMs: 1000,
   /** How long a shutdown waits at most, without and with lame duck mode before it. */
   shutdownMs: 2000,
   lameDuckMs: 10_000,
@@ -43,7 +43,7 @@ export const departureTimes = {
 export class Departure {
   private readonly cluster: ClusterView;
   private hasBegun = false;
-  /** Until then, lame duck mode keeps waiting as long as moves finish. */
+  /** Until then, lame duck mode keeps waiting as long as moves finish or a backup runs. */
   private latestMs = 0;
   private endMs = Number.POSITIVE_INFINITY;
 
@@ -58,18 +58,6 @@ export class Departure {
     return this.cluster.js.host.clock.monotonicMs();
   }
 
-  /** Call it at the start. */
-  async reportUntilCurrent(): Promise<void> {
-    const { meta, assets, delays, system, self } = this.cluster;
-    if (meta.group.core.lastIndex === 0) return;
-    const isBehind = ({ stream: { replica } }: LocalAsset): boolean =>
-      replica !== undefined && !(replica.group.isCurrent && replica.rights.leads);
-    while (!meta.hasCaughtUp || [...assets.all()].some(isBehind)) {
-      system.publish(leaveSubject, Buffer.from(JSON.stringify({ behind: self })));
-      if (!(await delays.wait(departureTimes.behindMs))) return;
-    }
-  }
-
   /** Lame duck mode begins. */
   begin(): void {
     if (this.hasBegun) return;
@@ -82,29 +70,38 @@ export class Departure {
 
   /** The shutdown begins. Resolves when the consumers have moved, or the time is up. Undefined: there is nothing to wait for. */
   finish(): Promise<void> | undefined {
-    this.endMs =
-      this.nowMs + (this.hasBegun ? departureTimes.lameDuckMs : departureTimes.shutdownMs);
-    if (this.remaining().length === 0) return undefined;
+    this.endMs = this.nowMs + departureTimes.shutdownMs;
+    this.prolong();
+    if (this.remaining().length === 0 && !this.hasBackups()) return undefined;
     this.begin();
-    return this.awaitMoves();
+    return this.awaitEnd();
   }
 
-  private async awaitMoves(): Promise<void> {
+  private prolong(): void {
+    const wantedMs = Math.min(this.nowMs + departureTimes.lameDuckMs, this.latestMs);
+    this.endMs = Math.max(this.endMs, wantedMs);
+  }
+
+  private async awaitEnd(): Promise<void> {
     const { delays, js } = this.cluster;
-    js.host.logger.notice('JetStream is moving consumers with one replica to other servers');
-    let before = this.remaining().length;
-    while (await delays.wait(departureTimes.busyMs)) {
+    const { logger } = js.host;
+    let left = this.remaining().length;
+    if (left > 0) logger.notice('JetStream is moving consumers with one replica to other servers');
+    if (this.hasBackups()) logger.notice('JetStream is waiting for backups to finish');
+    while (this.nowMs < this.endMs && (await delays.wait(departureTimes.busyMs))) {
       const { length } = this.remaining();
-      if (length === 0) return;
-      if (length < before && this.nowMs < this.latestMs)
-        this.endMs = this.nowMs + departureTimes.lameDuckMs;
-      before = length;
-      if (this.nowMs < this.endMs) continue;
-      js.host.logger.warn(
-        `JetStream consumers that have not moved in time are unavailable until this server is back: ${length}`,
-      );
-      return;
+      if (length === 0 && !this.hasBackups()) return;
+      if (length < left || this.hasBackups()) this.prolong();
+      left = length;
     }
+    if (left === 0) return;
+    logger.warn(
+      `JetStream consumers that have not moved in time are unavailable until this server is back: ${left}`,
+    );
+  }
+
+  private hasBackups(): boolean {
+    return [...this.cluster.assets.all()].some(({ stream }) => stream.backups > 0);
   }
 
   private remaining(): Movable[] {
@@ -117,12 +114,16 @@ export class Departure {
 
   private async keepAsking(): Promise<void> {
     const { delays, system, self, js } = this.cluster;
-    const { busyMs, idleMs, lastMovesMs } = departureTimes;
+    const { busyMs, idleMs, lastMovesMs, stuckMs } = departureTimes;
     let isBusy = true;
+    let progress = { left: 0, atMs: 0 };
     while (!this.cluster.isStopped && (await delays.wait(isBusy ? busyMs : idleMs))) {
       const remaining = this.nowMs < this.endMs - lastMovesMs ? this.remaining() : [];
+      if (remaining.length !== progress.left)
+        progress = { left: remaining.length, atMs: this.nowMs };
+      const isStuck = this.nowMs - progress.atMs > stuckMs;
       const urgent = remaining
-        .filter((one) => this.hasClient(one))
+        .filter((one) => !isStuck && this.hasClient(one))
         .slice(0, vacatingMax)
         .map(({ consumer }) => consumer.group.name);
       isBusy = remaining.length > 0;
@@ -146,8 +147,7 @@ export class Departure {
     const { meta, peers, js, isStopped } = this.cluster;
     const request = parseObject(payload.toString()) ?? {};
     const [peer, serverId] = [textOf(request.peer), textOf(request.serverId)];
-    if (request.behind !== undefined) peers.table.processBehind(textOf(request.behind));
-    else if (serverId !== js.host.serverId) peers.table.processLeaving(serverId);
+    if (serverId !== js.host.serverId) peers.table.processLeaving(serverId);
     if (isStopped || !meta.leads || request.vacate !== true || !peers.table.isLeaving(peer)) return;
     const urgent = new Set(listOf(request.urgent));
     const movable = movableConsumers(peers.planner, meta.proposed, peer).filter(

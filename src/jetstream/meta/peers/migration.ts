@@ -121,6 +121,7 @@ export class Migration {
       consumers: new Map(),
       complete: among(among(members, caughtUp), union([self], holdersOf(stream.group))),
       isFetching: false,
+      withBackup: [],
       hasConsumersThere: false,
     };
   }
@@ -141,6 +142,7 @@ export class Migration {
       hasConsumersThere:
         stream.group.desired?.tnatsd_from !== undefined && haveArrived(stream, all),
       complete: among(liveMembers, caughtUp).filter((peer) => copies.isComplete(peer)),
+      withBackup: liveMembers.filter((peer) => copies.hasBackup(peer)),
       isFetching: targetPeers(stream.group).some((peer) => copies.isFetching(peer)),
     };
   }

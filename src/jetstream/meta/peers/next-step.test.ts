@@ -21,6 +21,7 @@ function stepOnWayBack(holders: string[], keeper?: string): Step['act'] {
     caughtUp: ['new'],
     complete: ['new'],
     isFetching: false,
+    withBackup: [],
     heir: 'old',
     keeper,
     hasConsumersThere: true,

@@ -42,6 +42,8 @@ export interface Standing {
   readonly complete: Peers;
   /** A desired peer is fetching messages, and getting on with it. */
   readonly isFetching: boolean;
+  /** Live followers from which a backup is being read. */
+  readonly withBackup: Peers;
   /** The server to which one replica moves. It must have everything before a member goes, and succeeds a leader that goes. */
   readonly heir: PeerId | undefined;
   /** The old server of a stream with one replica, while it has to stay a member (old-copies.ts). */
@@ -218,6 +220,7 @@ function shrink(now: Standing, desired: DesiredGroup): Step | undefined {
   }
   const heir = desired.peers.find((id) => id === now.heir);
   if (isEarly || (heir !== undefined && !ready.includes(heir))) return catchingUp;
+  if (now.withBackup.includes(peer)) return wait('blocked', 'for a backup to finish');
   const rest = without(members, [peer]);
   if (among(rest, now.caughtUp).length < majorityOf(rest.length))
     return wait('quorum', 'for quorum to remove peer');

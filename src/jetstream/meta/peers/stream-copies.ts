@@ -21,6 +21,8 @@ export class StreamCopies {
   private readonly stream: Stream;
   /** Where the own store ended when each was first asked, where its store ends, and since when. */
   private readonly reported = new Map<PeerId, { wanted: number; last: number; movedMs: number }>();
+  /** Only a leader begins a backup, so a member that has none need not be asked again. */
+  private readonly withBackup = new Set<PeerId>();
   private isAsking = false;
 
   constructor(cluster: ClusterView, stream: Stream) {
@@ -45,11 +47,15 @@ export class StreamCopies {
     );
   }
 
-  /** Asks those of the live members that are not known to be complete, and forgets all others. */
+  hasBackup(peer: PeerId): boolean {
+    return this.withBackup.has(peer);
+  }
+
+  /** Asks those of the live members that have a backup or are not known to be complete, and forgets all others. */
   ask(members: Peers, onComplete: () => void): void {
     const { reported, stream } = this;
     for (const peer of reported.keys()) if (!members.includes(peer)) reported.delete(peer);
-    const open = new Set(members.filter((peer) => !this.isComplete(peer)));
+    const open = new Set(members.filter((peer) => !this.isComplete(peer) || this.hasBackup(peer)));
     for (const peer of open) {
       if (!reported.has(peer))
         reported.set(peer, {
@@ -63,7 +69,7 @@ export class StreamCopies {
     const subject = wireSubject(`$JSC.SI.${stream.account.name}.${stream.name}`);
     const asked = this.cluster.questions.ask(subject, storeEndQuestion, responseMs, (payload) => {
       const peer = this.processResponse(payload);
-      if (open.delete(peer) && this.isComplete(peer)) onComplete();
+      if (open.delete(peer) && this.isComplete(peer) && !this.hasBackup(peer)) onComplete();
       return open.size === 0;
     });
     void asked.then(() => {
@@ -73,8 +79,10 @@ export class StreamCopies {
 
   /** Returns whose it is; empty: it cannot be read. */
   private processResponse(payload: Buffer): PeerId {
-    const { peer, lastSequence: last } = decodeStoreEnd(payload);
+    const { peer, lastSequence: last, hasBackup } = decodeStoreEnd(payload);
     const reported = this.reported.get(peer);
+    if (hasBackup && reported !== undefined) this.withBackup.add(peer);
+    else this.withBackup.delete(peer);
     if (reported !== undefined && last > reported.last) {
       this.reported.set(peer, { ...reported, last, movedMs: this.nowMs });
     }

@@ -18,7 +18,7 @@ import { Buffer } from 'node:buffer';
 import { nanosWithin, secondsOf } from '../../../base/nanos.ts';
 import { rfc3339Of } from '../../../base/rfc3339.ts';
 import type { Shown } from '../../../deliver/stored-delivery.ts';
-import { sleep } from '../../../platform/waits.ts';
+import { Waits } from '../../../platform/waits.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { OffloadedReadError } from '../../../store/stream-store.ts';
 import {
@@ -67,7 +67,7 @@ function status(text: string): Buffer {
 }
 
 /** How long a replica that leaves waits for its reads. */
-const finishWait = { stepMs: 10, steps: 100 } as const;
+const finishMsMax = 1000;
 
 const none = Buffer.alloc(0);
 
@@ -77,6 +77,7 @@ export class DirectGet implements StreamPart {
   private listening = '';
   private readonly msg = new StoredMsg();
   private waiting = 0;
+  private finishing: Waits | undefined;
   private isStarted = false;
   private scope: SubscriptionScope = scopes.everybody;
 
@@ -122,8 +123,8 @@ export class DirectGet implements StreamPart {
   async finish(): Promise<void> {
     this.stop();
     this.scope = scopes.everybody;
-    for (let step = 0; step < finishWait.steps && this.waiting > 0; step++)
-      await sleep(this.stream.host.timers, finishWait.stepMs);
+    this.finishing ??= new Waits(this.stream.host.timers);
+    if (this.waiting > 0) await this.finishing.wait(finishMsMax);
   }
 
   private listen(subject: string): void {
@@ -239,7 +240,7 @@ export class DirectGet implements StreamPart {
         );
       })
       .finally(() => {
-        this.waiting--;
+        if (--this.waiting === 0) this.finishing?.wake();
       });
   }
 

@@ -296,3 +296,29 @@ test('after a crash, a pull that began with a single replica ends with its size'
   await cluster.sleep(1000);
   assert.match(responses[0]!.header, /408 .*Pending-Messages: 500/s);
 });
+
+for (const [purged, from, pending] of [
+  ['S.b', 7, 3],
+  ['S.a', 5, 1],
+] as const) {
+  test(`a successor counts from ${from} if ${purged} is purged during the handover`, async (t) => {
+    const { cluster, client } = await scene();
+    await addConsumer(client, 'S', { durable_name: 'C', filter_subject: 'S.a' });
+    for (const name of 'ababab') await client.store(`S.${name}`);
+    await client.fetch('S', 'C');
+    const leader = await cluster.leaderOf('S', 'C');
+    const group = [...streamsOf(leader)[0]!.consumers][0]!.replica!.group as RaftGroup;
+    const drain = group.drain!;
+    group.drain = () => drain().then(() => new Promise((end) => cluster.time.after(400, end)));
+    void group.stepDown();
+    await cluster.sleep(100);
+    await client.api('STREAM.PURGE.S', { filter: purged, keep: 1 });
+    if (purged === 'S.b') await client.store('S.a');
+    const patches = new Patches();
+    t.after(() => patches.undo());
+    const starts: number[] = [];
+    patches.around(Queries, 'numPending', (_, count, start) => starts.push(start) && count());
+    assert.equal((await client.api('CONSUMER.INFO.S.C')).num_pending, pending);
+    assert.deepEqual(starts, [from]);
+  });
+}

@@ -212,7 +212,7 @@ export class Consumer implements ConsumerContext {
   /** Hot. A message that matches is gone; `quietly`: purged, not lost. `byLimits`: those of the whole stream. */
   onRemoved(sequence: number, quietly: boolean, byLimits = false): void {
     const isToCome = this.skipList.isToCome(sequence, this.state.nextSequence);
-    if (isToCome) this.count.value--;
+    if (isToCome) this.count.onRemoved(1);
     if (byLimits && (isToCome || this.state.pending.find(sequence) >= 0)) this.noteMissed(1);
     this.ownLeader?.onRemoved(sequence, quietly);
   }
@@ -230,7 +230,7 @@ export class Consumer implements ConsumerContext {
     const toCome =
       skipList.countToCome(sequences, state.nextSequence) -
       skipList.countToCome(known, state.nextSequence);
-    this.count.value -= toCome;
+    if (toCome > 0) this.count.onRemoved(toCome);
     if (byLimits && toCome > 0) this.noteMissed(toCome);
     for (const sequence of known) this.onRemoved(sequence, quietly, byLimits);
   }

@@ -13,12 +13,25 @@ type ConsumerView = Pick<
 /** What goes while it is counted may be counted or not: then it is counted once more, so often. */
 const triesMax = 3;
 
+/** An exact count, with the state of the stream for which it holds. */
+export interface KnownCount {
+  readonly pending: number;
+  readonly lastSequence: number;
+  /** How many sequences had no message. */
+  readonly removed: number;
+}
+
 export class PendingCount {
   private readonly consumer: ConsumerView;
   private readonly stream: { readonly removals: number };
   value = 0;
   /** Stored messages up to this sequence are counted. */
   private through = 0;
+  /** The value of `stream.removals` when a message that was still to come may have been removed last. */
+  private affectedAt = 0;
+  private runningCounts = 0;
+  /** What the running count builds on. */
+  private basis: KnownCount | undefined = undefined;
 
   /** `stream.removals`: how many messages were removed, ever. */
   constructor(consumer: ConsumerView, stream: { readonly removals: number }) {
@@ -41,6 +54,34 @@ export class PendingCount {
     this.value += sequences.length - firstAtLeast(sequences, this.through + 1);
   }
 
+  /** So many messages that were still to come are gone. With 0, some may be. */
+  onRemoved(count: number): void {
+    this.value -= count;
+    this.affectedAt = this.stream.removals;
+  }
+
+  /** For the next leader. */
+  get known(): KnownCount | undefined {
+    if (this.runningCounts > 0) return this.basis;
+    const { msgs, lastSequence } = this.consumer.stream.store.state();
+    return { pending: this.reported, lastSequence, removed: lastSequence - msgs };
+  }
+
+  /** How many messages this replica has removed since that count, or less than 0 if it has not got that far. */
+  removedSince(known: KnownCount): number {
+    const { msgs, lastSequence } = this.consumer.stream.store.state();
+    return lastSequence < known.lastSequence ? -1 : lastSequence - msgs - known.removed;
+  }
+
+  /** Counts only what was stored since, unless one of the removals since may have been of a counted message. */
+  continueFrom(known: KnownCount): Promise<void> {
+    const removed = this.removedSince(known);
+    const holds = removed >= 0 && removed <= this.stream.removals - this.affectedAt;
+    const isBySubject = this.consumer.config.deliver_policy === 'last_per_subject';
+    this.value = known.pending;
+    return this.count(holds && !isBySubject ? known : undefined);
+  }
+
   /** The stream was searched to its end. */
   nothingUpTo(last: number): void {
     this.value = 0;
@@ -48,30 +89,41 @@ export class PendingCount {
   }
 
   /** Counts from the store. Nothing is delivered meanwhile. After a cut of the front, `onFewer` gets the difference if the count falls. */
-  async recount(onFewer?: (count: number) => void): Promise<void> {
-    const { consumer, stream } = this;
-    const release = consumer.hold();
+  recount(onFewer?: (count: number) => void): Promise<void> {
+    this.onRemoved(0);
+    return this.count(undefined, onFewer);
+  }
+
+  private async count(basis?: KnownCount, onFewer?: (count: number) => void): Promise<void> {
+    const release = this.consumer.hold();
+    this.basis = basis;
+    this.runningCounts++;
     try {
       for (let tries = 0; tries < triesMax; tries++) {
-        const before = stream.removals;
-        const isExact = await this.countOnce(onFewer);
-        if (isExact || stream.removals === before) return;
+        const { affectedAt, basis: used } = this;
+        const isExact = await this.countOnce(used, onFewer);
+        if (isExact && used === undefined) return;
+        if (this.affectedAt === affectedAt && this.basis === used) return;
+        this.basis = undefined;
       }
     } finally {
+      this.runningCounts--;
       release();
     }
   }
 
   /** False: what went meanwhile may be counted or not. */
-  private async countOnce(onFewer?: (count: number) => void): Promise<boolean> {
+  private async countOnce(basis?: KnownCount, onFewer?: (count: number) => void): Promise<boolean> {
     const { config, settings, state, skipList, stream } = this.consumer;
     const isAfterCut = onFewer !== undefined;
     // Like nats-server, other counts take one message for each subject. A cut must not drop the rest from a running count.
     const last = config.deliver_policy === 'last_per_subject' && !isAfterCut;
-    const from = Math.max(state.nextSequence, isAfterCut ? skipList.through + 1 : 0);
+    const after = isAfterCut ? skipList.through : basis?.lastSequence;
+    const from = Math.max(state.nextSequence, after === undefined ? 0 : after + 1);
     let isExact = true;
     await stream.store.numPending(from, settings.filters, last, (counted) => {
-      const total = counted.total + (isAfterCut ? skipList.countIn(stream.store) : 0);
+      const total =
+        counted.total + (isAfterCut ? skipList.countIn(stream.store) : (basis?.pending ?? 0));
       if (total < this.value) onFewer?.(this.value - total);
       this.value = total;
       this.through = counted.through;

@@ -110,8 +110,8 @@ export class StreamConsumers implements StreamPart {
   /** Counts again how many messages each consumer has left. */
   recount(): void {
     for (const consumer of this.all) {
-      if (consumer.replica !== undefined && !consumer.isLeader) continue;
-      consumer.count.recount().catch((error) => consumer.complain(error));
+      if (consumer.replica !== undefined && !consumer.isLeader) consumer.count.onRemoved(0);
+      else consumer.count.recount().catch((error) => consumer.complain(error));
     }
   }
 
@@ -401,7 +401,10 @@ export class StreamConsumers implements StreamPart {
   onAllPurged(through: number): void {
     this.removals++;
     this.audiences.collecting.notifyAll();
-    for (const consumer of this.all) consumer.count.nothingUpTo(through);
+    for (const consumer of this.all) {
+      consumer.count.onRemoved(0);
+      consumer.count.nothingUpTo(through);
+    }
   }
 
   onLeader(leads: boolean): void {

@@ -9,7 +9,7 @@ import { WaitingRequest } from './wait-queue.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'state' | 'marks' | 'skipList' | 'count' | 'nowMs' | 'steadyMs'
+  'settings' | 'state' | 'marks' | 'skipList' | 'count' | 'nowMs' | 'steadyMs'
 >;
 type LeaderView = Pick<ConsumerLeader, 'pull' | 'push' | 'signal'>;
 
@@ -24,6 +24,7 @@ export function takeMemory(consumer: ConsumerView, { pull, push }: LeaderView): 
   const ackedMs = Math.floor(marks.lastAckedMs);
   const notes: Json[] = [{ atMs, deliveredMs, ackedMs, pin: pull?.pin.note(), push: push?.note() }];
   notes.push({ listThrough: consumer.skipList.through, pending: consumer.count.reported });
+  notes.push({ filters: consumer.settings.filters.join(' '), count: consumer.count.known });
   while (queue.size > 0) {
     const due: number[] = [];
     for (let next = queue.first(); next > 0 && due.length < duePerNote; next = queue.first()) {

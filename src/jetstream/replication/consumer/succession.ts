@@ -15,6 +15,7 @@ import type { RaftCommitLog } from './raft-commit-log.ts';
 type ConsumerView = Pick<
   Consumer,
   | 'account'
+  | 'stream'
   | 'settings'
   | 'leader'
   | 'state'
@@ -31,6 +32,8 @@ const leadershipChange = statusHeader(409, 'Leadership Change');
 /** No delivery times out during a handover, nor until the held acknowledgements have reached the successor. */
 const putOffMs = { leaving: 60_000, elected: 300 } as const;
 const countMsMax = 250;
+/** How long the stream's replica here may take to reach that of the predecessor. It is over before the service begins. */
+const levelMsMax = 50;
 
 export class Succession {
   readonly notes = new HandoverNotes();
@@ -65,9 +68,23 @@ export class Succession {
     const note = this.inherited.find(({ pending }) => pending !== undefined);
     if (note === undefined) return count.recount();
     count.value = countOf(note.pending);
-    const counted = count.recount();
+    const counted = this.countOn();
     await within(account.host.timers, countMsMax, counted);
     counted.catch((error: unknown) => this.consumer.complain(error));
+  }
+
+  private async countOn(): Promise<void> {
+    const { count, stream, settings } = this.consumer;
+    const note = this.inherited.find(({ filters }) => filters === settings.filters.join(' '));
+    if (note?.count === undefined) return count.recount();
+    const { pending, lastSequence, removed } = objectOf(note.count);
+    const known = {
+      pending: countOf(pending),
+      lastSequence: countOf(lastSequence),
+      removed: countOf(removed),
+    };
+    await stream.replica?.group.changes.until(() => count.removedSince(known) >= 0, levelMsMax);
+    return this.consumer.settings === settings ? count.continueFrom(known) : count.recount();
   }
 
   /** Serves the pull requests that the last leader has handed over, and tells the other clients to ask again. */

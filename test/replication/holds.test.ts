@@ -322,3 +322,17 @@ for (const [purged, from, pending] of [
     assert.deepEqual(starts, [from]);
   });
 }
+
+test('a purge that waits behind a long change gets its response before the handover', async () => {
+  const { cluster, leader, client } = await scene();
+  await client.store('S.a');
+  const endMs = cluster.time.nowMs() + 1500;
+  const ended = new Promise<void>((resolve) => cluster.time.after(1501, resolve));
+  Object.defineProperties(streamsOf(leader)[0]!.store, {
+    isLagging: { get: () => cluster.time.nowMs() < endMs },
+    settled: { value: () => ended },
+  });
+  const purged = client.tryApi('STREAM.PURGE.S');
+  await client.api('STREAM.LEADER.STEPDOWN.S');
+  assert.equal((await purged)?.purged, 1);
+});

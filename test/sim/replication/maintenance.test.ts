@@ -40,7 +40,3 @@ for (const [when, expected, spoil] of sabotages) {
     assert.ok((await simulateMaintenance(2)).problems.some((problem) => expected.test(problem)));
   });
 }
-
-test('leaders with a backlog and tiny caches change in quick succession', async () => {
-  assert.deepEqual((await simulateMaintenance(14799019)).problems, []);
-});

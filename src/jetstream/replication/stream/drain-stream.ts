@@ -2,13 +2,22 @@
  * Ends the service of a stream's leader, so that every request that has reached it gets its response. Later ones wait for the
  * successor on the servers of their clients. A server that does not hold them responds with "no responders" at once.
  */
+
 import type { Json } from '../../../base/foreign-json.ts';
 import { within } from '../../../platform/waits.ts';
 import type { Stream } from '../../local/stream.ts';
+import { afterLongChanges } from '../../stream/settled-soon.ts';
 import type { Handover } from '../replica.ts';
 
 /** A successor could not commit any sooner, because it needs the same disks. */
 const commitMsMax = 2000;
+/** For a long purge: before requests are held, and for one that has begun meanwhile. */
+const purgeMsMax = { serving: 3000, holding: 1000 } as const;
+
+/** Purges and deletes wait behind a long change, and are proposed when it has ended. */
+async function awaitLongChanges(stream: Stream, withinMs: number): Promise<void> {
+  await within(stream.host.timers, withinMs, afterLongChanges(stream)).catch(() => {});
+}
 
 /** Resolves with the notes for the successor. */
 export async function drainStream(stream: Stream, handover: Handover): Promise<Json[]> {
@@ -16,11 +25,13 @@ export async function drainStream(stream: Stream, handover: Handover): Promise<J
   const group = stream.replica?.group;
   const term = group?.core.term;
   const isSameTerm = (): boolean => group?.core.term === term;
-  if (stream.leads) await handover.hold();
+  if (stream.leads && stream.store.isLagging) await awaitLongChanges(stream, purgeMsMax.serving);
+  if (stream.leads && isSameTerm()) await handover.hold();
   if (stream.leads && isSameTerm()) {
     ingest.withdraw();
     if (await handover.flush())
       await group?.changes.until(() => strongReads.counts.waiting === 0, commitMsMax);
+    if (stream.store.isLagging) await awaitLongChanges(stream, purgeMsMax.holding);
   }
   if (!isSameTerm()) return [];
   stream.setLeads(false);

@@ -314,12 +314,14 @@ export interface StreamStore extends MessageReads {
   /**
    * Counts the messages with sequence >= `from` that match one of the filters (`lastPerSubject`: only the last of each subject). Counting
    * may take a while. `tell` is called at the moment for which the count is exact; later additions and removals are not included.
+   * A caller that counts the messages after `until` itself lets a long count end there, instead of chasing the publishers.
    */
   numPending(
     from: number,
     filters: readonly string[],
     lastPerSubject: boolean,
     tell: (count: MatchCount) => void,
+    until?: number,
   ): Promise<void>;
   /** The last sequence of each subject that matches, ascending, none above `upTo` (0: no bound, also not for what comes meanwhile). Rejects with TooManySubjectsError above `max`. */
   multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array>;

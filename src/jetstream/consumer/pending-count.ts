@@ -2,7 +2,9 @@
  * num_pending: how many messages are still to come. Counted from the store once, then it follows what is
  * stored, removed and delivered; so it is exact at every moment.
  */
+
 import { firstAtLeast } from '../../base/first-at-least.ts';
+import type { MatchCount } from '../../store/stream-store.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 
 type ConsumerView = Pick<
@@ -21,6 +23,13 @@ export interface KnownCount {
   readonly removed: number;
 }
 
+interface RunningCount {
+  readonly release: () => void;
+  /** The end of the store when it began, and how many matching messages were stored since. */
+  until: number;
+  later: number;
+}
+
 export class PendingCount {
   private readonly consumer: ConsumerView;
   private readonly stream: { readonly removals: number };
@@ -29,7 +38,8 @@ export class PendingCount {
   private through = 0;
   /** The value of `stream.removals` when a message that was still to come may have been removed last. */
   private affectedAt = 0;
-  private runningCounts = 0;
+  /** Oldest first. One that ends makes those before it void, which may be of an earlier term. */
+  private readonly running: RunningCount[] = [];
   /** What the running count builds on. */
   private basis: KnownCount | undefined = undefined;
 
@@ -47,11 +57,15 @@ export class PendingCount {
   /** As in nats-server what comes before a start in the future is counted, until a look at the end of the stream. */
   onStored(sequence: number): void {
     if (sequence > this.through) this.value++;
+    if (this.running.length === 0) return;
+    for (const run of this.running) if (sequence > run.until) run.later++;
   }
 
   /** The sequences ascend. */
   onManyStored(sequences: readonly number[]): void {
     this.value += sequences.length - firstAtLeast(sequences, this.through + 1);
+    for (const run of this.running)
+      run.later += sequences.length - firstAtLeast(sequences, run.until + 1);
   }
 
   /** So many messages that were still to come are gone. With 0, some may be. */
@@ -62,7 +76,7 @@ export class PendingCount {
 
   /** For the next leader. */
   get known(): KnownCount | undefined {
-    if (this.runningCounts > 0) return this.basis;
+    if (this.running.length > 0) return this.basis;
     const { msgs, lastSequence } = this.consumer.stream.store.state();
     return { pending: this.reported, lastSequence, removed: lastSequence - msgs };
   }
@@ -95,25 +109,29 @@ export class PendingCount {
   }
 
   private async count(basis?: KnownCount, onFewer?: (count: number) => void): Promise<void> {
-    const release = this.consumer.hold();
+    const { running } = this;
+    const run = { release: this.consumer.hold(), until: 0, later: 0 };
     this.basis = basis;
-    this.runningCounts++;
+    running.push(run);
     try {
       for (let tries = 0; tries < triesMax; tries++) {
         const { affectedAt, basis: used } = this;
-        const isExact = await this.countOnce(used, onFewer);
-        if (isExact && used === undefined) return;
-        if (this.affectedAt === affectedAt && this.basis === used) return;
+        const isExact = await this.countOnce(run, used, onFewer);
+        if ((isExact && used === undefined) || running.at(-1) !== run) return;
+        if (this.affectedAt === affectedAt) return;
         this.basis = undefined;
       }
     } finally {
-      this.runningCounts--;
-      release();
+      for (const ended of running.splice(0, running.indexOf(run) + 1)) ended.release();
     }
   }
 
   /** False: what went meanwhile may be counted or not. */
-  private async countOnce(basis?: KnownCount, onFewer?: (count: number) => void): Promise<boolean> {
+  private async countOnce(
+    run: RunningCount,
+    basis?: KnownCount,
+    onFewer?: (count: number) => void,
+  ): Promise<boolean> {
     const { config, settings, state, skipList, stream } = this.consumer;
     const isAfterCut = onFewer !== undefined;
     // Like nats-server, other counts take one message for each subject. A cut must not drop the rest from a running count.
@@ -121,9 +139,12 @@ export class PendingCount {
     const after = isAfterCut ? skipList.through : basis?.lastSequence;
     const from = Math.max(state.nextSequence, after === undefined ? 0 : after + 1);
     let isExact = true;
-    await stream.store.numPending(from, settings.filters, last, (counted) => {
-      const total =
-        counted.total + (isAfterCut ? skipList.countIn(stream.store) : (basis?.pending ?? 0));
+    run.until = stream.store.state().lastSequence;
+    run.later = 0;
+    const take = (counted: MatchCount): void => {
+      if (!this.running.includes(run)) return;
+      const earlier = isAfterCut ? skipList.countIn(stream.store) : (basis?.pending ?? 0);
+      const total = earlier + counted.total + (counted.through === run.until ? run.later : 0);
       if (total < this.value) onFewer?.(this.value - total);
       this.value = total;
       this.through = counted.through;
@@ -132,7 +153,8 @@ export class PendingCount {
         this.through = Math.max(this.through, state.deliveredStream);
       }
       isExact = counted.isGuess !== true;
-    });
+    };
+    await stream.store.numPending(from, settings.filters, last, take, run.until);
     return isExact;
   }
 }

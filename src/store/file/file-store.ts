@@ -225,8 +225,9 @@ export class FileStreamStore implements StreamStore {
     filters: readonly string[],
     lastPerSubject: boolean,
     tell: (count: MatchCount) => void,
+    until?: number,
   ): Promise<void> {
-    return this.parts.queries.numPending(from, filters, lastPerSubject, tell);
+    return this.parts.queries.numPending(from, filters, lastPerSubject, tell, until);
   }
 
   multiLast(filters: readonly string[], upTo: number, max: number): Promise<Float64Array> {

@@ -68,6 +68,7 @@ export class Queries {
     filters: readonly string[],
     lastPerSubject: boolean,
     tell: (count: MatchCount) => void,
+    until?: number,
   ): Promise<void> {
     const { core } = this;
     const { index } = core.subjects;
@@ -76,7 +77,7 @@ export class Queries {
     if (core.msgs === 0 || from > core.lastSequence) return tellTotal(0);
     if (lastPerSubject) return this.countLasts(from, set, tell);
     if (set.all || index.allMatch(set.filters)) return tellTotal(this.countAll(from));
-    return this.countMatches(from, set, tell);
+    return this.countMatches(from, set, tell, until);
   }
 
   private countAll(from: number): number {
@@ -115,6 +116,7 @@ export class Queries {
     from: number,
     set: FilterSet,
     tell: (count: MatchCount) => void,
+    until?: number,
   ): Promise<void> {
     const { core } = this;
     const { subjects } = core;
@@ -134,6 +136,10 @@ export class Queries {
     });
     if (isTold) return;
     let { count, through } = await this.countFrom(from, set);
+    if (until !== undefined && from <= until && until <= through) {
+      count -= await this.countBetween(until + 1, through, set);
+      return tell({ total: count, through: until, isGuess });
+    }
     while (through < core.lastSequence) {
       const { lastSequence } = core;
       count += await this.countBetween(through + 1, lastSequence, set);

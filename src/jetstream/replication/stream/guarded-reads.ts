@@ -134,8 +134,9 @@ export class GuardedReads {
     filters: readonly string[],
     lastPerSubject: boolean,
     notify: (count: MatchCount) => void,
+    until?: number,
   ): Promise<void> {
-    return this.local.numPending(from, filters, lastPerSubject, notify);
+    return this.local.numPending(from, filters, lastPerSubject, notify, until);
   }
 
   deletedRanges(visit: (first: number, last: number) => boolean, from?: number): void {

@@ -429,6 +429,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     if (cluster !== undefined) await cluster.handovers.leave();
     // Before its clients go: waiting pull requests get an answer.
     await this.jetstream?.stop();
+    if (this.deliverer.holds?.isActive) await this.deliverer.holds.whenEmpty();
     this.listeners.close();
     this.websocketListener?.close();
     this.links.close();

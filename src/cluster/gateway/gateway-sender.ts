@@ -21,7 +21,7 @@ import {
   wayPrefix,
 } from '../../deliver/reply-way.ts';
 import type { MatchResult } from '../../subject/match-result.ts';
-import { Subscription } from '../../subject/subscription.ts';
+import { roles, Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { revealSubject } from '../reveal-subject.ts';
 import type { InterestBeyond } from './interest-beyond.ts';
@@ -129,7 +129,8 @@ export class GatewaySender implements Beyond {
     const { clusterHash, serverHash } = this.parts;
     if (hashAt(buffer, start + clusterAt) !== clusterHash) return true;
     const server = hashAt(buffer, start + serverAt);
-    const away = from.kind === gatewayKind && server !== serverHash;
+    const away =
+      from.kind === gatewayKind && server !== serverHash && !isForKnownConsumer(account, msg);
     const member = away ? this.parts.memberBy(server, account.name) : undefined;
     if (member === undefined) this.takeIn(from, account, msg);
     else this.passOn(from, member, account, msg);
@@ -159,6 +160,24 @@ export class GatewaySender implements Beyond {
     link.messageReturns = false;
     sublist.release(matched);
   }
+}
+
+/**
+ * An acknowledgement needs no detour through the server that has delivered its message, because every server knows the way to the
+ * consumer. That server may be stopping, and would then lose it.
+ */
+function isForKnownConsumer(
+  { sublist }: Account,
+  { buffer, subjectStart, subjectEnd }: InboundMsg,
+): boolean {
+  const start = subjectStart + wayLength;
+  if (buffer[start] !== 0x24) return false;
+  const isOfConsumer = ({ subject, role }: Subscription): boolean =>
+    role !== roles.service && /^\$JS\.(ACK|FC)\.[^*>]/.test(subject);
+  const matched = sublist.matchUncached(buffer, start, subjectEnd);
+  const isKnown = matched.remotes.some(isOfConsumer) || matched.plain.subs.some(isOfConsumer);
+  sublist.release(matched);
+  return isKnown;
 }
 
 function hashAt(buffer: Buffer, at: number): string {

@@ -156,7 +156,7 @@ function marksOf({ from, msg }: Passage): readonly string[] {
 
 /**
  * The holds that the message has to wait in. A hub sends to each server of a leaf cluster by itself, so none of those is an
- * entrance. A reply from another cluster, such as an acknowledgement, enters at the server that its subject names.
+ * entrance. A reply from another cluster enters at the server that takes it in (gateway/gateway-sender.ts).
  */
 function holdsOf({ from, matched, msg, imported }: Passage): { hold: Hold; kind: HeldKind }[] {
   const via = from?.link?.messageReturns === false ? from.kind : undefined;

@@ -1,10 +1,12 @@
 /** Applications notice no planned change, and they do once a part of the handover is taken out. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { HoldTable } from '../../../src/cluster/holds/hold-table.ts';
 import { HandoverNotes } from '../../../src/jetstream/replication/handover-notes.ts';
+import { withSizesOfSeed } from '../../../src/store/test-support/shrink-sizes.ts';
 import { simulateMaintenance } from './maintenance-simulation.ts';
 import { Patches } from './patches.ts';
 
@@ -38,5 +40,15 @@ for (const [when, expected, spoil] of sabotages) {
     t.after(() => patches.undo());
     spoil(patches);
     assert.ok((await simulateMaintenance(2)).problems.some((problem) => expected.test(problem)));
+  });
+}
+
+for (const [seed, name] of [
+  [27010310, 'a count ends although publishers are faster than its reads'],
+  [27010235, 'an acknowledgement from another cluster does not depend on a server that stops'],
+] as const) {
+  test(name, async () => {
+    const { problems } = await withSizesOfSeed(seed, () => simulateMaintenance(seed));
+    assert.deepEqual(problems, []);
   });
 }

@@ -216,6 +216,8 @@ function mayCampaign({ members, rules, self, commitIndex }: RaftState): boolean 
 
 function campaign(state: RaftState): void {
   const { log, self } = state;
+  // Another member may see the old leader end, and campaign in the same term. That split must not last a whole timeout.
+  if (state.isSuccessor) state.hurriesUntilMs = state.nowMs + raftTimes.electionMin;
   state.becomeFollower('');
   state.role = 'candidate';
   state.term++;

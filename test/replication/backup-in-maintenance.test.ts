@@ -11,8 +11,7 @@ async function duringBackup(num_replicas: number) {
   const first = cluster.client();
   await create(first, 'S', { num_replicas });
   const { random } = cluster.platform;
-  for (let i = 0; i < 60; i++)
-    await first.store('S.a', Buffer.from(Array.from({ length: 1 << 16 }, () => random.below(256))));
+  for (let i = 0; i < 60; i++) await first.store('S.a', random.bytes(1 << 16));
   first.close();
   const node = await cluster.leaderOf('S');
   const client = cluster.client(cluster.others(node)[0]);

@@ -56,7 +56,7 @@ export async function sendSnapshot(
     return message;
   } finally {
     stream.backups--;
-    if (!stream.closed) stream.remove(part);
+    stream.remove(part);
     source.messages.close();
   }
 }

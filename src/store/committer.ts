@@ -56,8 +56,10 @@ export interface CommitFile {
   readonly path: string;
   /** Set after a failed write or sync. The file is never written again, and its owner begins another one. */
   readonly sealed: boolean;
-  /** The committer that holds bytes for this file which are in no batch yet (raft/deferred-committer.ts). Reads wait for them. */
-  deferredBy?: { whenDurable(): Promise<void> } | undefined;
+  /** The committer that holds bytes for this file which are in no batch yet (raft/deferred-committer.ts). Reads of these bytes wait. */
+  deferredBy?:
+    | { whenDurable(): Promise<void>; defersBefore(file: CommitFile, end: number): boolean }
+    | undefined;
   /** It is likely to be removed or replaced soon: only a checkpoint writes what the journal has of it. Not in interval mode. */
   writeLazily?(): void;
   /** Whether all buffers that batches took for this range have been written, so that their memory can be reused. */

@@ -409,7 +409,7 @@ export class JournaledFile implements CommitFile {
   }
 
   async read(buffer: Buffer, offset: number, length: number, position: number): Promise<number> {
-    if (this.deferredBy !== undefined) await this.deferredBy.whenDurable();
+    if (this.deferredBy?.defersBefore(this, position + length)) await this.deferredBy.whenDurable();
     const overlay = this.pending.slice();
     const whole = overlay.findLastIndex((piece) => piece.position < 0);
     const isOverlaid = overlay.length > 0;

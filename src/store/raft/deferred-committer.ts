@@ -3,8 +3,8 @@
  * store is told at once that a change is committed, and the bytes go to the server's committer later, in large pieces.
  * A crash takes the store back to a consistent earlier state, and the log brings it forward again.
  *
- * This requires that nothing overtakes the deferred bytes: any read, replacement or removal of a file waits for them.
- * While the stream is not replicated, everything is passed on at once.
+ * This requires that nothing overtakes the deferred bytes: a read of them waits, and so does the replacement or removal
+ * of a file. While the stream is not replicated, everything is passed on at once.
  */
 
 import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
@@ -37,8 +37,8 @@ export class DeferredCommitter implements Committer, CommitBatch {
   private deferred: StagedWrite[] = [];
   private deferredBytes = 0;
   private lastWrite: DeferredWrite | undefined;
-  /** Files with bytes that are not durable, and the last hand-over that has some. */
-  private readonly files = new Map<CommitFile, number>();
+  /** Files with bytes that are not durable, and for each hand-over that has some, where the first of them is. */
+  private readonly files = new Map<CommitFile, Map<number, number>>();
   private handOvers = 0;
   private handedBytes = 0;
   private timer: Timer | undefined;
@@ -125,8 +125,14 @@ export class DeferredCommitter implements Committer, CommitBatch {
     const write = { file, position, bytes };
     this.hold((batch) => batch.write(file, position, write.bytes));
     this.lastWrite = write;
-    this.files.set(file, this.handOvers + 1);
+    const starts = this.files.get(file) ?? new Map<number, number>();
+    const number = this.handOvers + 1;
+    this.files.set(file, starts.set(number, Math.min(position, starts.get(number) ?? position)));
     file.deferredBy = this;
+  }
+
+  defersBefore(file: CommitFile, end: number): boolean {
+    return [...(this.files.get(file)?.values() ?? [])].some((start) => start < end);
   }
 
   cut(file: CommitFile, end: number): void {
@@ -171,8 +177,9 @@ export class DeferredCommitter implements Committer, CommitBatch {
   }
 
   private release(through: number): void {
-    for (const [file, number] of this.files) {
-      if (number > through) continue;
+    for (const [file, starts] of this.files) {
+      for (const number of starts.keys()) if (number <= through) starts.delete(number);
+      if (starts.size > 0) continue;
       file.deferredBy = undefined;
       this.files.delete(file);
     }

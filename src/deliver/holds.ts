@@ -25,6 +25,8 @@ export interface HoldOrder {
   readonly requests: readonly string[];
   /** Requests that the account sends to the system account. */
   readonly api: readonly string[];
+  /** Requests that servers send each other in the system account. */
+  readonly system: readonly string[];
   /** The next leader may be in another cluster, so the servers of all clusters hold. */
   readonly isWide: boolean;
 }

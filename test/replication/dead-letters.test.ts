@@ -601,3 +601,22 @@ test('a late nak of an earlier delivery makes no letter, and does not free the k
     assert.deepEqual(sequencesOf(await jobs.fetch()), [2]);
     assert.deepEqual(reasonsOf(await lettersOf(jobs)), ['1 max_deliver']);
   }));
+
+test('letters wait for the next leader of their target, in order and without a warning', async () => {
+  const jobs = await Jobs.start(3);
+  await prepare(jobs, { ...withLetters(), ack_wait: 60e9 });
+  const perRound = 30;
+  for (let round = 1; round <= 6; round++) {
+    await jobs.publish(Array.from({ length: perRound }, () => 'bad'));
+    const failing = await jobs.fetch();
+    const steppedDown = jobs.client.api('STREAM.LEADER.STEPDOWN.DLQ');
+    for (const job of failing) {
+      jobs.say(job, '+TERM');
+      await jobs.cluster.sleep(0.5);
+    }
+    await steppedDown;
+    const expected = Array.from({ length: round * perRound }, (_, at) => `${at + 1} term`);
+    assert.deepEqual(reasonsOf(await lettersOf(jobs)), expected);
+  }
+  for (const { log } of jobs.cluster.nodes) assert.doesNotMatch(log.join('\n'), /dead letter/);
+});

@@ -9,7 +9,7 @@ import { hideReplyWay } from '../../deliver/reply-way.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 
 /** The lists of a HoldOrder. */
-export type HeldKind = 'stored' | 'requests' | 'api';
+export type HeldKind = 'stored' | 'requests' | 'api' | 'system';
 
 const noPayload = Buffer.alloc(0);
 /** Roughly what the objects around a copy take. */

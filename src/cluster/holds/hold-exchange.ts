@@ -201,15 +201,15 @@ export class HoldExchange implements Holds {
 }
 
 function decodeOrder(json: Json): HoldOrder | undefined {
-  const { stored, requests, api } = json;
+  const { stored, requests, api, system = [] } = json;
   const key = textOf(json.key);
-  if (!/^\w{1,32}$/.test(key) || !isTexts(stored) || !isTexts(requests) || !isTexts(api))
-    return undefined;
+  if (!/^\w{1,32}$/.test(key)) return undefined;
+  if (!isTexts(stored) || !isTexts(requests) || !isTexts(api) || !isTexts(system)) return undefined;
   const isValid = (line: string): boolean => {
     const [subject = '', queue = ''] = line.split(' ');
     return isValidSubject(subject) && !/\s/.test(queue) && !queue.startsWith(markQueuePrefix);
   };
-  if (![...stored, ...requests, ...api].every(isValid)) return undefined;
+  if (![...stored, ...requests, ...api, ...system].every(isValid)) return undefined;
   const [label, account] = [textOf(json.label), textOf(json.account)];
-  return { key, label, account, stored, requests, api, isWide: json.isWide === true };
+  return { key, label, account, stored, requests, api, system, isWide: json.isWide === true };
 }

@@ -48,7 +48,7 @@ export class Hold {
     const before = this.clients;
     this.order = order;
     this.endMs = (this.firstMessageMs ?? clock.monotonicMs()) + holdLimits.ms;
-    this.clients = [this.subscribe(systemAccount, 'api')];
+    this.clients = [this.subscribe(systemAccount, 'api'), this.subscribe(systemAccount, 'system')];
     if (account !== undefined)
       this.clients.push(this.subscribe(account, 'stored'), this.subscribe(account, 'requests'));
     for (const client of before) client.close();

@@ -2,6 +2,8 @@
 
 import { type HoldOrder, holdKey } from '../../deliver/holds.ts';
 import { wireSubject } from '../../subject/tokens.ts';
+import { storesDeadLetters } from '../config/check-feature-keys.ts';
+import { letterSubject } from '../consumer/dead-letters/letter-target.ts';
 import { newNames, oldNames } from '../consumer/leader/subject-names.ts';
 import { directGroup } from '../stream/direct/direct-get.ts';
 import {
@@ -11,7 +13,7 @@ import {
   type StreamAssignment,
 } from './group/assignment.ts';
 
-type Subjects = Pick<HoldOrder, 'label' | 'stored' | 'requests' | 'api'>;
+type Subjects = Pick<HoldOrder, 'label' | 'stored' | 'requests' | 'api' | 'system'>;
 
 const streamApis = ['INFO', 'PURGE', 'SNAPSHOT', 'MSG.GET', 'MSG.DELETE', 'LEADER.STEPDOWN'];
 const consumerApis = ['INFO', 'UNPIN', 'LEADER.STEPDOWN'];
@@ -23,17 +25,17 @@ export function keyOf(domain: string, assignment: Assignment): string {
 
 export function orderFor(domain: string, assignment: Assignment, isWide: boolean): HoldOrder {
   const subjects =
-    assignment.kind === 'stream' ? ofStream(assignment) : ofConsumer(domain, assignment);
+    assignment.kind === 'stream' ? ofStream(domain, assignment) : ofConsumer(domain, assignment);
   return { key: keyOf(domain, assignment), account: accountOf(assignment), isWide, ...subjects };
 }
 
 /** The meta leader also says that a stream or consumer does not exist, so any request may be for it. */
 export function metaOrder(domain: string, isWide: boolean): HoldOrder {
-  const subjects = { stored: [], requests: [], api: ['$JS.API.>'] };
+  const subjects = { stored: [], requests: [], api: ['$JS.API.>'], system: [] };
   return { key: holdKey(domain), label: 'cluster', account: '', isWide, ...subjects };
 }
 
-function ofStream(assignment: StreamAssignment): Subjects {
+function ofStream(domain: string, assignment: StreamAssignment): Subjects {
   const { config, stream } = assignment;
   const name = wireSubject(stream);
   const gets = config.allow_direct ? [name, `${name}.>`] : [];
@@ -47,6 +49,7 @@ function ofStream(assignment: StreamAssignment): Subjects {
       `$JS.API.CONSUMER.CREATE.${name}`,
       `$JS.API.CONSUMER.CREATE.${name}.>`,
     ],
+    system: storesDeadLetters(config) ? [letterSubject(domain, accountOf(assignment), stream)] : [],
   };
 }
 
@@ -66,5 +69,6 @@ function ofConsumer(domain: string, assignment: ConsumerAssignment): Subjects {
       ...(config.flow_control ? [`$JS.FC.${names}.*`, `$JS.FC.${longNames}.*`] : []),
     ],
     api: consumerApis.map((api) => `$JS.API.CONSUMER.${api}.${names}`),
+    system: [],
   };
 }

@@ -10,7 +10,6 @@ import { InternalClient } from '../../../deliver/internal-client.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { storesDeadLetters } from '../../config/check-feature-keys.ts';
-import type { AccountContext } from '../../context/account-context.ts';
 import type { LetterCopy, LetterTarget } from '../../context/letter-targets.ts';
 import type { OnResponse } from '../../context/own-writes.ts';
 import { withoutHeader } from '../../stream/header-edit.ts';
@@ -29,8 +28,8 @@ interface StreamView
 }
 
 /** In the system account. It names the domain, because leaf nodes with another one may share that account. */
-export function letterSubject({ js, account }: AccountContext, stream: string): string {
-  return `$JSC.TNATSD.LETTER.${nameHash(js.domain)}.${account.wireName}.${wireSubject(stream)}`;
+export function letterSubject(domain: string, account: string, stream: string): string {
+  return `$JSC.TNATSD.LETTER.${nameHash(domain)}.${wireSubject(account)}.${wireSubject(stream)}`;
 }
 
 export class StreamLetterTarget implements StreamPart, LetterTarget {
@@ -108,7 +107,8 @@ export class StreamLetterTarget implements StreamPart, LetterTarget {
     const { account, host, name } = this.stream;
     const system = new InternalClient(host.deliverer, host.systemAccount);
     this.system = system;
-    system.subscribe(letterSubject(account, name), (_subject, reply, header, payload) => {
+    const address = letterSubject(account.js.domain, account.name, name);
+    system.subscribe(address, (_subject, reply, header, payload) => {
       const subject = header && subjectOfLetter(header);
       if (header === undefined || subject === undefined || reply === '') return;
       this.write({ subject, header, payload }, (body) => system.publish(reply, body));

@@ -36,13 +36,18 @@ export class TargetLink {
 
   /** False: no leader of the target listens. */
   send(target: string, sequence: number, letter: LetterCopy): boolean {
-    const { account } = this.consumer;
-    const here = account.letterTargets.get(target);
+    const { account, host } = this.consumer;
+    // The target may be handing over, and only a published letter waits for its next leader.
+    const mayBeHeld = account.js.isClustered && host.deliverer.holds?.isActive === true;
+    const here = mayBeHeld ? undefined : account.letterTargets.get(target);
     here?.write(letter, (body) => this.onResponse(sequence, body));
     if (here !== undefined || !account.js.isClustered) return here !== undefined;
     const { system, inbox } = (this.remote ??= this.listen());
     const rest = { header: letter.header, reply: `${inbox}${sequence}` };
-    return system.publish(letterSubject(account, target), letter.payload, rest) > 0;
+    return (
+      system.publish(letterSubject(account.js.domain, account.name, target), letter.payload, rest) >
+      0
+    );
   }
 
   close(): void {

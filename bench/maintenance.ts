@@ -36,7 +36,7 @@ function printFigures(kind: TargetKind, title: string, all: ReadonlyMap<string, 
 async function measure(t: Cleanup, kind: TargetKind): Promise<void> {
   const site = await startSite(t, kind);
   await addBallast(site, megabytes);
-  const workload = await Workload.start(t, site, portable);
+  const workload = await Workload.start(site, portable);
   for (const [title, operation] of Object.entries(plannedOperations)) {
     printFigures(kind, title, await workload.measure(operation));
     if (isQuick) return;

@@ -10,7 +10,7 @@ const pauseMsMax = 8000;
 
 test('applications notice no planned change', async (t) => {
   const site = await startSite(t, 'tnatsd');
-  const workload = await Workload.start(t, site, [
+  const workload = await Workload.start(site, [
     'python-cluster',
     ...portable,
     'letters-cluster',
@@ -29,7 +29,7 @@ test('applications notice no planned change', async (t) => {
 
 test('workers resume after the leader of their consumers was killed', async (t) => {
   const site = await startSite(t, 'tnatsd');
-  const workload = await Workload.start(t, site, [
+  const workload = await Workload.start(site, [
     'go-cluster',
     'python-cluster',
     'javascript-cluster',

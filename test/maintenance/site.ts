@@ -22,6 +22,8 @@ export interface Site {
   readonly cluster: ProcessJsCluster;
   readonly client: JsClient;
   readonly doors: Readonly<Record<Place, Door>>;
+  /** Its hooks run before the servers stop. nats.js can crash if it writes just as a server hangs up. */
+  readonly beforeStop: Cleanup;
 }
 
 /** A lost acknowledgement shows as a redelivery after this time. */
@@ -54,6 +56,10 @@ async function startOutside(
 }
 
 export async function startSite(t: Cleanup, kind: TargetKind): Promise<Site> {
+  const hooks: (() => unknown)[] = [];
+  t.after(async () => {
+    for (const hook of hooks) await hook();
+  });
   const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind, kind], {
     accounts,
     jetstream: 'domain: hub',
@@ -105,7 +111,7 @@ export async function startSite(t: Cleanup, kind: TargetKind): Promise<Site> {
       return 'FAR' in ((await response.json()) as { outbound_gateways: object }).outbound_gateways;
     });
   }
-  return { cluster, client, doors };
+  return { cluster, client, doors, beforeStop: { after: (hook) => void hooks.push(hook) } };
 }
 
 /** Adds messages of 10 kB that nobody reads, and that every move has to copy. */

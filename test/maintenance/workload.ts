@@ -1,5 +1,4 @@
 /** Applications that run on a site, and what they notice of an operation. */
-import type { Cleanup } from '../conformance/spawned-server.ts';
 import type { Json } from '../replication/harness/js-client.ts';
 import { applications } from './applications.ts';
 import type { Place, Site } from './site.ts';
@@ -34,7 +33,7 @@ export class Workload {
   }
 
   /** Resolves when all applications receive jobs. */
-  static async start(t: Cleanup, site: Site, names: readonly ApplicationName[]): Promise<Workload> {
+  static async start(site: Site, names: readonly ApplicationName[]): Promise<Workload> {
     const workload = new Workload(site);
     for (const name of names) {
       const [kind, place] = name.split('-') as [keyof typeof applications, Place];
@@ -42,7 +41,7 @@ export class Workload {
       workload.tallies.set(name, tally);
       await applications[kind]({
         name,
-        t,
+        t: site.beforeStop,
         door: site.doors[place],
         tally,
         admin: site.client,

@@ -21,12 +21,15 @@ function printFigures(kind: TargetKind, title: string, all: ReadonlyMap<string, 
       here.reduce((total, [, figures]) => total + count(figures), 0);
     const [slowest, { pauseMs }] = here.toSorted(([, a], [, b]) => b.pauseMs - a.pauseMs)[0]!;
     const pause = `${(pauseMs / 1000).toFixed(2)} s (${slowest.split('-')[0]})`;
+    const losers = here.flatMap(([name, { losses }]) =>
+      losses > 0 ? [`${losses} (${name.split('-')[0]})`] : [],
+    );
     printRow(
       kind,
       title,
       place,
       sum(({ errors }) => errors.length),
-      sum(({ losses }) => losses),
+      losers.join(', ') || 0,
       sum(({ redeliveries }) => redeliveries),
       pause,
     );

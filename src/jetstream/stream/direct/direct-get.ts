@@ -79,6 +79,8 @@ export class DirectGet implements StreamPart {
   private waiting = 0;
   private finishing: Waits | undefined;
   private isStarted = false;
+  /** The replica is leaving, so it starts again only if it has to lead. */
+  private isWithdrawn = false;
   private scope: SubscriptionScope = scopes.everybody;
 
   constructor(stream: StreamView) {
@@ -87,11 +89,13 @@ export class DirectGet implements StreamPart {
 
   /** A former leader keeps answering, unless reads are strong. */
   onLeader(leads: boolean): void {
+    if (leads) this.isWithdrawn = false;
     if (leads) this.start();
     else this.onConfig();
   }
 
   start(): void {
+    if (this.isWithdrawn) return;
     this.isStarted = true;
     this.onConfig();
   }
@@ -112,6 +116,7 @@ export class DirectGet implements StreamPart {
 
   /** Other servers send no more requests, but those on their way are still taken. Returns false if it does not listen. */
   withdraw(): boolean {
+    this.isWithdrawn = true;
     if (this.subs.length === 0) return false;
     this.scope = scopes.here;
     this.listening = '';

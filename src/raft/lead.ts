@@ -83,6 +83,9 @@ export function changeMember(state: RaftState, type: number, peer: PeerId): bool
   if (!isAdded && members.current.peers.length === 1) return false;
   if (isAdded) state.leadership!.sinceMs = state.nowMs;
   appendOwn(state, EntryList.of([{ type, data: encodePeer(peer) }]));
+  // A former member has deleted its log since it last responded.
+  const known = state.leadership!.progress.get(peer);
+  if (isAdded && known !== undefined) known.target = state.log.lastIndex;
   return true;
 }
 

@@ -47,6 +47,7 @@ for (const [seed, name] of [
   [27010310, 'a count ends although publishers are faster than its reads'],
   [27010612, 'a worker that is behind does not wait for a sync at each read'],
   [27010607, 'a replica that is leaving does not take direct gets again'],
+  [27010964, 'a member that is added again has to catch up before it takes over'],
   [27010235, 'an acknowledgement from another cluster does not depend on a server that stops'],
 ] as const) {
   test(name, async () => {

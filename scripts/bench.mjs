@@ -242,8 +242,10 @@ async function runBundled(node, file, args, env = process.env) {
   return spawnSync(node, [pathOf(file), ...args], { stdio: 'inherit', env }).status ?? 1;
 }
 
-function offload({ quick, scale, node }) {
-  return runBundled(node, 'bench/offload.ts', [`${quick ? 0.03 : scale}`]);
+function offload(options) {
+  const { quick, scale, node } = options;
+  const [{ command }] = testedArms(options);
+  return runBundled(node, 'bench/offload.ts', [`${quick ? 0.03 : scale}`, ...command]);
 }
 
 function maintenance({ quick, scale, node, reference, only = '' }) {

@@ -52,6 +52,8 @@ const jetStreamLayers = {
   replication: 9,
   meta: 10,
 };
+/** All that store/offload/ may import of the file store: its border, and the formats of blocks and records. */
+const offloadBorder = /^store\/file\/(offload-store|whole-reads|block-copy|record|stub)\.ts$/;
 const cycleFilesMax = 10;
 const real = new Set(['platform', 'transport', 'cli', 'dashboard']);
 const realModules =
@@ -90,6 +92,12 @@ function importError(file, target) {
   if (isForTests(target)) return `${target} is for tests only`;
   // Files of src/ itself (the library's entries) may import anything.
   if (!file.includes('/')) return undefined;
+  if (
+    file.startsWith('store/offload/') &&
+    target.startsWith('store/file/') &&
+    !offloadBorder.test(target)
+  )
+    return 'offloading reaches the file store through store/file/offload-store.ts';
   const isInside = topOf(file) === 'jetstream' && topOf(target) === 'jetstream';
   const table = isInside ? jetStreamLayers : layers;
   const [from, to] = [file, target].map(isInside ? jetStreamPartOf : topOf);

@@ -67,4 +67,6 @@ export const shortTier = [
   'offload/overlap.test.ts',
   'offload/each-step.test.ts',
   'offload/reading.test.ts',
+  'offload/budget.test.ts',
+  'offload/worker.test.ts',
 ];

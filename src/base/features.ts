@@ -41,6 +41,8 @@ const features = [
   'offload',
   /** Replicas follow the lineage of an offloaded stream (store/lineage.ts). */
   'offload_history',
+  /** Replicas of an offloaded stream read for each other, and report the space on their disks. */
+  'offload_peers',
   /** A new leader ends the holds of other servers (deliver/holds.ts), and takes over the notes of its predecessor. */
   'handover',
   /** The old copies of a move stay until its end, and a server that leaves passes its consumers on (jetstream/meta/peers/). */

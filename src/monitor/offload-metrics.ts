@@ -33,5 +33,6 @@ export function addOffloadedStream(text: MetricsText, status: OffloadStatus, lab
   add('local', 'Size of the blocks of the stream on disk', status.localBytes);
   add('offloaded', 'Size of the messages that are only in the bucket', status.offloadedBytes);
   add('waiting', 'Size of the messages that are not uploaded yet', status.waitingBytes);
+  add('budget', 'Most that its messages without a stub may take on disk', status.budgetBytes);
   add('bucket', 'Size of the objects of the stream', status.bucketBytes);
 }

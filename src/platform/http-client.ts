@@ -41,6 +41,8 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   /** It must not change until the request has ended, and is not read afterwards. */
   readonly body?: Buffer | undefined;
+  /** Sends `Expect: 100-continue`, and the body only when the server agrees, or has said nothing for a second. */
+  readonly asksFirst?: boolean;
   /** Aborting it ends the request at once. */
   readonly signal?: AbortSignal | undefined;
 }

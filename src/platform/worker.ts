@@ -22,6 +22,8 @@ export interface WorkerLink {
 }
 
 export interface Workers {
+  /** They only answer messages, so a worker that has timers or a network must run in the caller's thread. */
+  readonly areSimulated?: boolean;
   /** Starts a thread from program text (`import source from 'worker:./x-worker.ts'`). */
   start(source: string, handler: WorkerHandler): WorkerLink;
 }

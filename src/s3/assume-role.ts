@@ -38,7 +38,8 @@ export interface Session {
 export const badTokenFile = 'BadTokenFile';
 
 const limits = { timeoutMs: 5000, bytesMax: errorBytesMax };
-const transientCodes = new Set(['IDPCommunicationError', 'Throttling']);
+/** STS may refuse a new token until it has fetched the key of its issuer. */
+const transientCodes = new Set(['IDPCommunicationError', 'InvalidIdentityToken', 'Throttling']);
 /** These values go into headers. */
 const valueForm = /^[!-~]+$/;
 

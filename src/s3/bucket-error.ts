@@ -24,6 +24,7 @@ export interface BucketErrorDetails {
   readonly isTransient?: boolean;
   readonly region?: string | undefined;
   readonly clockAheadMs?: number | undefined;
+  readonly needsKms?: boolean;
   readonly cause?: unknown;
 }
 
@@ -40,6 +41,8 @@ export class BucketError extends Error {
   readonly region: string | undefined;
   /** How far our clock is ahead of the service's, if the response has a date. */
   readonly clockAheadMs: number | undefined;
+  /** The text of the service speaks of its key management. */
+  readonly needsKms: boolean;
 
   constructor(kind: BucketErrorKind, message: string, details: BucketErrorDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
@@ -50,6 +53,7 @@ export class BucketError extends Error {
     this.isTransient = details.isTransient ?? false;
     this.region = details.region;
     this.clockAheadMs = details.clockAheadMs;
+    this.needsKms = details.needsKms ?? false;
   }
 }
 

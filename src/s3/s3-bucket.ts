@@ -18,6 +18,7 @@ import {
   isSuccess,
 } from './s3-errors.ts';
 import { isPlainPath, type S3Settings, s3SettingsError } from './s3-settings.ts';
+import { SecondRequests } from './second-request.ts';
 import { type HashedBody, hashBody, type S3Request, signRequest } from './sign-request.ts';
 
 export interface S3Host extends RetryHost, StsHost {
@@ -30,6 +31,8 @@ export interface S3Limits extends ListingLimits {
   /** The time limit of an attempt is this, and the time that its data takes at `slowestBytesPerSecond`. */
   readonly attemptMs: number;
   readonly slowestBytesPerSecond: number;
+  /** A small read without a response is sent a second time after this time, and a large one later. Undefined: never. */
+  readonly repeatAfterMs?: number;
   /** A page is parsed in one turn, so this is less than the 1,000 that S3 allows. */
   readonly pageKeys: number;
 }
@@ -46,6 +49,11 @@ export const defaultS3Limits: S3Limits = {
 /** Enough for 1,000 entries with the longest keys. */
 const pageBytesMax = 2 * 1024 * 1024;
 
+/** A read that is slower than this counts as one without a response. */
+const usualBytesPerMs = 8192;
+/** From this size on, an upload asks whether the service will take it. Otherwise an early refusal looks like a broken connection. */
+const askFirstBytes = 1 << 20;
+
 /** What a request does with a successful response. */
 interface Reading<Result> {
   /** The most bytes of an object that the request or its response carries. */
@@ -60,6 +68,9 @@ export class S3Bucket implements Bucket {
   readonly #credentials: CredentialSource;
   private readonly host: S3Host;
   private readonly limits: S3Limits;
+  private readonly secondRequests: SecondRequests;
+  /** A proxy has refused the header `Expect`. */
+  private mayAskFirst = true;
   /** What precedes every key. */
   private readonly base: string;
 
@@ -73,6 +84,7 @@ export class S3Bucket implements Bucket {
       ? new RoleCredentials(webIdentity, host)
       : fixedCredentials(settings);
     this.host = host;
+    this.secondRequests = new SecondRequests(host.timers);
     this.limits = { ...defaultS3Limits, ...limits };
     this.base = settings.prefix === '' ? '' : `${settings.prefix}/`;
   }
@@ -118,7 +130,8 @@ export class S3Bucket implements Bucket {
         'list-type': '2',
         'max-keys': String(this.limits.pageKeys),
         prefix: listing.prefix,
-        'start-after': after && this.base + after,
+        // Some services refuse it together with a token.
+        'start-after': listing.token === undefined && after ? this.base + after : undefined,
       };
       await this.call({ method: 'GET', query }, reading, signal);
     } while (listing.token !== undefined);
@@ -159,17 +172,30 @@ export class S3Bucket implements Bucket {
     mayRenew = true,
   ): Promise<Result> {
     const { http, clock } = this.host;
-    const { attemptMs, slowestBytesPerSecond } = this.limits;
+    const { attemptMs, slowestBytesPerSecond, repeatAfterMs } = this.limits;
     const limits = {
       timeoutMs: attemptMs + Math.floor((reading.objectBytes * 1000) / slowestBytesPerSecond),
       bytesMax: Math.max(reading.responseBytesMax, errorBytesMax),
     };
     const credentials = await this.#credentials.get(signal);
     const signed = signRequest(this.#settings, request, clock.nowMs(), signal, credentials);
-    const response = await http.send(signed, limits).catch((error: unknown) => {
-      throw error instanceof HttpFailure ? errorOfFailure(error) : error;
-    });
+    const asksFirst = this.mayAskFirst && (request.body?.bytes.length ?? 0) >= askFirstBytes;
+    const send = (own: AbortSignal | undefined): Promise<HttpResponseWithHeaders> =>
+      http.send({ ...signed, signal: own, asksFirst }, limits).catch((error: unknown) => {
+        throw error instanceof HttpFailure ? errorOfFailure(error) : error;
+      });
+    const response = await (request.method === 'GET' && repeatAfterMs !== undefined
+      ? this.secondRequests.race(
+          repeatAfterMs + Math.floor(reading.objectBytes / usualBytesPerMs),
+          signal,
+          send,
+        )
+      : send(signal));
     if (isSuccess(response.status)) return reading.read(response);
+    if (asksFirst && response.status === 417) {
+      this.mayAskFirst = false;
+      return this.attempt(request, reading, signal, mayRenew);
+    }
     const error = errorOfResponse(response, credentials, clock.nowMs(), request.key !== undefined);
     if (mayRenew && expiredCodes.has(error.code) && this.#credentials.discard(credentials))
       return this.attempt(request, reading, signal, false);

@@ -23,6 +23,9 @@ export interface S3Settings {
   /** Plain HTTP is also allowed beyond loopback. */
   insecure: boolean;
   caFile: string;
+  /** The header `x-amz-server-side-encryption` of each write, and the id of the key that goes with it. */
+  serverSideEncryption?: string;
+  kmsKeyId?: string;
 }
 
 const prefixLengthMax = 512;
@@ -57,6 +60,7 @@ export function s3SettingsError(settings: S3Settings): SettingError | undefined 
     bucket: bucketNameError(settings.bucket),
     prefix: prefixError(settings.prefix),
     ...credentialErrors(settings),
+    ...encryptionErrors(settings),
   };
   for (const [option, text] of Object.entries(errors)) if (text) return [option, text];
   return transportError(settings) ?? addressingError(settings);
@@ -78,6 +82,20 @@ function credentialErrors(settings: S3Settings): Record<string, string | undefin
     'web_identity.role_arn': roleError(webIdentity.roleArn),
     'web_identity.sts_url': stsUrlError(webIdentity.stsUrl, insecure),
   };
+}
+
+function encryptionErrors({
+  serverSideEncryption: kind,
+  kmsKeyId,
+}: S3Settings): Record<string, string | undefined> {
+  if (kind !== undefined && !['AES256', 'aws:kms', 'aws:kms:dsse'].includes(kind))
+    return { server_side_encryption: 'must be "AES256", "aws:kms" or "aws:kms:dsse"' };
+  if (kmsKeyId === undefined) return {};
+  if (!kind?.startsWith('aws:kms'))
+    return { kms_key_id: 'needs server_side_encryption: "aws:kms"' };
+  return /^[!-~]{1,2048}$/.test(kmsKeyId)
+    ? {}
+    : { kms_key_id: 'must be the id or the ARN of a key' };
 }
 
 function roleError(text: string): string | undefined {

@@ -52,7 +52,7 @@ export function signRequest(
 ): HttpRequest {
   const { method } = request;
   const { href, host, pathname, search } = new URL(bucketUrl(settings) + pathAndQuery(request));
-  const headers = { host, ...headersOf(request, nowMs) };
+  const headers = { host, ...headersOf(settings, request, nowMs) };
   const signed = aws4.sign(
     { service: 's3', region: settings.region, method, host, path: pathname + search, headers },
     // Without this argument, the library would take credentials from the environment.
@@ -76,7 +76,11 @@ function encode(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, escaped);
 }
 
-function headersOf({ range, body }: S3Request, nowMs: number): Record<string, string> {
+function headersOf(
+  { serverSideEncryption, kmsKeyId }: S3Settings,
+  { range, body }: S3Request,
+  nowMs: number,
+): Record<string, string> {
   const headers: Record<string, string> = {
     'x-amz-date': new Date(nowMs).toISOString().replace(/[:-]|\.\d+/g, ''),
   };
@@ -85,6 +89,8 @@ function headersOf({ range, body }: S3Request, nowMs: number): Record<string, st
     headers['content-type'] = 'application/octet-stream';
     headers['content-md5'] = body.md5Base64;
     headers['x-amz-content-sha256'] = body.sha256Hex;
+    if (serverSideEncryption) headers['x-amz-server-side-encryption'] = serverSideEncryption;
+    if (kmsKeyId) headers['x-amz-server-side-encryption-aws-kms-key-id'] = kmsKeyId;
   }
   return headers;
 }

@@ -141,6 +141,8 @@ export const storeSizes = {
   /** A fast reader has this many segments fetched ahead, and one request takes this many of them. */
   segmentsAhead: 128,
   segmentsPerRequest: 16,
+  /** A reader with a filter has the segments of this many matches fetched ahead, each with a request of its own. */
+  matchesAhead: 32,
   /** Uploads and conversions let others run after this many bytes. */
   offloadPieceBytes: 1 << 20,
   /** The delay between a change of a stream and the next look at what to upload or convert. */

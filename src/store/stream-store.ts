@@ -17,6 +17,7 @@
  *
  * Subjects are latin1 strings of their bytes. Filters are subjects, wildcards allowed; `>` or '' is everything.
  */
+import { firstAtLeast } from '../base/first-at-least.ts';
 import type { CommitBatch } from './committer.ts';
 import type { StoredMsg } from './stored-msg.ts';
 import type { SubjectPage } from './subject-pages.ts';
@@ -201,6 +202,21 @@ export interface MatchCount {
   readonly isGuess?: boolean;
 }
 
+/** The messages that one reader is going to need. Those that are offloaded are fetched ahead. */
+export interface Upcoming {
+  /** It is the same object in each call of that reader. */
+  readonly reader: object;
+  /** The first of them after a sequence, or 0. */
+  after(sequence: number): number | Promise<number>;
+}
+
+export function upcomingIn(ascending: Float64Array): Upcoming {
+  return {
+    reader: ascending,
+    after: (sequence) => ascending[firstAtLeast(ascending, sequence + 1)] ?? 0,
+  };
+}
+
 export interface MessageReads {
   read(sequence: number, into: StoredMsg): ReadResult;
   /** The message with the lowest sequence >= `from` whose subject matches one of the filters; sets `into`. */
@@ -208,7 +224,7 @@ export interface MessageReads {
   /** The last message of a literal subject or of all subjects that match. */
   readLast(filter: string, into: StoredMsg): ReadResult;
   /** Makes the block around a sequence readable without waiting. Rejects on damage or a failing disk. */
-  warm(sequence: number): Promise<void>;
+  warm(sequence: number, upcoming?: Upcoming): Promise<void>;
   /**
    * Loads what `readNext` from this sequence, or `readLast`, needs. Call it after they have returned `cold`. A long search gives up when
    * `isWanted` returns false, and rejects with StoreClosedError when the store is closed.
@@ -380,9 +396,12 @@ export class StoreClosedError extends Error {
 export class OffloadedReadError extends Error {
   readonly code = 'OFFLOADED_READ';
   readonly sequence: number;
+  /** The bucket has not responded in time, or has a fault that may pass. */
+  readonly mayPass: boolean;
 
-  constructor(sequence: number, reason: string) {
+  constructor(sequence: number, reason: string, mayPass = false) {
     super(`message ${sequence} is offloaded, and cannot be read now: ${reason}`);
+    this.mayPass = mayPass;
     this.sequence = sequence;
   }
 }

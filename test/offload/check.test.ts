@@ -49,6 +49,11 @@ test('the check writes, reads, lists and deletes an object', async (t) => {
   };
   const { output } = runProgram(t, ['offload', 'check'], configOf(settings), env);
   assert.match(await output, /^Checking .*\n(ok .*\n){7}The bucket works\.\nexit 0$/);
+  // The last request looks for the objects of streams, to try the keys on them.
+  assert.match(
+    decodeURIComponent(mock.requests.pop()!.url),
+    /^\/logs\?list-type=2.*&prefix=a\/b\/$/,
+  );
   const requests = mock.requests.map(({ method, url, headers }) => {
     assert.match(decodeURIComponent(url), /^\/logs(\/|\?.*prefix=)a\/b\/tnatsd-check-\w{16}\//);
     assert.equal(headers['x-amz-security-token'], undefined);

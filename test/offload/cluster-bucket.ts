@@ -20,6 +20,8 @@ export class ClusterBucket {
   readonly services = new Map<SimJsNode, Service>();
   /** Every request that was sent, as `n1 GET /logs/prod/…`. */
   requests: string[] = [];
+  /** Those that read messages. The table at the end of an object has none. */
+  downloads: string[] = [];
   private readonly platform: SimPlatform;
 
   constructor(platform: SimPlatform) {
@@ -31,11 +33,19 @@ export class ClusterBucket {
     const { clock, time } = this.platform;
     const service: Service = (request, pass) => {
       this.requests.push(`${node.name} ${request.method} ${request.url}`);
+      const size = s3.objects.get(request.url.replace('/logs/', ''))?.length;
+      const isTable = request.headers.range?.endsWith(`-${size! - 1}`) ?? true;
+      if (!isTable && !isBookkeeping(request.url)) this.downloads.push(this.requests.at(-1)!);
       return (this.services.get(node) ?? this.service)(request, pass);
     };
     const sleep = (ms: number) => new Promise<void>((resolve) => time.after(ms, resolve));
     node.hostName = node.name;
     node.http = { send: (request) => sendTo({ s3, service, clock, sleep }, request) };
+  }
+
+  forgetRequests(): void {
+    this.requests = [];
+    this.downloads = [];
   }
 
   /** The keys of the objects with messages. */

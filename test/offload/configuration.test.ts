@@ -128,8 +128,17 @@ test('a server with the block sends no request for a plain stream, and shows no 
   await jetstream(client).publish('s', 'kept');
   assert.match(await server.reload(config()), /Reloaded/);
   const changed = config({ accessKey: `${accessKey}2`, secretKey: `${secretKey}2` });
-  assert.match(await server.reload(changed), /not supported for JetStreamOffload/);
-  await eventually('the refusal', () => server.log().includes('JetStreamOffload'));
+  assert.match(await server.reload(changed), /Reloaded/);
+  await eventually('the notice', () => server.log().includes('Reloaded: JetStream offload'));
+  for (const key of ['bucket', 'prefix'])
+    assert.match(
+      await server.reload(config({ [key]: 'other' })),
+      new RegExp(`not supported for the ${key} of the offload block`),
+    );
+  assert.match(
+    await server.reload('jetstream { store_dir: "store" }'),
+    /not supported for adding or removing the offload block/,
+  );
   for (const path of [
     '/varz',
     '/jsz?config=1&streams=1',

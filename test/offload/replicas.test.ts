@@ -15,14 +15,14 @@ import { down, isListing, working } from './sim-s3.ts';
 const { play, prepare } = OffloadCluster;
 const blocksOf = ({ disk }: SimJsNode): string[] =>
   disk.filesBelow('/data').filter((path) => /\/S\/msgs\/\d+\.blk$/.test(path));
-/** A new leader looks at the last message of the newest object, which takes two requests. Nobody reads another object. */
+/** A new leader looks at the last message of the newest object. Nobody reads another message. */
 function assertNoDownload(cluster: OffloadCluster, leaders: number): void {
-  const gets = cluster.requests('GET');
+  const gets = cluster.bucket.downloads;
   assert.deepEqual(
     gets.filter((url) => !url.endsWith(cluster.bucket.keys.at(-1)!)),
     [],
   );
-  assert.ok(gets.length <= 2 * leaders, gets.join('\n'));
+  assert.ok(gets.length <= leaders, gets.join('\n'));
 }
 
 const assertNoDifference = (cluster: OffloadCluster): void =>
@@ -53,7 +53,7 @@ for (const durability of ['synced', 'replicated']) {
 test('a follower asks only for the end of the listing', () =>
   play(async (cluster) => {
     const [follower] = await cluster.followers();
-    cluster.bucket.requests = [];
+    cluster.bucket.forgetRequests();
     await cluster.fill(100, 51);
     await cluster.untilOffloaded();
     const listings = cluster.bucket.requests.filter(
@@ -163,7 +163,7 @@ test('replicas with stubs and with whole messages are found equal without the bu
     await cluster.makeLeader(cluster.node('n1'));
     await cluster.fill(50);
     await cluster.untilOffloaded(cluster.others(cluster.node('n3')));
-    cluster.bucket.requests = [];
+    cluster.bucket.forgetRequests();
     const verdicts: string[] = [];
     for (const node of cluster.nodes) {
       const { checks } = streamReplicaOf(streamOf(node, 'S')!);
@@ -219,7 +219,7 @@ test('a stream is scaled and moved without a download, and keeps its objects', (
     async (cluster) => {
       await cluster.sleep(5000);
       const { keys } = cluster.bucket;
-      cluster.bucket.requests = [];
+      cluster.bucket.forgetRequests();
       const places = [
         { num_replicas: 3 },
         { num_replicas: 1 },
@@ -290,7 +290,7 @@ test('a cluster adopts the offloaded stream of a single server', () =>
     await single.stop();
     single.config = config;
     assert.deepEqual(await cluster.time.drive(folderOf(cluster, single).adopt(false)), ['A > S']);
-    cluster.bucket.requests = [];
+    cluster.bucket.forgetRequests();
     await cluster.startAll();
     await cluster.leaderOf('S');
     assert.equal(await cluster.configure('UPDATE', offloaded), undefined);

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { overlapsMax } from '../../src/cli/offload/restore/merge-objects.ts';
 import { diskError } from '../../src/platform/sim/sim-disk.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
-import { atOnce } from '../../src/platform/work-turns.ts';
 import { sequenceAt, sizeAt } from '../../src/store/file/record.ts';
 import { padded, rangeOfKey } from '../../src/store/offload/bucket-keys.ts';
 import { endOf, ObjectTable, ObjectWriter } from '../../src/store/offload/object-format.ts';
@@ -68,7 +67,7 @@ function addCopy({ id, old, world }: RestoreRig, copy: Copy): string {
   const json = description
     .toString()
     .replace('"num_replicas":1', `"num_replicas":${copy.replicas ?? 1}`);
-  world.s3.objects.set(`prod/${key}`, atOnce(writer.finish(Buffer.from(json))));
+  world.s3.objects.set(`prod/${key}`, writer.finish(Buffer.from(json)));
   return key;
 }
 

@@ -170,6 +170,8 @@ test('the metadata can be dropped only when every replica has all its messages b
   play(async (cluster) => {
     const [slow] = await cluster.followers();
     cluster.bucket.services.set(slow!, down);
+    // Otherwise it would get the messages from the other replicas.
+    streamOf(slow!, 'S')!.replica!.others.lenders = () => [];
     assert.match(`${await cluster.configure('UPDATE', {})}`, /tnatsd.offload/);
     assert.equal(await cluster.configure('UPDATE', { 'tnatsd.offload': 'none' }), undefined);
     await cluster.sleep(10_000);

@@ -4,11 +4,14 @@
  * it tries to delete an object that it may have written.
  */
 import type { Clock, Random } from '../../platform/clock.ts';
+import type { ListedObject } from '../../s3/bucket.ts';
 import { BucketError } from '../../s3/bucket-error.ts';
 import { S3Bucket, type S3Host } from '../../s3/s3-bucket.ts';
 import type { S3Settings } from '../../s3/s3-settings.ts';
 import { bucketUrl } from '../../s3/sign-request.ts';
+import type { OffloadRules } from '../../store/offload/offload-context.ts';
 import { explainFailure, isDenied, type Operation } from './explain-failure.ts';
+import { findLockedHistories, idOf } from './key-check.ts';
 
 export interface CheckHost extends S3Host {
   readonly clock: Pick<Clock, 'nowMs' | 'monotonicMs'>;
@@ -25,8 +28,10 @@ const whole = { bytesMax: objectBytes };
 
 const wrong = (message: string): BucketError => new BucketError('invalid', message);
 
+type CheckSettings = S3Settings & Partial<Pick<OffloadRules, 'key' | 'oldKeys'>>;
+
 export class BucketCheck {
-  private readonly settings: S3Settings;
+  private readonly settings: CheckSettings;
   private readonly host: CheckHost;
   private readonly say: (line: string) => void;
   private readonly bucket: S3Bucket;
@@ -39,7 +44,7 @@ export class BucketCheck {
   /** Cancels the running step, unless that deletes the object. */
   private interruptible: AbortController | undefined;
 
-  constructor(settings: S3Settings, host: CheckHost, say: (line: string) => void) {
+  constructor(settings: CheckSettings, host: CheckHost, say: (line: string) => void) {
     this.settings = settings;
     this.host = host;
     this.say = say;
@@ -58,6 +63,7 @@ export class BucketCheck {
     );
     if (listError === undefined || isDenied(listError, settings))
       await this.tryObject(listError === undefined);
+    if (!this.hasFailed && !this.isInterrupted) await this.checkKeys();
     if (this.isInterrupted) this.say('The check was interrupted.');
     else this.say(this.hasFailed ? 'The check failed.' : 'The bucket works.');
     return !this.hasFailed && !this.isInterrupted;
@@ -118,6 +124,28 @@ export class BucketCheck {
     });
   }
 
+  /** A bucket that is too large for the time of a step passes, with a remark. */
+  private async checkKeys(): Promise<void> {
+    const title = 'open the objects of streams with the keys';
+    const { key = '', oldKeys = [] } = this.settings;
+    const locked: ListedObject[] = [];
+    const found = await this.inTime('get', (signal) =>
+      findLockedHistories(this.bucket, [key, ...oldKeys], locked, signal),
+    );
+    if (locked.length > 0) {
+      this.hasFailed = true;
+      this.say(`FAILED  ${title}: no key opens objects of ${locked.map(idOf).sort().join(', ')}`);
+      this.say(
+        '        Add the key that has encrypted them to old_keys. If they belong to a server with another key, give each its own prefix.',
+      );
+    } else if (typeof found === 'number') {
+      if (found > 0) this.say(`ok      ${title}`);
+    } else if (found.kind !== 'cancelled' && found.kind !== 'too_large')
+      this.report('get', title, found);
+    else if (!this.isInterrupted)
+      this.say(`skipped ${title}: there are too many. Each sweep of the server checks them too.`);
+  }
+
   private readonly expectGone = async (signal: AbortSignal): Promise<void> => {
     try {
       await this.bucket.get(this.key, whole, signal);
@@ -134,18 +162,26 @@ export class BucketCheck {
     title: string,
     action: (signal: AbortSignal) => Promise<unknown>,
   ): Promise<BucketError | undefined> {
+    const error = await this.inTime(operation, (signal) => action(signal).then(() => undefined));
+    if (error === undefined) this.say(`ok      ${title}`);
+    else if (error.kind !== 'cancelled' || !this.isInterrupted)
+      this.report(operation, title, error);
+    return error;
+  }
+
+  private async inTime<Result>(
+    operation: Operation,
+    action: (signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result | BucketError> {
     const controller = new AbortController();
     this.interruptible = operation === 'delete' ? undefined : controller;
     if (this.isInterrupted) this.interruptible?.abort();
     const timer = this.host.timers.after(stepMsMax, () => controller.abort());
     try {
-      await action(controller.signal);
-      this.say(`ok      ${title}`);
-      return undefined;
+      return await action(controller.signal);
     } catch (error) {
-      if (!(error instanceof BucketError)) throw error;
-      if (error.kind !== 'cancelled' || !this.isInterrupted) this.report(operation, title, error);
-      return error;
+      if (error instanceof BucketError) return error;
+      throw error;
     } finally {
       timer.clear();
     }

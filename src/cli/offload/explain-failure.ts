@@ -19,6 +19,12 @@ const regionCodes = new Set([
 ]);
 const unknownKeyCodes = new Set(['InvalidAccessKeyId', 'InvalidSecurity', 'Unauthorized']);
 const objectPermissions = { put: 's3:PutObject', get: 's3:GetObject', delete: 's3:DeleteObject' };
+/** A service does not say which rule has denied a request. */
+const otherDenials = {
+  put: ' If it has that, the policy of the bucket may demand an encryption header: set server_side_encryption.',
+  get: '',
+  delete: ' If it has that, check the bucket for a lock or a retention rule.',
+};
 
 export function explainFailure(
   error: BucketError,
@@ -45,6 +51,7 @@ export function explainFailure(
         ? explainAddressing(settings)
         : 'The endpoint does not behave like S3. Check that it is the port of the S3 API, not of a web console, and that no proxy caches or changes responses.';
     case 'refused':
+      if (error.needsKms) return explainKms(settings);
       return isDenied(error, settings)
         ? explainPermission(operation, settings)
         : (explainLogin(error, settings) ?? explainRefusal(error, operation, settings));
@@ -106,6 +113,10 @@ function explainClock(aheadMs: number): string {
   return `The clock of this machine ${difference} that of the service. Correct the one that is wrong, for example with NTP.`;
 }
 
+function explainKms({ webIdentity }: S3Settings): string {
+  return `The bucket encrypts with a KMS key. Check that this key is enabled, and give the ${webIdentity ? 'role' : 'access key'} the permissions kms:GenerateDataKey and kms:Decrypt on it.`;
+}
+
 function explainPermission(operation: Operation, settings: S3Settings): string {
   const { bucket, prefix, webIdentity } = settings;
   const lacks = `The ${webIdentity ? 'role' : 'access key'} lacks the permission`;
@@ -114,7 +125,7 @@ function explainPermission(operation: Operation, settings: S3Settings): string {
   if (operation === 'get missing')
     return `${lacks} ${listing}, so the service does not say that an object is missing. Grant it without a condition.`;
   const objects = `arn:aws:s3:::${bucket}/${prefix === '' ? '' : `${prefix}/`}*`;
-  return `${lacks} ${objectPermissions[operation]} on ${objects}. Add it to its policy.`;
+  return `${lacks} ${objectPermissions[operation]} on ${objects}. Add it to its policy.${otherDenials[operation]}`;
 }
 
 function explainRefusal(error: BucketError, operation: Operation, settings: S3Settings): string {

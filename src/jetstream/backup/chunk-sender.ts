@@ -90,7 +90,7 @@ export class ChunkSender {
     this.account.publish(this.deliverSubject, chunk, undefined, reply);
   }
 
-  private checkOpen(): void {
+  checkOpen(): void {
     if (this.error !== undefined) throw this.error;
     if (!this.interest) throw new ChunkError('408 No Interest', 'no interest');
   }

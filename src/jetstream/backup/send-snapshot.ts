@@ -6,11 +6,12 @@
 import { Buffer } from 'node:buffer';
 import { goJson } from '../../base/go-json.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
+import { sleep } from '../../platform/waits.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
 import { archiveNames, SnapshotWriter } from '../../store/format/snapshot-archive.ts';
 import { StoredMsg } from '../../store/stored-msg.ts';
-import type { StoreSnapshot } from '../../store/stream-store.ts';
+import { OffloadedReadError, type StoreSnapshot } from '../../store/stream-store.ts';
 import type { BackedUpConsumer } from '../local/cluster-hooks.ts';
 import type { Stream } from '../local/stream.ts';
 import type { StreamStateInfo } from '../local/stream-info.ts';
@@ -29,6 +30,9 @@ export interface BackupSource {
 
 /** The number of messages that are sent before other work gets a turn. */
 const pieceMsgs = 1000;
+/** A backup fails when one offloaded message cannot be read for this long. */
+const bucketWaitMs = 60_000;
+const bucketPauseMs = 250;
 
 /**
  * Resolves with undefined, or with the reason why the backup is incomplete, which the receiver was sent too.
@@ -80,7 +84,8 @@ async function sendEntries(
   const msg = new StoredMsg();
   for (let count = 1, sequence = 1; ; count++) {
     let result = messages.readNext(sequence, msg);
-    for (; result === 'cold'; result = messages.readNext(sequence, msg)) await messages.warm();
+    for (; result === 'cold'; result = messages.readNext(sequence, msg))
+      await warmPatiently(stream, messages, sender);
     if (result !== 'ok') break;
     addMsg(writer, msg);
     sequence = msg.sequence + 1;
@@ -91,6 +96,24 @@ async function sendEntries(
   }
   writer.end();
   await sender.send(writer.take());
+}
+
+/** A large backup takes many requests to the bucket, so some of them are slow or fail. */
+async function warmPatiently(
+  stream: Stream,
+  messages: StoreSnapshot,
+  sender: ChunkSender,
+): Promise<void> {
+  const { clock, timers } = stream.host;
+  for (const endMs = clock.monotonicMs() + bucketWaitMs; ; await sleep(timers, bucketPauseMs)) {
+    try {
+      return await messages.warm();
+    } catch (error) {
+      const mayPass = error instanceof OffloadedReadError && error.mayPass;
+      if (!mayPass || clock.monotonicMs() > endMs) throw error;
+      sender.checkOpen();
+    }
+  }
 }
 
 const none = Buffer.alloc(0);

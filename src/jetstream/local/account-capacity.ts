@@ -4,6 +4,7 @@ import type { Account } from '../../account/account.ts';
 import type { AccountSpec } from '../../account/account-spec.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { JetStream } from './jetstream.ts';
+import { offloadRefusal } from './offloaded-stream.ts';
 
 interface Promised {
   readonly memory: bigint;
@@ -32,7 +33,7 @@ const ledgers = new WeakMap<JetStream, Ledger>();
 export function checkAccountCapacity(js: JetStream, account: Account): void {
   // In a cluster the promise is kept by all servers together.
   if (!hasPromises(account) || js.cluster !== undefined) return;
-  const promised = promisedTo(account.spec);
+  const promised = promisedOn(js, account);
   let others = ledgers.get(js) ?? new Ledger();
   others.set(account, nothing);
   if (shortageOf(js, others, promised) !== undefined) others = ledgerOfOthers(js, account);
@@ -54,7 +55,7 @@ function shortageOf(js: JetStream, others: Promised, wanted: Promised) {
 function ledgerOfOthers(js: JetStream, account: Account): Ledger {
   const ledger = new Ledger();
   for (const { admitted, account: other } of js.accounts.values())
-    if (admitted && other !== account && !other.expired) ledger.set(other, promisedTo(other.spec));
+    if (admitted && other !== account && !other.expired) ledger.set(other, promisedOn(js, other));
   return ledger;
 }
 
@@ -66,6 +67,12 @@ export function hasPromises({ spec }: Account): boolean {
 
 function larger(a: bigint, b: bigint): bigint {
   return a > b ? a : b;
+}
+
+/** The limit of an account that may offload counts messages in the bucket too, so it promises no space on disk. */
+function promisedOn(js: JetStream, { name, spec }: Account): Promised {
+  const { memory, store } = promisedTo(spec);
+  return { memory, store: offloadRefusal(js, name) === undefined ? 0n : store };
 }
 
 function promisedTo(spec: AccountSpec | undefined): Promised {

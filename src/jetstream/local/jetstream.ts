@@ -16,6 +16,7 @@ import type { Committer } from '../../store/committer.ts';
 import { DeletionMarks } from '../../store/deletion-marks.ts';
 import { BlockCache } from '../../store/file/block-cache.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
+import { ObjectCache } from '../../store/offload/object-cache.ts';
 import type { OffloadService } from '../../store/offload/offload-service.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { DeclaredStatus } from '../context/declared-status.ts';
@@ -25,6 +26,7 @@ import { Upstreams } from '../context/upstreams.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
 import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
+import { DiskPool } from './disk-budget.ts';
 import { JsAccount } from './js-account.ts';
 import type { Reserved } from './server-reservations.ts';
 import { StreamFolders } from './stream-folders.ts';
@@ -86,6 +88,7 @@ export class JetStream implements JetStreamContext {
   /** Bytes that streams hold. */
   usedMemory = 0;
   usedStore = 0;
+  readonly diskPool: DiskPool = new DiskPool(this);
   apiTotal = 0;
   apiErrors = 0;
   apiInflight = 0;
@@ -102,6 +105,8 @@ export class JetStream implements JetStreamContext {
   private readonly ids: Nuid;
   /** When a warning was said last. */
   private readonly warnings = new Map<string, number>();
+  /** A server without an `offload` block has it too, for what other replicas have read for it. */
+  readonly offloadCache = new ObjectCache();
   private readonly cache = new BlockCache();
   private readonly sweeping: Timer;
   private readonly listener: ApiListener;
@@ -134,7 +139,7 @@ export class JetStream implements JetStreamContext {
 
   /** Memory of a load that is over goes back to the system. */
   private sweep(): void {
-    const freed = this.cache.sweep() + sweepReusedMemory() + (this.offload?.sweepCache() ?? 0);
+    const freed = this.cache.sweep() + sweepReusedMemory() + this.offloadCache.sweep();
     if (freed > releasedBytesMin && this.cache.bytes < releasedBytesMin) {
       this.host.releaseMemory?.();
     }

@@ -5,9 +5,11 @@ import { friendlyBytes } from '../../base/friendly-bytes.ts';
 import { goJson } from '../../base/go-json.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import type { DeletionMarks } from '../../store/deletion-marks.ts';
-import type { OffloadParts } from '../../store/file/assemble-store.ts';
-import { noOffloadBlock } from '../../store/file/whole-reads.ts';
+import type { OffloadStore } from '../../store/file/offload-store.ts';
+import { noOffloadBlock, noSource } from '../../store/file/whole-reads.ts';
 import type { Lineage } from '../../store/lineage.ts';
+import { BorrowedReads } from '../../store/offload/borrowed-reads.ts';
+import type { ObjectCache } from '../../store/offload/object-cache.ts';
 import type { OffloadOwner } from '../../store/offload/offload-context.ts';
 import type { OffloadService } from '../../store/offload/offload-service.ts';
 import type { BucketStatus, StreamOffload } from '../../store/offload/stream-offload.ts';
@@ -17,11 +19,14 @@ import { localBytesOf, offloadIdOf, wantsOffload } from '../config/offload-keys.
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { JetStreamContext } from '../context/jetstream-context.ts';
 import { ownerFile } from '../context/owner-file.ts';
+import type { OffloadCapacity } from '../stream/offload-pace.ts';
 import type { StreamMembership } from '../stream/stream-context.ts';
+import { DiskBudget, type DiskPool } from './disk-budget.ts';
 import { type HistoryStream, StreamHistory } from './stream-history.ts';
 
 interface StreamView extends HistoryStream {
   readonly account: { readonly name: string; storeParts(stream: string): { directory: string } };
+  readonly store: { readonly tailSequence: number; readonly stagedBytes: number };
   readonly label: string;
   readonly config: StreamConfig;
   readonly createdNs: bigint;
@@ -34,6 +39,8 @@ interface StreamView extends HistoryStream {
 interface ServerView extends Pick<JetStreamContext, 'host' | 'isClustered' | 'warnOfLimits'> {
   readonly offload: OffloadService | undefined;
   readonly deletionMarks: DeletionMarks;
+  readonly offloadCache: ObjectCache;
+  readonly diskPool: DiskPool;
   readonly usedStore: number;
   readonly maxStore: number;
   findsMoreCapacity(): boolean;
@@ -44,6 +51,8 @@ export interface OffloadStatus extends BucketStatus {
   readonly localBytes: number;
   /** The size of the messages that are read from the bucket. */
   readonly offloadedBytes: number;
+  /** The most that its whole messages may take on disk now. */
+  readonly budgetBytes: number;
 }
 
 /** Why the server offloads no stream of this account. Undefined: it does. */
@@ -76,20 +85,24 @@ export function keepingOffloadId(
 
 /** The most ranges of removals in one entry of the Raft log. */
 const passedOnMax = 100_000;
+const followerBytesMin = 32 << 20;
 
 export class OffloadedStream implements OffloadOwner {
   readonly id: string;
   private readonly stream: StreamView;
   private readonly server: ServerView;
-  private readonly local: OffloadParts['local'];
+  private readonly local: OffloadStore['local'];
   /** Undefined without an `offload` block. */
   readonly running: StreamOffload | undefined;
   readonly history: StreamHistory;
-  readonly ledger: OffloadParts['ledger'];
+  readonly ledger: OffloadStore['ledger'];
+  readonly reads: BorrowedReads;
+  private readonly budget: DiskBudget;
+  private isStopped = false;
   private isGivingUp = false;
   private isPaused = false;
 
-  constructor(stream: StreamView, id: string, store: OffloadParts, server: ServerView) {
+  constructor(stream: StreamView, id: string, store: OffloadStore, server: ServerView) {
     this.id = id;
     this.stream = stream;
     this.server = server;
@@ -104,7 +117,18 @@ export class OffloadedStream implements OffloadOwner {
       onChanged: () => this.running?.onLineage(),
       warn: (text) => this.warn(text),
     });
+    this.budget = new DiskBudget(server.diskPool);
     this.running = server.offload?.attach(store, this);
+    this.reads = new BorrowedReads({
+      own: this.running?.reads ?? noSource,
+      store,
+      cache: server.offloadCache,
+      clock: server.host.clock,
+      timers: server.host.timers,
+      lenders: () => stream.replica?.others.lenders() ?? [],
+    });
+    store.whole.source = this.reads;
+    server.diskPool.wakers.add(this);
   }
 
   /** Call it when a start has found the stream on disk. Rejects with the error of the disk. */
@@ -124,10 +148,17 @@ export class OffloadedStream implements OffloadOwner {
     if (this.server.host.options.onlyFolds === true) return;
     if (refusal !== undefined) this.warn(refusal);
     // A block that cannot be read keeps counting as one that may have stubs.
-    if (running === undefined) this.local.classify().catch(() => {});
+    this.local.classify().then(
+      () => this.countBudget(),
+      () => {},
+    );
     if (this.stream.leads) this.history.lead();
     running?.start();
     running?.wake();
+  }
+
+  onReload(): void {
+    this.running?.onReload();
   }
 
   wake(): void {
@@ -148,6 +179,9 @@ export class OffloadedStream implements OffloadOwner {
 
   /** `isSound`: the store is not about to be repaired, so what it has removed is worth recording. */
   async stop(isSound: boolean): Promise<void> {
+    this.isStopped = true;
+    this.countBudget();
+    this.server.diskPool.wakers.delete(this);
     await (isSound && !this.isGivingUp ? this.running?.leave() : this.running?.stop());
   }
 
@@ -206,9 +240,50 @@ export class OffloadedStream implements OffloadOwner {
     return this.local.localBytes;
   }
 
-  /** Publishers should slow down: more of this stream waits to leave the disk than `max_file_store` has room for. */
-  get isBehind(): boolean {
-    return this.running?.isBehindBy(this.server.maxStore - this.server.usedStore) === true;
+  // ---- the budget on disk ----
+
+  /** Hot. Call it when the usage of the stream was counted. */
+  countBudget(): void {
+    const isBound = !this.isStopped && wantsOffload(this.stream.config);
+    this.budget.count(isBound ? this.local.wholeBytes : undefined);
+  }
+
+  /** Hot. How many more bytes all replicas can take. */
+  get capacityBytes(): number {
+    const { budget, stream } = this;
+    const own = budget.isBinding
+      ? budget.capacity - stream.store.stagedBytes
+      : Number.POSITIVE_INFINITY;
+    return Math.min(own, stream.replica?.others.tightest?.bytes ?? own);
+  }
+
+  capacity(): OffloadCapacity {
+    const bytes = this.capacityBytes;
+    const other = this.stream.replica?.others.tightest;
+    return other?.bytes === bytes ? other : { bytes, isFailing: this.isFailing };
+  }
+
+  /** `isShort`: it has more than it keeps when offloading keeps up. A store that others have filled does not stop the group. */
+  capacityAsFollower(): (OffloadCapacity & { isShort: boolean }) | undefined {
+    const { budget, server } = this;
+    if (!budget.isBinding) return undefined;
+    const leastBytes = Math.min(server.maxStore / 16, followerBytesMin);
+    const bytes = Math.max(budget.capacity, leastBytes - budget.wholeBytes);
+    return { bytes, isFailing: this.isFailing, isShort: bytes < budget.wholeBytes / 3 };
+  }
+
+  /** Says why `capacityBytes` is used up, in the log too. */
+  explainShortage(): string {
+    const { host } = this.server;
+    const other = this.stream.replica?.others.tightest;
+    const server = other?.bytes === this.capacityBytes ? other.server : host.serverName;
+    const text = `too many of its messages wait for the bucket${this.server.isClustered ? ` on the server ${server}` : ''}`;
+    this.warn(`it refuses messages, because ${text}`);
+    return text;
+  }
+
+  private get isFailing(): boolean {
+    return this.direction !== 'bucket' || this.running?.isFailing !== false;
   }
 
   status(): OffloadStatus {
@@ -225,6 +300,7 @@ export class OffloadedStream implements OffloadOwner {
     return {
       localBytes,
       offloadedBytes,
+      budgetBytes: this.budget.isBinding ? this.budget.bytes : 0,
       bucketBytes,
       waitingBytes,
       error: this.refusal ?? error,
@@ -254,7 +330,11 @@ export class OffloadedStream implements OffloadOwner {
   }
 
   get keptBytes(): number {
-    return localBytesOf(this.stream.config);
+    return Math.min(localBytesOf(this.stream.config), this.budget.bytes / 2);
+  }
+
+  get openBytesMax(): number {
+    return this.budget.bytes / 4;
   }
 
   get role(): OffloadOwner['role'] {

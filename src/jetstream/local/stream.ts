@@ -14,8 +14,8 @@
 import { errorText } from '../../base/error-text.ts';
 import { runAll } from '../../base/run-all.ts';
 import type { Committer } from '../../store/committer.ts';
-import type { OffloadParts } from '../../store/file/assemble-store.ts';
 import { FileStreamStore } from '../../store/file/file-store.ts';
+import type { OffloadStore } from '../../store/file/offload-store.ts';
 import { DeferredCommitter } from '../../store/raft/deferred-committer.ts';
 import type {
   DamageReport,
@@ -56,7 +56,7 @@ export class Stream implements StreamContext, StoreListener {
   sources!: Sources;
   /** While it may have stubs or objects in a bucket. */
   offload: OffloadedStream | undefined;
-  private offloadParts: OffloadParts | undefined;
+  private offloadStore: OffloadStore | undefined;
   /** The committer through which its store writes. */
   readonly committer: Committer;
   /** While it is a member of a Raft group. */
@@ -152,7 +152,7 @@ export class Stream implements StreamContext, StoreListener {
 
   /** Call it when the store was opened, or replaced by a repair. */
   onStoreOpened(store: StreamStore): void {
-    this.offloadParts = store instanceof FileStreamStore ? store.offloadParts : undefined;
+    this.offloadStore = store instanceof FileStreamStore ? store.offload : undefined;
     this.offload = undefined;
     this.followOffload();
   }
@@ -160,7 +160,7 @@ export class Stream implements StreamContext, StoreListener {
   /** Begins or ends offloading, as the configuration says. */
   private followOffload(): void {
     const id = offloadIdOf(this.config);
-    const { offloadParts: parts, account } = this;
+    const { offloadStore: parts, account } = this;
     if (id !== this.offload?.id && parts !== undefined) {
       void this.offload?.stop(false);
       this.offload =
@@ -226,6 +226,8 @@ export class Stream implements StreamContext, StoreListener {
       localBytes - this.countedLocalBytes,
     );
     this.countedLocalBytes = localBytes;
+    this.offload?.countBudget();
+    this.account.js.diskPool.onUsage();
     this.countedBytes = bytes;
   }
 

@@ -9,7 +9,10 @@ test('publishers pause while much waits for the disk', async () => {
   f.options.jetstream.streamMaxBufferedMsgs = 8;
   await f.openStream(plainConfig());
   let holds = 0;
-  const publisher = { hold: () => holds++, release: () => holds-- } as unknown as Connection;
+  const publisher = {
+    hold: () => holds++,
+    release: () => holds--,
+  } as unknown as Connection;
   const { sublist } = f.client.account;
   const publish = (): void => {
     const msg = buildMsg('s.x', '', Buffer.from('x'), undefined);
@@ -26,4 +29,15 @@ test('publishers pause while much waits for the disk', async () => {
   await f.settle();
   assert.equal(holds, 0);
   assert.equal(f.stream.store.state().msgs, 4);
+});
+
+test('a connection to another server is never paused, and what exceeds the limit is refused', async () => {
+  const f = new IngestFixture();
+  f.options.jetstream.streamMaxBufferedMsgs = 8;
+  await f.openStream(plainConfig());
+  const route = { link: {}, hold: () => assert.fail('it was paused') } as unknown as Connection;
+  for (let i = 0; i < 10; i++)
+    assert.ok(f.stream.ingest['take'](route, buildMsg('s.x', '', Buffer.from('x'), undefined)));
+  await f.settle();
+  assert.equal(f.stream.store.state().msgs, 8);
 });

@@ -1,26 +1,22 @@
-/** How much of a stream may wait for the disk: first publishers have to wait, then messages are refused. */
+/**
+ * How much of a stream may wait in memory: first its publishers have to wait, then messages are refused. Only the connections of
+ * clients wait. A route, gateway or leaf node connection carries the messages of others too, so it is never paused for one stream.
+ */
 import type { Connection } from '../../connection/connection.ts';
 import type { Options } from '../../options/types.ts';
-import type { Timer, Timers } from '../../platform/clock.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 
 /** What waits in memory for the disk, when the configuration does not say. */
 const bufferedMsgsMax = 100_000;
 const bufferedBytesMax = 128 * 1024 * 1024;
-/** While offloading has to catch up, publishers read once in this time. */
-const offloadPauseMs = 50;
 
 export class BackPressure {
   private readonly maxMsgs: number;
   private readonly maxBytes: number;
   /** Publishers that read on after the next commit. */
   private readonly held = new Set<Connection>();
-  private readonly timers: Timers;
-  private isPaced = false;
-  private pause: Timer | undefined = undefined;
 
-  constructor({ jetstream }: Options, timers: Timers) {
-    this.timers = timers;
+  constructor({ jetstream }: Options) {
     const { streamMaxBufferedMsgs: msgs, streamMaxBufferedSize: bytes } = jetstream;
     this.maxMsgs = msgs > 0 ? msgs : bufferedMsgsMax;
     this.maxBytes = bytes > 0n ? Number(bytes) : bufferedBytesMax;
@@ -28,11 +24,7 @@ export class BackPressure {
 
   /** Publishers should wait. */
   hasBackPressure(store: StreamStore): boolean {
-    return (
-      this.isPaced ||
-      store.stagedCount >= this.maxMsgs / 4 ||
-      store.stagedBytes >= this.maxBytes / 2
-    );
+    return store.stagedCount >= this.maxMsgs / 4 || store.stagedBytes >= this.maxBytes / 2;
   }
 
   /** What comes now is refused. `deferredMsgs`, `deferredBytes`: what is not staged yet. */
@@ -43,23 +35,15 @@ export class BackPressure {
     );
   }
 
-  /** The connection reads on after `release`. */
-  hold(connection: Connection): void {
-    if (this.held.has(connection)) return;
+  /** The connection reads on after `release`. False: it waits already, or may not wait. */
+  hold(connection: Connection): boolean {
+    if (connection.link || this.held.has(connection)) return false;
     this.held.add(connection);
     connection.hold();
-    if (this.isPaced) this.pause ??= this.timers.after(offloadPauseMs, () => this.release());
-  }
-
-  /** `isOffloadBehind`: the disk would fill up faster than offloading frees it, so publishers wait a little longer. */
-  onCommitted(isOffloadBehind: boolean): void {
-    this.isPaced = isOffloadBehind;
-    if (!isOffloadBehind || this.pause === undefined) this.release();
+    return true;
   }
 
   release(): void {
-    this.pause?.clear();
-    this.pause = undefined;
     if (this.held.size === 0) return;
     const held = [...this.held];
     this.held.clear();

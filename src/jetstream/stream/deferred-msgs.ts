@@ -1,5 +1,5 @@
 /**
- * Messages that wait: one needs something from disk before it can be checked, and the others came after it. They
+ * Messages that wait: one needs something from disk before it can be checked, or has to wait for offloading, and the others came after it. They
  * continue in order when it is there. Keeps copies. If checking a message throws an error, only that message is lost,
  * and the server continues.
  */
@@ -8,6 +8,7 @@ import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { headsOf } from '../../store/stream-store.ts';
 import type { InternalMsg } from './internal-msg.ts';
+import type { OffloadPace } from './offload-pace.ts';
 import { ColdRead } from './publish-checks.ts';
 
 export interface DeferredMsg extends InternalMsg {
@@ -29,15 +30,21 @@ export interface LateHost {
   onBroken(msg: DeferredMsg, error: Error): void;
 }
 
+type Pace = Pick<OffloadPace, 'isActive' | 'nowMs' | 'waitFor'>;
+
 export class DeferredMsgs {
   private readonly host: LateHost;
+  private readonly pace: Pace | undefined;
   private msgs: DeferredMsg[] = [];
+  /** When each of them came. */
+  private arrivals: number[] = [];
   private gate: Promise<void> | undefined;
   bytes = 0;
   /** Resolves when no message waits any more. */
   emptied: Promise<void> = Promise.resolve();
 
-  constructor(host: LateHost) {
+  constructor(host: LateHost, pace?: Pace) {
+    this.pace = pace;
     this.host = host;
   }
 
@@ -47,7 +54,7 @@ export class DeferredMsgs {
 
   /** A message that comes now need not wait. */
   get isIdle(): boolean {
-    return this.msgs.length === 0 && this.gate === undefined;
+    return this.msgs.length === 0 && this.gate === undefined && this.pace?.isActive !== true;
   }
 
   /** Nothing is judged until the function returned is called. */
@@ -63,17 +70,23 @@ export class DeferredMsgs {
   /** Now, or when what it waits for is there. */
   add(msg: DeferredMsg): void {
     if (this.msgs.length === 0) {
-      const cold = this.attempt(msg);
+      const cold = this.pause(msg, undefined) ?? this.attempt(msg);
       if (cold === undefined) return;
       this.emptied = this.run(cold);
     }
     this.msgs.push(msg);
+    this.arrivals.push(this.pace?.nowMs ?? 0);
     this.bytes += sizeOf(msg);
   }
 
   /** Processes a message before those that wait. It is dropped if it would have to wait itself. */
   tryAhead(msg: DeferredMsg): void {
     this.attempt(msg)?.catch(() => {});
+  }
+
+  private pause(msg: DeferredMsg, arrivedMs: number | undefined): Promise<void> | undefined {
+    const { pace } = this;
+    return pace?.isActive ? pace.waitFor(arrivedMs ?? pace.nowMs, msg.reply !== '') : undefined;
   }
 
   /** What it has to wait for; undefined: it is done with. */
@@ -112,7 +125,7 @@ export class DeferredMsgs {
   /** In order; a promise when it came upon another cold read. */
   private processAll(): Promise<void> | undefined {
     while (!this.host.closed && this.msgs.length > 0) {
-      const cold = this.attempt(this.msgs[0]!);
+      const cold = this.pause(this.msgs[0]!, this.arrivals[0]) ?? this.attempt(this.msgs[0]!);
       if (cold !== undefined) return cold;
       this.shift();
     }
@@ -121,6 +134,7 @@ export class DeferredMsgs {
 
   private shift(): DeferredMsg | undefined {
     const msg = this.msgs.shift();
+    this.arrivals.shift();
     if (msg !== undefined) this.bytes -= sizeOf(msg);
     return msg;
   }
@@ -129,6 +143,7 @@ export class DeferredMsgs {
   clear(): readonly DeferredMsg[] {
     const { msgs } = this;
     this.msgs = [];
+    this.arrivals = [];
     this.bytes = 0;
     return msgs;
   }

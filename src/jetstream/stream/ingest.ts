@@ -12,7 +12,7 @@
  *   of another one that is not on disk yet, the error waits for that one, and changes if that one fails.
  * - If a check needs a message from disk (ColdRead), all messages behind it wait: deferred-msgs.ts keeps copies, with the
  *   same limits as for staged messages. Nothing is changed before all checks have passed.
- * - If many messages of a publisher wait for the disk, its socket is not read until the next commit. Above the limits
+ * - If many messages wait for the disk, the sockets of publishing clients are not read until the next commit. Above the limits
  *   (max_buffered_msgs and max_buffered_size) messages are refused with 429.
  */
 
@@ -43,8 +43,15 @@ import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts
 import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
 import { markerOf } from './marker-msg.ts';
+import { type OffloadBudget, OffloadPace } from './offload-pace.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
-import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
+import {
+  commitFailed,
+  overBudget,
+  publishErrors,
+  refusalTexts,
+  storeFailed,
+} from './publish-errors.ts';
 import { PublishResponses } from './publish-responses.ts';
 import { headerOf, PublishValidator } from './publish-validator.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
@@ -57,6 +64,8 @@ import { StreamTimers } from './stream-timers.ts';
 const msgIdOnly = 1 << headers.msgId;
 /** The number of old message ids that are forgotten per commit. */
 const dedupeSweep = 256;
+/** With so much that waits for offloading, the connections of publishers wait too. */
+const outpacedBytes = 1 << 20;
 
 export class StreamIngest implements StreamPart, IngestContext {
   readonly stream: StreamContext;
@@ -75,6 +84,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   private readonly validator: PublishValidator;
   private readonly deferred: DeferredMsgs;
   private readonly pressure: BackPressure;
+  private readonly pace: OffloadPace;
   readonly deliverer: Deliverer;
   private readonly scan = new HeaderScan();
   private readonly subjects = new LastSubject();
@@ -94,8 +104,9 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.timers = new StreamTimers(stream, this);
     this.stager = new Stager(this);
     this.validator = new PublishValidator(this);
-    this.deferred = new DeferredMsgs(this.validator);
-    this.pressure = new BackPressure(host.options, host.timers);
+    this.pace = new OffloadPace(stream);
+    this.deferred = new DeferredMsgs(this.validator, this.pace);
+    this.pressure = new BackPressure(host.options);
     this.deliverer = host.deliverer;
     const { js, name } = stream.account;
     if (js.isClustered) streamSinks.set(this.sink, holdKey(js.domain, name, stream.name));
@@ -126,6 +137,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   }
 
   onLeader(leads: boolean): void {
+    this.pace.suspend(!leads);
     if (leads) {
       this.findEnd();
       for (const note of this.inherited.splice(0)) {
@@ -215,6 +227,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   async stop(deleted: boolean): Promise<void> {
     this.unsubscribe();
     this.timers.stop();
+    this.pace.suspend(true);
     this.validator.atomic.clear();
     this.validator.fast.clear();
     for (const { reply } of this.deferred.clear())
@@ -242,7 +255,8 @@ export class StreamIngest implements StreamPart, IngestContext {
   private take(from: Connection | null, msg: InboundMsg): boolean {
     const { stream, rules, scan } = this;
     if (stream.closed) return false;
-    if (from !== null && this.pressure.hasBackPressure(stream.store)) this.pressure.hold(from);
+    if (from !== null && (this.pressure.hasBackPressure(stream.store) || this.isOutpaced))
+      this.holdPublisher(from);
     const { headerSize } = msg;
     const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;
     const fast = isFastReply(msg);
@@ -257,6 +271,21 @@ export class StreamIngest implements StreamPart, IngestContext {
     if (plain && this.isWanted(subject)) this.takePlain(msg, subject, msgId);
     else if (!prompt || !fast || headerSize > 0 || !this.takeFast(msg)) this.takeCopy(msg);
     return true;
+  }
+
+  /** Publishers that wait for their acknowledgements seldom get this far, so their other messages are not held up. */
+  private get isOutpaced(): boolean {
+    return this.deferred.bytes >= outpacedBytes && this.pace.isActive;
+  }
+
+  private holdPublisher(from: Connection): void {
+    // If the waiting messages are refused, no commit follows.
+    if (this.pressure.hold(from) && this.isOutpaced)
+      void this.deferred.emptied.then(() => this.releasePublishers());
+  }
+
+  private releasePublishers(): void {
+    if (!this.isOutpaced) this.pressure.release();
   }
 
   private takePlain(msg: InboundMsg, subject: string, msgId: string): void {
@@ -322,8 +351,17 @@ export class StreamIngest implements StreamPart, IngestContext {
   private mayStore(bytes: number): ApiError | undefined {
     const { stream } = this;
     const error = stream.account.mayStore(stream, bytes);
-    if (error !== undefined) stream.replica?.onRefused(error);
+    if (error === undefined) return stream.offload && this.takeFromBudget(stream.offload, bytes);
+    stream.replica?.onRefused(error);
     return error;
+  }
+
+  private takeFromBudget(budget: OffloadBudget, bytes: number): ApiError | undefined {
+    const left = budget.capacityBytes;
+    if (left <= 0) return overBudget(budget.explainShortage());
+    this.pace.onTaken(bytes, left);
+    this.stream.replica?.others.onTaken(bytes);
+    return undefined;
   }
 
   /** Removals that wait, or staged messages that push out others of their subject, may make more room than the store says. */
@@ -499,7 +537,7 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   onCommitted(): void {
     this.responses.onCommitted();
-    this.pressure.onCommitted(this.stream.offload?.isBehind === true);
+    this.releasePublishers();
     this.stager.onCommitted(this.responses.durableSequence);
     this.dedupe.expire(this.clock.nowMs, dedupeSweep);
     this.timers.onCommitted();

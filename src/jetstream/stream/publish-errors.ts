@@ -90,3 +90,9 @@ export function commitFailed(error: Error): ApiError {
   if (code === 'ENOSPC' || code === 'EDQUOT') return publishErrors.insufficient;
   return storeFailed(error.message);
 }
+
+/** An offloaded stream has used up its budget on disk. */
+export function overBudget(reason: string): ApiError {
+  const { code, errCode, message } = publishErrors.insufficient;
+  return new ApiError(code, errCode, `${message}: ${reason}`);
+}

@@ -3,6 +3,7 @@
 import type { PeerId } from '../../raft/words.ts';
 import type { Committer } from '../../store/committer.ts';
 import type { Lineage } from '../../store/lineage.ts';
+import type { Lender } from '../../store/offload/borrowed-reads.ts';
 import type { RangeSet } from '../../store/range-set.ts';
 import type {
   DamageReport,
@@ -18,6 +19,7 @@ import type { ReplicaRights, ReplicaState } from '../context/replica-state.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import type { StrongReads } from './direct/strong-reads.ts';
 import type { InternalMsg } from './internal-msg.ts';
+import type { OffloadBudget, OffloadCapacity } from './offload-pace.ts';
 
 export interface StreamContext {
   readonly account: AccountContext;
@@ -30,7 +32,7 @@ export interface StreamContext {
   readonly createdNs: bigint;
   /** Another one when the stream joins or leaves a group: read it each time. */
   readonly store: StreamStore;
-  readonly offload?: { readonly isBehind: boolean } | undefined;
+  readonly offload?: OffloadBudget | undefined;
   /** What its store writes through. */
   readonly committer: Committer;
   /** While it is a member of a Raft group. */
@@ -55,7 +57,16 @@ export interface StreamContext {
   insistOn<T>(work: () => Promise<T>): Promise<T>;
 }
 
+/** The other replicas of an offloaded stream. */
+export interface OtherReplicas {
+  /** The follower whose disk can take least, if any is short of space. */
+  readonly tightest: (OffloadCapacity & { readonly server: string }) | undefined;
+  onTaken(bytes: number): void;
+  lenders(): readonly Lender[];
+}
+
 export interface StreamMembership extends GroupMembership {
+  readonly others: OtherReplicas;
   readonly state: ReplicaState;
   /** What it may do in that state. */
   readonly rights: ReplicaRights;

@@ -217,6 +217,8 @@ function jetstream({ jetstream: before }: Options, { jetstream: after }: Options
     const reason = limits ?? limitsChange(before.maxStore, after.maxStore);
     if (reason !== undefined) return `config reload not supported for ${reason}`;
   }
+  const offload = offloadChange(before.offload, after.offload);
+  if (offload !== undefined) return `config reload not supported for ${offload}`;
   const free = after.enabled ? reloadableJetStream : [...reloadableJetStream, 'concurrentIos'];
   for (const field of Object.keys(before) as (keyof JetStreamOptions)[]) {
     if (free.includes(field) || isDeepStrictEqual(before[field], after[field])) continue;
@@ -242,6 +244,7 @@ const reloadableJetStream: string[] = [
   'durability',
   'balance',
   'drain',
+  'offload',
 ];
 
 /** Fields that nats-server's options name otherwise. */
@@ -254,6 +257,19 @@ const jetStreamNames: Partial<Record<keyof JetStreamOptions, string>> = {
   syncIntervalNs: 'SyncInterval',
   syncAlways: 'SyncAlways',
 };
+
+/** The objects of running streams must stay where they are. */
+function offloadChange(
+  before: JetStreamOptions['offload'],
+  after: JetStreamOptions['offload'],
+): string | undefined {
+  if (before === undefined || after === undefined)
+    return before === after ? undefined : 'adding or removing the offload block';
+  const changed = (['endpoint', 'bucket', 'prefix'] as const).find(
+    (key) => before[key] !== after[key],
+  );
+  return changed && `the ${changed} of the offload block`;
+}
 
 /** Limits may grow while JetStream runs, not shrink, and not change to or from "dynamic" (-1). */
 function limitsChange(before: bigint, after: bigint): string | undefined {

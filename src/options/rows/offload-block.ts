@@ -130,6 +130,10 @@ const offloadRows: Row[] = [
   textRow('ca_file', 'caFile', {
     doc: 'CA certificates (PEM) for verifying the service and STS. The default is the CAs of the system.',
   }),
+  textRow('server_side_encryption', 'serverSideEncryption', {
+    doc: 'Asks the service to encrypt each object, for a bucket whose policy demands that: `AES256`, `aws:kms` or `aws:kms:dsse`.',
+  }),
+  textRow('kms_key_id', 'kmsKeyId', { doc: 'Id or ARN of the KMS key for `aws:kms`.' }),
   textRow('key', 'key', {
     doc: 'Encrypts new objects. Required if the store is encrypted.',
     secret: true,
@@ -220,7 +224,7 @@ export const offloadRow: OptionRow<Options> = {
   shape: 'block',
   children: asChildren(offloadRows),
   ...factsOf({
-    doc: 'The S3 bucket for [offloading](OFFLOAD.md), which is a preview. A change needs a restart. Only tnatsd has this option.',
+    doc: 'The S3 bucket for [offloading](OFFLOAD.md), which is a preview. A reload changes everything but `endpoint`, `bucket` and `prefix`. Only tnatsd has this option.',
     shownBy: 'test/offload/check.test.ts: the check writes, reads, lists and deletes an object',
   }),
   read: readOffload,

@@ -51,6 +51,11 @@ export function serveWorker(handle: (message: unknown) => unknown): void {
   parentPort?.on('message', (message) => parentPort?.postMessage(handle(message)));
 }
 
+/** In a worker that needs no more of the disk. */
+export function readFile(path: string): Promise<Buffer> {
+  return process.getBuiltinModule('node:fs/promises').readFile(path);
+}
+
 /** In the worker: its way to the main thread. */
 export function workerPort(): MessagePort {
   return threads().parentPort!;

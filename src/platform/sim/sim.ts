@@ -28,6 +28,7 @@ export type WorkerAnswer = (source: string, message: unknown) => unknown;
 function simWorkers(time: SimTime, random: SimRandom, answer: WorkerAnswer | undefined): Workers {
   const longestMs = 100;
   return {
+    areSimulated: true,
     start(source: string, handler: WorkerHandler): WorkerLink {
       let alive = true;
       const soon = (callback: () => void): void =>

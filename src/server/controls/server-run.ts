@@ -55,6 +55,7 @@ export class ServerRun implements ServerControls {
   wrapPlatform(platform: Platform): Platform {
     const { timers, threads } = this;
     const workers: Platform['workers'] = {
+      ...platform.workers,
       start(...args) {
         const thread = platform.workers.start(...args);
         threads.push(thread);

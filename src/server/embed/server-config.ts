@@ -186,6 +186,9 @@ export interface OffloadConfig {
   insecure?: boolean;
   /** CA certificates (PEM) for verifying the service; by default those of the system. */
   caFile?: string;
+  /** For a bucket whose policy demands the header `x-amz-server-side-encryption`. */
+  serverSideEncryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse';
+  kmsKeyId?: string;
   /** Encrypts new objects. It is required if the store is encrypted. */
   key?: string;
   /** Former values of `key`. */

@@ -1,8 +1,8 @@
 /** Loads the S3 client and the rest of offloading, only for a server that has an `offload` block. */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { ServerNetwork } from '../../connection/server-network.ts';
 import type { JetStream } from '../../jetstream/local/jetstream.ts';
-import { emptyTls } from '../../options/default-options.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DeletionMark } from '../../store/deletion-marks.ts';
 import { streamFolders } from '../../store/format/meta-files.ts';
@@ -18,13 +18,13 @@ export async function openOffload(
   const settings = options.jetstream.offload;
   if (settings === undefined || options.onlyFolds === true) return;
   if (network.openHttp === undefined) throw new Error('this network has no HTTP');
-  const { OffloadService } = await import('../../store/offload/offload-service.ts');
-  const { caFile, bucket, endpoint } = settings;
-  const http = await network.openHttp(caFile === '' ? undefined : { ...emptyTls(), caFile });
+  const { OffloadService, startsOf } = await import('./offload-starts.ts');
+  const { bucket, endpoint } = settings;
   js.offload = new OffloadService({
     platform,
     settings,
-    http,
+    cache: js.offloadCache,
+    starts: startsOf(platform, network.openHttp.bind(network)),
     logger,
     server: {
       place: `${platform.machine.hostName()}:${js.storeDir}`,
@@ -36,6 +36,20 @@ export async function openOffload(
   logger.notice(
     `Streams can be offloaded to the bucket ${bucket} at ${endpoint}. This feature is a preview`,
   );
+}
+
+/** Call it after a reload. That has made sure that the bucket is the same. */
+export function reloadOffload(js: JetStream): void {
+  const settings = js.host.options.jetstream.offload;
+  if (settings === undefined || js.offload === undefined) return;
+  const isSame = isDeepStrictEqual(settings, js.offload.rules);
+  // The file may have other certificates now.
+  if (isSame && settings.caFile === '') return;
+  js.offload.reload(settings);
+  if (isSame) return;
+  for (const account of js.accounts.values())
+    for (const stream of account.streams.values()) stream.offload?.onReload();
+  js.host.logger.notice('Reloaded: JetStream offload');
 }
 
 /** A folder of that name which is not open may still be the stream: it may be offline, or its account may not be loaded. */

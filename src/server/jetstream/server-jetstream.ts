@@ -54,7 +54,7 @@ import {
 } from './jetstream-start.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
 import { JetStreamStorageWatch } from './jetstream-storage-watch.ts';
-import { openOffload } from './late-offload.ts';
+import { openOffload, reloadOffload } from './late-offload.ts';
 import { whyLeafNodeRunsAlone } from './lone-leaf-node.ts';
 import { refuseOldLayouts } from './old-layouts.ts';
 import { ServerDeclarations } from './server-declarations.ts';
@@ -283,6 +283,7 @@ export class ServerJetStream {
         server.logger.warn(`Can't start JetStream: ${error.message}`);
       });
     } else if (enabled) await this.applyAccounts();
+    if (this.jetstream !== undefined) reloadOffload(this.jetstream);
     this.logDurability();
     await inTurns(workTurns(server.scheduler), server.accounts.mapAgainInPieces());
     if (server.shuttingDown) return;

@@ -5,6 +5,7 @@ import { StreamChanges } from '../changes/stream-changes.ts';
 import { SubjectPages } from '../subject-pages.ts';
 import { AppliedBlocks } from './applied-blocks.ts';
 import { Applier } from './apply.ts';
+import type { Block } from './block.ts';
 import { IndexFiles } from './block-index/index-files.ts';
 import { Indexer } from './block-index/indexer.ts';
 import { Indexes } from './block-index/indexes.ts';
@@ -25,6 +26,7 @@ import { LocalBlocks } from './local-blocks.ts';
 import { LostSubjects } from './lost-subjects.ts';
 import { Maintenance } from './maintenance.ts';
 import { MarkerOffers } from './marker-offers.ts';
+import { OffloadStore } from './offload-store.ts';
 import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
 import { readMissingTtls } from './recovery.ts';
@@ -44,12 +46,6 @@ import { WholeReads } from './whole-reads.ts';
 
 /** Whoever needs parts picks them from this type. */
 export type StoreAssembly = Readonly<ReturnType<typeof assembleStore>>;
-
-/** The parts that store/offload/ works with. */
-export type OffloadParts = Pick<
-  StoreAssembly,
-  'core' | 'loader' | 'heads' | 'whole' | 'local' | 'maintenance' | 'changes' | 'ledger' | 'lineage'
->;
 
 /** `core` has been recovered. Parts that need each other get a function, which is not called before all of them exist. */
 export function assembleStore(core: StoreCore, keys: StoreKeys) {
@@ -133,13 +129,14 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     },
   });
   const lostSubjects = new LostSubjects(core, new BlockMessages(core, indexFiles, loader));
+  const close = (block: Block): void => staging.close(block);
   const damage = new Damage({
     core,
     loader,
     indexer,
     applier,
     lostSubjects,
-    seal: (block) => block === tail.block && tail.roll(staging.lastRecord),
+    seal: close,
   });
 
   // ---- removing messages ----
@@ -177,5 +174,17 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
   const parts = { ...writing, indexer, life, maintenance, expiry, changes, ledger, lineage };
   const commits: StoreCommits = new StoreCommits(parts);
   const reading = { reader, heads, whole, local, queries, pages };
-  return { ...parts, ...reading, commits, remover, remains, retry, lostSubjects, damage };
+  const offload = new OffloadStore({
+    core,
+    loader,
+    heads,
+    whole,
+    local,
+    maintenance,
+    changes,
+    ledger,
+    lineage,
+    close,
+  });
+  return { ...parts, ...reading, offload, commits, remover, remains, retry, lostSubjects, damage };
 }

@@ -63,6 +63,8 @@ export class Block {
   swapping: Promise<void> | undefined = undefined;
   /** How many times bytes inside the block were overwritten. */
   overwrites = 0;
+  /** How many times its file was replaced. */
+  rewrites = 0;
   /** The number of overwrites that are staged or under way. */
   pendingOverwrites = 0;
   /** The number of snapshots that still have to read removed messages in it. Its file stays until then. */
@@ -95,6 +97,11 @@ export class Block {
   get key(): HighwayKey {
     this.hashKey ??= HighwayKey.from(`${this.streamName}-${this.number}`);
     return this.hashKey;
+  }
+
+  /** It increases whenever bytes that the file had are changed. */
+  get version(): number {
+    return this.rewrites + this.overwrites;
   }
 
   get closed(): boolean {

@@ -22,30 +22,36 @@ import type { BlockLife } from './block-life.ts';
 import type { Loader } from './loader.ts';
 import { isStubAt, kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
 import type { Remover } from './remover.ts';
-import type { Segment } from './segment.ts';
+import { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 import { filePermissions } from './store-parts.ts';
 
 const sampleBytes = 64 << 10;
 
+/** Other records for a block: its messages as stubs, or the other way round (offload/conversions.ts). */
+export interface Conversion {
+  /** The `version` of the block from which they were made. */
+  readonly version: number;
+  /** One for each record of the block, in segments. */
+  readonly chunks: readonly Buffer[];
+  /** The block counts as offloaded, also if its messages are too small for stubs. */
+  readonly isOffloaded: boolean;
+  /** It is awaited just before the new file is written. */
+  readonly makeRoom: (() => Promise<void>) | undefined;
+  /** It is asked until the moment in which the file is replaced. */
+  isWanted(): boolean;
+}
+
 /** The new content of a block, in segments. */
-export interface BlockRecords {
+interface Rewritten {
   readonly chunks: Buffer[];
   /** Where each segment begins, and a sequence that all earlier messages are below. */
   readonly starts: number[];
   readonly floors: number[];
   size: number;
   isOffloaded: boolean;
-}
-
-/** Turns messages into stubs, or stubs into messages (offload/conversions.ts). */
-export interface Conversion {
-  convert(chunks: readonly Buffer[]): Promise<BlockRecords>;
-  /** It is asked until the moment in which the file is replaced. */
-  isWanted(): boolean;
-}
-
-interface Rewritten extends BlockRecords {
+  /** The number of live messages. */
+  msgs: number;
   lastSequence: number;
   lastHi: number;
   lastLo: number;
@@ -159,7 +165,6 @@ export class Compaction {
 
   /** False: the block changed meanwhile. Rejects with the error of the disk or of the conversion. */
   async convert(block: Block, conversion: Conversion): Promise<boolean> {
-    await this.loader.completeTable(block);
     return block.isAtRest && this.rewriteOrUndo(block, conversion);
   }
 
@@ -198,19 +203,23 @@ export class Compaction {
   }
 
   private async rewrite(block: Block, conversion?: Conversion): Promise<boolean> {
-    const { generation, overwrites, msgs } = block;
+    const { generation, msgs } = block;
+    const { version } = conversion ?? block;
     const same = () =>
       !block.removed &&
-      block.generation === generation &&
-      block.overwrites === overwrites &&
-      conversion?.isWanted() !== false;
-    const made = await this.copy(block, conversion !== undefined);
+      block.version === version &&
+      (conversion?.isWanted() ?? block.generation === generation);
+    const made = await (conversion ? this.copyConverted(block, conversion) : this.copy(block));
     if (made === undefined || !same()) return false;
     if (!this.core.guard.trustsState()) throw this.core.guard.failure;
     if (msgs === 0 && made.tombstones === 0 && made.dead.size === 0) return this.retire(block);
-    if (conversion !== undefined) Object.assign(made, await conversion.convert(made.chunks));
+    invariant(
+      conversion === undefined || made.msgs >= block.msgs,
+      'a converted block keeps all its messages',
+    );
     const form = made.isOffloaded ? 'offloaded' : this.core.config.compression;
     const bytes = await encodeBlockFile(made.chunks, form, block.cipher, this.core.turns);
+    await conversion?.makeRoom?.();
     if (!same()) return false;
     let indexed: Promise<void> | undefined;
     const isReplaced = await this.replace(block, bytes.file, same, () => {
@@ -238,28 +247,29 @@ export class Compaction {
 
   // ---- copying ----
 
-  /** `isUrgent`: the disk fills up unless this keeps up with the publishers, so it takes several segments in a turn. */
-  private async copy(block: Block, isUrgent: boolean): Promise<Rewritten | undefined> {
-    const made: Rewritten = {
-      chunks: [],
-      starts: [],
-      floors: [],
-      size: 0,
-      isOffloaded: false,
-      lastSequence: 0,
-      lastHi: 0,
-      lastLo: 0,
-      tombstones: 0,
-      buries: new Set(),
-      isForLeaving: false,
-      dead: new Set(),
-    };
+  private async copy(block: Block): Promise<Rewritten | undefined> {
+    const made = nothingRewritten(false);
     for (let i = 0; i < block.starts.length; i++) {
-      if (isUrgent && block.segments[i] === undefined) await this.loader.loadRun(block, i);
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
       if (segment === undefined || block.removed) return undefined;
       this.copySegment(block, segment, made);
-      if (!isUrgent || (i + 1) % storeSizes.decodedAhead === 0) await this.core.turns.next();
+      await this.core.turns.next();
+    }
+    return made;
+  }
+
+  /** The records come from another thread, so they are checked like those from a disk. */
+  private async copyConverted(
+    block: Block,
+    { chunks, isOffloaded }: Conversion,
+  ): Promise<Rewritten> {
+    const made = nothingRewritten(isOffloaded);
+    for (const chunk of chunks) {
+      const segment = new Segment(block, 0, chunk, chunk.length >> 6);
+      const end = segment.index(chunk.length, made.lastSequence, block.key);
+      invariant(end === chunk.length && segment.bad === undefined, 'converted records are intact');
+      this.copySegment(block, segment, made);
+      await this.core.turns.next();
     }
     return made;
   }
@@ -297,7 +307,8 @@ export class Compaction {
     if (kind === recordKinds.message) {
       if (sequence <= made.lastSequence || !(isLive || this.core.snapshots.keeps(sequence)))
         return false;
-      if (!isLive) made.dead.add(sequence);
+      if (isLive) made.msgs++;
+      else made.dead.add(sequence);
       made.isOffloaded ||= isStubAt(view, at);
     } else if (sequence !== this.core.lastSequence) return false;
     this.noteLast(made, sequence, view, at);
@@ -383,10 +394,29 @@ export class Compaction {
     block.isOffloaded = made.isOffloaded;
     if (!made.isOffloaded)
       this.core.offloadedBelow = Math.min(this.core.offloadedBelow, block.number);
+    block.rewrites++;
     this.core.rewrites++;
     block.tombstones = made.tombstones;
     this.core.changes++;
     if (block.msgs === 0 || made.lastSequence >= block.lastSequence) return;
     block.endAt(made.lastSequence, made.lastHi, made.lastLo);
   }
+}
+
+function nothingRewritten(isOffloaded: boolean): Rewritten {
+  return {
+    chunks: [],
+    starts: [],
+    floors: [],
+    size: 0,
+    isOffloaded,
+    msgs: 0,
+    lastSequence: 0,
+    lastHi: 0,
+    lastLo: 0,
+    tombstones: 0,
+    buries: new Set(),
+    isForLeaving: false,
+    dead: new Set(),
+  };
 }

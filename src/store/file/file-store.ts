@@ -28,10 +28,12 @@ import type {
   StoreSnapshot,
   StoreState,
   StreamStore,
+  Upcoming,
 } from '../stream-store.ts';
 import type { SubjectPage } from '../subject-pages.ts';
-import type { OffloadParts, StoreAssembly } from './assemble-store.ts';
+import type { StoreAssembly } from './assemble-store.ts';
 import { closeStore, destroyStore } from './close-store.ts';
+import type { OffloadStore } from './offload-store.ts';
 import { recordBytesMax, recordSize } from './record.ts';
 import { readMissingTtls } from './recovery.ts';
 import type { BlockEnd } from './restore-messages.ts';
@@ -188,8 +190,8 @@ export class FileStreamStore implements StreamStore {
     return this.whole.readLast(filter, into);
   }
 
-  warm(sequence: number): Promise<void> {
-    return this.whole.warm(sequence);
+  warm(sequence: number, upcoming?: Upcoming): Promise<void> {
+    return this.whole.warm(sequence, upcoming);
   }
 
   warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
@@ -204,6 +206,7 @@ export class FileStreamStore implements StreamStore {
     const { heads, reader } = this.parts;
     return this.whole.over(
       this.core.snapshots.take(heads, filters, reader.filterSets.of(filters), through),
+      filters,
     );
   }
 
@@ -303,8 +306,8 @@ export class FileStreamStore implements StreamStore {
     return closeStore(this.parts, this);
   }
 
-  get offloadParts(): OffloadParts {
-    return this.parts;
+  get offload(): OffloadStore {
+    return this.parts.offload;
   }
 
   /** The start found its state from the blocks, and no journal said what had happened to them last. */

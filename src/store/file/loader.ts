@@ -67,16 +67,6 @@ export class Loader {
     if (!(await this.core.cache.singles.read(block, sequence))) await this.load(block, sequence);
   }
 
-  /** Loads the segments from this one on with one wait for the disk, for a caller that has to keep up with publishers. */
-  async loadRun(block: Block, index: number): Promise<void> {
-    if (block.fileSize >= 0 || block.removed || !block.tableComplete) return;
-    const run = Array.from({ length: this.segmentsAhead }, (_, i) => index + i);
-    await this.alone(block, async () => {
-      // The caller's own load of each segment reports an error.
-      await Promise.allSettled(run.map((one) => this.loadSegment(block, one)));
-    });
-  }
-
   private get segmentsAhead(): number {
     const room = Math.max(1, Math.floor(this.core.cache.bytesMax / storeSizes.segmentBytes / 16));
     return Math.min(storeSizes.decodedAhead, room);

@@ -17,8 +17,8 @@ export class LocalBlocks {
   private readonly core: StoreCore;
   private readonly loader: Loader;
   private readonly remover: Pick<Remover, 'isDrained'>;
-  /** The size of all files but the last, and the state of the blocks for which it was added up. */
-  private known = { bytes: 0, count: 0, highest: 0, rewrites: 0 };
+  /** The size of all files but the last, the same without those that have stubs, and the state of the blocks for which they were added up. */
+  private known = { bytes: 0, wholeBytes: 0, count: 0, highest: 0, rewrites: 0 };
   private isClassified = false;
 
   constructor(core: StoreCore, loader: Loader, remover: Pick<Remover, 'isDrained'>) {
@@ -29,13 +29,29 @@ export class LocalBlocks {
 
   /** Hot. The size of the blocks' files, but no more than the stream would count without offloading. */
   get localBytes(): number {
+    const { core } = this;
+    return Math.min(core.bytes, this.addUp().bytes + (core.blocks.at(-1)?.appliedSize ?? 0));
+  }
+
+  /** Hot. The part of that which offloading can free. Undefined before `classify`. */
+  get wholeBytes(): number | undefined {
+    if (!this.isClassified) return undefined;
+    const last = this.core.blocks.at(-1);
+    const bytes = this.addUp().wholeBytes + (last?.isOffloaded === false ? last.appliedSize : 0);
+    return Math.min(this.localBytes, bytes);
+  }
+
+  private addUp(): LocalBlocks['known'] {
     const { blocks, highestBlock: highest, rewrites } = this.core;
     const { known } = this;
-    if (known.count !== blocks.length || known.highest !== highest || known.rewrites !== rewrites) {
-      const bytes = blocks.slice(0, -1).reduce((sum, block) => sum + block.fileBytes, 0);
-      this.known = { bytes, count: blocks.length, highest, rewrites };
+    if (known.count === blocks.length && known.highest === highest && known.rewrites === rewrites)
+      return known;
+    this.known = { bytes: 0, wholeBytes: 0, count: blocks.length, highest, rewrites };
+    for (const { fileBytes, isOffloaded } of blocks.slice(0, -1)) {
+      this.known.bytes += fileBytes;
+      if (isOffloaded === false) this.known.wholeBytes += fileBytes;
     }
-    return Math.min(this.core.bytes, this.known.bytes + (blocks.at(-1)?.appliedSize ?? 0));
+    return this.known;
   }
 
   /** The size of the messages in offloaded blocks. It is complete after `classify`. */
@@ -87,5 +103,6 @@ export class LocalBlocks {
       block.isOffloaded ??= isOffloaded;
     }
     this.isClassified = true;
+    this.known.count = 0;
   }
 }

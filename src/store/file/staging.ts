@@ -227,7 +227,7 @@ export class Staging {
   }
 
   /** The block that is being written to can be neither rewritten nor deleted. */
-  private close(block: Block | undefined): void {
+  close(block: Block | undefined): void {
     if (block === this.tail.block) this.tail.roll(this.lastRecord);
   }
 

@@ -42,13 +42,19 @@ export function stubOf({ buffer, payloadEnd, sequence, timeHi, timeLo }: StoredM
   };
 }
 
-/** Whether the whole record at `at`, which has the stub's sequence, is its message. */
-export function isMessageOf(stub: Stub, { buffer, view }: RecordMemory, at: number): boolean {
+/** The CRC that the stub of the whole record at `at` has. */
+export function crcAt({ buffer, view }: RecordMemory, at: number): number {
+  return crc32c(buffer.subarray(at + subjectOffset, at + sizeAt(view, at) - checksumBytes));
+}
+
+/** Whether the whole record at `at`, which has the stub's sequence, is its message. `crc` is its `crcAt`, if that is known. */
+export function isMessageOf(stub: Stub, records: RecordMemory, at: number, crc?: number): boolean {
+  const { view } = records;
   return (
     sizeAt(view, at) === stub.size &&
     timeHiAt(view, at) === stub.timeHi &&
     timeLoAt(view, at) === stub.timeLo &&
-    crc32c(buffer.subarray(at + subjectOffset, at + stub.size - checksumBytes)) === stub.crc
+    (crc ?? crcAt(records, at)) === stub.crc
   );
 }
 

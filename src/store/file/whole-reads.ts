@@ -8,6 +8,8 @@ import {
   OffloadedReadError,
   type ReadResult,
   type StoreSnapshot,
+  type Upcoming,
+  upcomingIn,
 } from '../stream-store.ts';
 import { type Stub, stubOf } from './stub.ts';
 
@@ -16,12 +18,12 @@ export interface StubSource {
   /** Sets `into` to the message, if that is in memory. */
   read(stub: Stub, into: StoredMsg): boolean;
   /** Brings the message into memory, or rejects with an `OffloadedReadError` within a few seconds. */
-  fetch(stub: Stub): Promise<void>;
+  fetch(stub: Stub, upcoming?: Upcoming): Promise<void>;
 }
 
 export const noOffloadBlock = 'the configuration of the server has no offload block';
 
-const noSource: StubSource = {
+export const noSource: StubSource = {
   read: () => false,
   fetch: ({ sequence }) => Promise.reject(new OffloadedReadError(sequence, noOffloadBlock)),
 };
@@ -54,15 +56,36 @@ export class WholeReads implements MessageReads {
     return this.source.read(stubOf(msg), msg) ? 'ok' : 'cold';
   }
 
-  warm(sequence: number): Promise<void> {
-    return this.fetchAfter(this.heads.warm(sequence), (msg) => this.heads.read(sequence, msg));
+  warm(sequence: number, upcoming?: Upcoming): Promise<void> {
+    const { heads } = this;
+    return this.fetchAfter(heads.warm(sequence), (msg) => heads.read(sequence, msg), upcoming);
   }
 
   warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
     const { heads } = this;
-    return this.fetchAfter(heads.warmNext(from, filters, isWanted), (msg) =>
-      heads.readNext(from, filters, msg),
+    return this.fetchAfter(
+      heads.warmNext(from, filters, isWanted),
+      (msg) => heads.readNext(from, filters, msg),
+      this.matchesOf(filters, isWanted),
     );
+  }
+
+  /** A reader without a filter is recognized by the segments that it goes through. */
+  private matchesOf(filters: readonly string[], isWanted?: () => boolean): Upcoming | undefined {
+    if (
+      !this.hasMetStub ||
+      filters.length === 0 ||
+      filters.some((one) => one === '' || one === '>')
+    )
+      return undefined;
+    const { heads } = this;
+    const after = async (sequence: number): Promise<number> => {
+      const msg = new StoredMsg();
+      if (heads.readNext(sequence + 1, filters, msg) === 'cold')
+        await heads.warmNext(sequence + 1, filters, isWanted);
+      return heads.readNext(sequence + 1, filters, msg) === 'ok' ? msg.sequence : 0;
+    };
+    return { reader: filters, after };
   }
 
   warmLast(filter: string, isWanted?: () => boolean): Promise<void> {
@@ -70,16 +93,23 @@ export class WholeReads implements MessageReads {
     return this.fetchAfter(heads.warmLast(filter, isWanted), (msg) => heads.readLast(filter, msg));
   }
 
-  private fetchAfter(loaded: Promise<void>, read: (msg: StoredMsg) => ReadResult): Promise<void> {
+  private fetchAfter(
+    loaded: Promise<void>,
+    read: (msg: StoredMsg) => ReadResult,
+    upcoming?: Upcoming,
+  ): Promise<void> {
     if (!this.hasMetStub) return loaded;
     return loaded.then(() => {
       const msg = new StoredMsg();
-      return read(msg) === 'ok' && msg.isStub ? this.source.fetch(stubOf(msg)) : undefined;
+      return read(msg) === 'ok' && msg.isStub
+        ? this.source.fetch(stubOf(msg), upcoming)
+        : undefined;
     });
   }
 
   /** The same for a snapshot that reads stubs. */
-  over(snapshot: StoreSnapshot): StoreSnapshot {
+  over(snapshot: StoreSnapshot, filters: readonly string[]): StoreSnapshot {
+    let listed: Upcoming | undefined;
     let wanted: Stub | undefined;
     const complete = (found: ReadResult, msg: StoredMsg): ReadResult => {
       const result = this.complete(found, msg);
@@ -90,8 +120,14 @@ export class WholeReads implements MessageReads {
       read: (sequence, into) => complete(snapshot.read(sequence, into), into),
       readNext: (from, into) => complete(snapshot.readNext(from, into), into),
       warm: (isWanted) =>
-        wanted === undefined ? snapshot.warm(isWanted) : this.source.fetch(wanted),
-      lasts: (upTo, max) => snapshot.lasts(upTo, max),
+        wanted === undefined
+          ? snapshot.warm(isWanted)
+          : this.source.fetch(wanted, listed ?? this.matchesOf(filters, isWanted)),
+      async lasts(upTo, max) {
+        const sequences = await snapshot.lasts(upTo, max);
+        listed = upcomingIn(sequences);
+        return sequences;
+      },
       close: () => snapshot.close(),
     };
   }

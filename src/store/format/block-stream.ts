@@ -32,7 +32,15 @@ function hasChaCha(): boolean {
   return ciphers.includes('chacha20');
 }
 
+/** The arguments of a `BlockStream`. */
+export interface BlockSecret {
+  readonly cipher: StoreCipherName;
+  readonly key: Uint8Array;
+  readonly nonce: Uint8Array;
+}
+
 export class BlockStream {
+  readonly secret: BlockSecret;
   private readonly cipher: StoreCipherName;
   private readonly key: Buffer;
   private readonly nonce: Buffer;
@@ -43,6 +51,7 @@ export class BlockStream {
 
   /** `nonce`: 24 bytes for chacha, 16 for aes. */
   constructor(cipher: StoreCipherName, key: Buffer, nonce: Buffer, native = hasChaCha()) {
+    this.secret = { cipher, key, nonce };
     this.cipher = cipher;
     this.slow = cipher === 'chacha' && !native;
     const inside = cipher === 'chacha' && native ? insideXChaCha(key, nonce) : { key, nonce };

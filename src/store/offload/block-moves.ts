@@ -1,22 +1,26 @@
 /**
  * Frees the disk of the oldest blocks, or brings them back. Before a block is rewritten with stubs, its messages are downloaded and
- * compared, so a confirmation of the bucket is never trusted. The network is used first, and the store's maintenance only for the rewrite.
+ * compared, so a confirmation of the bucket is never trusted. The worker does that, and the store's maintenance only gets the result.
  */
-import { inTurns } from '../../platform/work-turns.ts';
+import { asBuffer } from '../../base/free-memory.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
-import type { Block } from '../file/block.ts';
-import { storeSizes } from '../sizes.ts';
-import { describeFault, rejectionFor } from './bad-object.ts';
-import { MismatchError, toMessages, toStubs } from './conversions.ts';
+import { openCopy } from '../file/block-copy.ts';
+import type { BlockView } from '../file/offload-store.ts';
+import { toMessages } from './conversions.ts';
 import { copyMessages } from './copy-messages.ts';
-import { DiskReserve } from './disk-reserve.ts';
-import { downloadSegments, downloadTable } from './download.ts';
+import { secretsOf } from './download.ts';
 import { firstUncovered, isAccepted, type StreamObject } from './object-list.ts';
 import type { OffloadContext, OffloadOwner } from './offload-context.ts';
-import type { RecordRun } from './record-run.ts';
+import type { ObjectFault, StubsJob } from './worker/jobs.ts';
+
+/** New records for a block, and the version of the block from which they were made. */
+interface Converted {
+  readonly version: number;
+  readonly chunks: readonly Buffer[];
+}
 
 /** The whole blocks that are older than what the stream keeps on disk, from the oldest on. */
-export function dueBlocks({ store, owner }: OffloadContext): Block[] {
+export function dueBlocks({ store, owner }: OffloadContext): BlockView[] {
   const { keptBytes } = owner;
   const blocks = store.local.wholeBlocks();
   let newerBytes = blocks.reduce((sum, block) => sum + block.bytes, 0);
@@ -30,19 +34,17 @@ export function dueBlocks({ store, owner }: OffloadContext): Block[] {
 const restMs = 1000;
 
 export class BlockMoves {
-  private mismatch: { readonly block: Block; readonly text: string } | undefined;
+  private mismatch: { readonly block: BlockView; readonly text: string } | undefined;
   private readonly context: OffloadContext;
   private readonly onCompared: (isEqual: boolean) => void;
-  private readonly reserve: DiskReserve;
-  private readonly underWay = new Set<Block>();
+  private readonly underWay = new Set<BlockView>();
   /** These have had their turn, so that one which fails does not hold up the others. */
-  private tried = new WeakSet<Block>();
+  private tried = new WeakSet<BlockView>();
   /** Objects without a message that this follower has. The leader may have removed it, and the follower not know that yet. */
   private readonly lacking = new Map<StreamObject, number>();
 
   constructor(context: OffloadContext, onCompared: (isEqual: boolean) => void) {
     this.context = context;
-    this.reserve = new DiskReserve(context.store.core.parts);
     this.onCompared = onCompared;
   }
 
@@ -60,6 +62,7 @@ export class BlockMoves {
   async run(): Promise<number> {
     const { store, owner, shared, signal } = this.context;
     await store.local.classify();
+    this.closeLargeTail();
     await this.keepReserve();
     this.acceptAfterRemovals();
     const { direction } = owner;
@@ -67,6 +70,9 @@ export class BlockMoves {
     if (block === undefined) return Number.POSITIVE_INFINITY;
     // A backup still reads removed messages there.
     if (block.readers > 0) return restMs;
+    // A replica that was filled with stubs may have some in its last block.
+    store.close(block);
+    if (!block.isAtRest) return restMs;
     this.underWay.add(block);
     const move = (): Promise<boolean> =>
       direction === 'disk' ? this.bringBack(block) : this.offload(block);
@@ -76,7 +82,15 @@ export class BlockMoves {
     return isMoved ? 0 : restMs;
   }
 
-  private nextBlock(): Block | undefined {
+  private closeLargeTail(): void {
+    const { store, owner } = this.context;
+    const last = store.blocks.at(-1)!;
+    const isLarge =
+      last.isOffloaded === false && last.msgs > 0 && last.fileBytes >= owner.openBytesMax;
+    if (isLarge && owner.direction === 'bucket') store.close(last);
+  }
+
+  private nextBlock(): BlockView | undefined {
     const blocks = this.candidates().filter((block) => !this.underWay.has(block));
     const untried = blocks.find((block) => !this.tried.has(block));
     if (untried === undefined) this.tried = new WeakSet();
@@ -85,11 +99,11 @@ export class BlockMoves {
     return block;
   }
 
-  private candidates(): Block[] {
+  private candidates(): BlockView[] {
     const { store, owner } = this.context;
     if (owner.direction === 'nowhere') return [];
     if (owner.direction === 'disk')
-      return store.core.blocks.filter((block) => block.isOffloaded || block.unsettled).reverse();
+      return store.blocks.filter((block) => block.isOffloaded || block.unsettled).reverse();
     return dueBlocks(this.context).filter(
       (block) => firstUncovered(block, (sequence) => this.objectOf(sequence)) === 0,
     );
@@ -99,45 +113,47 @@ export class BlockMoves {
     return this.context.objects.covering(sequence).find(isAccepted);
   }
 
-  private async offload(block: Block): Promise<boolean> {
-    const copies: RecordRun[] = [];
-    const used: StreamObject[] = [];
-    try {
-      for (
-        let first = block.nextLive(1);
-        first > 0;
-        first = block.nextLive(used.at(-1)!.last + 1)
-      ) {
-        const object = this.objectOf(first);
-        if (object === undefined || block.removed) return false;
-        used.push(object);
-        const table = await downloadTable(this.context, object);
-        const [from, last] = [
-          table.segmentOf(first),
-          table.segmentOf(Math.max(first, block.lastSequence)),
-        ];
-        await downloadSegments(this.context, { object, table }, [from, last + 1], (run) =>
-          copies.push(run),
-        );
-      }
-      const isMoved = await this.makeStubs(block, copies);
-      if (isMoved) this.onCompared(true);
-      return isMoved;
-    } catch (error) {
-      const object =
-        error instanceof MismatchError
-          ? used.find(({ last }) => last >= error.sequence)
-          : used.at(-1);
-      const fault = object && describeFault(object.key, error);
-      if (object === undefined || fault === undefined) throw error;
-      // A sweep deletes the objects of messages that were removed meanwhile.
-      if (block.removed) return false;
-      object.rejection = rejectionFor(error);
-      if (error instanceof MismatchError && error.isAbsent && this.context.owner.role !== 'leader')
-        this.waitForRemoval(object, error.sequence);
-      else this.reportMismatch(block, fault);
+  private async offload(block: BlockView): Promise<boolean> {
+    const { host, store, signal } = this.context;
+    const objects = this.objectsFor(block);
+    if (objects === undefined) return false;
+    const { version } = block;
+    const job = { objects, secrets: secretsOf(host.rules) };
+    const result = await host.jobs.makeStubs(job, signal, (again) =>
+      again ? store.copyRecords(block) : store.copyFile(block),
+    );
+    // A sweep deletes the objects of messages that were removed meanwhile.
+    if (result === undefined || block.removed) return false;
+    if ('fault' in result) {
+      this.onFault(block, result.fault);
       return false;
     }
+    const isMoved = await this.makeStubs(block, { version, chunks: result.chunks.map(asBuffer) });
+    if (isMoved) this.onCompared(true);
+    return isMoved;
+  }
+
+  /** Undefined: a message of the block is in no object any more. */
+  private objectsFor(block: BlockView): StubsJob['objects'] | undefined {
+    const used: StubsJob['objects'][number][] = [];
+    const uncovered = firstUncovered(block, (first) => {
+      const object = this.objectOf(first);
+      if (object === undefined) return undefined;
+      const { key, size, last } = object;
+      used.push({ key, size, first, last: Math.min(last, block.lastSequence) });
+      return object;
+    });
+    return uncovered === 0 && !block.removed ? used : undefined;
+  }
+
+  private onFault(block: BlockView, { key, text, rejection, mismatch }: ObjectFault): void {
+    const { objects, owner } = this.context;
+    const object = objects.get(key);
+    if (object === undefined || (mismatch && !block.holds(mismatch.sequence))) return;
+    object.rejection = rejection;
+    if (mismatch?.isAbsent && owner.role !== 'leader')
+      this.waitForRemoval(object, mismatch.sequence);
+    else this.reportMismatch(block, text);
   }
 
   /** If the message stays, the follower uploads it by itself. */
@@ -148,7 +164,7 @@ export class BlockMoves {
 
   private acceptAfterRemovals(): void {
     for (const [object, sequence] of this.lacking) {
-      if (this.context.store.core.nextLive(sequence) === sequence) continue;
+      if (this.context.store.nextLive(sequence) === sequence) continue;
       object.rejection = undefined;
       this.lacking.delete(object);
     }
@@ -159,19 +175,21 @@ export class BlockMoves {
     const due = this.context.owner.direction === 'disk' ? [] : dueBlocks(this.context);
     // This is the usual case: one block is due, and it is uploaded already.
     if (due.length === 1 && this.candidates().length === 1) return Promise.resolve();
-    return this.reserve.keep(due.reduce((most, block) => Math.max(most, block.fileBytes >> 1), 0));
+    return this.context.store.reserve.keep(
+      due.reduce((most, block) => Math.max(most, block.fileBytes >> 1), 0),
+    );
   }
 
-  private async makeStubs(block: Block, copies: readonly RecordRun[]): Promise<boolean> {
+  private async makeStubs(block: BlockView, stubs: Converted): Promise<boolean> {
     try {
-      return await this.rewrite(block, 'bucket', copies);
+      return await this.rewrite(block, 'bucket', stubs);
     } catch (error) {
       if (!isOutOfSpace(error)) throw error;
-      return this.reserve.lend((free) => this.rewrite(block, 'bucket', copies, free));
+      return this.context.store.reserve.lend((free) => this.rewrite(block, 'bucket', stubs, free));
     }
   }
 
-  private reportMismatch(block: Block, fault: string): void {
+  private reportMismatch(block: BlockView, fault: string): void {
     this.mismatch = {
       block,
       text: `${fault}, so its messages stay on disk and are uploaded again`,
@@ -180,31 +198,37 @@ export class BlockMoves {
     this.onCompared(false);
   }
 
-  private async bringBack(block: Block): Promise<boolean> {
+  private async bringBack(block: BlockView): Promise<boolean> {
     const bytes = [...this.underWay].reduce((sum, one) => sum + one.bytes - one.fileBytes, 0);
     if (!this.context.owner.hasCapacity(bytes)) throw new Error('they would exceed max_file_store');
-    const copies: RecordRun[] = [];
-    const range = { first: block.firstSequence, last: block.lastSequence };
-    await copyMessages(this.context, range, storeSizes.objectSegmentBytes, (run) =>
-      copies.push(run),
+    const { store } = this.context;
+    const copies = await copyMessages(this.context, {
+      first: block.firstSequence,
+      last: block.lastSequence,
+    });
+    const { version } = block;
+    const stubs = await store.copyRecords(block);
+    if (stubs === undefined) return false;
+    const chunks = await toMessages(
+      await openCopy(stubs, store.turns),
+      copies.values(),
+      store.turns,
     );
-    return (await this.rewrite(block, 'disk', copies)) && block.isOffloaded === false;
+    return (await this.rewrite(block, 'disk', { version, chunks })) && block.isOffloaded === false;
   }
 
   private async rewrite(
-    block: Block,
+    block: BlockView,
     direction: OffloadOwner['direction'],
-    copies: readonly RecordRun[],
+    { version, chunks }: Converted,
     makeRoom?: () => Promise<void>,
   ): Promise<boolean> {
     const { store, owner, signal } = this.context;
-    const convert = direction === 'bucket' ? toStubs : toMessages;
-    const isDone = await store.maintenance.convert(block, {
-      async convert(chunks) {
-        const records = await inTurns(store.core.turns, convert(block, chunks, copies));
-        await makeRoom?.();
-        return records;
-      },
+    const isDone = await store.replace(block, {
+      version,
+      chunks,
+      isOffloaded: direction === 'bucket',
+      makeRoom,
       isWanted: () => owner.direction === direction && !signal.aborted,
     });
     if (isDone) owner.onConverted();

@@ -40,6 +40,13 @@ export class Chore {
       this.runAfter(storeSizes.offloadDelayMs);
   }
 
+  /** Runs it soon, also after a failure, whose cause may be gone. */
+  hurry(): void {
+    this.retryMs = 0;
+    this.isWoken = true;
+    if (this.running === undefined) this.runAfter(storeSizes.offloadDelayMs);
+  }
+
   private runAfter(ms: number): void {
     const { host, signal } = this.context;
     this.timer?.clear();

@@ -1,10 +1,10 @@
 /** Turns the records of a block into stubs, and back. This is the one place that gives up the local copy of a message. */
+import { asBuffer, freeMemory } from '../../base/free-memory.ts';
 import { invariant } from '../../base/invariant.ts';
-import { sealRecord } from '../../codec/highway-hash.ts';
-import type { Pieces } from '../../platform/work-turns.ts';
-import type { Block } from '../file/block.ts';
-import type { BlockRecords } from '../file/compaction.ts';
-import { fillMsg, kindAt, recordKinds, sequenceAt, sizeAt, viewOf } from '../file/record.ts';
+import { HighwayKey, sealRecord } from '../../codec/highway-hash.ts';
+import type { Turns } from '../../platform/work-turns.ts';
+import { eachRecord, type OpenCopy } from '../file/block-copy.ts';
+import { fillMsg, kindAt, recordKinds, sequenceAt, sizeAt } from '../file/record.ts';
 import {
   encodeStub,
   isMessageOf,
@@ -17,7 +17,6 @@ import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { BadObjectError } from './bad-object.ts';
 import { ChunkWriter } from './chunk-writer.ts';
-import { PieceMeter } from './piece-meter.ts';
 import type { RecordRun } from './record-run.ts';
 
 export class MismatchError extends BadObjectError {
@@ -32,26 +31,32 @@ export class MismatchError extends BadObjectError {
   }
 }
 
-/** Writes what replaces a message, and returns where. Undefined: it stays as it is. Its copy is at `at` of `run`, if there is one. */
+/** The copy of a message is at `at` of `run`. */
+interface Copy {
+  readonly run: RecordRun;
+  readonly at: number;
+}
+
+/** Writes what replaces a message, and returns where. Undefined: it stays as it is. */
 type Replace = (
   msg: StoredMsg,
+  isLive: boolean,
+  copy: Copy | undefined,
   to: ChunkWriter,
-  run: RecordRun | undefined,
-  at: number,
 ) => number | undefined;
 
-/** A message becomes a stub only if every byte of it equals its copy from the bucket. Throws MismatchError otherwise. */
-export function* toStubs(
-  block: Block,
-  chunks: readonly Buffer[],
-  copies: readonly RecordRun[],
-): Pieces<BlockRecords> {
+/** A message becomes a stub only if every byte of it equals its copy from the bucket. Rejects with a MismatchError otherwise. */
+export function toStubs(
+  block: OpenCopy,
+  copies: Iterator<RecordRun>,
+  turns: Turns,
+): Promise<Buffer[]> {
   const stub = new StoredMsg();
-  const records = yield* convert(block, chunks, copies, (msg, to, run, at) => {
+  return convert(block, copies, turns, (msg, isLive, copy, to) => {
     // An earlier attempt has replaced the file, and failed to sync its folder.
     if (msg.isStub) return undefined;
-    if (run === undefined || !isEqual(msg, run, at)) {
-      if (block.holds(msg.sequence)) throw new MismatchError(msg.sequence, run === undefined);
+    if (copy === undefined || !isEqual(msg, copy.run, copy.at)) {
+      if (isLive) throw new MismatchError(msg.sequence, copy === undefined);
       return undefined;
     }
     if (stubLength(msg) >= recordLength(msg)) return undefined;
@@ -59,13 +64,12 @@ export function* toStubs(
     encodeStub(msg, to, start);
     fillMsg(to, start, stub);
     invariant(
-      stub.sequence === sequenceAt(run.view, at) && isMessageOf(stubOf(stub), run, at),
+      stub.sequence === sequenceAt(copy.run.view, copy.at) &&
+        isMessageOf(stubOf(stub), copy.run, copy.at),
       'a reader finds the message of a new stub in the object',
     );
     return start;
   });
-  records.isOffloaded = true;
-  return records;
 }
 
 /** Whether the record at `at` is this whole message. */
@@ -77,54 +81,46 @@ export function isEqual(msg: StoredMsg, run: RecordRun, at: number): boolean {
   );
 }
 
-/** `copies` were checked against their stubs. The stub of a removed message that a snapshot keeps has none, and stays. */
+/** `copies` were checked against their stubs. The stub of a removed message has none, and stays. */
 export function toMessages(
-  block: Block,
-  chunks: readonly Buffer[],
-  copies: readonly RecordRun[],
-): Pieces<BlockRecords> {
-  return convert(block, chunks, copies, (msg, to, run, at) =>
-    msg.isStub && run !== undefined ? to.copy(run.buffer, at, sizeAt(run.view, at)) : undefined,
+  block: OpenCopy,
+  copies: Iterator<RecordRun>,
+  turns: Turns,
+): Promise<Buffer[]> {
+  return convert(block, copies, turns, (msg, _isLive, copy, to) =>
+    msg.isStub && copy !== undefined
+      ? to.copy(copy.run.buffer, copy.at, sizeAt(copy.run.view, copy.at))
+      : undefined,
   );
 }
 
-function* convert(
-  block: Block,
-  chunks: readonly Buffer[],
-  copies: readonly RecordRun[],
+/** Resolves with the new records in segments. It uses up the copies. */
+async function convert(
+  block: OpenCopy,
+  copies: Iterator<RecordRun, undefined>,
+  turns: Turns,
   replace: Replace,
-): Pieces<BlockRecords> {
-  const made: BlockRecords = { chunks: [], starts: [], floors: [], size: 0, isOffloaded: false };
-  let [floor, last, next] = [1, 0, 0];
-  const writer = new ChunkWriter(storeSizes.segmentBytes, (chunk) => {
-    made.chunks.push(chunk);
-    made.starts.push(made.size);
-    made.floors.push(floor);
-    made.size += chunk.length;
-    floor = last + 1;
-  });
-  const meter = new PieceMeter();
+): Promise<Buffer[]> {
+  const chunks: Buffer[] = [];
+  const writer = new ChunkWriter(storeSizes.segmentBytes, (chunk) => chunks.push(chunk));
+  const key = new HighwayKey(asBuffer(block.checksumKey!));
   const msg = new StoredMsg();
-  const addMessage = (): void => {
-    while (next < copies.length && copies[next]!.last < msg.sequence) next++;
-    const at = copies[next]?.find(msg.sequence) ?? -1;
-    const start = replace(msg, writer, at < 0 ? undefined : copies[next], at);
-    if (start === undefined) {
-      writer.copy(msg.buffer, recordStart(msg), recordLength(msg));
-      made.isOffloaded ||= msg.isStub;
-    } else sealRecord(block.key, writer.buffer, start, sizeAt(writer.view, start));
-    last = msg.sequence;
+  let run = copies.next().value;
+  const copyOf = (sequence: number): Copy | undefined => {
+    for (; run !== undefined && run.last < sequence; run = copies.next().value) run.free();
+    const at = run?.find(sequence) ?? -1;
+    return at < 0 ? undefined : { run: run!, at };
   };
-  for (const buffer of chunks) {
-    const memory = { buffer, view: viewOf(buffer) };
-    for (let at = 0; at < buffer.length; at += sizeAt(memory.view, at)) {
-      if (kindAt(memory.view, at) === recordKinds.message) {
-        fillMsg(memory, at, msg);
-        addMessage();
-      } else writer.copy(buffer, at, sizeAt(memory.view, at));
-      if (meter.add(sizeAt(memory.view, at))) yield;
+  await eachRecord(block, turns, (records, at, isLive) => {
+    let start: number | undefined;
+    if (kindAt(records.view, at) === recordKinds.message) {
+      fillMsg(records, at, msg);
+      start = replace(msg, isLive, copyOf(msg.sequence), writer);
     }
-  }
+    if (start === undefined) writer.copy(records.buffer, at, sizeAt(records.view, at));
+    else sealRecord(key, writer.buffer, start, sizeAt(writer.view, start));
+  });
   writer.flush();
-  return made;
+  freeMemory(block.records);
+  return chunks;
 }

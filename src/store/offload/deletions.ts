@@ -4,6 +4,7 @@ import type { Bucket, ListedObject } from '../../s3/bucket.ts';
 import type { DeletionMark, DeletionMarks } from '../deletion-marks.ts';
 import { isOfLineage } from '../lineage.ts';
 import { folderOf, isOurKey, rangeOfKey, stampOf } from './bucket-keys.ts';
+import { deleteEach } from './delete-each.ts';
 import type { OffloadHost } from './offload-context.ts';
 import { isUsedElsewhere, readLeases } from './old-leases.ts';
 import { readOwner } from './owner-object.ts';
@@ -22,7 +23,7 @@ export interface DeletionsHost extends Pick<OffloadHost, 'bucket' | 'clock' | 'r
 export async function deleteMarked(host: DeletionsHost, signal: AbortSignal): Promise<number> {
   const { bucket, clock, marks, rules } = host;
   let nextMs = Number.POSITIVE_INFINITY;
-  for await (const mark of marks) {
+  await deleteEach(marks, async (mark) => {
     let restMs = mark.atMs + rules.deleteAfterMs - clock.nowMs();
     if (await host.isGone(mark)) {
       // A new stream of that name should not report it as lost.
@@ -30,7 +31,7 @@ export async function deleteMarked(host: DeletionsHost, signal: AbortSignal): Pr
       if (restMs <= 0) restMs = await deleteHistory(host, mark, signal);
     }
     nextMs = Math.min(nextMs, rules.sweepIntervalMs, restMs > 0 ? restMs : nextMs);
-  }
+  });
   return nextMs;
 }
 
@@ -67,7 +68,7 @@ async function deleteHistory(
     return 0;
   }
   if (leases.length > 0) return Math.max(...leases.map(({ expiresMs }) => expiresMs - nowMs));
-  for (const { key } of listed) await bucket.delete(key, signal);
+  await deleteFolder(bucket, listed, signal);
   for (const { history } of lineage?.ancestors ?? [])
     await releaseClaims(bucket, history, id, signal);
   if (listed.length === 0 && nowMs - atMs > lateUploadsMs) await marks.remove(id);
@@ -102,6 +103,23 @@ export async function releaseClaims(
   const own = claims.filter((one) => one.by === by);
   const gone =
     isDiscarded && own.length === claims.length ? listed.filter(({ key }) => isOurKey(key)) : own;
-  // In this order the messages go first, so an interrupted deletion still finds the mark `discarded`.
-  for (const key of gone.map((one) => one.key).sort()) await bucket.delete(key, signal);
+  await deleteFolder(bucket, gone, signal);
+}
+
+/** The messages go first, so a deletion that is interrupted or refused still finds the record and the mark `discarded`. */
+async function deleteFolder(
+  bucket: Bucket,
+  listed: readonly { readonly key: string }[],
+  signal: AbortSignal,
+): Promise<void> {
+  const keys = listed.map(({ key }) => key).sort();
+  const remove = (key: string): Promise<void> => bucket.delete(key, signal);
+  await deleteEach(
+    keys.filter((key) => rangeOfKey(key)),
+    remove,
+  );
+  await deleteEach(
+    keys.filter((key) => !rangeOfKey(key)),
+    remove,
+  );
 }

@@ -29,13 +29,13 @@ export interface BucketView {
 
 const isForeign = ({ owner, store }: OffloadContext, stamp: Stamp): boolean =>
   stamp.history === owner.lineage.history &&
-  (stamp.last > store.core.lastSequence || !isOfLineage(owner.lineage, stamp));
+  (stamp.last > store.lastSequence || !isOfLineage(owner.lineage, stamp));
 
 const foreignObjects = (context: OffloadContext, { objects }: BucketView): StreamObject[] =>
   objects.filter(
     (one) =>
       one.isListed &&
-      (!one.isOurs || one.last > context.store.core.lastSequence) &&
+      (!one.isOurs || one.last > context.store.lastSequence) &&
       isForeign(context, one),
   );
 
@@ -100,7 +100,7 @@ async function wasDowngraded(context: OffloadContext, view: BucketView): Promise
   const foreign = foreignObjects(context, view);
   if (
     owner.lineage.isAssumed ||
-    foreign.some(({ token, last }) => token !== undefined || last > store.core.lastSequence)
+    foreign.some(({ token, last }) => token !== undefined || last > store.lastSequence)
   )
     return false;
   const found = await inspectNewest(context, foreign);
@@ -112,8 +112,7 @@ async function inspectNewest(
   context: OffloadContext,
   objects: readonly StreamObject[],
 ): Promise<Inspection | undefined> {
-  const { core } = context.store;
-  const newest = objects.findLast(({ first, last }) => (core.nextLive(first) || last + 1) <= last);
+  const newest = objects.findLast((one) => context.store.hasAny(one));
   return newest && inspectObject(context, newest);
 }
 
@@ -123,9 +122,8 @@ function ancestorsOf(
   isInherited: boolean,
 ): Ancestor[] {
   const { lineage } = context.owner;
-  const { core } = context.store;
   const lastStub =
-    core.blocks.findLast(({ isOffloaded, msgs }) => isOffloaded !== false && msgs > 0)
+    context.store.blocks.findLast(({ isOffloaded, msgs }) => isOffloaded !== false && msgs > 0)
       ?.lastSequence ?? 0;
   const through = objects.reduce(
     (most, one) => (one.isOurs && !isForeign(context, one) ? Math.max(most, one.last) : most),

@@ -57,7 +57,7 @@ export class Flushes {
   private async run(through: number): Promise<void> {
     const { context } = this;
     const { guard, uploads, missing } = this.parts;
-    if (through > context.store.core.lastSequence)
+    if (through > context.store.lastSequence)
       throw new Error(`the stream has not reached sequence ${through}`);
     await context.objects.refresh();
     await this.until(() => guard.confirm(() => false));

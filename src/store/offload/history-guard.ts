@@ -5,7 +5,6 @@
 import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { type Folder, listFolder, ownerKey } from './bucket-keys.ts';
 import { type BucketView, findDivergence, nextLineage } from './divergence.ts';
-import { makeDurable } from './make-durable.ts';
 import type { OffloadContext } from './offload-context.ts';
 import { OldHistories } from './old-histories.ts';
 import type { OwnerObject } from './owner-object.ts';
@@ -65,7 +64,7 @@ export class HistoryGuard {
 
   get mayRecordPresent(): boolean {
     const { owner, store } = this.context;
-    return !owner.replacesMessages || this.isUploaded(store.core.lastSequence);
+    return !owner.replacesMessages || this.isUploaded(store.lastSequence);
   }
 
   private get ripeDraft(): PreparedRecord | undefined {
@@ -79,7 +78,7 @@ export class HistoryGuard {
   /** Returns the sequence up to which messages have to be uploaded before the present state can be recorded. */
   makeDraft(): number {
     if (this.context.owner.replacesMessages) this.draft = this.records.prepare();
-    return this.context.store.core.lastSequence;
+    return this.context.store.lastSequence;
   }
 
   private async check(): Promise<Folder | undefined> {
@@ -105,7 +104,7 @@ export class HistoryGuard {
     const { owner, store } = this.context;
     const { lineage } = owner;
     if (!(await owner.confirmLeader())) return false;
-    await store.changes.settled();
+    await store.settled();
     const change = await nextLineage(this.context, view, this.records);
     if (change !== undefined && owner.lineage === lineage && owner.role === 'leader')
       owner.changeLineage(change.next, change.reason);
@@ -163,7 +162,7 @@ export class HistoryGuard {
     const intervalMs = Math.ceil(Math.min(rules.sweepIntervalMs, rules.deleteAfterMs));
     const nextMs = clock.monotonicMs() + intervalMs / looksPerSweep;
     if (server !== undefined) {
-      if (this.looked.history !== history) await makeDurable(store.core.parts.committer);
+      if (this.looked.history !== history) await store.makeDurable();
       await this.old.update(isInBucket);
       const renewedMs = Math.floor(clock.nowMs());
       const name = `the server at ${server.place}${server.cluster && ` in the cluster ${server.cluster}`}`;

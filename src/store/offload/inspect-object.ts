@@ -1,14 +1,14 @@
 /** Downloads a whole object, and compares it with the stream. */
 import { sequenceAt, sizeAt } from '../file/record.ts';
-import { isMessageOf, stubOf } from '../file/stub.ts';
+import { stubOf } from '../file/stub.ts';
 import { RangeSet } from '../range-set.ts';
 import { StoredMsg } from '../stored-msg.ts';
-import { describeFault } from './bad-object.ts';
+import { BadObjectError, describeFault } from './bad-object.ts';
 import { isEqual } from './conversions.ts';
-import { downloadTable } from './download.ts';
+import { downloadTable, secretsOf } from './download.ts';
 import type { StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
-import type { RecordRun } from './record-run.ts';
+import { RecordRun } from './record-run.ts';
 
 export interface Inspection {
   /** The messages that could be read. */
@@ -39,17 +39,16 @@ export async function inspectObject(
     if (describeFault(object.key, error) === undefined) throw error;
     found.fault ??= error;
   };
-  const table = await downloadTable(context, object).catch(noteFault);
+  const table = await downloadTable(host.bucket, object, secretsOf(host.rules), signal).catch(
+    noteFault,
+  );
   for (let first = 0; table !== undefined && first < table.count; first += segmentsPerRequest) {
     const end = Math.min(table.count, first + segmentsPerRequest);
-    const bytes = await host.bucket
-      .get(object.key, table.rangeOf(first, end), signal)
-      .catch(noteFault);
-    for (let index = first; bytes !== undefined && index < end; index++) {
-      await store.core.turns
-        .next()
-        .then(() => compare(context, table.decodeSegment(index, bytes, first), found))
-        .catch(noteFault);
+    const runs = await host.jobs.download(table.spanOf(first, end), signal).catch(noteFault);
+    for (const checked of runs ?? []) {
+      await store.turns.next();
+      if (typeof checked === 'string') noteFault(new BadObjectError(checked));
+      else await compare(context, RecordRun.from(checked), found);
     }
   }
   return found;
@@ -70,8 +69,9 @@ async function compare(
       await heads.warm(sequence);
     }
     if (result !== 'ok') continue;
-    if (msg.isStub ? isMessageOf(stubOf(msg), run, at) : isEqual(msg, run, at))
+    if (msg.isStub ? run.findMessageOf(stubOf(msg)) >= 0 : isEqual(msg, run, at))
       found.equal.add(sequence);
     else found.differs = true;
   }
+  run.free();
 }

@@ -1,9 +1,12 @@
 /** Finds the stubs whose messages are in no object. */
-import type { Block } from '../file/block.ts';
+import { eachInPieces, inTurns } from '../../platform/work-turns.ts';
+import type { BlockView } from '../file/offload-store.ts';
 import { type Stub, stubOf } from '../file/stub.ts';
 import { RangeSet, type SequenceRange } from '../range-set.ts';
 import { StoredMsg } from '../stored-msg.ts';
+import { secretsOf } from './download.ts';
 import { inspectObject } from './inspect-object.ts';
+import { findLocked, locked, type ObjectSecret, secretOfObject } from './locked-objects.ts';
 import { firstUncovered, type StreamObject } from './object-list.ts';
 import type { ObjectReads } from './object-reads.ts';
 import type { OffloadContext } from './offload-context.ts';
@@ -24,18 +27,57 @@ export class MissingObjects {
 
   /** Goes by the last listing. Resolves with whether every offloaded block is covered. `ObjectReads` reports what cannot be read. */
   async search(): Promise<boolean> {
-    const { core } = this.context.store;
+    const { store } = this.context;
     const known = this.reads.missing;
     if (known !== undefined && !(await this.canRead(known.sequence))) return false;
-    for (const [i, block] of [...core.blocks].entries()) {
-      if (i % 2000 === 1999) await core.turns.next();
+    for (const [i, block] of [...store.blocks].entries()) {
+      if (i % 2000 === 1999) await store.turns.next();
       if (block.isOffloaded === true && !(await this.examine(block))) return false;
     }
-    return true;
+    return this.hasKeys();
+  }
+
+  /** A key that was dropped from the configuration would otherwise be missed only when somebody reads an old message. */
+  private async hasKeys(): Promise<boolean> {
+    const { objects, store } = this.context;
+    const needed: StreamObject[] = [];
+    const isStubbed = (one: StreamObject): boolean =>
+      store.hasAny(one) && store.blockOf(store.nextLive(one.first))?.isOffloaded === true;
+    await inTurns(
+      store.turns,
+      eachInPieces(objects.all, 2000, (one) => isThere(one) && isStubbed(one) && needed.push(one)),
+    );
+    const object = await findLocked(needed, (one) => this.secretOf(one));
+    // Another object may have the same messages.
+    return object === undefined || this.canRead(await this.firstStubIn(object));
+  }
+
+  private async secretOf(object: StreamObject): Promise<ObjectSecret> {
+    const { host, signal } = this.context;
+    const secrets = secretsOf(host.rules);
+    if (object.secret !== undefined)
+      return object.secret === '' || secrets.includes(object.secret) ? object.secret : locked;
+    const secret = await secretOfObject(host.bucket, object, secrets, signal);
+    if (secret !== locked) object.secret = secret;
+    return secret;
+  }
+
+  /** Small messages stay whole in an offloaded block. */
+  private async firstStubIn({ first, last }: SequenceRange): Promise<number> {
+    const { store } = this.context;
+    for (
+      let next = store.nextLive(first), count = 1;
+      next > 0 && next <= last;
+      next = store.nextLive(next + 1)
+    ) {
+      if ((await this.stubAt(next)) !== undefined) return next;
+      if (count++ % 1000 === 0) await store.turns.next();
+    }
+    return 0;
   }
 
   /** A leader uploads what it can read without an object of this history: whole messages between stubs, and those of another history. */
-  private async examine(block: Block): Promise<boolean> {
+  private async examine(block: BlockView): Promise<boolean> {
     const { objects, owner } = this.context;
     const cover = (one: number) => objects.covering(one).find(isThere);
     for (
@@ -60,32 +102,26 @@ export class MissingObjects {
 
   /** The range of the object that should have this message, or of the gap between the objects. */
   rangeAround(sequence: number): SequenceRange {
-    const {
-      objects,
-      store: { core },
-    } = this.context;
+    const { objects, store } = this.context;
     const object = objects.covering(sequence).find(({ isOurs }) => isOurs);
     if (object !== undefined) return { first: object.first, last: object.last };
     const covered = RangeSet.of(objects.all.filter(({ isOurs }) => isOurs));
-    const gaps = covered.missingOf([{ first: core.firstSequence, last: core.lastSequence }]);
+    const gaps = covered.missingOf([{ first: store.firstSequence, last: store.lastSequence }]);
     return [...gaps].find(({ last }) => last >= sequence) ?? { first: sequence, last: sequence };
   }
 
   /** Yields the stubs in a range that no object matches. It rejects in an outage, which says nothing about the objects. */
   async *unreadableIn({ first, last }: SequenceRange): AsyncGenerator<number> {
-    const {
-      objects,
-      store: { core },
-    } = this.context;
+    const { objects, store } = this.context;
     const readable = new RangeSet();
     const seen = new Set<StreamObject>();
     await objects.refresh();
     for (
-      let next = core.nextLive(first), count = 1;
+      let next = store.nextLive(first), count = 1;
       next > 0 && next <= last;
-      next = core.nextLive(next + 1)
+      next = store.nextLive(next + 1)
     ) {
-      if (count++ % 1000 === 0) await core.turns.next();
+      if (count++ % 1000 === 0) await store.turns.next();
       if (readable.has(next) || (await this.stubAt(next)) === undefined) continue;
       for (const object of objects.covering(next).filter((one) => !seen.has(one))) {
         seen.add(object);

@@ -1,4 +1,7 @@
-/** The memory for what all streams of a server have fetched from the bucket. What was not used for longest goes first. */
+/**
+ * The memory for what all streams of a server have fetched from the bucket. When it is full, the stream that has most gives up what it
+ * has not used for longest. So the readers of one stream cannot push out what another stream is about to read.
+ */
 import { storeSizes } from '../sizes.ts';
 
 export interface CachedItem {
@@ -11,25 +14,60 @@ const itemsMin = 2;
 
 export class ObjectCache {
   bytes = 0;
+  /** Those that have something. */
+  readonly shares = new Set<CacheShare>();
+
+  /** Drops what was not used since the last call, and returns its size. */
+  sweep(): number {
+    const before = this.bytes;
+    for (const share of this.shares) share.sweep();
+    return before - this.bytes;
+  }
+}
+
+/** The part of one stream. */
+export class CacheShare {
+  bytes = 0;
   changes = 0;
+  private readonly cache: ObjectCache;
   /** The value says whether the item was used since the last `sweep`. */
   private readonly items = new Map<CachedItem, boolean>();
 
+  constructor(cache: ObjectCache) {
+    this.cache = cache;
+  }
+
+  /** What it can have without losing anything to the others. */
+  get capacity(): number {
+    const { bytes, shares } = this.cache;
+    const { objectCacheBytes } = storeSizes;
+    return Math.max(
+      objectCacheBytes / Math.max(1, shares.size),
+      objectCacheBytes - bytes + this.bytes,
+    );
+  }
+
   /** Adds an item, or makes it the newest. */
   touch(item: CachedItem): void {
-    if (!this.items.delete(item)) this.bytes += item.memoryBytes;
+    if (!this.items.delete(item)) this.count(item.memoryBytes);
     this.items.set(item, true);
+    this.cache.shares.add(this);
     this.changes++;
   }
 
+  /** Call it after items were added. */
   trim(): void {
-    for (const item of this.items.keys()) {
-      if (this.bytes <= storeSizes.objectCacheBytes || this.items.size <= itemsMin) return;
-      this.evict(item);
+    while (this.cache.bytes > storeSizes.objectCacheBytes) {
+      let largest: CacheShare | undefined;
+      for (const share of this.cache.shares) {
+        const isSpared = share === this && this.items.size <= itemsMin;
+        if (!isSpared && share.bytes >= (largest?.bytes ?? 0)) largest = share;
+      }
+      if (largest === undefined) return;
+      largest.evict(largest.items.keys().next().value!);
     }
   }
 
-  /** Drops what was not used since the last call. */
   sweep(): void {
     this.changes++;
     for (const [item, isUsed] of this.items) {
@@ -40,7 +78,13 @@ export class ObjectCache {
 
   private evict(item: CachedItem): void {
     this.items.delete(item);
-    this.bytes -= item.memoryBytes;
+    this.count(-item.memoryBytes);
+    if (this.items.size === 0) this.cache.shares.delete(this);
     item.onEvicted();
+  }
+
+  private count(bytes: number): void {
+    this.bytes += bytes;
+    this.cache.bytes += bytes;
   }
 }

@@ -9,13 +9,12 @@
  * Numbers are little endian. The table and the footer always fit into `endBytes`, so one request finds any segment.
  */
 import { firstAtLeast } from '../../base/first-at-least.ts';
+import { freeMemory } from '../../base/free-memory.ts';
 import { decodeS2Block, encodeS2Block, S2Error } from '../../codec/s2-block.ts';
-import type { Pieces } from '../../platform/work-turns.ts';
 import type { ByteRange } from '../../s3/bucket.ts';
 import { recordBytesMax } from '../file/record.ts';
 import { BadObjectError, UnknownKeyError } from './bad-object.ts';
 import { type ObjectSeal, objectSeal } from './object-seal.ts';
-import { PieceMeter } from './piece-meter.ts';
 import { RecordRun } from './record-run.ts';
 
 export const segmentsMax = 1000;
@@ -30,14 +29,16 @@ const partNumbers = { table: -1, description: -2 } as const;
 export class ObjectWriter {
   private readonly seal: ObjectSeal;
   private readonly isEncrypted: boolean;
-  private readonly parts: Buffer[] = [];
   private readonly table = Buffer.alloc(segmentsMax * rowBytes);
+  private bytes: Buffer;
   private count = 0;
   private size = 0;
 
-  constructor(objectKey: string, secret: string) {
+  /** `expectedBytes` is about the most that the records will take. Memory that stays unused costs nothing. */
+  constructor(objectKey: string, secret: string, expectedBytes = 0) {
     this.seal = objectSeal(objectKey, secret);
     this.isEncrypted = secret !== '';
+    this.bytes = Buffer.allocUnsafeSlow(expectedBytes + (expectedBytes >> 6) + 2 * endBytes);
   }
 
   get isEmpty(): boolean {
@@ -46,34 +47,36 @@ export class ObjectWriter {
 
   add(run: RecordRun): void {
     const at = this.count * rowBytes;
+    const block = encodeS2Block(run.buffer);
     this.table.writeDoubleLE(run.last, at);
-    this.table.writeUInt32LE(this.addPart(this.count++, encodeS2Block(run.buffer)), at + 8);
+    this.table.writeUInt32LE(this.addPart(this.count++, block), at + 8);
+    freeMemory(block);
   }
 
   private addPart(number: number, content: Buffer): number {
-    const sealed = this.seal.seal(number, content);
-    const length = sealed.reduce((sum, one) => sum + one.length, 0);
-    this.parts.push(...sealed);
-    this.size += length;
-    return length;
+    const start = this.size;
+    for (const piece of this.seal.seal(number, content)) this.append(piece);
+    return this.size - start;
   }
 
-  *finish(description: Buffer): Pieces<Buffer> {
+  private append(piece: Buffer): void {
+    if (this.size + piece.length > this.bytes.length)
+      this.bytes = Buffer.concat(
+        [this.bytes.subarray(0, this.size)],
+        2 * (this.size + piece.length),
+      );
+    this.size += piece.copy(this.bytes, this.size);
+  }
+
+  finish(description: Buffer): Buffer {
     this.addPart(partNumbers.description, description);
-    const tableBytes = this.addPart(
-      partNumbers.table,
-      this.table.subarray(0, this.count * rowBytes),
+    const footer = Buffer.alloc(footerBytes);
+    footer.writeUInt32LE(
+      this.addPart(partNumbers.table, this.table.subarray(0, this.count * rowBytes)),
     );
-    const object = Buffer.allocUnsafeSlow(this.size + footerBytes);
-    const meter = new PieceMeter();
-    let at = 0;
-    for (const part of this.parts.splice(0)) {
-      at += part.copy(object, at);
-      if (meter.add(part.length / 4)) yield;
-    }
-    at = object.writeUInt32LE(tableBytes, at);
-    object.write(magic, object.writeUInt8(Number(this.isEncrypted), at), 'latin1');
-    return object;
+    footer.write(magic, footer.writeUInt8(Number(this.isEncrypted), 4), 'latin1');
+    this.append(footer);
+    return this.bytes.subarray(0, this.size);
   }
 }
 
@@ -84,8 +87,20 @@ export function endOf(size: number): ByteRange {
   return { offset: size - length, length };
 }
 
+/** Segments that follow each other in an object, as a value that can move to another thread. */
+export interface SegmentSpan {
+  readonly key: string;
+  readonly secret: string;
+  /** The number of the first segment. */
+  readonly first: number;
+  /** Where each begins in the object, and where the last one ends. */
+  readonly offsets: readonly number[];
+}
+
 /** Finds and decodes the segments of an object. Everything throws BadObjectError. */
 export class ObjectTable {
+  readonly #secret: string;
+  private readonly key: string;
   private readonly seal: ObjectSeal;
   private readonly lasts: number[] = [];
   private readonly offsets = [0];
@@ -102,15 +117,17 @@ export class ObjectTable {
     for (const secret of isEncrypted ? secrets.filter((one) => one !== '') : ['']) {
       const seal = objectSeal(objectKey, secret);
       const rows = seal.open(partNumbers.table, end.subarray(start, footer));
-      if (rows !== undefined) return new ObjectTable(seal, rows, end.length - start);
+      if (rows !== undefined) return new ObjectTable(objectKey, secret, rows, end.length - start);
     }
     throw isEncrypted
       ? new UnknownKeyError('is altered, or needs a key that is neither in "key" nor in "old_keys"')
       : new BadObjectError('is altered, or is a copy of another object');
   }
 
-  private constructor(seal: ObjectSeal, rows: Buffer, tailBytes: number) {
-    this.seal = seal;
+  private constructor(key: string, secret: string, rows: Buffer, tailBytes: number) {
+    this.key = key;
+    this.#secret = secret;
+    this.seal = objectSeal(key, secret);
     this.tailBytes = tailBytes;
     for (let at = 0; at + rowBytes <= rows.length; at += rowBytes) {
       const [last, length] = [rows.readDoubleLE(at), rows.readUInt32LE(at + 8)];
@@ -120,6 +137,11 @@ export class ObjectTable {
       this.offsets.push(this.offsets.at(-1)! + length);
     }
     if (this.count === 0) throw new BadObjectError('has no messages');
+  }
+
+  /** What opens the object. It is empty if that is not encrypted. */
+  get secret(): string {
+    return this.#secret;
   }
 
   get count(): number {
@@ -134,6 +156,15 @@ export class ObjectTable {
   /** The bytes of the segments from `first` to before `end`. */
   rangeOf(first: number, end: number): ByteRange {
     return { offset: this.offsets[first]!, length: this.offsets[end]! - this.offsets[first]! };
+  }
+
+  spanOf(first: number, end: number): SegmentSpan {
+    return {
+      key: this.key,
+      secret: this.#secret,
+      first,
+      offsets: this.offsets.slice(first, end + 1),
+    };
   }
 
   /** The sequence of the last message of a segment. */
@@ -161,12 +192,45 @@ export class ObjectTable {
       this.rangeOf(first, index).length,
       this.rangeOf(first, index + 1).length,
     );
-    const block = this.seal.open(index, sealed);
-    if (block === undefined) throw new BadObjectError('is altered');
-    try {
-      return new RecordRun(decodeS2Block(block, segmentBytesMax));
-    } catch (error) {
-      throw error instanceof S2Error ? new BadObjectError('has invalid records') : error;
-    }
+    return openSegment(this.seal, index, sealed);
+  }
+}
+
+/** The downloaded bytes of a span. */
+export class SegmentReader {
+  readonly span: SegmentSpan;
+  readonly count: number;
+  private readonly bytes: Buffer;
+  private readonly seal: ObjectSeal;
+
+  constructor(span: SegmentSpan, bytes: Buffer) {
+    this.span = span;
+    this.count = span.offsets.length - 1;
+    this.bytes = bytes;
+    this.seal = objectSeal(span.key, span.secret);
+  }
+
+  /** `index` counts from the first segment of the span. Throws BadObjectError. */
+  decode(index: number): RecordRun {
+    const { first, offsets } = this.span;
+    const sealed = this.bytes.subarray(
+      offsets[index]! - offsets[0]!,
+      offsets[index + 1]! - offsets[0]!,
+    );
+    return openSegment(this.seal, first + index, sealed);
+  }
+
+  free(): void {
+    freeMemory(this.bytes);
+  }
+}
+
+function openSegment(seal: ObjectSeal, number: number, sealed: Buffer): RecordRun {
+  const block = seal.open(number, sealed);
+  if (block === undefined) throw new BadObjectError('is altered');
+  try {
+    return new RecordRun(decodeS2Block(block, segmentBytesMax));
+  } catch (error) {
+    throw error instanceof S2Error ? new BadObjectError('has invalid records') : error;
   }
 }

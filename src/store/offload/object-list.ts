@@ -5,12 +5,12 @@
 import { firstAtLeast } from '../../base/first-at-least.ts';
 import { eachInPieces, inTurns, type Turns } from '../../platform/work-turns.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
-import type { Range } from '../file/damage.ts';
 import { historiesOf, isOfLineage, type Lineage, type Stamp } from '../lineage.ts';
+import type { SequenceRange } from '../range-set.ts';
 import type { Rejection } from './bad-object.ts';
 import { padded, rangeOfKey, stampOf } from './bucket-keys.ts';
 
-export interface StreamObject extends Readonly<Range>, Stamp {
+export interface StreamObject extends Readonly<SequenceRange>, Stamp {
   readonly key: string;
   size: number;
   /** The last listing had it, or it was uploaded since that began. */
@@ -21,6 +21,8 @@ export interface StreamObject extends Readonly<Range>, Stamp {
   isOurs: boolean;
   /** It was read back after its upload, as far as this server knows. */
   isChecked: boolean;
+  /** The value of `key` that has encrypted it, if that is known. */
+  secret: string | undefined;
 }
 
 /** `after` is the beginning of a key, without the folder. */
@@ -117,7 +119,7 @@ export class ObjectList {
     return object;
   }
 
-  private describe(key: string, size: number, { first, last }: Range): StreamObject {
+  private describe(key: string, size: number, { first, last }: SequenceRange): StreamObject {
     const stamp = stampOf(key);
     const { history, token } = stamp;
     const isOurs = isOfLineage(this.lineage, stamp);
@@ -132,7 +134,12 @@ export class ObjectList {
       rejection: undefined,
       isOurs,
       isChecked: false,
+      secret: undefined,
     };
+  }
+
+  get(key: string): StreamObject | undefined {
+    return this.byKey.get(key);
   }
 
   add(uploaded: ListedObject): StreamObject {
@@ -175,12 +182,12 @@ export class ObjectList {
     return this.all.slice(firstAtLeast(this.reaches, sequence));
   }
 
-  hasAny({ first, last }: Range): boolean {
+  hasAny({ first, last }: SequenceRange): boolean {
     return (this.all[firstAtLeast(this.reaches, first)]?.first ?? last + 1) <= last;
   }
 
   /** The first object that has later sequences. */
-  after({ last }: Range): StreamObject | undefined {
+  after({ last }: SequenceRange): StreamObject | undefined {
     return this.all[firstAtLeast(this.reaches, last + 1)];
   }
 }
@@ -188,7 +195,7 @@ export class ObjectList {
 /** The first message of a block for which `cover` finds no range, or 0. */
 export function firstUncovered(
   block: { nextLive(from: number): number },
-  cover: (sequence: number) => Range | undefined,
+  cover: (sequence: number) => SequenceRange | undefined,
 ): number {
   for (let sequence = block.nextLive(1); sequence > 0; ) {
     const range = cover(sequence);

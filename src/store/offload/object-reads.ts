@@ -5,17 +5,17 @@
 import { errorText } from '../../base/error-text.ts';
 import { type Backoff, nextBackoffMs } from '../../platform/backoff.ts';
 import { within } from '../../platform/waits.ts';
+import { BucketError } from '../../s3/bucket-error.ts';
 import { fillMsg } from '../file/record.ts';
-import { isMessageOf, type Stub } from '../file/stub.ts';
+import type { Stub } from '../file/stub.ts';
 import type { StubSource } from '../file/whole-reads.ts';
 import type { StoredMsg } from '../stored-msg.ts';
-import { OffloadedReadError, StoreClosedError } from '../stream-store.ts';
+import { OffloadedReadError, StoreClosedError, type Upcoming } from '../stream-store.ts';
 import { BadObjectError, describeFault } from './bad-object.ts';
 import type { StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
-import { OpenObjects } from './open-objects.ts';
+import { type CachedSegment, type OpenObject, OpenObjects } from './open-objects.ts';
 import { ReadAhead } from './read-ahead.ts';
-import type { RecordRun } from './record-run.ts';
 
 /** Clients wait five seconds by default, and should get an error instead of a timeout. The request goes on. */
 const waitMsMax = 3000;
@@ -30,14 +30,17 @@ export interface MissingMessage {
   readonly reason: string;
 }
 
-function findIn(run: RecordRun, stub: Stub): number {
-  const at = run.find(stub.sequence);
-  return at >= 0 && isMessageOf(stub, run, at) ? at : -1;
+/** The segment that the last read has found its message in. */
+interface Place {
+  readonly open: OpenObject;
+  readonly index: number;
+  readonly segment: CachedSegment;
 }
 
 export class ObjectReads implements StubSource {
   private lastMissing: MissingMessage | undefined;
   private lastError: { readonly text: string; readonly atMs: number } | undefined;
+  private last: Place | undefined;
   private listed = { atMs: 0, pauseMs: 0 };
   private readonly context: OffloadContext;
   private readonly opened: OpenObjects;
@@ -52,7 +55,7 @@ export class ObjectReads implements StubSource {
   /** It ends when that message is read or removed. */
   get missing(): MissingMessage | undefined {
     const { lastMissing } = this;
-    return lastMissing && this.context.store.core.blockOf(lastMissing.sequence)?.isOffloaded
+    return lastMissing && this.context.store.blockOf(lastMissing.sequence)?.isOffloaded
       ? lastMissing
       : undefined;
   }
@@ -62,26 +65,37 @@ export class ObjectReads implements StubSource {
     return lastError && this.nowMs - lastError.atMs < errorKeptMs ? lastError.text : undefined;
   }
 
+  onReload(): void {
+    this.lastError = undefined;
+  }
+
   private get nowMs(): number {
     return this.context.host.clock.monotonicMs();
   }
 
   read(stub: Stub, into: StoredMsg): boolean {
+    const { last } = this;
+    if (last?.segment.run.isFreed === false && this.readAt(last, stub, into)) return true;
     for (const object of this.context.objects.covering(stub.sequence)) {
       const open = this.opened.get(object);
       if (open === undefined) continue;
       const index = open.table.segmentOf(stub.sequence);
       const segment = open.segments.get(index);
-      const at = segment === undefined ? -1 : findIn(segment.run, stub);
-      if (segment === undefined || at < 0) continue;
-      fillMsg(segment.run, at, into);
-      this.onFound(stub);
-      if (!segment.isRead) this.ahead.onBegun(open, index, segment.run);
-      segment.isRead = true;
-      this.opened.touch(open, segment);
-      return true;
+      this.last = segment && { open, index, segment };
+      if (this.last !== undefined && this.readAt(this.last, stub, into)) return true;
     }
     return false;
+  }
+
+  private readAt({ open, index, segment }: Place, stub: Stub, into: StoredMsg): boolean {
+    const at = segment.run.findMessageOf(stub);
+    if (at < 0) return false;
+    fillMsg(segment.run, at, into);
+    this.onFound(stub);
+    if (!segment.isRead) this.ahead.onBegun(open, index, segment.run);
+    segment.isRead = true;
+    this.opened.touch(open, segment);
+    return true;
   }
 
   private onFound({ sequence }: Stub): void {
@@ -90,11 +104,13 @@ export class ObjectReads implements StubSource {
     this.listed.pauseMs = 0;
   }
 
-  async fetch(stub: Stub): Promise<void> {
+  async fetch(stub: Stub, upcoming?: Upcoming): Promise<void> {
     const { host, owner, signal } = this.context;
     const beganMs = this.nowMs;
     try {
-      const isFound = await within(host.timers, waitMsMax, this.search(stub));
+      const search = this.search(stub);
+      if (upcoming !== undefined && this.error === undefined) this.ahead.onWaiting(stub, upcoming);
+      const isFound = await within(host.timers, waitMsMax, search);
       if (isFound === undefined) throw new Error('the bucket does not respond in time');
       this.lastError = undefined;
     } catch (error) {
@@ -102,7 +118,8 @@ export class ObjectReads implements StubSource {
       if (error instanceof OffloadedReadError) throw error;
       this.lastError = { text: `reading fails: ${errorText(error)}`, atMs: this.nowMs };
       owner.warn(this.lastError.text);
-      throw new OffloadedReadError(stub.sequence, errorText(error));
+      const mayPass = !(error instanceof BucketError) || error.isTransient;
+      throw new OffloadedReadError(stub.sequence, errorText(error), mayPass);
     } finally {
       host.onRead(this.nowMs - beganMs);
     }
@@ -143,18 +160,10 @@ export class ObjectReads implements StubSource {
   }
 
   private async loadFrom(object: StreamObject, stub: Stub): Promise<void> {
-    const { opened } = this;
-    const open = await opened.open(object);
-    const index = open.table.segmentOf(stub.sequence);
-    const cached = (): RecordRun | undefined => opened.get(object)?.segments.get(index)?.run;
-    // A request for several segments may fail because of another one.
-    if (cached() === undefined) await open.loads.get(index)?.catch(() => {});
-    if (cached() === undefined)
-      await (open.loads.get(index) ?? opened.load(open, index, index + 1));
-    const run = cached();
+    const run = await this.opened.loadWith(object, stub.sequence);
     // If it has left the cache already, the reader comes back.
-    if (run === undefined) return;
-    if (findIn(run, stub) < 0) throw new BadObjectError('has other messages');
+    if (run === undefined || run.isFreed) return;
+    if (run.findMessageOf(stub) < 0) throw new BadObjectError('has other messages');
     this.onFound(stub);
   }
 }

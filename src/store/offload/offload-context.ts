@@ -3,11 +3,12 @@
 import type { FewAtATime } from '../../base/few-at-a-time.ts';
 import type { Clock, Random, Timers } from '../../platform/clock.ts';
 import type { Bucket } from '../../s3/bucket.ts';
-import type { OffloadParts } from '../file/assemble-store.ts';
+import type { OffloadStore } from '../file/offload-store.ts';
 import type { Lineage } from '../lineage.ts';
 import type { ObjectCache } from './object-cache.ts';
 import type { ObjectList } from './object-list.ts';
-import type { Trails } from './trails.ts';
+import type { ReadSlots } from './read-slots.ts';
+import type { OffloadJobs } from './worker/jobs.ts';
 
 export interface OffloadRules {
   /** Encrypts new objects, unless it is empty. */
@@ -27,6 +28,8 @@ export interface ServerIdentity {
 
 export interface OffloadHost {
   readonly bucket: Bucket;
+  readonly jobs: OffloadJobs;
+  /** A reload replaces them. */
   readonly rules: OffloadRules;
   /** Undefined in a restore, whose stream no server has yet. */
   readonly server: ServerIdentity | undefined;
@@ -40,8 +43,7 @@ export interface OffloadHost {
 /** Each kind of work has its own limit for the whole server, so a read never waits behind an upload. */
 export interface SharedLimits {
   readonly cache: ObjectCache;
-  readonly trails: Trails;
-  readonly reads: FewAtATime;
+  readonly reads: ReadSlots;
   readonly uploads: FewAtATime;
   readonly conversions: FewAtATime;
   readonly listings: FewAtATime;
@@ -56,6 +58,8 @@ export interface OffloadOwner {
   readonly direction: 'bucket' | 'disk' | 'nowhere';
   /** So many bytes of the newest messages stay whole. */
   readonly keptBytes: number;
+  /** The last block is closed at this size, so that it can leave a small budget too. */
+  readonly openBytesMax: number;
   /** A stream without replicas is its own leader. A replica is `behind` while it is being filled or repaired. */
   readonly role: 'leader' | 'follower' | 'behind';
   /** A new message can remove others of its subject, by a limit or as a rollup. */
@@ -78,7 +82,7 @@ export interface OffloadContext {
   readonly host: OffloadHost;
   readonly shared: SharedLimits;
   readonly owner: OffloadOwner;
-  readonly store: OffloadParts;
+  readonly store: OffloadStore;
   readonly objects: ObjectList;
   /** It is aborted when the offloading stops. */
   readonly signal: AbortSignal;

@@ -1,24 +1,29 @@
-/** The offloading of one server: its bucket, what its streams share, and the counters for the metrics. */
-import { HttpFailure, type HttpSender } from '../../platform/http-client.ts';
+/** The offloading of one server: its worker, what its streams share, and the counters for the metrics. */
 import type { Platform } from '../../platform/platform.ts';
 import { workTurns } from '../../platform/work-turns.ts';
-import { S3Bucket } from '../../s3/s3-bucket.ts';
 import type { S3Settings } from '../../s3/s3-settings.ts';
-import type { OffloadParts } from '../file/assemble-store.ts';
+import type { OffloadStore } from '../file/offload-store.ts';
 import { Chore } from './chore.ts';
 import { type DeletionsHost, deleteMarked } from './deletions.ts';
-import type { OffloadHost, OffloadOwner, OffloadRules, ServerIdentity } from './offload-context.ts';
+import type { ObjectCache } from './object-cache.ts';
+import type {
+  OffloadHost,
+  OffloadOwner,
+  OffloadRules,
+  ServerIdentity,
+  SharedLimits,
+} from './offload-context.ts';
 import { StreamOffload, sharedLimits } from './stream-offload.ts';
+import { OffloadWorker, type StartWorker } from './worker/offload-worker.ts';
 
 export interface OffloadServiceParts extends Pick<DeletionsHost, 'marks' | 'isGone' | 'logger'> {
   readonly server: ServerIdentity;
-  readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random' | 'disk'>;
+  readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random'>;
   readonly settings: S3Settings & OffloadRules;
-  readonly http: HttpSender & { close(): void };
+  readonly cache: ObjectCache;
+  /** See `OffloadWorkerParts`. */
+  readonly starts: readonly StartWorker[];
 }
-
-/** Every caller tries again by itself, and reports the failure in between. */
-const attemptsMax = 3;
 
 export class OffloadService {
   /** The number of requests by method and result, such as `GET 206` or `PUT timeout`. */
@@ -26,85 +31,79 @@ export class OffloadService {
   /** How often readers have waited for the bucket, and for how long in all. */
   readonly reads = { count: 0, ms: 0 };
   readonly server: ServerIdentity;
-  private readonly shared = sharedLimits();
+  private readonly shared: SharedLimits;
   private readonly stopping = new AbortController();
-  private readonly http: OffloadServiceParts['http'];
-  private readonly host: OffloadHost;
+  private readonly worker: OffloadWorker;
+  private readonly host: OffloadHost & { rules: OffloadRules };
   private readonly deleting: Chore;
 
-  constructor({
-    platform,
-    settings: rules,
-    http,
-    logger,
-    marks,
-    isGone,
-    server,
-  }: OffloadServiceParts) {
+  constructor(parts: OffloadServiceParts) {
+    const { platform, settings, logger, marks, isGone, server } = parts;
     const { clock, timers, scheduler, random } = platform;
     const { signal } = this.stopping;
-    const s3Host = {
+    const { requests, reads } = this;
+    const worker = new OffloadWorker(settings, {
+      starts: parts.starts,
+      turns: workTurns(scheduler),
+      warn: (text) => logger.warn(text),
+      onRequest: (result) => requests.set(result, (requests.get(result) ?? 0) + 1),
+    });
+    const onRead = (ms: number): void => {
+      reads.count++;
+      reads.ms += ms;
+    };
+    this.server = server;
+    this.shared = sharedLimits(parts.cache);
+    this.worker = worker;
+    this.host = {
+      bucket: worker,
+      jobs: worker,
+      rules: settings,
+      server,
       clock,
       timers,
       random,
-      disk: platform.disk,
-      turns: workTurns(scheduler),
-      http: { send: this.send },
+      onRead,
     };
-    const bucket = new S3Bucket(rules, s3Host, { attemptsMax });
-    const onRead = (ms: number): void => {
-      this.reads.count++;
-      this.reads.ms += ms;
-    };
-    this.http = http;
-    this.server = server;
-    this.host = { bucket, rules, server, clock, timers, random, onRead };
     this.deleting = new Chore(
       { host: this.host, owner: logger, signal },
       'Deleting the objects of former streams',
-      () => deleteMarked({ bucket, clock, marks, rules, logger, isGone }, signal),
+      () =>
+        deleteMarked(
+          { bucket: worker, clock, marks, rules: this.host.rules, logger, isGone },
+          signal,
+        ),
     );
     marks.onAdded = () => this.deleting.wake();
   }
-
-  private readonly send: HttpSender['send'] = async (request, limits) => {
-    const count = (result: string | number): void => {
-      const key = `${request.method} ${result}`;
-      this.requests.set(key, (this.requests.get(key) ?? 0) + 1);
-    };
-    try {
-      const response = await this.http.send(request, limits);
-      count(response.status);
-      return response;
-    } catch (error) {
-      count(error instanceof HttpFailure ? error.kind : 'broken');
-      throw error;
-    }
-  };
 
   /** Call it when the streams are open. */
   start(): void {
     this.deleting.wake();
   }
 
-  attach(store: OffloadParts, owner: OffloadOwner): StreamOffload {
+  /** The bucket is the same. Afterwards, call `onReload` of each stream's offloading. */
+  reload(settings: S3Settings & OffloadRules): void {
+    this.host.rules = settings;
+    this.worker.configure(settings);
+    this.deleting.hurry();
+  }
+
+  attach(store: OffloadStore, owner: OffloadOwner): StreamOffload {
     return new StreamOffload(this.host, this.shared, store, owner);
+  }
+
+  get rules(): OffloadRules {
+    return this.host.rules;
   }
 
   get cacheBytes(): number {
     return this.shared.cache.bytes;
   }
 
-  /** Drops what was not read since the last call, and returns its size. */
-  sweepCache(): number {
-    const before = this.cacheBytes;
-    this.shared.cache.sweep();
-    return before - this.cacheBytes;
-  }
-
   async close(): Promise<void> {
     this.stopping.abort();
     await this.deleting.stop();
-    this.http.close();
+    this.worker.close();
   }
 }

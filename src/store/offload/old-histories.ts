@@ -8,7 +8,6 @@
 import { type Ancestor, historiesOf, isOffloadId } from '../lineage.ts';
 import { claimKey, type Folder, listFolder } from './bucket-keys.ts';
 import { releaseClaims } from './deletions.ts';
-import { makeDurable } from './make-durable.ts';
 import type { OffloadContext } from './offload-context.ts';
 import { readOwner } from './owner-object.ts';
 import { putJson } from './small-objects.ts';
@@ -49,8 +48,9 @@ export class OldHistories {
   }
 
   private needs({ through }: Ancestor): boolean {
-    const { core } = this.context.store;
-    return (core.nextLive(1) || through + 1) <= through || core.snapshots.keepsAny(1, through);
+    const { store } = this.context;
+    const range = { first: 1, last: through };
+    return store.hasAny(range) || store.keepsRemoved(range);
   }
 
   /** A claim up to sequence 0 keeps no object, but still shows that the history has a successor. */
@@ -62,7 +62,7 @@ export class OldHistories {
     if (!own.some((one) => one.key === key))
       await putJson(host.bucket, key, { holder: `the history ${history}` }, signal);
     for (const outdated of own.filter((one) => one.key !== key)) {
-      await makeDurable(store.core.parts.committer);
+      await store.makeDurable();
       await host.bucket.delete(outdated.key, signal);
     }
   }

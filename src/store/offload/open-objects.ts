@@ -1,10 +1,11 @@
 /** Hot: the tables and segments that readers of one stream have in the cache, and the requests that bring them there. */
-import { downloadSegments, downloadTable } from './download.ts';
-import type { CachedItem } from './object-cache.ts';
+import { BadObjectError } from './bad-object.ts';
+import { downloadTable, secretsOf } from './download.ts';
+import { type CachedItem, CacheShare } from './object-cache.ts';
 import type { ObjectTable } from './object-format.ts';
 import type { StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
-import type { RecordRun } from './record-run.ts';
+import { RecordRun } from './record-run.ts';
 
 /** It is always newer in the cache than its segments, so it leaves after them. */
 export interface OpenObject extends CachedItem {
@@ -18,21 +19,19 @@ export interface CachedSegment extends CachedItem {
   readonly run: RecordRun;
   /** Whether a message of it was read. */
   isRead: boolean;
-  /** `ObjectCache.changes` after it was last touched. Most reads find it still the newest. */
+  /** `CacheShare.changes` after it was last touched. Most reads find it still the newest. */
   touchedAt: number;
 }
 
-/** Further reads of a stream fail at once. Consumers try again. */
-export const waitingReadsMax = 2048;
-
 export class OpenObjects {
+  readonly cache: CacheShare;
   private readonly context: OffloadContext;
   private readonly opened = new Map<StreamObject, OpenObject>();
   private readonly opening = new Map<StreamObject, Promise<OpenObject>>();
-  private waiting = 0;
 
   constructor(context: OffloadContext) {
     this.context = context;
+    this.cache = new CacheShare(context.shared.cache);
   }
 
   get(object: StreamObject): OpenObject | undefined {
@@ -40,7 +39,7 @@ export class OpenObjects {
   }
 
   touch(open: OpenObject, segment: CachedSegment): void {
-    const { cache } = this.context.shared;
+    const { cache } = this;
     if (segment.touchedAt === cache.changes) return;
     cache.touch(segment);
     cache.touch(open);
@@ -50,7 +49,10 @@ export class OpenObjects {
   async open(object: StreamObject): Promise<OpenObject> {
     const known = this.opened.get(object) ?? this.opening.get(object);
     if (known !== undefined) return known;
-    const opening = this.request(() => downloadTable(this.context, object))
+    const { host, signal } = this.context;
+    const opening = this.request(() =>
+      downloadTable(host.bucket, object, secretsOf(host.rules), signal),
+    )
       .then((table) => this.keep(object, table))
       .finally(() => this.opening.delete(object));
     this.opening.set(object, opening);
@@ -59,7 +61,7 @@ export class OpenObjects {
 
   /** The table may have left the cache during a request, so each arrival puts it back. */
   private keep(object: StreamObject, table: ObjectTable): OpenObject {
-    const { cache } = this.context.shared;
+    const { cache } = this;
     const open: OpenObject = this.opened.get(object) ?? {
       object,
       table,
@@ -76,15 +78,33 @@ export class OpenObjects {
 
   /** Brings the segments from `first` to before `end` into the cache. */
   load(open: OpenObject, first: number, end: number): Promise<void> {
-    const loaded = this.request(() =>
-      downloadSegments(this.context, open, [first, end], (run, index) =>
-        this.keepSegment(open, run, index),
-      ),
-    ).finally(() => {
+    const loaded = this.download(open, first, end).finally(() => {
       for (let index = first; index < end; index++) open.loads.delete(index);
     });
     for (let index = first; index < end; index++) open.loads.set(index, loaded);
     return loaded;
+  }
+
+  /** Resolves with the segment that should have a message, or with undefined if that has left the cache again. */
+  async loadWith(object: StreamObject, sequence: number): Promise<RecordRun | undefined> {
+    const open = await this.open(object);
+    const index = open.table.segmentOf(sequence);
+    const cached = (): RecordRun | undefined => this.get(object)?.segments.get(index)?.run;
+    // A request for several segments may fail because of another one.
+    if (cached() === undefined) await open.loads.get(index)?.catch(() => {});
+    if (cached() === undefined) await (open.loads.get(index) ?? this.load(open, index, index + 1));
+    return cached();
+  }
+
+  private async download(open: OpenObject, first: number, end: number): Promise<void> {
+    const { host, signal } = this.context;
+    const runs = await this.request(() =>
+      host.jobs.download(open.table.spanOf(first, end), signal),
+    );
+    for (const [i, run] of runs.entries()) {
+      if (typeof run === 'string') throw new BadObjectError(run);
+      this.keepSegment(open, RecordRun.from(run), first + i);
+    }
   }
 
   private keepSegment({ object, table }: OpenObject, run: RecordRun, index: number): void {
@@ -95,16 +115,17 @@ export class OpenObjects {
       isRead: false,
       touchedAt: -1,
       memoryBytes: run.memoryBytes,
-      onEvicted: () => segments.delete(index),
+      onEvicted() {
+        segments.delete(index);
+        run.free();
+      },
     };
     segments.set(index, segment);
     this.touch(open, segment);
-    this.context.shared.cache.trim();
+    this.cache.trim();
   }
 
-  private async request<T>(work: () => Promise<T>): Promise<T> {
-    if (this.waiting >= waitingReadsMax) throw new Error('too many reads wait for the bucket');
-    this.waiting++;
-    return this.context.shared.reads.run(work).finally(() => this.waiting--);
+  private request<T>(work: () => Promise<T>): Promise<T> {
+    return this.context.shared.reads.run(this, work);
   }
 }

@@ -9,7 +9,6 @@ import { RangeSet, type SequenceRange } from '../range-set.ts';
 import { BadObjectError, describeFault } from './bad-object.ts';
 import { type ListedRecord, newRecordKey } from './bucket-keys.ts';
 import { isStoredAs } from './download.ts';
-import { makeDurable } from './make-durable.ts';
 import type { OffloadContext } from './offload-context.ts';
 import { downloadRecord, encodeRecord, type HistoryRecord } from './record-format.ts';
 import { ReplacedValues } from './replaced-values.ts';
@@ -44,7 +43,7 @@ export class Records {
 
   constructor(context: OffloadContext) {
     this.context = context;
-    this.replaced = new ReplacedValues(context.store.core);
+    this.replaced = new ReplacedValues(context.store);
     context.store.ledger.watcher = this.replaced;
   }
 
@@ -56,7 +55,7 @@ export class Records {
 
   /** Reads the new ones. Resolves with false if one says that a message was removed which this store has. */
   async merge(listed: readonly ListedRecord[]): Promise<boolean> {
-    const { core, ledger } = this.context.store;
+    const { store } = this.context;
     const known = new Map<string, RangeSet>();
     for (const one of listed) {
       const removed = this.known.get(one.key) ?? (await this.read(one));
@@ -64,17 +63,17 @@ export class Records {
       known.set(one.key, removed);
       if (this.known.has(one.key)) continue;
       const ranges = [...removed];
-      let isRefuted = removed.last > core.lastSequence;
+      let isRefuted = removed.last > store.lastSequence;
       await inTurns(
-        core.turns,
-        eachInPieces(ranges, 5000, ({ first, last }) => {
-          isRefuted ||= (core.nextLive(first) || last + 1) <= last;
+        store.turns,
+        eachInPieces(ranges, 5000, (range) => {
+          isRefuted ||= store.hasAny(range);
         }),
       );
       if (isRefuted) return false;
       await inTurns(
-        core.turns,
-        eachInPieces(ranges, 5000, (range) => ledger.learn([range])),
+        store.turns,
+        eachInPieces(ranges, 5000, (range) => store.ledger.learn([range])),
       );
       this.hasMerged = true;
     }
@@ -157,21 +156,17 @@ export class Records {
   }
 
   prepare(): PreparedRecord {
-    const {
-      host,
-      owner,
-      objects,
-      store: { core, ledger },
-    } = this.context;
-    const uploaded = Math.min(objects.lastSequence, core.lastSequence);
+    const { host, owner, objects, store } = this.context;
+    const { ledger } = store;
+    const uploaded = Math.min(objects.lastSequence, store.lastSequence);
     const record = {
       lineage: owner.lineage,
       description: owner.describe().toString(),
       writtenMs: Math.floor(host.clock.nowMs()),
-      first: core.firstSequence,
-      last: core.lastSequence,
+      first: store.firstSequence,
+      last: store.lastSequence,
       uploaded,
-      messages: core.msgs,
+      messages: store.msgs,
       removed: ledger.removed.copy(),
       replaced: owner.direction === 'disk' ? new RangeSet() : this.replaced.needed(uploaded),
     };
@@ -192,7 +187,7 @@ export class Records {
     );
     const { key, bytes, record } = prepared;
     // A power cut must not bring the messages back.
-    await makeDurable(store.core.parts.committer);
+    await store.makeDurable();
     await this.put(key, bytes);
     this.written = { ...prepared, atMs: host.clock.monotonicMs() };
     this.hasMerged = false;
@@ -209,7 +204,7 @@ export class Records {
     const { host, signal } = this.context;
     // If only the response was lost, the record counts.
     const failure = await host.bucket.put(key, bytes, signal).catch((error: Error) => error);
-    if (await isStoredAs(this.context, key, bytes)) return;
+    if (await isStoredAs(host.bucket, key, bytes, signal)) return;
     if (failure) throw failure;
     await host.bucket.delete(key, signal);
     throw new Error(

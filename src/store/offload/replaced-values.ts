@@ -2,8 +2,7 @@
  * Remembers the last uploaded value of each key whose new value is not uploaded yet. The limit per subject has removed the old value,
  * but a restore should return it rather than lose the key.
  */
-import type { RemovalWatcher } from '../file/removal-ledger.ts';
-import type { StoreCore } from '../file/store-core.ts';
+import type { OffloadStore, RemovalWatcher } from '../file/offload-store.ts';
 import { RangeSet } from '../range-set.ts';
 import type { RemovalReason } from '../stream-store.ts';
 
@@ -11,10 +10,10 @@ export class ReplacedValues implements RemovalWatcher {
   /** The messages that the stream has up to this sequence are in an object, or on their way into one. */
   private copiedThrough = 0;
   private readonly bySubject = new Map<string, number>();
-  private readonly core: Pick<StoreCore, 'config' | 'subjects'>;
+  private readonly store: Pick<OffloadStore, 'limitsSubjects' | 'lastOf'>;
 
-  constructor(core: Pick<StoreCore, 'config' | 'subjects'>) {
-    this.core = core;
+  constructor(store: Pick<OffloadStore, 'limitsSubjects' | 'lastOf'>) {
+    this.store = store;
   }
 
   onCopied(through: number): void {
@@ -23,7 +22,7 @@ export class ReplacedValues implements RemovalWatcher {
 
   /** Hot. */
   onRemoving(sequence: number, subject: string, reason: RemovalReason): void {
-    if (this.core.config.maxMsgsPerSubject <= 0) return;
+    if (!this.store.limitsSubjects) return;
     if (reason !== 'limit') this.bySubject.delete(subject);
     else if (sequence <= this.copiedThrough) this.bySubject.set(subject, sequence);
   }
@@ -34,11 +33,9 @@ export class ReplacedValues implements RemovalWatcher {
 
   /** Returns those that are still needed if the objects end at `uploaded`, and forgets the others. */
   needed(uploaded: number): RangeSet {
-    const { subjects } = this.core;
     const needed = new RangeSet();
     for (const [subject, sequence] of this.bySubject) {
-      const entry = subjects.find(subject);
-      if (entry >= 0 && subjects.index.lastSequence(entry) > uploaded) needed.add(sequence);
+      if (this.store.lastOf(subject) > uploaded) needed.add(sequence);
       else this.bySubject.delete(subject);
     }
     return needed;

@@ -3,30 +3,28 @@
 import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { within } from '../../platform/waits.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
-import type { OffloadParts } from '../file/assemble-store.ts';
+import type { OffloadStore } from '../file/offload-store.ts';
 import type { SequenceRange } from '../range-set.ts';
 import { BlockMoves, dueBlocks } from './block-moves.ts';
 import { Chore } from './chore.ts';
 import { Flushes } from './flushes.ts';
 import { HistoryGuard } from './history-guard.ts';
-import { makeDurable } from './make-durable.ts';
 import { MissingObjects } from './missing-objects.ts';
 import { ObjectCache } from './object-cache.ts';
 import { ObjectList } from './object-list.ts';
 import { ObjectReads } from './object-reads.ts';
 import type { OffloadContext, OffloadHost, OffloadOwner, SharedLimits } from './offload-context.ts';
+import { ReadSlots } from './read-slots.ts';
 import { type KeptObjects, Sweeps } from './sweeps.ts';
-import { Trails } from './trails.ts';
 import { parallel, Uploads } from './uploads.ts';
 
 /** A stream that stops waits this long for its last record. */
 const lastRecordMs = 1000;
 
-export function sharedLimits(): SharedLimits {
+export function sharedLimits(cache = new ObjectCache()): SharedLimits {
   return {
-    cache: new ObjectCache(),
-    trails: new Trails(),
-    reads: new FewAtATime(32),
+    cache,
+    reads: new ReadSlots(64),
     uploads: new FewAtATime(parallel),
     conversions: new FewAtATime(parallel),
     listings: new FewAtATime(8),
@@ -50,11 +48,11 @@ export interface BucketStatus {
 }
 
 export class StreamOffload {
+  readonly reads: ObjectReads;
   readonly flushes: Flushes;
   readonly missing: MissingObjects;
   private readonly stopping = new AbortController();
   private readonly context: OffloadContext;
-  private readonly reads: ObjectReads;
   private readonly uploads: Uploads;
   private readonly moves: BlockMoves;
   private readonly sweeps: Sweeps;
@@ -63,14 +61,14 @@ export class StreamOffload {
   private moving: readonly Chore[] = [];
 
   /** From now on, the store can read the messages of its stubs. */
-  constructor(host: OffloadHost, shared: SharedLimits, store: OffloadParts, owner: OffloadOwner) {
+  constructor(host: OffloadHost, shared: SharedLimits, store: OffloadStore, owner: OffloadOwner) {
     const { signal } = this.stopping;
     const list = (history: string, after?: string): Promise<ListedObject[]> =>
       shared.listings.run(
         () => host.bucket.list(`${history}/`, signal, after && `${history}/${after}`),
         signal,
       );
-    const objects = new ObjectList(owner.lineage, list, store.core.turns, () => this.wake());
+    const objects = new ObjectList(owner.lineage, list, store.turns, () => this.wake());
     const context = { host, shared, store, owner, objects, signal };
     this.context = context;
     this.reads = new ObjectReads(context);
@@ -107,6 +105,15 @@ export class StreamOffload {
     this.wake();
   }
 
+  /** The credentials or keys may have changed, so whatever has failed is tried again. */
+  onReload(): void {
+    for (const object of this.context.objects.all)
+      if (object.rejection === 'key') object.rejection = undefined;
+    this.uploads.onCompared(true);
+    this.reads.onReload();
+    if (this.moving.length > 0) for (const chore of [...this.moving, this.sweeping]) chore.hurry();
+  }
+
   onLineage(): void {
     this.context.objects.follow(this.context.owner.lineage);
   }
@@ -127,15 +134,14 @@ export class StreamOffload {
     for (const chore of this.moving) chore.wake();
   }
 
-  /** Whether more than so many bytes wait to leave the disk. False in an outage, when it would not help to wait for them. */
-  isBehindBy(bytes: number): boolean {
-    const { store, owner } = this.context;
-    if (store.local.localBytes <= bytes || owner.direction !== 'bucket') return false;
-    if ([...this.moving, this.moves, this.uploads].some(({ error }) => error !== undefined))
-      return false;
-    return (
-      dueBlocks(this.context).reduce((sum, block) => sum + block.bytes, 0) > Math.max(0, bytes)
-    );
+  /** The size of the blocks that wait to leave the disk. */
+  get dueBytes(): number {
+    return dueBlocks(this.context).reduce((sum, block) => sum + block.bytes, 0);
+  }
+
+  /** An error keeps blocks on disk. */
+  get isFailing(): boolean {
+    return this.moving.some(({ error }) => error !== undefined) || this.uploads.isResting;
   }
 
   status(): BucketStatus {
@@ -174,9 +180,9 @@ export class StreamOffload {
     await this.stop();
     if (last === undefined) return;
     const giveUp = new AbortController();
-    const writing = makeDurable(store.core.parts.committer).then(() =>
-      host.bucket.put(last.key, last.bytes, giveUp.signal),
-    );
+    const writing = store
+      .makeDurable()
+      .then(() => host.bucket.put(last.key, last.bytes, giveUp.signal));
     await within(host.timers, lastRecordMs, writing).catch(() => {});
     giveUp.abort();
   }

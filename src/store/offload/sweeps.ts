@@ -8,6 +8,7 @@ import { RangeSet, type SequenceRange } from '../range-set.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { everything } from '../stream-store.ts';
 import { type Folder, listFolder, rangeOfKey, stampOf } from './bucket-keys.ts';
+import { deleteEach } from './delete-each.ts';
 import { type ObjectFacts, type Verdict, verdictFor } from './deletion-rule.ts';
 import type { HistoryGuard } from './history-guard.ts';
 import { inspectObject } from './inspect-object.ts';
@@ -113,7 +114,7 @@ export class Sweeps {
     const due: StreamObject[] = [];
     const kept = { unexplained: [] as StreamObject[], claimed: [] as StreamObject[] };
     for (const [i, object] of objects.all.entries()) {
-      if (i % 2000 === 1999) await store.core.turns.next();
+      if (i % 2000 === 1999) await store.turns.next();
       const verdict = verdictFor(await this.factsOf(object, around));
       const sweeps = this.noteVerdict(object, verdict) / host.rules.sweepIntervalMs;
       // The repetition of a failed sweep does not count as the second one.
@@ -157,11 +158,11 @@ export class Sweeps {
     };
   }
 
-  private isInUse({ first, last }: SequenceRange): boolean {
-    const { core } = this.context.store;
+  private isInUse(range: SequenceRange): boolean {
+    const { store } = this.context;
     return (
-      (core.nextLive(first) || core.lastSequence + 1) <= last ||
-      core.snapshots.keepsAny(first, last)
+      (store.nextLive(range.first) || store.lastSequence + 1) <= range.last ||
+      store.keepsRemoved(range)
     );
   }
 
@@ -196,15 +197,12 @@ export class Sweeps {
   private async delete(due: readonly StreamObject[], around: Surroundings): Promise<void> {
     const { host, objects, signal } = this.context;
     const deleted: StreamObject[] = [];
-    try {
-      for (const object of due) {
-        await this.assertDeletable(object.key, around);
-        await host.bucket.delete(object.key, signal);
-        deleted.push(object);
-      }
-    } finally {
-      objects.remove(deleted);
-    }
+    const remove = async (object: StreamObject): Promise<void> => {
+      await this.assertDeletable(object.key, around);
+      await host.bucket.delete(object.key, signal);
+      deleted.push(object);
+    };
+    await deleteEach(due, remove).finally(() => objects.remove(deleted));
   }
 
   /** It goes by the key and by a read of the stream, and not by the facts that have led to the verdict. */

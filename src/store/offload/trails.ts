@@ -2,35 +2,39 @@
 export const horizonMs = 500;
 
 interface Trail {
-  /** How many segments in a row it has begun, and when it began the last. */
+  /** How many steps in a row it has made, and when it made the last. */
   readonly length: number;
   readonly atMs: number;
-  /** The recent average of the time between two segments. */
+  /** The recent average of the time between two steps. */
   readonly stepMs: number;
 }
 
-/** The readers of all streams of a server, by the segment that each is expected to begin next. */
+/** The readers of a stream, by where each is expected next. */
 export class Trails {
-  private readonly trails = new Map<string, Trail>();
+  /** The number of those that have made more than one step. A single get leaves a trail too. */
+  readers = 0;
+  private readonly trails = new Map<unknown, Trail>();
 
-  get count(): number {
-    return this.trails.size;
-  }
-
-  advance(from: string, to: string, atMs: number): Trail {
-    const { trails } = this;
-    const before = trails.get(from);
-    trails.delete(from);
-    trails.delete(to);
-    for (const [place, trail] of trails) {
+  advance(from: unknown, to: unknown, atMs: number): Trail {
+    for (const [place, trail] of this.trails) {
       if (atMs - trail.atMs < 4 * horizonMs) break;
-      trails.delete(place);
+      this.remove(place);
     }
+    const before = this.remove(from);
+    this.remove(to);
     const length = (before?.length ?? 0) + 1;
     const tookMs = Math.min(horizonMs, atMs - (before?.atMs ?? atMs));
     const { stepMs = 0 } = before ?? {};
     const trail = { length, atMs, stepMs: stepMs + (tookMs - stepMs) / Math.min(length, 16) };
-    trails.set(to, trail);
+    this.trails.set(to, trail);
+    if (length > 1) this.readers++;
+    return trail;
+  }
+
+  private remove(place: unknown): Trail | undefined {
+    const trail = this.trails.get(place);
+    this.trails.delete(place);
+    if (trail !== undefined && trail.length > 1) this.readers--;
     return trail;
   }
 }

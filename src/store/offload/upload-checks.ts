@@ -7,13 +7,12 @@ import type { OffloadContext } from './offload-context.ts';
 
 /** The objects that count as the upload of messages which are still whole, from the newest on. */
 export function objectsOfWhole({ objects, store }: OffloadContext): StreamObject[] {
-  const { core, local } = store;
-  const from = local
+  const from = store.local
     .wholeBlocks()
     .find(({ msgs, isOffloaded }) => msgs > 0 && !isOffloaded)?.firstSequence;
   if (from === undefined) return [];
   const isNeeded = ({ first, last }: StreamObject): boolean =>
-    last <= core.lastSequence && (core.nextLive(Math.max(first, from)) || last + 1) <= last;
+    last <= store.lastSequence && (store.nextLive(Math.max(first, from)) || last + 1) <= last;
   return objects
     .from(from)
     .filter((one) => isAccepted(one) && isNeeded(one))
@@ -28,7 +27,7 @@ export async function checkUpload(
   const { equal, fault } = await inspectObject(context, object);
   let error = fault;
   for (const { first, last } of equal.missingOf([object])) {
-    const lacking = context.store.core.nextLive(first);
+    const lacking = context.store.nextLive(first);
     if (lacking > 0 && lacking <= last) error ??= new MismatchError(lacking, true);
   }
   if (error === undefined) {

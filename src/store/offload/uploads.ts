@@ -6,24 +6,21 @@
 
 import { secondsOf } from '../../base/nanos.ts';
 import { nextBackoffMs } from '../../platform/backoff.ts';
-import { inTurns } from '../../platform/work-turns.ts';
-import type { Block } from '../file/block.ts';
-import type { Range } from '../file/damage.ts';
+import type { BlockView } from '../file/offload-store.ts';
+import type { SequenceRange } from '../range-set.ts';
 import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
+import { rangeFeed } from './block-feeds.ts';
 import { dueBlocks } from './block-moves.ts';
 import { newObjectKey } from './bucket-keys.ts';
-import { copyMessages } from './copy-messages.ts';
-import { isStoredAs } from './download.ts';
 import { type HistoryGuard, unconfirmedMs } from './history-guard.ts';
-import { makeDurable } from './make-durable.ts';
-import { ObjectWriter, segmentsMax } from './object-format.ts';
 import { firstUncovered, isAccepted, type StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
 import { StandIn } from './stand-in.ts';
 import { checkUpload, objectsOfWhole } from './upload-checks.ts';
 
-interface Batch extends Range {
+interface Batch extends SequenceRange {
+  last: number;
   /** An estimate, and the most that it can be. */
   bytes: number;
   bytesMax: number;
@@ -35,7 +32,7 @@ const behindMs = 1000;
 /** A server runs this many uploads, and this many conversions, at a time. One stream may use them all. */
 export const parallel = 2;
 
-const bytesFrom = (block: Block, first: number): number =>
+const bytesFrom = (block: BlockView, first: number): number =>
   Math.round((block.bytes * block.countFrom(first)) / block.msgs);
 
 export class Uploads {
@@ -43,7 +40,7 @@ export class Uploads {
   private readonly standIn: StandIn;
   private isFollowing = false;
   private checking: Promise<void> | undefined;
-  private readonly underWay = new Set<Range>();
+  private readonly underWay = new Set<SequenceRange>();
   /** Since when messages wait. Undefined before the first look, and Infinity while none do. */
   private waitingSinceMs: number | undefined;
   /** A failed upload may have arrived all the same, and a new leader does not know what the last one has uploaded. */
@@ -84,6 +81,11 @@ export class Uploads {
       this.waitingBytes > 0
       ? this.fault
       : undefined;
+  }
+
+  /** It pauses, because an object has failed its check. */
+  get isResting(): boolean {
+    return this.pause.ms > 0;
   }
 
   /** A bucket that spoils what it gets must not be filled with more and more copies. */
@@ -183,7 +185,7 @@ export class Uploads {
   }
 
   /** Uploads messages of an offloaded block that no object of this history has. */
-  async sendRange({ first, last }: Range, bytes: number): Promise<void> {
+  async sendRange({ first, last }: SequenceRange, bytes: number): Promise<void> {
     await this.send({ first, last, bytes, bytesMax: bytes });
   }
 
@@ -234,11 +236,15 @@ export class Uploads {
     );
   }
 
-  private firstWaiting(block: Block, claimed: readonly Range[], mustBeChecked = false): number {
+  private firstWaiting(
+    block: BlockView,
+    claimed: readonly SequenceRange[],
+    mustBeChecked = false,
+  ): number {
     if (block.isOffloaded !== false) return 0;
     const { objects, owner, store } = this.context;
     // A leader has every message that its own group can have uploaded.
-    const reach = owner.role === 'leader' ? store.core.lastSequence : Number.POSITIVE_INFINITY;
+    const reach = owner.role === 'leader' ? store.lastSequence : Number.POSITIVE_INFINITY;
     const counts = (one: StreamObject): boolean =>
       isAccepted(one) && one.last <= reach && (one.isChecked || !mustBeChecked);
     return firstUncovered(
@@ -275,30 +281,28 @@ export class Uploads {
     if (!(await this.guard.beforeUpload())) return false;
     const key = newObjectKey(owner.lineage, batch, host.random);
     // After a power cut, the sequences of messages that were not synced are used again.
-    await makeDurable(store.core.parts.committer);
-    const writer = new ObjectWriter(key, host.rules.key);
-    const segmentBytes = Math.max(
-      storeSizes.objectSegmentBytes,
-      Math.ceil(batch.bytesMax / (segmentsMax - 1)),
-    );
-    await copyMessages(this.context, batch, segmentBytes, (run) => {
-      writer.add(run);
-      this.guard.records.replaced.onCopied(run.last);
-    });
-    if (writer.isEmpty) return true;
-    const body = await inTurns(store.core.turns, writer.finish(owner.describe()));
+    await store.makeDurable();
     this.writing.add(key);
-    await this.put(key, body).finally(() => this.writing.delete(key));
+    await this.put(key, batch).finally(() => this.writing.delete(key));
     return true;
   }
 
-  private async put(key: string, body: Buffer): Promise<void> {
+  private async put(key: string, batch: Batch): Promise<void> {
     const { context } = this;
-    await context.host.bucket.put(key, body, context.signal);
-    const isStored = await isStoredAs(context, key, body);
-    const object = context.objects.add({ key, size: body.length });
-    object.isChecked = isStored;
-    this.fault = isStored ? undefined : await checkUpload(context, object);
+    const { host, owner, objects, signal } = context;
+    const job = {
+      key,
+      secret: host.rules.key,
+      description: owner.describe(),
+      bytesMax: batch.bytesMax,
+    };
+    const feed = rangeFeed(context, batch, (last) => this.guard.records.replaced.onCopied(last));
+    const uploaded = await host.jobs.upload(job, signal, feed);
+    if (uploaded === undefined) return;
+    const object = objects.add({ key, size: uploaded.size });
+    object.isChecked = uploaded.isStored;
+    object.secret = job.secret;
+    this.fault = uploaded.isStored ? undefined : await checkUpload(context, object);
     this.onCompared(this.fault === undefined);
   }
 }

@@ -80,6 +80,7 @@ const smallOfSecondGenerator = {
   objectCacheBytes: [20_000, 60_000],
   segmentsAhead: [1, 6],
   segmentsPerRequest: [1, 3],
+  matchesAhead: [1, 4],
   offloadPieceBytes: [2000, 20_000],
   offloadDelayMs: [1, 10],
   standInMs: [200, 3000],

@@ -3,7 +3,6 @@
 import type { Timers } from '../../platform/clock.ts';
 import type { SimRandom } from '../../platform/sim/sim-random.ts';
 import { sleep } from '../../platform/waits.ts';
-import { atOnce } from '../../platform/work-turns.ts';
 import type { Bucket, ByteRange, ListedObject, WholeObject } from '../../s3/bucket.ts';
 import { BucketError, cancelledCall } from '../../s3/bucket-error.ts';
 import { rangeOfKey } from '../offload/bucket-keys.ts';
@@ -62,7 +61,7 @@ export class SimBucket implements Bucket {
       run.buffer[run.buffer.length - 9]! ^= 1;
       writer.add(run);
     }
-    return atOnce(writer.finish(Buffer.alloc(0)));
+    return Buffer.from(writer.finish(Buffer.alloc(0)));
   }
 
   async get(key: string, part: ByteRange | WholeObject, signal?: AbortSignal): Promise<Buffer> {

@@ -32,8 +32,7 @@ import { ClosedMeanwhile, type Exchange, exchange, type Pool } from './http-exch
 
 /** The same limit as in Go's client. */
 const redirectionsMax = 10;
-const connectionsMax = 16;
-const idleConnectionsMax = 10;
+const usualConnectionsMax = 16;
 const idleTimeoutMs = 30_000;
 const redirecting = new Set([301, 302, 303, 307, 308]);
 
@@ -44,10 +43,12 @@ interface Pools {
 
 export class NodeHttpClient implements HttpClient, HttpSender {
   private readonly tls: TlsClientSettings | undefined;
+  private readonly connectionsMax: number;
   private pools: Promise<Pools> | undefined;
 
   /** Throws in nats-server's words when a certificate or key cannot be used. */
-  constructor(tls: TlsOptions | undefined, ocsp?: BlockOcsp) {
+  constructor(tls: TlsOptions | undefined, ocsp?: BlockOcsp, connectionsMax = usualConnectionsMax) {
+    this.connectionsMax = connectionsMax;
     this.tls = tls && {
       ...buildTlsClient(tls),
       checkServer: async (secured) => {
@@ -62,7 +63,7 @@ export class NodeHttpClient implements HttpClient, HttpSender {
     limits: HttpLimits,
     { headers = {}, sameOrigin = false, usesProxy = false }: HttpRequestOptions = {},
   ): Promise<HttpResponse> {
-    const pools = await (this.pools ??= loadPools(this.tls));
+    const pools = await (this.pools ??= loadPools(this.tls, this.connectionsMax));
     const deadline = performance.now() + limits.timeoutMs;
     let next = url;
     try {
@@ -83,7 +84,7 @@ export class NodeHttpClient implements HttpClient, HttpSender {
   }
 
   async send(request: HttpRequest, limits: HttpLimits): Promise<HttpResponseWithHeaders> {
-    const pools = await (this.pools ??= loadPools(this.tls));
+    const pools = await (this.pools ??= loadPools(this.tls, this.connectionsMax));
     try {
       return await sendOnce(pools, request, performance.now() + limits.timeoutMs, limits.bytesMax);
     } catch (error) {
@@ -101,12 +102,15 @@ export class NodeHttpClient implements HttpClient, HttpSender {
 }
 
 /** Loaded with the first request: most servers never make one. */
-async function loadPools(tls: TlsClientSettings | undefined): Promise<Pools> {
+async function loadPools(
+  tls: TlsClientSettings | undefined,
+  connectionsMax: number,
+): Promise<Pools> {
   const [plain, secure] = await Promise.all([import('node:http'), import('node:https')]);
   const kept = {
     keepAlive: true,
     maxSockets: connectionsMax,
-    maxFreeSockets: idleConnectionsMax,
+    maxFreeSockets: Math.floor((connectionsMax * 2) / 3),
     timeout: idleTimeoutMs,
   };
   let settings = tls;

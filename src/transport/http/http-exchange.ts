@@ -16,6 +16,7 @@ import type { ConnectLimit } from './http-agents.ts';
 const headerBytesMax = 64 * 1024;
 /** TLS encrypts all of a write at once, so a large body is written over several turns. */
 const writePieceBytes = 256 * 1024;
+const agreementMs = 1000;
 /** The errors of a request whose connection was closed at the other end. */
 const goneCodes: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE']);
 
@@ -65,7 +66,8 @@ export function exchange(
       fail(closed ? new ClosedMeanwhile(error.message, { cause: error }) : error);
     });
     request.on('response', (response) => void readResponse(response, bytesMax).then(succeed, fail));
-    writeBody(request, wanted.body);
+    if (wanted.asksFirst) writeWhenAgreed(request, wanted.body);
+    else writeBody(request, wanted.body);
   });
 }
 
@@ -78,16 +80,31 @@ function startRequest(pool: Pool, wanted: Exchange, timeoutMs: number): http.Cli
   const proxy = wanted.usesProxy ? proxyFor(target, process.env) : undefined;
   const asked = proxy && askProxy(proxy, target);
   const length = wanted.body && { 'content-length': wanted.body.length };
+  const expect = wanted.asksFirst === true && { expect: '100-continue' };
   const options: https.RequestOptions & ConnectLimit = {
     method: wanted.method,
     maxHeaderSize: headerBytesMax,
     ...asked,
-    headers: { 'user-agent': 'tnatsd', ...length, ...wanted.headers, ...asked?.headers },
+    headers: { 'user-agent': 'tnatsd', ...length, ...expect, ...wanted.headers, ...asked?.headers },
     agent: pool.agent,
     proxy,
     connectTimeoutMs: timeoutMs,
   };
   return pool.request(target, options);
+}
+
+/** A server need not answer the question (RFC 9110, section 10.1.1). One that sends its response instead gets no body. */
+function writeWhenAgreed(request: http.ClientRequest, body: Buffer | undefined): void {
+  const stopWaiting = (): void => {
+    timer.clear();
+    request.off('continue', write);
+  };
+  const write = (): void => {
+    stopWaiting();
+    writeBody(request, body);
+  };
+  const timer = nodeTimers.after(agreementMs, write);
+  request.on('continue', write).on('response', stopWaiting).on('close', stopWaiting);
 }
 
 function writeBody(request: http.ClientRequest, rest: Buffer | undefined): void {

@@ -4,12 +4,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
+import { openCopy } from '../../../src/store/file/block-copy.ts';
 import { WholeReads } from '../../../src/store/file/whole-reads.ts';
 import { BlockMoves } from '../../../src/store/offload/block-moves.ts';
+import { toStubs } from '../../../src/store/offload/conversions.ts';
 import { copyMessages } from '../../../src/store/offload/copy-messages.ts';
 import { MissingObjects } from '../../../src/store/offload/missing-objects.ts';
-import type { RecordRun } from '../../../src/store/offload/record-run.ts';
 import { Uploads } from '../../../src/store/offload/uploads.ts';
+import { LocalJobs } from '../../../src/store/offload/worker/local-jobs.ts';
 import { OffloadedReadError } from '../../../src/store/stream-store.ts';
 import { s3Error } from '../../offload/loopback.ts';
 import { isListing } from '../../offload/sim-s3.ts';
@@ -72,17 +74,24 @@ const sabotages: readonly Sabotage[] = [
     checker: 'offload',
     when: 'neither an upload nor a block is compared with the bucket',
     spoil(patches) {
-      patches.around(Uploads, 'put', async (uploads, _, key, body) => {
-        const { host, objects, signal } = uploads['context'];
-        await host.bucket.put(key, body, signal);
-        objects.add({ key, size: body.length }).isChecked = true;
+      patches.around(LocalJobs, 'put', async (jobs, _, key, body, signal) => {
+        await jobs['host'].bucket.put(key, body, signal);
+        return true;
       });
       patches.around(Uploads, 'checkListed', async () => {});
       patches.around(BlockMoves, 'offload', async (moves, _, block) => {
-        const copies: RecordRun[] = [];
+        const { store } = moves['context'];
         const range = { first: block.firstSequence, last: block.lastSequence };
-        await copyMessages(moves['context'], range, 1000, (run) => copies.push(run));
-        return moves['makeStubs'](block, copies);
+        const copies = await copyMessages(moves['context'], range);
+        const { version } = block;
+        const own = await store.copyRecords(block);
+        if (own === undefined) return false;
+        const chunks = await toStubs(
+          await openCopy(own, store.turns),
+          copies.values(),
+          store.turns,
+        );
+        return moves['makeStubs'](block, { version, chunks });
       });
     },
     play: withLyingBucket,
@@ -95,7 +104,7 @@ const sabotages: readonly Sabotage[] = [
         const { objects, store, host, owner } = missing['context'];
         if (owner.role === 'leader') return;
         for (const { key, first } of objects.all)
-          if (store.core.nextLive(first) === 0) await host.bucket.delete(key);
+          if (store.nextLive(first) === 0) await host.bucket.delete(key);
       }),
     play: withReplicaBehind,
   },

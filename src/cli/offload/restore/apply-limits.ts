@@ -67,19 +67,12 @@ function rollupFilterOf(msg: StoredMsg): string | undefined {
 /** The name of a limit that would remove messages. */
 export function exceededLimit(store: FileStreamStore, config: StreamConfig): string | undefined {
   const { max_msgs, max_bytes, max_msgs_per_subject: perSubject } = config;
-  const {
-    msgs,
-    bytes,
-    subjects: { index },
-  } = store.offloadParts.core;
+  const { msgs, bytes } = store.state();
   if (max_msgs > 0n && msgs > max_msgs) return 'max_msgs';
   if (max_bytes > 0n && bytes > max_bytes) return 'max_bytes';
-  let most = 0;
-  if (perSubject > 0n)
-    index.forEach((entry) => {
-      most = Math.max(most, index.total(entry));
-    });
-  return perSubject > 0n && most > perSubject ? 'max_msgs_per_subject' : undefined;
+  return perSubject > 0n && store.offload.mostOfSubject() > perSubject
+    ? 'max_msgs_per_subject'
+    : undefined;
 }
 
 export const exceededText = (limit: string): string =>

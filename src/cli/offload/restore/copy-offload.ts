@@ -4,10 +4,11 @@ import { localBytesOf } from '../../../jetstream/config/offload-keys.ts';
 import { sizeText } from '../../../monitor/findings/wording.ts';
 import { sleep } from '../../../platform/waits.ts';
 import { S3Bucket } from '../../../s3/s3-bucket.ts';
-import type { OffloadParts } from '../../../store/file/assemble-store.ts';
+import type { OffloadStore } from '../../../store/file/offload-store.ts';
 import { type Lineage, plainLineage } from '../../../store/lineage.ts';
 import type { OffloadOwner } from '../../../store/offload/offload-context.ts';
 import { StreamOffload, sharedLimits } from '../../../store/offload/stream-offload.ts';
+import { LocalJobs } from '../../../store/offload/worker/local-jobs.ts';
 import { storeSizes } from '../../../store/sizes.ts';
 import { type Description, encodeDescription } from '../description.ts';
 import type { RestoreContext } from './restore-context.ts';
@@ -22,17 +23,18 @@ export class CopyOffload implements OffloadOwner {
   readonly nameKey = '';
   readonly direction = 'bucket';
   readonly keptBytes: number;
+  readonly openBytesMax = Number.POSITIVE_INFINITY;
   readonly role = 'leader';
   readonly replacesMessages = false;
   private readonly context: RestoreContext;
   private readonly description: Description;
-  private readonly store: OffloadParts;
+  private readonly store: OffloadStore;
   private readonly rules;
   private readonly running: StreamOffload;
   /** Since when offloading has failed without moving a block. */
   private failingSinceMs: number | undefined;
 
-  constructor(context: RestoreContext, id: string, description: Description, store: OffloadParts) {
+  constructor(context: RestoreContext, id: string, description: Description, store: OffloadStore) {
     const { host, settings } = context;
     const { clock, timers, random } = host;
     const { key, oldKeys, sweepIntervalMs, deleteAfterMs } = settings;
@@ -46,6 +48,7 @@ export class CopyOffload implements OffloadOwner {
     const bucket = new S3Bucket(settings, host, { attemptsMax: 3 });
     const offloadHost = {
       bucket,
+      jobs: new LocalJobs({ bucket, turns: host.turns }),
       rules: this.rules,
       server: undefined,
       clock,
@@ -63,9 +66,7 @@ export class CopyOffload implements OffloadOwner {
 
   /** Resolves when the disk can take more messages. */
   makeRoom(): Promise<void> {
-    return this.waitWhile(() =>
-      this.running.isBehindBy(backlogObjectsMax * storeSizes.objectBytes),
-    );
+    return this.waitWhile(() => this.running.dueBytes > backlogObjectsMax * storeSizes.objectBytes);
   }
 
   /** Resolves when all messages are uploaded, and only those of `local_bytes` are whole. */
@@ -75,7 +76,7 @@ export class CopyOffload implements OffloadOwner {
       this.context.host.showProgress(
         `Offloading the last messages: ${sizeText(waitingBytes)} to upload`,
       );
-      return waitingBytes > 0 || this.running.isBehindBy(0);
+      return waitingBytes > 0 || this.running.dueBytes > 0;
     });
   }
 

@@ -78,12 +78,12 @@ async function restoreInto(context: RestoreContext, target: TargetStore): Promis
 
 async function fill(restore: Restore, store: FileStreamStore): Promise<void> {
   const { context, bucket, plan, folder, state, copy } = restore;
-  const offload = new CopyOffload(context, state.id, copy, store.offloadParts);
+  const offload = new CopyOffload(context, state.id, copy, store.offload);
   try {
     await offload.start();
     await new CopyFiller({ context, bucket, plan, folder, state, store, offload }).run();
     // So a restore of the copy can explain its gaps too.
-    store.offloadParts.ledger.learn([...plan.removed].filter(({ last }) => last <= plan.last));
+    store.offload.ledger.learn([...plan.removed].filter(({ last }) => last <= plan.last));
     await offload.finish();
   } finally {
     await offload.stop();

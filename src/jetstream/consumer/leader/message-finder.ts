@@ -146,7 +146,7 @@ export class MessageFinder {
     for (let sequence = skipList.first; sequence > 0; sequence = skipList.first) {
       state.nextSequence = sequence;
       const read = this.reads.read(sequence, this.msg);
-      if (read === 'cold') return this.warm(this.reads.warm(sequence));
+      if (read === 'cold') return this.warm(this.reads.warm(sequence, skipList.upcoming));
       if (read === 'ok') return 'ok';
       if (isAheadOfReplica(stream, sequence)) return 'end';
       this.passed(sequence);

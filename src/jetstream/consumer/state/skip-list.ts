@@ -1,6 +1,6 @@
 /** Hot: of the deliver policy last_per_subject, the messages that come before the rest of the stream. Budget: no allocation. */
 import { firstAtLeast } from '../../../base/first-at-least.ts';
-import type { StreamStore } from '../../../store/stream-store.ts';
+import { type StreamStore, type Upcoming, upcomingIn } from '../../../store/stream-store.ts';
 import type { StartPosition } from './start-position.ts';
 
 export class SkipList {
@@ -31,6 +31,10 @@ export class SkipList {
   /** 0: the list is done with. */
   get first(): number {
     return this.sequences === null ? 0 : this.sequences[this.at]!;
+  }
+
+  get upcoming(): Upcoming | undefined {
+    return this.sequences === null ? undefined : upcomingIn(this.sequences);
   }
 
   /** The new message that was found is done with. Returns the sequence from which the next one is looked for. */

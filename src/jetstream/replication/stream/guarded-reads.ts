@@ -11,6 +11,7 @@ import type {
   StoreSnapshot,
   StoreState,
   StreamStore,
+  Upcoming,
 } from '../../../store/stream-store.ts';
 import { headsOf } from '../../../store/stream-store.ts';
 import type { SubjectPage } from '../../../store/subject-pages.ts';
@@ -85,8 +86,8 @@ export class GuardedReads {
     return this.closure === undefined ? this.local.readLast(filter, into) : 'cold';
   }
 
-  warm(sequence: number): Promise<void> {
-    return this.load((store) => store.warm(sequence));
+  warm(sequence: number, upcoming?: Upcoming): Promise<void> {
+    return this.load((store) => store.warm(sequence, upcoming));
   }
 
   warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {

@@ -44,6 +44,7 @@ import { drainStream } from './drain-stream.ts';
 import { MessageFetch } from './fetch-messages.ts';
 import { isBeyond, isChangedBy, lacksMessagesOf } from './lost-messages.ts';
 import { MissingIds } from './missing-ids.ts';
+import { OffloadPeers } from './offload-peers.ts';
 import { OrderedConfig } from './ordered-config.ts';
 import { encodePosition } from './position-entry.ts';
 import { Proposals } from './proposals.ts';
@@ -88,6 +89,7 @@ export class StreamReplica implements Replica, StateMachine {
   readonly applier: StreamApplier;
   readonly fault = new ReplicaFault(this);
   readonly ids: MissingIds = new MissingIds(this);
+  readonly others: OffloadPeers = new OffloadPeers(this);
   /** These four are set by `open`. */
   group!: RaftGroup;
   config!: OrderedConfig;
@@ -122,6 +124,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.features = new MemberFeatures(() => this.group.core, parts);
     this.part = {
       onConfig: () => this.onConfig(),
+      onCommitted: () => this.others.onCommitted(),
       onRemoved: (sequence, _subject, _size, reason) => this.onRemoved(sequence, reason),
       onMarkerDue: (subject) => this.store.expiry.markersDue.add(subject),
       onSuspect: () => this.fault.raise('damaged'),
@@ -175,6 +178,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.repair.searchDamage();
     this.poll.open();
     this.ids.server.open();
+    this.others.follow();
     this.census = new CensusTaker({
       committer,
       timers: stream.host.timers,
@@ -265,6 +269,7 @@ export class StreamReplica implements Replica, StateMachine {
   private onConfig(): void {
     this.watchUnwanted();
     this.applier.onConfig();
+    if (!this.isEnding) this.others.follow();
     if (this.stream.leads) this.features.watch(this.stream, this.checks.label);
   }
 
@@ -360,6 +365,7 @@ export class StreamReplica implements Replica, StateMachine {
     this.poll.close();
     this.ids.cancel();
     this.ids.server.close();
+    this.others.close();
   }
 
   onStep(): void {

@@ -3,11 +3,13 @@
 import assert from 'node:assert/strict';
 import type { SimPlatform } from '../../../platform/sim/sim.ts';
 import type { SimRandom } from '../../../platform/sim/sim-random.ts';
-import type { OffloadParts } from '../../file/assemble-store.ts';
+import { workTurns } from '../../../platform/work-turns.ts';
+import type { OffloadStore } from '../../file/offload-store.ts';
 import { plainLineage } from '../../lineage.ts';
 import { rangeOfKey } from '../../offload/bucket-keys.ts';
 import type { OffloadHost, OffloadOwner } from '../../offload/offload-context.ts';
 import { StreamOffload, sharedLimits } from '../../offload/stream-offload.ts';
+import { LocalJobs } from '../../offload/worker/local-jobs.ts';
 import { SimBucket } from '../sim-bucket.ts';
 
 export class OffloadRig implements OffloadOwner {
@@ -16,6 +18,7 @@ export class OffloadRig implements OffloadOwner {
   readonly role = 'leader';
   readonly replacesMessages = false;
   readonly keptBytes: number;
+  readonly openBytesMax = Number.POSITIVE_INFINITY;
   direction: OffloadOwner['direction'] = 'bucket';
   /** Blocks that were turned into stubs or back. */
   conversions = 0;
@@ -24,7 +27,7 @@ export class OffloadRig implements OffloadOwner {
   private readonly bucket: SimBucket;
   private readonly host: OffloadHost;
   private running!: StreamOffload;
-  private store!: OffloadParts;
+  private store!: OffloadStore;
   private lastWarning = '';
 
   constructor(platform: SimPlatform, random: SimRandom) {
@@ -42,6 +45,7 @@ export class OffloadRig implements OffloadOwner {
     this.bucket = new SimBucket(timers, random, rules.key);
     this.host = {
       bucket: this.bucket,
+      jobs: new LocalJobs({ bucket: this.bucket, turns: workTurns(platform.scheduler) }),
       rules,
       server: undefined,
       clock,
@@ -51,7 +55,7 @@ export class OffloadRig implements OffloadOwner {
     };
   }
 
-  attach(store: OffloadParts): void {
+  attach(store: OffloadStore): void {
     this.store = store;
     this.running = new StreamOffload(this.host, sharedLimits(), store, this);
     this.running.start();
@@ -66,11 +70,10 @@ export class OffloadRig implements OffloadOwner {
 
   /** In the end every message comes back, and only objects with messages are left. */
   async finish(): Promise<void> {
-    const { local, core } = this.store;
+    const { local } = this.store;
     const isUsed = (key: string): boolean => {
-      if (rangeOfKey(key) === undefined) return true;
-      const { first, last } = rangeOfKey(key)!;
-      return (core.nextLive(first) || Number.POSITIVE_INFINITY) <= last;
+      const range = rangeOfKey(key);
+      return range === undefined || this.store.hasAny(range);
     };
     this.direction = 'disk';
     this.running.wake();

@@ -85,7 +85,7 @@ export class Rig {
     this.store = await (this.storage === 'file'
       ? openFileStore(fileParts, this.config, listener)
       : openMemoryStore(parts, this.config, listener));
-    if (this.store instanceof FileStreamStore) this.offload?.attach(this.store.offloadParts);
+    if (this.store instanceof FileStreamStore) this.offload?.attach(this.store.offload);
     return this.store;
   }
 

@@ -2,9 +2,14 @@
  * A block can only leave the disk by way of a new file with its stubs. So while blocks wait, as in an outage, this file holds some
  * space back. Otherwise a disk that has filled up would stay full.
  */
+import { createHash } from 'node:crypto';
 import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
-import { type FileStoreParts, filePermissions } from '../file/store-parts.ts';
+import { type FileStoreParts, filePermissions } from './store-parts.ts';
+
+/** The content of all reserves. It looks random, because a file system may compress zeros away. */
+let noise = Buffer.alloc(0);
+const pattern = (outputLength: number): Buffer => createHash('shake128', { outputLength }).digest();
 
 export class DiskReserve {
   private readonly parts: FileStoreParts;
@@ -36,17 +41,12 @@ export class DiskReserve {
   }
 
   private async grow(bytes: number): Promise<void> {
-    const { disk, random } = this.parts;
+    const { disk } = this.parts;
     this.bytes ??= await this.measure();
     if (this.bytes >= bytes) return;
-    // A file system may compress zeros away. If the write fails, a part is better than nothing.
-    await disk
-      .writeFile(
-        this.path,
-        Buffer.alloc(bytes, random.bytes(Math.min(bytes, 1 << 20))),
-        filePermissions,
-      )
-      .catch(() => {});
+    if (noise.length < bytes) noise = Buffer.alloc(bytes, pattern(Math.min(bytes, 1 << 20)));
+    // If the write fails, a part is better than nothing.
+    await disk.writeFile(this.path, noise.subarray(0, bytes), filePermissions).catch(() => {});
     this.bytes = await this.measure();
   }
 

@@ -1,0 +1,17 @@
+type Detachable = ArrayBufferLike & { transfer?(length: number): ArrayBuffer };
+
+/** Whether the bytes have memory of their own. Small buffers share that of Node's pool. */
+export const ownsMemory = ({ buffer }: ArrayBufferView): boolean =>
+  buffer.byteLength > Buffer.poolSize;
+
+/**
+ * Returns the memory of a large buffer at once, and so empties all views of it. Otherwise it would stay until the next full collection,
+ * and V8 runs one for every few megabytes of such buffers. Node 20 cannot do this, and leaves it to the collector.
+ */
+export function freeMemory(bytes: ArrayBufferView): void {
+  if (ownsMemory(bytes)) (bytes.buffer as Detachable).transfer?.(0);
+}
+
+/** A buffer that was sent to another thread arrives as a plain array. */
+export const asBuffer = ({ buffer, byteOffset, length }: Uint8Array): Buffer =>
+  Buffer.from(buffer, byteOffset, length);

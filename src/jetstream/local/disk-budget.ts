@@ -1,0 +1,90 @@
+/**
+ * How much of the server's store the whole messages of an offloaded stream may take. Those are the messages that have no stub yet.
+ * The budget is a share of what is left, so it needs no configuration, shrinks as other streams grow, and never lets offloaded
+ * streams fill the store, however many they are.
+ */
+
+export interface StoreUse {
+  readonly maxStore: number;
+  readonly usedStore: number;
+}
+
+/** Of the space that other data leaves, this share is for the whole messages of all offloaded streams. */
+const poolShare = 3 / 4;
+/** One stream may take this share of what the others leave of that pool, so a further stream always finds some. */
+const streamShare = 8 / 9;
+/** A stream that is above its budget may be this far ahead of what has left the disk. */
+const advanceBytesMax = 64 << 20;
+/** Quiet streams look at their budgets again when the store has grown by this share of its limit. */
+const wakeShare = 1 / 64;
+
+/** `all` is the size of the whole messages of all offloaded streams, and includes `own`. */
+export function budgetOf({ maxStore, usedStore }: StoreUse, all: number, own: number): number {
+  const pool = poolShare * (maxStore - (usedStore - all));
+  return Math.max(0, Math.floor(streamShare * (pool - (all - own))));
+}
+
+/** What the budgets of one server have in common. */
+export class DiskPool {
+  wholeBytes = 0;
+  readonly store: StoreUse;
+  readonly wakers = new Set<{ wake(): void }>();
+  private usedAtWake = 0;
+
+  constructor(store: StoreUse) {
+    this.store = store;
+  }
+
+  /** Hot. A stream has grown or shrunk. */
+  onUsage(): void {
+    const { usedStore, maxStore } = this.store;
+    this.usedAtWake = Math.min(this.usedAtWake, usedStore);
+    if (usedStore - this.usedAtWake < wakeShare * maxStore) return;
+    this.usedAtWake = usedStore;
+    for (const one of this.wakers) one.wake();
+  }
+}
+
+export class DiskBudget {
+  wholeBytes = 0;
+  private readonly pool: DiskPool;
+  /**
+   * A stream can be far above its budget, as when a large stream begins to be offloaded. It must not refuse all messages until it has
+   * caught up, so it may take half as much as leaves the disk. Undefined: its size is not known yet.
+   */
+  private ceiling: number | undefined;
+
+  constructor(pool: DiskPool) {
+    this.pool = pool;
+  }
+
+  get bytes(): number {
+    return budgetOf(this.pool.store, this.pool.wholeBytes, this.wholeBytes);
+  }
+
+  get isBinding(): boolean {
+    return this.ceiling !== undefined;
+  }
+
+  /** Hot. How many more bytes the stream may take. */
+  get capacity(): number {
+    return Math.max(this.bytes, this.ceiling ?? 0) - this.wholeBytes;
+  }
+
+  /** Call it after the store's usage was counted. Undefined: the stream is not offloaded, or its size is not known. */
+  count(wholeBytes: number | undefined): void {
+    const { pool, ceiling } = this;
+    const before = this.wholeBytes;
+    this.wholeBytes = wholeBytes ?? 0;
+    pool.wholeBytes += this.wholeBytes - before;
+    if (wholeBytes === undefined) this.ceiling = undefined;
+    else if (ceiling === undefined) this.allow((pool.store.maxStore - pool.store.usedStore) / 4);
+    else if (wholeBytes < before)
+      this.allow(Math.max(0, ceiling - before) + (before - wholeBytes) / 2);
+  }
+
+  private allow(advance: number): void {
+    const { wholeBytes } = this;
+    this.ceiling = wholeBytes > this.bytes ? wholeBytes + Math.min(advance, advanceBytesMax) : 0;
+  }
+}

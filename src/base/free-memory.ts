@@ -1,8 +1,8 @@
 type Detachable = ArrayBufferLike & { transfer?(length: number): ArrayBuffer };
 
-/** Whether the bytes have memory of their own. Small buffers share that of Node's pool. */
-export const ownsMemory = ({ buffer }: ArrayBufferView): boolean =>
-  buffer.byteLength > Buffer.poolSize;
+/** Whether the bytes are sure to have memory of their own. Small buffers share that of Node's pool. */
+export const ownsMemory = ({ byteLength }: ArrayBufferView): boolean =>
+  byteLength >= Buffer.poolSize;
 
 /**
  * Returns the memory of a large buffer at once, and so empties all views of it. Otherwise it would stay until the next full collection,

@@ -5,6 +5,8 @@
 export interface WorkerHandler {
   /** The thread gets the environment variables of the process. */
   readonly inheritsEnvironment?: boolean;
+  /** Limits the heap for new objects. Buffers that have become garbage are then freed sooner. */
+  readonly youngHeapMegabytes?: number;
   onMessage(message: unknown): void;
   /** The thread ended on its own: after an error, or because it could not start. Once. */
   onExit(error: Error | undefined): void;

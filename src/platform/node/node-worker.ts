@@ -11,7 +11,9 @@ export const nodeWorkers: Workers = {
   start(source: string, handler: WorkerHandler): WorkerLink {
     const { Worker } = threads();
     const env = handler.inheritsEnvironment ? process.env : {};
-    const worker = new Worker(source, { eval: true, execArgv: [], env });
+    const { youngHeapMegabytes: young } = handler;
+    const resourceLimits = young === undefined ? {} : { maxYoungGenerationSizeMb: young };
+    const worker = new Worker(source, { eval: true, execArgv: [], env, resourceLimits });
     let keepsAlive = false;
     let ended = false;
     let failure: Error | undefined;

@@ -11,13 +11,8 @@ import { copyMessages } from './copy-messages.ts';
 import { secretsOf } from './download.ts';
 import { firstUncovered, isAccepted, type StreamObject } from './object-list.ts';
 import type { OffloadContext, OffloadOwner } from './offload-context.ts';
+import type { Converted } from './ready-stubs.ts';
 import type { ObjectFault, StubsJob } from './worker/jobs.ts';
-
-/** New records for a block, and the version of the block from which they were made. */
-interface Converted {
-  readonly version: number;
-  readonly chunks: readonly Buffer[];
-}
 
 /** The whole blocks that are older than what the stream keeps on disk, from the oldest on. */
 export function dueBlocks({ store, owner }: OffloadContext): BlockView[] {
@@ -114,23 +109,30 @@ export class BlockMoves {
   }
 
   private async offload(block: BlockView): Promise<boolean> {
+    const { host, shared } = this.context;
+    const ready = shared.stubs.take(block, host.clock.monotonicMs());
+    const stubs =
+      ready?.object.isListed && isAccepted(ready.object) ? ready : await this.compare(block);
+    const isMoved = stubs !== undefined && (await this.makeStubs(block, stubs));
+    if (isMoved) this.onCompared(true);
+    return isMoved;
+  }
+
+  /** Resolves with the stubs of a block, if the bucket has all its messages. */
+  private async compare(block: BlockView): Promise<Converted | undefined> {
     const { host, store, signal } = this.context;
     const objects = this.objectsFor(block);
-    if (objects === undefined) return false;
+    if (objects === undefined) return undefined;
     const { version } = block;
     const job = { objects, secrets: secretsOf(host.rules) };
     const result = await host.jobs.makeStubs(job, signal, (again) =>
       again ? store.copyRecords(block) : store.copyFile(block),
     );
     // A sweep deletes the objects of messages that were removed meanwhile.
-    if (result === undefined || block.removed) return false;
-    if ('fault' in result) {
-      this.onFault(block, result.fault);
-      return false;
-    }
-    const isMoved = await this.makeStubs(block, { version, chunks: result.chunks.map(asBuffer) });
-    if (isMoved) this.onCompared(true);
-    return isMoved;
+    if (result === undefined || block.removed) return undefined;
+    if ('chunks' in result) return { version, chunks: result.chunks.map(asBuffer) };
+    this.onFault(block, result.fault);
+    return undefined;
   }
 
   /** Undefined: a message of the block is in no object any more. */

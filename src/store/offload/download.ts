@@ -18,7 +18,7 @@ export async function downloadTable(
   return ObjectTable.decode(key, await bucket.get(key, endOf(size), signal), secrets);
 }
 
-const comparedBytes = 8 << 20;
+const comparedBytes = 4 << 20;
 
 /** Whether the bucket returns these bytes. Rejects in an outage. */
 export async function isStoredAs(

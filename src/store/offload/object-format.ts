@@ -33,6 +33,8 @@ export class ObjectWriter {
   private bytes: Buffer;
   private count = 0;
   private size = 0;
+  /** Where each segment begins, and where the last one ends. */
+  private readonly offsets = [0];
 
   /** `expectedBytes` is about the most that the records will take. Memory that stays unused costs nothing. */
   constructor(objectKey: string, secret: string, expectedBytes = 0) {
@@ -41,16 +43,23 @@ export class ObjectWriter {
     this.bytes = Buffer.allocUnsafeSlow(expectedBytes + (expectedBytes >> 6) + 2 * endBytes);
   }
 
-  get isEmpty(): boolean {
-    return this.count === 0;
-  }
-
   add(run: RecordRun): void {
     const at = this.count * rowBytes;
     const block = encodeS2Block(run.buffer);
     this.table.writeDoubleLE(run.last, at);
     this.table.writeUInt32LE(this.addPart(this.count++, block), at + 8);
+    this.offsets.push(this.size);
     freeMemory(block);
+  }
+
+  get segments(): number {
+    return this.count;
+  }
+
+  /** Decodes the segments from `first` on again, as a reader of the object would. */
+  *readFrom(first: number): Generator<RecordRun, undefined> {
+    for (let i = first; i < this.count; i++)
+      yield openSegment(this.seal, i, this.bytes.subarray(this.offsets[i], this.offsets[i + 1]));
   }
 
   private addPart(number: number, content: Buffer): number {

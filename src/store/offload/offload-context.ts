@@ -8,6 +8,7 @@ import type { Lineage } from '../lineage.ts';
 import type { ObjectCache } from './object-cache.ts';
 import type { ObjectList } from './object-list.ts';
 import type { ReadSlots } from './read-slots.ts';
+import type { ReadyStubs } from './ready-stubs.ts';
 import type { OffloadJobs } from './worker/jobs.ts';
 
 export interface OffloadRules {
@@ -43,6 +44,7 @@ export interface OffloadHost {
 /** Each kind of work has its own limit for the whole server, so a read never waits behind an upload. */
 export interface SharedLimits {
   readonly cache: ObjectCache;
+  readonly stubs: ReadyStubs;
   readonly reads: ReadSlots;
   readonly uploads: FewAtATime;
   readonly conversions: FewAtATime;

@@ -15,6 +15,7 @@ import { ObjectList } from './object-list.ts';
 import { ObjectReads } from './object-reads.ts';
 import type { OffloadContext, OffloadHost, OffloadOwner, SharedLimits } from './offload-context.ts';
 import { ReadSlots } from './read-slots.ts';
+import { ReadyStubs } from './ready-stubs.ts';
 import { type KeptObjects, Sweeps } from './sweeps.ts';
 import { parallel, Uploads } from './uploads.ts';
 
@@ -24,6 +25,7 @@ const lastRecordMs = 1000;
 export function sharedLimits(cache = new ObjectCache()): SharedLimits {
   return {
     cache,
+    stubs: new ReadyStubs(),
     reads: new ReadSlots(64),
     uploads: new FewAtATime(parallel),
     conversions: new FewAtATime(parallel),

@@ -4,13 +4,13 @@
  * That is the job of the leader. stand-in.ts says when a follower does it.
  */
 
+import { asBuffer } from '../../base/free-memory.ts';
 import { secondsOf } from '../../base/nanos.ts';
 import { nextBackoffMs } from '../../platform/backoff.ts';
 import type { BlockView } from '../file/offload-store.ts';
 import type { SequenceRange } from '../range-set.ts';
 import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
-import { rangeFeed } from './block-feeds.ts';
 import { dueBlocks } from './block-moves.ts';
 import { newObjectKey } from './bucket-keys.ts';
 import { type HistoryGuard, unconfirmedMs } from './history-guard.ts';
@@ -18,6 +18,7 @@ import { firstUncovered, isAccepted, type StreamObject } from './object-list.ts'
 import type { OffloadContext } from './offload-context.ts';
 import { StandIn } from './stand-in.ts';
 import { checkUpload, objectsOfWhole } from './upload-checks.ts';
+import { UploadFeed } from './upload-feed.ts';
 
 interface Batch extends SequenceRange {
   last: number;
@@ -296,12 +297,19 @@ export class Uploads {
       description: owner.describe(),
       bytesMax: batch.bytesMax,
     };
-    const feed = rangeFeed(context, batch, (last) => this.guard.records.replaced.onCopied(last));
-    const uploaded = await host.jobs.upload(job, signal, feed);
+    const feed = new UploadFeed(context, batch, (last) =>
+      this.guard.records.replaced.onCopied(last),
+    );
+    const uploaded = await host.jobs.upload(job, signal, feed.next);
     if (uploaded === undefined) return;
     const object = objects.add({ key, size: uploaded.size });
     object.isChecked = uploaded.isStored;
     object.secret = job.secret;
+    const atMs = host.clock.monotonicMs();
+    for (const { stubsNumber, chunks } of uploaded.isStored ? uploaded.stubs : []) {
+      const { block, version } = feed.stubbed[stubsNumber]!;
+      context.shared.stubs.add(block, { version, chunks: chunks.map(asBuffer), object, atMs });
+    }
     this.fault = uploaded.isStored ? undefined : await checkUpload(context, object);
     this.onCompared(this.fault === undefined);
   }

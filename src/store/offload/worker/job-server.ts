@@ -7,7 +7,7 @@ import type { Bucket } from '../../../s3/bucket.ts';
 import { cancelledCall } from '../../../s3/bucket-error.ts';
 import { S3Bucket } from '../../../s3/s3-bucket.ts';
 import type { S3Settings } from '../../../s3/s3-settings.ts';
-import type { BlockCopy } from '../../file/block-copy.ts';
+import type { FedBlock } from './jobs.ts';
 import { LocalJobs } from './local-jobs.ts';
 import {
   type AnyCall,
@@ -35,7 +35,7 @@ interface Client {
 interface RunningCall {
   readonly stopping: AbortController;
   readonly ended: Promise<void>;
-  onBlock?: (copy: BlockCopy | undefined) => void;
+  onBlock?: (copy: FedBlock | undefined) => void;
 }
 
 /** Every caller tries again by itself, and reports the failure in between. */
@@ -110,7 +110,7 @@ export class JobServer {
 
   private begin(id: number, name: keyof WorkerCalls, job: unknown): void {
     const stopping = new AbortController();
-    const feed = (again: boolean): Promise<BlockCopy | undefined> => this.askForBlock(id, again);
+    const feed = (again: boolean): Promise<FedBlock | undefined> => this.askForBlock(id, again);
     const ended = this.client!.then(({ calls }) =>
       (calls[name] as AnyCall)(job, stopping.signal, feed),
     )
@@ -120,7 +120,7 @@ export class JobServer {
     this.running.set(id, { stopping, ended });
   }
 
-  private askForBlock(id: number, again: boolean): Promise<BlockCopy | undefined> {
+  private askForBlock(id: number, again: boolean): Promise<FedBlock | undefined> {
     const call = this.running.get(id)!;
     const { signal } = call.stopping;
     return new Promise((resolve, reject) => {

@@ -23,7 +23,17 @@ export interface Uploaded {
   readonly size: number;
   /** The bucket has returned the same bytes. */
   readonly isStored: boolean;
+  /** They were compared with the bytes that were sent, so they may be used only if the object is stored. */
+  readonly stubs: readonly { readonly stubsNumber: number; readonly chunks: Uint8Array[] }[];
 }
+
+export interface FedBlock extends BlockCopy {
+  /** An upload makes the stubs of such a block too, and returns them under this number. */
+  readonly stubsNumber?: number;
+}
+
+/** Each of them ends a segment early, and an object has room for only so many. */
+export const stubbedBlocksMax = 64;
 
 export interface StubsJob {
   /** The objects that should have the messages of the block, each with the range that it is used for. They ascend. */
@@ -50,7 +60,7 @@ export type StubsResult =
  * Resolves with the next block of a job, or with undefined if there is none. `again` asks for the same one by way of the store's own
  * checks, because its file could not be read.
  */
-export type BlockFeed = (again: boolean) => Promise<BlockCopy | undefined>;
+export type BlockFeed = (again: boolean) => Promise<FedBlock | undefined>;
 
 /** Each rejects with a `BucketError` in an outage, and with the error of its feed. */
 export interface OffloadJobs {

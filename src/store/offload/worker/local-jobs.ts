@@ -26,6 +26,7 @@ import type {
   Uploaded,
   UploadJob,
 } from './jobs.ts';
+import { stubbedBlocksMax } from './jobs.ts';
 
 export class LocalJobs implements OffloadJobs {
   private readonly host: JobHost;
@@ -39,38 +40,47 @@ export class LocalJobs implements OffloadJobs {
     signal: AbortSignal,
     feed: BlockFeed,
   ): Promise<Uploaded | undefined> {
-    const body = await this.makeObject(job, feed);
-    if (body === undefined) return undefined;
-    const result = { size: body.length, isStored: await this.put(job.key, body, signal) };
+    const object = new ObjectWriter(job.key, job.secret, job.bytesMax);
+    const stubs = await this.fill(object, job.bytesMax, feed);
+    if (object.segments === 0) return undefined;
+    const body = object.finish(asBuffer(job.description));
+    const result = { size: body.length, isStored: await this.put(job.key, body, signal), stubs };
     // After a failure, a socket might still refer to it.
     freeMemory(body);
     return result;
   }
 
-  private async makeObject(
-    { key, secret, description, bytesMax }: UploadJob,
+  private async fill(
+    object: ObjectWriter,
+    bytesMax: number,
     feed: BlockFeed,
-  ): Promise<Buffer | undefined> {
+  ): Promise<Uploaded['stubs']> {
     const { turns } = this.host;
-    const object = new ObjectWriter(key, secret, bytesMax);
+    const stubs: Uploaded['stubs'][number][] = [];
+    const fullSegmentsMax = segmentsMax - stubbedBlocksMax - 1;
     const segmentBytes = Math.max(
       storeSizes.objectSegmentBytes,
-      Math.ceil(bytesMax / (segmentsMax - 1)),
+      Math.ceil(bytesMax / fullSegmentsMax),
     );
     const segments = new ChunkWriter(segmentBytes, (chunk) => {
       object.add(new RecordRun(chunk));
       freeMemory(chunk);
     });
     for (let block = await nextBlock(feed, turns); block; block = await nextBlock(feed, turns)) {
+      const [first, { stubsNumber }] = [object.segments, block];
       await eachRecord(block, turns, ({ buffer, view }, at, isLive) => {
         if (!isLive) return;
         const end = segments.copy(buffer, at, sizeAt(view, at)) + sizeAt(view, at);
         segments.view.setFloat64(end - checksumBytes, 0);
       });
+      if (stubsNumber !== undefined) {
+        segments.flush();
+        stubs.push({ stubsNumber, chunks: await toStubs(block, object.readFrom(first), turns) });
+      }
       freeMemory(block.records);
     }
     segments.flush();
-    return object.isEmpty ? undefined : object.finish(asBuffer(description));
+    return stubs;
   }
 
   private async put(key: string, body: Buffer, signal: AbortSignal): Promise<boolean> {
@@ -132,11 +142,14 @@ export class LocalJobs implements OffloadJobs {
   }
 }
 
-async function nextBlock(feed: BlockFeed, turns: Turns): Promise<OpenCopy | undefined> {
+async function nextBlock(
+  feed: BlockFeed,
+  turns: Turns,
+): Promise<(OpenCopy & { stubsNumber: number | undefined }) | undefined> {
   for (let again = false; ; again = true) {
     const copy = await feed(again);
     try {
-      return copy && (await openCopy(copy, turns));
+      return copy && { ...(await openCopy(copy, turns)), stubsNumber: copy.stubsNumber };
     } catch (error) {
       if (again || !(error instanceof UnreadableBlockError)) throw error;
     }

@@ -8,8 +8,7 @@ import {
   type BucketErrorKind,
 } from '../../../s3/bucket-error.ts';
 import type { S3Settings } from '../../../s3/s3-settings.ts';
-import type { BlockCopy } from '../../file/block-copy.ts';
-import type { BlockFeed, OffloadJobs } from './jobs.ts';
+import type { BlockFeed, FedBlock, OffloadJobs } from './jobs.ts';
 
 /** The jobs, and the calls of a bucket in the same form. */
 export interface WorkerCalls extends OffloadJobs {
@@ -33,7 +32,7 @@ export type ToWorker =
       readonly name: keyof WorkerCalls;
       readonly job: unknown;
     }
-  | { readonly type: 'block'; readonly id: number; readonly copy: BlockCopy | undefined }
+  | { readonly type: 'block'; readonly id: number; readonly copy: FedBlock | undefined }
   | { readonly type: 'cancel'; readonly id: number };
 
 export type FromWorker =

@@ -159,6 +159,7 @@ export class OffloadWorker implements Bucket, OffloadJobs {
       const link = this.parts.starts[this.way]!({
         // The trusted authorities of the system can be named there.
         inheritsEnvironment: true,
+        youngHeapMegabytes: 1,
         onMessage: (message) => this.onMessage(message as FromWorker),
         onExit: (error) => this.onExit(error),
       });

@@ -31,6 +31,13 @@ export interface HoldOrder {
   readonly isWide: boolean;
 }
 
+/** Clients that publish to a stream are to be paused for `brakeMs`. An order without subjects ends that early. */
+export interface BrakeOrder extends Pick<HoldOrder, 'key' | 'account'> {
+  readonly subjects: readonly string[];
+}
+
+export const brakeMs = 300;
+
 export interface HoldCounts {
   held: number;
   /** Requests that were given up. */
@@ -49,6 +56,7 @@ export interface Holds {
   /** Resolves when the servers hold, or have had their time. `distant` counts those of other clusters that will confirm it. */
   holdEverywhere(order: HoldOrder, distant: number): Promise<void>;
   holdHere(order: HoldOrder): void;
+  brakeElsewhere(order: BrakeOrder): void;
   /**
    * Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. The
    * result is false if none of them responds.

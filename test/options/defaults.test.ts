@@ -72,7 +72,7 @@ function settled(options: Options): Record<string, unknown> {
     ],
     'maxBatchInflightPerStream maxBatchInflightTotal maxBatchSize maxBatchTimeoutNs':
       batchLimits(js),
-    'streamMaxBufferedMsgs streamMaxBufferedSize': new BackPressure(options),
+    'streamMaxBufferedMsgs streamMaxBufferedSize': new BackPressure(options, {} as never),
     'syncAlways syncSet': syncsAlways(options),
     defaultMaxConsumersSet: options.mqtt.port !== 0 && jetstream.limits.defaultMaxConsumersSet,
     ioWorkers: ioWorkerCount(options.ioWorkers, { processStats: { cores: 8 } }),

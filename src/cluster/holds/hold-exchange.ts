@@ -7,18 +7,20 @@
  * | `confirms` | a server of another cluster | that it holds. Within a cluster, a round trip shows that |
  * | `serves` | a new leader, or one that was asked | the keys that it serves |
  * | `asks` | a server that holds | the keys that it waits for, because it may have missed their notice |
+ * | `brake` | a stream that cannot keep up | whose publishers are to be paused (brakes.ts) |
  */
 import { isTexts, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
-import type { HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
+import type { BrakeOrder, HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { within } from '../../platform/waits.ts';
 import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ClusterHost } from '../cluster-host.ts';
+import { Brakes } from './brakes.ts';
 import { HoldTable } from './hold-table.ts';
 import { isOverdue, roundTrips } from './round-trips.ts';
 
@@ -29,6 +31,7 @@ export interface HoldLinks {
 
 const prefix = '$JSC.TNATSD.HOLD.';
 const everyCluster = `${prefix}ALL`;
+const keyForm = /^\w{1,32}$/;
 const askEveryMs = 250;
 const keysPerNotice = 2000;
 const confirmedMsMax = 1000;
@@ -37,6 +40,7 @@ export class HoldExchange implements Holds {
   private readonly host: ClusterHost;
   private readonly links: HoldLinks;
   private readonly table: HoldTable;
+  private readonly brakes: Brakes;
   private system: InternalClient | undefined;
   private timer: Timer | undefined;
   private isAskDue = false;
@@ -48,6 +52,7 @@ export class HoldExchange implements Holds {
     this.host = host;
     this.links = links;
     this.table = new HoldTable(host);
+    this.brakes = new Brakes(host);
   }
 
   get isActive(): boolean {
@@ -80,6 +85,7 @@ export class HoldExchange implements Holds {
     this.isClosed = true;
     this.system?.close();
     this.timer?.clear();
+    this.brakes.close();
     for (const hold of this.table.holds.values()) this.table.end(hold);
   }
 
@@ -97,9 +103,15 @@ export class HoldExchange implements Holds {
     const order = decodeOrder(objectOf(notice.hold));
     if (order !== undefined) this.begin(order);
     if (order !== undefined && isDistant) void this.confirm(order.key);
+    const brake = decodeBrake(objectOf(notice.brake));
+    if (brake !== undefined) this.brakes.apply(brake);
     this.confirmations.get(textOf(notice.confirms))?.();
     if (isTexts(notice.asks)) void this.announce(notice.asks, isDistant);
     if (isTexts(notice.serves)) void this.release(notice.serves, textOf(notice.server), isDistant);
+  }
+
+  brakeElsewhere(brake: BrakeOrder): void {
+    this.send(true, { brake });
   }
 
   // ---- the beginning ----
@@ -200,10 +212,20 @@ export class HoldExchange implements Holds {
   }
 }
 
+function decodeBrake({ key, account, subjects }: Json): BrakeOrder | undefined {
+  if (
+    !keyForm.test(textOf(key)) ||
+    !isTexts(subjects) ||
+    !subjects.every((one) => isValidSubject(one))
+  )
+    return undefined;
+  return { key: textOf(key), account: textOf(account), subjects };
+}
+
 function decodeOrder(json: Json): HoldOrder | undefined {
   const { stored, requests, api, system = [] } = json;
   const key = textOf(json.key);
-  if (!/^\w{1,32}$/.test(key)) return undefined;
+  if (!keyForm.test(key)) return undefined;
   if (!isTexts(stored) || !isTexts(requests) || !isTexts(api) || !isTexts(system)) return undefined;
   const isValid = (line: string): boolean => {
     const [subject = '', queue = ''] = line.split(' ');

@@ -4,6 +4,7 @@
  * and the server continues.
  */
 
+import { Fifo } from '../../base/fifo.ts';
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { headsOf } from '../../store/stream-store.ts';
@@ -32,12 +33,15 @@ export interface LateHost {
 
 type Pace = Pick<OffloadPace, 'isActive' | 'nowMs' | 'waitFor'>;
 
+interface Waiting {
+  readonly msg: DeferredMsg;
+  readonly arrivedMs: number;
+}
+
 export class DeferredMsgs {
   private readonly host: LateHost;
   private readonly pace: Pace | undefined;
-  private msgs: DeferredMsg[] = [];
-  /** When each of them came. */
-  private arrivals: number[] = [];
+  private msgs = new Fifo<Waiting>();
   private gate: Promise<void> | undefined;
   bytes = 0;
   /** Resolves when no message waits any more. */
@@ -74,8 +78,7 @@ export class DeferredMsgs {
       if (cold === undefined) return;
       this.emptied = this.run(cold);
     }
-    this.msgs.push(msg);
-    this.arrivals.push(this.pace?.nowMs ?? 0);
+    this.msgs.push({ msg, arrivedMs: this.pace?.nowMs ?? 0 });
     this.bytes += sizeOf(msg);
   }
 
@@ -125,7 +128,8 @@ export class DeferredMsgs {
   /** In order; a promise when it came upon another cold read. */
   private processAll(): Promise<void> | undefined {
     while (!this.host.closed && this.msgs.length > 0) {
-      const cold = this.pause(this.msgs[0]!, this.arrivals[0]) ?? this.attempt(this.msgs[0]!);
+      const { msg, arrivedMs } = this.msgs.first!;
+      const cold = this.pause(msg, arrivedMs) ?? this.attempt(msg);
       if (cold !== undefined) return cold;
       this.shift();
     }
@@ -133,8 +137,7 @@ export class DeferredMsgs {
   }
 
   private shift(): DeferredMsg | undefined {
-    const msg = this.msgs.shift();
-    this.arrivals.shift();
+    const msg = this.msgs.shift()?.msg;
     if (msg !== undefined) this.bytes -= sizeOf(msg);
     return msg;
   }
@@ -142,15 +145,17 @@ export class DeferredMsgs {
   /** Returns those that will not be judged. */
   clear(): readonly DeferredMsg[] {
     const { msgs } = this;
-    this.msgs = [];
-    this.arrivals = [];
+    this.msgs = new Fifo();
     this.bytes = 0;
-    return msgs;
+    return Array.from({ length: msgs.length }, () => msgs.shift()!.msg);
   }
 }
 
+/** The objects of a copy take about this much. */
+const overheadBytes = 400;
+
 function sizeOf({ subject, reply, header, payload }: DeferredMsg): number {
-  return subject.length + reply.length + (header?.length ?? 0) + payload.length;
+  return overheadBytes + subject.length + reply.length + (header?.length ?? 0) + payload.length;
 }
 
 /** It waits for a long change only if that may remove the last match. */

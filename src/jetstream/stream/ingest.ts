@@ -106,7 +106,11 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.validator = new PublishValidator(this);
     this.pace = new OffloadPace(stream);
     this.deferred = new DeferredMsgs(this.validator, this.pace);
-    this.pressure = new BackPressure(host.options);
+    this.pressure = new BackPressure(host.options, {
+      timers: host.timers,
+      isPressed: (areDistant) => this.isPressed(areDistant),
+      brakeOtherServers: (isOn) => this.brakeOtherServers(isOn),
+    });
     this.deliverer = host.deliverer;
     const { js, name } = stream.account;
     if (js.isClustered) streamSinks.set(this.sink, holdKey(js.domain, name, stream.name));
@@ -232,7 +236,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.validator.fast.clear();
     for (const { reply } of this.deferred.clear())
       this.responses.error(reply, publishErrors.closed);
-    this.pressure.release();
+    this.pressure.stop();
     await this.store.settled().catch(() => {});
     this.responses.stop();
     if (!deleted) await saveMsgIds(this);
@@ -255,8 +259,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   private take(from: Connection | null, msg: InboundMsg): boolean {
     const { stream, rules, scan } = this;
     if (stream.closed) return false;
-    if (from !== null && (this.pressure.hasBackPressure(stream.store) || this.isOutpaced))
-      this.holdPublisher(from);
+    if (from !== null && this.isPressed(Boolean(from.link))) this.holdPublisher(from);
     const { headerSize } = msg;
     const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;
     const fast = isFastReply(msg);
@@ -271,6 +274,20 @@ export class StreamIngest implements StreamPart, IngestContext {
     if (plain && this.isWanted(subject)) this.takePlain(msg, subject, msgId);
     else if (!prompt || !fast || headerSize > 0 || !this.takeFast(msg)) this.takeCopy(msg);
     return true;
+  }
+
+  private isPressed(areDistant: boolean): boolean {
+    return this.pressure.hasBackPressure(this.stream.store, areDistant) || this.isOutpaced;
+  }
+
+  private brakeOtherServers(isOn: boolean): void {
+    const { account, name } = this.stream;
+    const key = holdKey(account.js.domain, account.name, name);
+    this.deliverer.holds?.brakeElsewhere({
+      key,
+      account: account.name,
+      subjects: isOn ? this.rules.subjects : [],
+    });
   }
 
   /** Publishers that wait for their acknowledgements seldom get this far, so their other messages are not held up. */
@@ -331,7 +348,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   /** Refuses a message because of its sizes alone, or because too much is waiting. */
   private plainError(subject: number, header: number, size: number): ApiError | undefined {
     const { maxMsgSize, file } = this.rules;
-    if (this.isFull()) return publishErrors.tooManyRequests;
+    if (this.isFull()) return this.overload();
     if (file && recordSize(subject, header, size - header) > recordMax) {
       return storeFailed(refusalTexts.tooLarge);
     }
@@ -381,6 +398,15 @@ export class StreamIngest implements StreamPart, IngestContext {
     return this.pressure.isFull(this.stream.store, deferred.length, deferred.bytes);
   }
 
+  /** A publisher without a reply subject hears nothing of it, so the log has to say it. */
+  private overload(): ApiError {
+    const { account, label } = this.stream;
+    account.js.warnOfLimits(
+      `JetStream stream ${label} refuses messages, because they come faster than it stores them (max_buffered_msgs, max_buffered_size)`,
+    );
+    return publishErrors.tooManyRequests;
+  }
+
   /** The message with this id was staged. */
   noteMsgId(msgId: string, sequence: number): void {
     this.lastMsgId = msgId;
@@ -404,7 +430,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   private takeCopy(inbound: InboundMsg): void {
     const reply = this.replyOf(inbound);
     if (this.isFull()) {
-      this.responses.error(reply, publishErrors.tooManyRequests);
+      this.responses.error(reply, this.overload());
       return;
     }
     const { trace } = this.deliverer;

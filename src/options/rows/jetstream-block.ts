@@ -501,7 +501,7 @@ export const jetstreamRows: Row[] = [
   count(
     'max_buffered_msgs',
     'Maximum number of messages waiting to be stored per stream.',
-    '100000',
+    '500000',
     shows('max_buffered_msgs and max_buffered_size'),
     (jetstream, value) => {
       jetstream.streamMaxBufferedMsgs = Number(value);

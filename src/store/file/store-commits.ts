@@ -66,7 +66,7 @@ export class StoreCommits implements CommitParticipant {
     if (markers.beforeBatch()) queue.together = queue.tail;
     this.enlisted = false;
     changes.onCollect();
-    queue.collected = queue.cut(storeSizes.changesPerBatch);
+    queue.collected = queue.cut(batchSizeFor(queue.length));
     for (const { path, bytes } of keyFiles.splice(0)) batch.replace(path, bytes);
     // A stream that has only ever had one block has no index.
     if (core.highestBlock > 1) core.openNote.collect(batch);
@@ -145,4 +145,13 @@ export class StoreCommits implements CommitParticipant {
     changes.drop(error, core.config);
     core.listener.onFailed(error);
   }
+}
+
+/**
+ * Clients are paused before eight batches wait. What comes through other servers cannot be paused, and would soon be refused. So a
+ * longer queue is committed in larger batches, which take the time that would otherwise go into reading more.
+ */
+function batchSizeFor(waiting: number): number {
+  const { changesPerBatch } = storeSizes;
+  return waiting > 8 * changesPerBatch ? 8 * changesPerBatch : changesPerBatch;
 }

@@ -55,7 +55,7 @@ export function errorOfResponse(
     status,
     isTransient: isTransientStatus(status) || transientCodes.has(code),
     region: ifHarmless(headers['x-amz-bucket-region'] ?? field('Region'), regionForm, secrets),
-    needsKms: code?.startsWith('KMS') === true || /\bkms:/i.test(field('Message') ?? ''),
+    needsKms: /^kms/i.test(field('Code') ?? '') || /\bkms:/i.test(field('Message') ?? ''),
     clockAheadMs: Number.isNaN(dateMs) ? undefined : nowMs - dateMs,
   });
 }

@@ -1,7 +1,13 @@
 /** An offloaded stream stays within its budget on disk, and slows down or refuses only its own publishers. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { createServer } from '../../src/index.ts';
+import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { streamOf } from '../replication/reconcile-world.ts';
+import { configOf, settingsFor } from './client.ts';
+import { MockS3 } from './mock-s3.ts';
 import { OffloadCluster } from './offload-cluster.ts';
 import { down, OffloadWorld, offloaded, payloadOf, upTo, working } from './offload-world.ts';
 import { isBookkeeping, type Service } from './sim-s3.ts';
@@ -182,3 +188,20 @@ test('messages that wait for the bucket do not hold up a change of leader, and k
     },
     { jetstream: `max_file_store: ${maxStore}` },
   ));
+
+test("an account's limit may exceed the disk only if the account may offload", async (t) => {
+  const { url } = await MockS3.start(t);
+  const start = async (accounts: string[]) => {
+    const folder = temporaryFolder(t);
+    const config = join(folder, 'server.conf');
+    const limits =
+      'accounts { A { jetstream { max_file: 1GB }, users: [{ user: a, password: a }] } }';
+    const inJetStream = `store_dir: "${folder}"\nmax_file_store: 10MB`;
+    const settings = { ...settingsFor(url), accounts };
+    writeFileSync(config, `listen: "127.0.0.1:-1"\n${configOf(settings, inJetStream)}${limits}`);
+    const server = await createServer({ configFile: config });
+    await server.close();
+  };
+  await start(['A']);
+  await assert.rejects(start(['B']), /insufficient storage resources/);
+});

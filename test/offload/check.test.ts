@@ -124,6 +124,23 @@ test('each missing permission is named, and so is an object that is left', async
   assert.equal(mock.objects.size, 1);
 });
 
+test('a refusal that comes from key management names the permissions of KMS', async (t) => {
+  const proxy = await FaultProxy.start(t, (await MockS3.start(t)).url);
+  for (const respond of [
+    s3Error(
+      403,
+      'AccessDenied',
+      '<Message>not authorized to perform: kms:GenerateDataKey</Message>',
+    ),
+    s3Error(400, 'KMS.DisabledException'),
+  ]) {
+    proxy.faultOf = ({ method }) => (method === 'PUT' ? { respond } : undefined);
+    const text = await failureOf(t, settingsFor(proxy.url));
+    assert.match(text, /kms:GenerateDataKey and kms:Decrypt/);
+    assert.doesNotMatch(text, /s3:PutObject/);
+  }
+});
+
 test('an untrusted certificate, a wrong scheme and an unknown name are explained', async (t) => {
   const [secure, foreign, plain] = await Promise.all([
     MockS3.start(t, 'server'),

@@ -9,7 +9,7 @@ import { eventually } from '../patience.ts';
 import { assertBucketContract, patternOf, whole } from './bucket-contract.ts';
 import { assertNoSecret, openBucket, settingsFor } from './client.ts';
 import { FaultProxy, withFlippedByte } from './fault-proxy.ts';
-import { listenOnLoopback, s3Error } from './loopback.ts';
+import { bodyOf, listenOnLoopback, s3Error } from './loopback.ts';
 import { MockS3, pem } from './mock-s3.ts';
 
 const body = patternOf(2000);
@@ -134,6 +134,72 @@ test('an upload that is refused early stops sending', async (t) => {
   await assert.rejects(bucket.put('k', large), { code: 'AccessDenied' });
   await eventually('the end of the upload', () => isClosed || received === large.length);
   assert.ok(received < large.length);
+});
+
+test('a large upload asks first, so that a refusal with a closed connection keeps its status', async (t) => {
+  const server = http.createServer((request) => request.socket.destroy());
+  server.on('checkContinue', (_, response) => {
+    response.writeHead(403, { connection: 'close' }).end(s3Error(403, 'AccessDenied').body);
+  });
+  const url = `http://127.0.0.1:${await listenOnLoopback(t, server)}`;
+  const bucket = openBucket(t, settingsFor(url), { attemptsMax: 1 });
+  for (let i = 0; i < 12; i++)
+    await assert.rejects(bucket.put('k', Buffer.alloc(8 << 20)), { status: 403 });
+});
+
+for (const [what, status, expectedAsks] of [
+  ['refuses', 417, 1],
+  ['ignores', undefined, 2],
+] as const)
+  test(`large uploads pass a proxy that ${what} the header Expect`, async (t) => {
+    const large = patternOf(1 << 20);
+    const received: Buffer[] = [];
+    let asks = 0;
+    const take: http.RequestListener = (request, response) =>
+      void bodyOf(request).then((bytes) => response.end(() => received.push(bytes)));
+    const server = http.createServer(take).on('checkContinue', (request, response) => {
+      asks++;
+      if (status === undefined) take(request, response);
+      else response.writeHead(status).end();
+    });
+    const url = `http://127.0.0.1:${await listenOnLoopback(t, server)}`;
+    const bucket = openBucket(t, settingsFor(url), { attemptsMax: 1 });
+    await bucket.put('a', large);
+    await bucket.put('b', large);
+    await eventually('both bodies', () => received.length === 2);
+    assert.ok(received.every((bytes) => bytes.equals(large)));
+    assert.equal(asks, expectedAsks);
+  });
+
+test('a listing of several pages begins after a key', async (t) => {
+  const mock = await MockS3.start(t);
+  for (const key of 'abcdef') mock.objects.set(`prod/${key}`, body);
+  const bucket = openBucket(t, settingsFor(mock.url), { pageKeys: 2 });
+  const listed = await bucket.list('', undefined, 'a');
+  assert.deepEqual(
+    listed.map(({ key }) => key),
+    [...'bcdef'],
+  );
+});
+
+test('the encryption headers go with writes only, and are signed', async (t) => {
+  const mock = await MockS3.start(t);
+  const encryption = { serverSideEncryption: 'aws:kms', kmsKeyId: 'alias/nats' };
+  const bucket = openBucket(t, settingsFor(mock.url, encryption));
+  await bucket.put('k', body);
+  await bucket.list('');
+  const name = 'x-amz-server-side-encryption';
+  assert.deepEqual(
+    mock.requests.map(({ headers }) => [
+      headers[name],
+      headers[`${name}-aws-kms-key-id`],
+      headers.authorization?.includes(name),
+    ]),
+    [
+      ['aws:kms', 'alias/nats', true],
+      [undefined, undefined, false],
+    ],
+  );
 });
 
 test('a response that is not HTTP and echoes the request is not kept in the error', async (t) => {

@@ -147,6 +147,9 @@ export class MockS3 {
   }
 
   private list(query: URLSearchParams): Reply {
+    // As S3Proxy does.
+    if (query.has('continuation-token') && query.has('start-after'))
+      return s3Error(400, 'InvalidArgument');
     const prefix = query.get('prefix') ?? '';
     const after =
       Buffer.from(query.get('continuation-token') ?? '', 'base64').toString() ||

@@ -103,6 +103,16 @@ test('credentials that S3 calls expired are replaced, but only once for a reques
   assert.equal(sts.requests.length, 3);
 });
 
+test('a token that STS refuses at first is sent again', async (t) => {
+  const { sts, put } = await setUp(t);
+  sts.fault = () => {
+    sts.fault = undefined;
+    return stsError(400, 'InvalidIdentityToken');
+  };
+  await put();
+  assert.equal(sts.requests.length, 2);
+});
+
 test('a request that waits for STS can be cancelled', async (t) => {
   const { sts, bucket } = await setUp(t);
   const stopping = new AbortController();

@@ -10,7 +10,11 @@ for (const replicas of [1, 3])
     await create(cluster.client(), 'S', { num_replicas: replicas });
     const leader = await cluster.leaderOf('S');
     const [home] = cluster.others(leader);
-    const [publisher, caller, service] = [cluster.client(home), cluster.client(home), cluster.client(leader)];
+    const [publisher, caller, service] = [
+      cluster.client(home),
+      cluster.client(home),
+      cluster.client(leader),
+    ];
     service.subscribe('service', ({ reply }) => service.publish(reply, 'ok'));
     await cluster.sleep(100);
     for (const { disk } of cluster.nodes) disk.costMs = { read: 0, sync: 300 };

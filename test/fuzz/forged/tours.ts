@@ -4,6 +4,8 @@ import { generate, type Packet } from 'mqtt-packet';
 import { publicKeyOf } from '../../conformance/keys.ts';
 import { findingsOf } from '../../dashboard/sim-findings.ts';
 import { decodePacket, firstPacket } from '../../mqtt/harness/packets.ts';
+import { OffloadCluster } from '../../offload/offload-cluster.ts';
+import { down } from '../../offload/sim-s3.ts';
 import { setOption } from '../../replication/balance-world.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
@@ -558,6 +560,26 @@ authorization { auth_callout { issuer: ${publicKeyOf('account-issuer')}, account
 const alone = (config: string) => (seed: number) => SimJsCluster.alone({ seed, accounts: config });
 const three = (seed: number) => SimJsCluster.start({ seed, accounts });
 
+async function startOffloading(seed: number): Promise<SimJsCluster> {
+  const jetstream = 'max_file_store: 1MB\nmax_buffered_msgs: 64';
+  let started!: OffloadCluster;
+  await OffloadCluster.play(async (cluster) => void (started = cluster), { seed, jetstream });
+  return started;
+}
+
+/** One replica reads through the others, followers report their disks, and a burst makes the leader ask for a pause. */
+async function offloading(cluster: SimJsCluster): Promise<void> {
+  const leader = await cluster.leaderOf('S');
+  (cluster as OffloadCluster).bucket.services.set(leader, down);
+  for (const { disk } of cluster.nodes) disk.costMs = { read: 0, sync: 50 };
+  const client = cluster.client(cluster.others(leader)[0]);
+  for (const seq of [1, 15, 30]) {
+    for (let i = 0; i < 48; i++) client.publish('s.1', 'x');
+    await client.tryApi('STREAM.MSG.GET.S', { seq }, briefly);
+    await cluster.sleep(300);
+  }
+}
+
 export const tours = {
   server: { accounts: ['A', 'SYS'], oneIn: 3, start: alone(accounts), play: jetStream },
   cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
@@ -576,6 +598,13 @@ export const tours = {
     only: /^\$JSC\.TNATSD\.(LEAVE|RESTART)/,
     start: three,
     play: moves,
+  },
+  offloading: {
+    accounts: ['SYS'],
+    oneIn: 1,
+    only: /^\$JSC\.TNATSD\.(OFFLOAD|HOLD)/,
+    start: startOffloading,
+    play: offloading,
   },
   origins: { accounts: [], oneIn: 1, start: alone(`${accounts}\n${leafListener}`), play: origins },
   features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },

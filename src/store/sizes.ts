@@ -22,7 +22,7 @@ export const storeSizes = {
   searchedAboveLimit: 8,
   /** One call of `expire` removes this many messages. */
   expiriesPerCall: 1000,
-  /** A commit batch takes about this many changes of a stream. Applying and acknowledging them takes 20 ms. */
+  /** A commit batch takes about this many changes of a stream, unless very many wait. Applying and acknowledging them takes 20 ms. */
   changesPerBatch: 4096,
   /** The journal's record of what limits removed is moved to `tnatsd-gone.db` when it has this many bytes. */
   goneNotesBytes: 64 << 10,

@@ -7,7 +7,7 @@ import type { GoInt } from '../../base/go-struct-decode.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { reportedOfStream } from '../config/asset-metadata.ts';
 import { addDeleted, addSubjects } from '../local/stream-details.ts';
-import { streamInfo } from '../local/stream-info.ts';
+import { addFirstTime, streamInfo } from '../local/stream-info.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { type InfoRequest, shapes } from './request-shapes.ts';
 
@@ -30,6 +30,7 @@ export const streamInfoApi: ApiHandler = {
       stream = call.stream(call.token(2));
     }
     const info = streamInfo(stream, reportedOfStream(stream));
+    await addFirstTime(stream, info.state);
     if (asked.deleted_details === true) await addDeleted(stream, info.state);
     const filter = wireSubject(asked.subjects_filter ?? '');
     let page: { total: number; offset: GoInt; limit: number } = { total: 0, offset: 0, limit: 0 };

@@ -16,7 +16,7 @@ import { withOffloadId } from '../config/asset-metadata.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { Stream } from '../local/stream.ts';
-import { type StreamStateInfo, streamState } from '../local/stream-info.ts';
+import { addFirstTime, type StreamStateInfo, streamState } from '../local/stream-info.ts';
 import { type ApiCall, advisedClient } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { uploadThrough } from './offload-requests.ts';
@@ -41,6 +41,7 @@ export const streamSnapshot: ApiHandler = {
     const messages = stream.store.snapshot(everything, state.last_seq);
     call.account.snapshots++;
     call.afterwards = () => void backUp(call, stream, request, { state, messages });
+    await addFirstTime(stream, state);
     return { config: withOffloadId(stream.config, undefined), state };
   },
 };

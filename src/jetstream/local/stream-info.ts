@@ -3,6 +3,8 @@ import type { JsonText } from '../../base/go-json.ts';
 import { nanosWithin, secondsOf } from '../../base/nanos.ts';
 import { omitEmpty } from '../../base/omit-empty.ts';
 import { rfc3339, rfc3339Of, zeroTimeText } from '../../base/rfc3339.ts';
+import { StoredMsg } from '../../store/stored-msg.ts';
+import { headsOf } from '../../store/stream-store.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { StreamSourceInfo } from '../sourcing/source-info.ts';
 import type { Stream } from './stream.ts';
@@ -51,6 +53,19 @@ export function streamState(stream: Stream): StreamStateInfo {
     lost: state.lost,
     consumer_count: [...stream.consumers.listed()].length,
   };
+}
+
+/** After a removal, the time of the new first message may still be on its way from the disk. */
+export async function addFirstTime({ store }: Stream, state: StreamStateInfo): Promise<void> {
+  if (state.messages === 0 || state.first_ts !== zeroTimeText) return;
+  const heads = headsOf(store);
+  const msg = new StoredMsg();
+  try {
+    await heads.warm(state.first_seq);
+    if (heads.read(state.first_seq, msg) === 'ok') state.first_ts = timeOf(msg.timeHi, msg.timeLo);
+  } catch {
+    // The store reports a block that it cannot read, and the rest of the state is still right.
+  }
 }
 
 /** `config`: as it is told, which may be more than what is stored. */

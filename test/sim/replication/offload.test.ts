@@ -122,7 +122,11 @@ const sabotages: readonly Sabotage[] = [
       );
       patches.around(WholeReads, 'readNext', (reads, read, from, filters, into) => {
         const isGone = gone.get(reads) === from && gone.delete(reads);
-        return isGone ? read(from + 1, filters, into) : read();
+        if (!isGone) return read();
+        // The messages behind it are missing too.
+        let next = from + 1;
+        while (read(next, filters, into) === 'cold' && next < from + 40) next++;
+        return read(next, filters, into);
       });
     },
     play: withLateReader,

@@ -37,6 +37,8 @@ export interface BrakeOrder extends Pick<HoldOrder, 'key' | 'account'> {
 }
 
 export const brakeMs = 300;
+/** What another server may give as the key of an order. */
+export const holdKeyForm = /^\w{1,32}$/;
 
 export interface HoldCounts {
   held: number;

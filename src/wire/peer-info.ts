@@ -39,6 +39,9 @@ export interface PeerInfo extends ServerInfo {
   tnatsd_sender?: true | undefined;
   // Leaf nodes
   leafnode_urls?: string[] | undefined;
+  /** The key and the subjects of an order to pause publishers (cluster/holds/brakes.ts). Other servers ignore them. */
+  tnatsd_brake?: string | undefined;
+  tnatsd_brake_subjects?: string[] | undefined;
 }
 
 type Kind = 'text' | 'number' | 'flag' | 'texts' | 'rule';
@@ -96,6 +99,8 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['leafnode_urls', 'texts'],
   ['xkey', 'text'],
   ['tnatsd_sender', 'flag'],
+  ['tnatsd_brake', 'text'],
+  ['tnatsd_brake_subjects', 'texts'],
 ];
 
 const zero = { text: '', number: 0, flag: false, texts: [], rule: undefined } as const;

@@ -1,5 +1,6 @@
 /** An offloaded stream stays within its budget on disk, and slows down or refuses only its own publishers. */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -9,24 +10,19 @@ import { streamOf } from '../replication/reconcile-world.ts';
 import { configOf, settingsFor } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
 import { OffloadCluster } from './offload-cluster.ts';
-import { down, OffloadWorld, offloaded, payloadOf, upTo, working } from './offload-world.ts';
-import { isBookkeeping, type Service } from './sim-s3.ts';
+import {
+  down,
+  OffloadWorld,
+  offloaded,
+  payloadOf,
+  slowBucket,
+  upTo,
+  working,
+} from './offload-world.ts';
 
 const { play } = OffloadWorld;
 const maxStore = 150_000;
 const overBudget = /^insufficient resources: too many of its messages wait for the bucket/;
-
-/** It takes one upload after the other, at so many bytes a second. */
-function slowBucket(world: Pick<OffloadWorld, 'platform'>, bytesPerSecond: number): Service {
-  const { clock, time } = world.platform;
-  let freeMs = 0;
-  return async ({ method, url, body }, pass) => {
-    if (method !== 'PUT' || isBookkeeping(url)) return pass();
-    freeMs = Math.max(freeMs, clock.monotonicMs()) + (1000 * body.length) / bytesPerSecond;
-    await new Promise<void>((resolve) => time.after(freeMs - clock.monotonicMs(), resolve));
-    return pass();
-  };
-}
 
 /** Resolves with the number of stored messages, and the error that came then. */
 async function publishUntilRefused(
@@ -205,3 +201,86 @@ test("an account's limit may exceed the disk only if the account may offload", a
   await start(['A']);
   await assert.rejects(start(['B']), /insufficient storage resources/);
 });
+
+test('a last block that exceeds a shrunken budget leaves the disk', () =>
+  play(
+    async (world) => {
+      await world.configure('CREATE', { 'tnatsd.offload': 's3' });
+      await world.fill(100);
+      world.js.maxStore = 50_000;
+      await world.fill(101, 101);
+      await world.until('the stubs', () => world.status.offloadedBytes >= 100 * 433);
+      await world.fill(120, 102);
+      await world.assertMessages(120);
+    },
+    1,
+    { blockBytes: 8 << 20 },
+  ));
+
+const plain = { name: 'P', subjects: ['p'], max_bytes: 90_000 };
+
+async function assertReservationHolds(world: OffloadWorld): Promise<void> {
+  for (const n of upTo(200))
+    assert.equal((await world.publish('p', payloadOf(n))).error, undefined, `message ${n}`);
+}
+
+test('an outage leaves a plain stream what it has reserved', () =>
+  play(async (world) => {
+    world.js.maxStore = maxStore;
+    world.service = down;
+    await world.configure('CREATE', {}, plain);
+    await world.configure('CREATE', offloaded);
+    assert.match((await publishUntilRefused(world, 's.1'))[1], overBudget);
+    await assertReservationHolds(world);
+  }));
+
+test('stubs leave a plain stream what it has reserved, and the error says what is full', () =>
+  play(async (world) => {
+    world.js.maxStore = maxStore;
+    await world.configure('CREATE', {}, plain);
+    await world.configure('CREATE', offloaded);
+    const header = (n: number) =>
+      `A: ${upTo(30).map((i) => createHash('sha256').update(`${n} ${i}`).digest('base64'))}`;
+    let error: string | undefined;
+    for (let n = 1; !/no room/.test(`${error}`); n++) {
+      assert.ok(n < 200, error);
+      error = (await world.publish('s.1', 'x', header(n))).error?.description;
+      await world.sleep(500);
+    }
+    await assertReservationHolds(world);
+  }));
+
+test('a way back that cannot end leaves a plain stream what it has reserved', () =>
+  play(async (world) => {
+    await world.prepare(400);
+    world.js.maxStore = maxStore;
+    await world.configure('CREATE', {}, plain);
+    await world.configure('UPDATE', { 'tnatsd.offload': 'none' });
+    await world.until('the error', () => /max_file_store/.test(`${world.status.error}`));
+    await assertReservationHolds(world);
+  }));
+
+test('a stream is offloaded although plain streams have reserved the whole store', () =>
+  play(async (world) => {
+    world.js.maxStore = 10 * maxStore;
+    await world.configure('CREATE', offloaded);
+    const all = { ...plain, max_bytes: 10 * maxStore };
+    assert.equal(await world.configure('CREATE', {}, all), undefined);
+    for (const n of upTo(300)) await world.fill(n, n);
+    await world.assertMessages(300);
+  }));
+
+test('an atomic batch that exceeds the budget is refused as a whole', () =>
+  play(async (world) => {
+    world.js.maxStore = 3 << 20;
+    await world.configure('CREATE', offloaded, { allow_atomic: true });
+    const send = (n: number, more = '') =>
+      world.request(
+        's.1',
+        Buffer.alloc(500_000),
+        `Nats-Batch-Id: b\r\nNats-Batch-Sequence: ${n}${more}`,
+      );
+    for (const n of upTo(15)) await send(n);
+    assert.match((await send(16, '\r\nNats-Batch-Commit: 1')).text, /wait for the bucket/);
+    assert.equal((await world.ask('STREAM.INFO.S')).state?.messages, 0);
+  }));

@@ -10,7 +10,7 @@ import type { storeSizes } from '../../src/store/sizes.ts';
 import { withSizes } from '../../src/store/test-support/shrink-sizes.ts';
 import { settingsFor } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
-import { isBookkeeping, sendTo, simEndpoint, working } from './sim-s3.ts';
+import { isBookkeeping, type Service, sendTo, simEndpoint, working } from './sim-s3.ts';
 
 export const offloaded = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1KB' };
 export const payloadOf = (sequence: number): string =>
@@ -19,6 +19,18 @@ export const upTo = (last: number, first = 1): number[] =>
   Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
 export { down, isListing, type Service, working } from './sim-s3.ts';
+
+/** It takes one upload after the other, at so many bytes a second. */
+export function slowBucket(world: Pick<OffloadWorld, 'platform'>, bytesPerSecond: number): Service {
+  const { clock, time } = world.platform;
+  let freeMs = 0;
+  return async ({ method, url, body }, pass) => {
+    if (method !== 'PUT' || isBookkeeping(url)) return pass();
+    freeMs = Math.max(freeMs, clock.monotonicMs()) + (1000 * body.length) / bytesPerSecond;
+    await new Promise<void>((resolve) => time.after(freeMs - clock.monotonicMs(), resolve));
+    return pass();
+  };
+}
 
 export class OffloadWorld extends ApiWorld {
   readonly s3 = new MockS3();

@@ -157,3 +157,19 @@ for (const request of ['STREAM.PURGE.S', 'STREAM.DELETE.S'])
       assert.deepEqual(world.keys, [first]);
       assert.match(world.warnings.join('\n'), /fails: status 403 AccessDenied/);
     }));
+
+test('messages that another replica can read are not given up', () =>
+  play(async (cluster) => {
+    const [odd] = await cluster.followers();
+    await odd!.stop();
+    odd!.config = odd!.config.replace('prod', 'other');
+    await odd!.start();
+    await cluster.makeLeader(odd!);
+    const request = { tnatsd_give_up: [1, 20] };
+    const { error } = await cluster.client().ask('$JS.API.STREAM.MSG.DELETE.S', request);
+    assert.match(
+      error?.description,
+      new RegExp(`another replica can read message 1.*${odd!.name}$`),
+    );
+    assert.equal((await cluster.api('STREAM.INFO.S')).state.messages, 50);
+  }));

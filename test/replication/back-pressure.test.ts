@@ -1,32 +1,81 @@
 /** A stream that cannot keep up pauses its own publishers on any server, and never a connection between servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Connection } from '../../src/connection/connection.ts';
+import { accountsWith, leafListener, ports } from '../security/internal-subjects/sim-hub.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import type { SimJsNode } from './harness/sim-js-node.ts';
 import { create } from './stream-works.ts';
 
-for (const replicas of [1, 3])
-  test(`a flood from another server into a slow stream with ${replicas} replicas loses nothing, and delays nobody else`, async () => {
-    const cluster = await SimJsCluster.start({ jetstream: 'max_buffered_msgs: 400' });
-    await create(cluster.client(), 'S', { num_replicas: replicas });
-    const leader = await cluster.leaderOf('S');
-    const [home] = cluster.others(leader);
-    const [publisher, caller, service] = [
-      cluster.client(home),
-      cluster.client(home),
-      cluster.client(leader),
-    ];
-    service.subscribe('service', ({ reply }) => service.publish(reply, 'ok'));
-    await cluster.sleep(100);
-    for (const { disk } of cluster.nodes) disk.costMs = { read: 0, sync: 300 };
-    let longestMs = 0;
-    for (let round = 0; round < 100; round++) {
-      for (let i = 0; i < 10; i++) publisher.publish('S.a', 'x');
-      const beganMs = cluster.platform.clock.monotonicMs();
-      assert.ok(await caller.request('service', ''));
-      longestMs = Math.max(longestMs, cluster.platform.clock.monotonicMs() - beganMs);
-      await cluster.sleep(20);
-    }
-    assert.ok(longestMs < 50, `a request has taken ${longestMs} ms`);
-    await cluster.sleep(20_000);
-    assert.equal((await caller.api('STREAM.INFO.S')).state.messages, 1000);
-  });
+async function leafAt(cluster: SimJsCluster, { address }: SimJsNode) {
+  const leaf = cluster.add();
+  const remote = `{ url: "nats://a:a@${address}:${ports.leaf}" }`;
+  leaf.config = `authorization { user: a, password: a }\nleafnodes { remotes: [${remote}] }`;
+  await leaf.start();
+  await cluster.sleep(1000);
+  return leaf;
+}
+
+type Home = (cluster: SimJsCluster, leader: SimJsNode) => SimJsNode | Promise<SimJsNode>;
+
+const homes: Record<string, Home> = {
+  'another server': (cluster, leader) => cluster.others(leader)[0]!,
+  'a leaf node of its server': (cluster, leader) => leafAt(cluster, leader),
+  'a leaf node of another server': (cluster, leader) => leafAt(cluster, cluster.others(leader)[0]!),
+};
+
+async function slowStream(replicas: number) {
+  const accounts = `${accountsWith('system')}\n${leafListener}`;
+  const cluster = await SimJsCluster.start({ accounts, jetstream: 'max_buffered_msgs: 400' });
+  await create(cluster.client(), 'S', { num_replicas: replicas });
+  const leader = await cluster.leaderOf('S');
+  for (const { disk } of cluster.nodes) disk.costMs = { read: 0, sync: 300 };
+  return { cluster, leader };
+}
+
+for (const [where, homeOf] of Object.entries(homes))
+  for (const replicas of [1, 3])
+    test(`a flood from ${where} into a slow stream with ${replicas} replicas loses nothing, and delays nobody else`, async () => {
+      const { cluster, leader } = await slowStream(replicas);
+      const home = await homeOf(cluster, leader);
+      const [publisher, caller, service] = [
+        cluster.client(home),
+        cluster.client(home),
+        cluster.client(leader),
+      ];
+      service.subscribe('service', ({ reply }) => service.publish(reply, 'ok'));
+      await cluster.sleep(100);
+      let longestMs = 0;
+      for (let round = 0; round < 200; round++) {
+        for (let i = 0; i < 10; i++) publisher.publish('S.a', 'x');
+        // It publishes little, so its other traffic goes on.
+        if (round % 20 === 0) caller.publish('S.b', 'x');
+        const beganMs = cluster.platform.clock.monotonicMs();
+        assert.ok(await caller.request('service', ''));
+        longestMs = Math.max(longestMs, cluster.platform.clock.monotonicMs() - beganMs);
+        await cluster.sleep(20);
+      }
+      assert.ok(longestMs < 50, `a request has taken ${longestMs} ms`);
+      await cluster.sleep(30_000);
+      assert.equal((await service.api('STREAM.INFO.S')).state.messages, 2010);
+    });
+
+test('a hub cannot pause the publishers of subjects that it does not receive', async () => {
+  const { cluster, leader } = await slowStream(1);
+  const client = cluster.client(await leafAt(cluster, leader));
+  client.subscribe('probe', () => {});
+  await cluster.sleep(100);
+  const { sublist } = leader.program!.server.accounts.get('A')!;
+  const probe = Buffer.from('probe');
+  const { link } = sublist.matchUncached(probe, 0, probe.length).remotes[0]!.owner as Connection;
+  const isPausedBy = async (subject: string): Promise<boolean> => {
+    link!.brake!({ key: 'k', subjects: [subject] });
+    await cluster.sleep(10);
+    for (let i = 0; i < 2; i++) client.publish(subject.replace('>', 'a'), 'x'.repeat(70_000));
+    await cluster.sleep(10);
+    const beganMs = cluster.platform.clock.monotonicMs();
+    await client.flush();
+    return cluster.platform.clock.monotonicMs() - beganMs > 100;
+  };
+  assert.deepEqual([await isPausedBy('local'), await isPausedBy('S.>')], [false, true]);
+});

@@ -13,14 +13,20 @@ import { isTexts, type Json, objectOf, parseObject, textOf } from '../../base/fo
 import { nameHash } from '../../base/name-hash.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
-import type { BrakeOrder, HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
+import {
+  type BrakeOrder,
+  type HoldCounts,
+  type HoldOrder,
+  type Holds,
+  holdKeyForm,
+} from '../../deliver/holds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { within } from '../../platform/waits.ts';
 import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ClusterHost } from '../cluster-host.ts';
-import { Brakes } from './brakes.ts';
+import { Brakes, decodeBrake } from './brakes.ts';
 import { HoldTable } from './hold-table.ts';
 import { isOverdue, roundTrips } from './round-trips.ts';
 
@@ -31,7 +37,6 @@ export interface HoldLinks {
 
 const prefix = '$JSC.TNATSD.HOLD.';
 const everyCluster = `${prefix}ALL`;
-const keyForm = /^\w{1,32}$/;
 const askEveryMs = 250;
 const keysPerNotice = 2000;
 const confirmedMsMax = 1000;
@@ -212,20 +217,10 @@ export class HoldExchange implements Holds {
   }
 }
 
-function decodeBrake({ key, account, subjects }: Json): BrakeOrder | undefined {
-  if (
-    !keyForm.test(textOf(key)) ||
-    !isTexts(subjects) ||
-    !subjects.every((one) => isValidSubject(one))
-  )
-    return undefined;
-  return { key: textOf(key), account: textOf(account), subjects };
-}
-
 function decodeOrder(json: Json): HoldOrder | undefined {
   const { stored, requests, api, system = [] } = json;
   const key = textOf(json.key);
-  if (!keyForm.test(key)) return undefined;
+  if (!holdKeyForm.test(key)) return undefined;
   if (!isTexts(stored) || !isTexts(requests) || !isTexts(api) || !isTexts(system)) return undefined;
   const isValid = (line: string): boolean => {
     const [subject = '', queue = ''] = line.split(' ');

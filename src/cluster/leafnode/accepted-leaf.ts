@@ -42,6 +42,8 @@ const noCluster = '_';
 /** A CONNECT may carry a JWT. */
 const earlyLineFactor = 4;
 const strangerChunkBytes = 64 * 1024;
+/** A line that is too long would close the connection. */
+const brakeSubjectBytesMax = 2000;
 
 export class AcceptedLeaf extends LeafNode {
   protected override awaitsConnect = true;
@@ -242,6 +244,7 @@ export class AcceptedLeaf extends LeafNode {
     link.remoteId = connect.server_id;
     link.remoteCluster = wireSubject(connect.cluster);
     link.spoke = connect.is_hub;
+    link.brake = ({ key, subjects }) => this.sendBrake(key, subjects);
     this.remoteAccount = connect.remote_account;
     this.remoteDomain = connect.domain;
     this.isolated ||= connect.isolate;
@@ -259,6 +262,14 @@ export class AcceptedLeaf extends LeafNode {
     this.sendBinding();
     this.begin();
     registry.onOpen(this);
+  }
+
+  private sendBrake(key: string, subjects: readonly string[]): void {
+    let left = brakeSubjectBytesMax;
+    const fitting = subjects.filter((subject) => (left -= subject.length + 3) >= 0);
+    const order = { tnatsd_brake: key, tnatsd_brake_subjects: fitting };
+    if (!this.connection.closed)
+      this.connection.sendUtf8(encodePeerInfo({ ...this.registry.info(), ...order }));
   }
 
   /** Tells which account the other end is bound to, and what it may do there. */

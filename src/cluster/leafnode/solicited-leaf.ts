@@ -26,6 +26,7 @@ import { WebSocketStream } from '../../transport/websocket/websocket-stream.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
+import { Brakes, decodeBrake } from '../holds/brakes.ts';
 import { secureLink } from '../secure-link.ts';
 import { encodeLeafConnect } from './leaf-connect.ts';
 import { hasControls, LeafNode, troubleDelayMs } from './leaf-node.ts';
@@ -48,6 +49,7 @@ export class SolicitedLeaf extends LeafNode {
   private greeted = false;
   private webSocketCompresses = false;
   private timer: Timer | undefined;
+  private brakes: Brakes | undefined;
 
   constructor(
     host: ClusterHost,
@@ -136,8 +138,17 @@ export class SolicitedLeaf extends LeafNode {
       this.remoteAccount = info.remote_account ?? this.remoteAccount;
       this.takePermissions(info);
       if (info.connect_info === true) this.finish();
+      this.followBrake(info);
     } else if (this.connection.tls !== undefined || !this.mustSecure(info)) this.greet(info);
     else this.greetSecured(info);
+  }
+
+  /** The other end may slow down only the publishers of subjects that it receives. */
+  private followBrake({ tnatsd_brake: key, tnatsd_brake_subjects: named = [] }: PeerInfo): void {
+    if (key === undefined || !this.open) return;
+    const subjects = named.filter((subject) => this.connection.subs.has(subject));
+    const order = decodeBrake({ key, account: this.account.name, subjects });
+    if (order !== undefined) (this.brakes ??= new Brakes(this.host)).apply(order);
   }
 
   /** A remote with TLS says nothing in the clear, whatever a hub, or somebody in between, says of itself. */
@@ -334,6 +345,7 @@ export class SolicitedLeaf extends LeafNode {
   }
 
   stop(): void {
+    this.brakes?.close();
     this.timer?.clear();
   }
 }

@@ -52,8 +52,18 @@ export async function giveUp(
 
 async function removeUnreadable(stream: Stream, range: SequenceRange): Promise<number> {
   const { sealed, deny_delete, deny_purge } = stream.config;
+  const { missing } = offloadOf(stream);
   let removed = 0;
-  for await (const sequence of offloadOf(stream).missing.unreadableIn(range)) {
+  // The first unreadable message of an object stands for the others.
+  let askedThrough = 0;
+  for await (const sequence of missing.unreadableIn(range)) {
+    if (sequence > askedThrough) {
+      if (await stream.offload?.reads.isReadableElsewhere(sequence))
+        throw new Error(
+          `another replica can read message ${sequence}, so it is not lost: check the offload block of ${stream.host.serverName}`,
+        );
+      askedThrough = missing.rangeAround(sequence).last;
+    }
     if (sealed || (deny_delete && deny_purge)) throw new Error('message delete not permitted');
     if (stream.closed || !stream.leads)
       throw new Error('the leader has changed: repeat the request');

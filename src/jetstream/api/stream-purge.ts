@@ -29,8 +29,9 @@ export const streamPurge: ApiHandler = {
     if (filter === '' && below > Number.MAX_SAFE_INTEGER) {
       throw apiError('JSStreamPurgeFailed', 'sequence is too large');
     }
-    const purged = await stream.purge({ filter, below, keep });
     const whole = (filter === '' || filter === '>') && below === 0 && keep === 0;
+    if (whole) stream.ingest.hurry();
+    const purged = await stream.purge({ filter, below, keep });
     if (whole) stream.onEmptied();
     return { success: true, purged };
   },

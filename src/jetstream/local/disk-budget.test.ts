@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { budgetOf, DiskBudget, DiskPool } from './disk-budget.ts';
+import { DiskBudget, DiskPool } from './disk-budget.ts';
 
 const cases = [
   { what: 'a stream alone', used: 0, all: 0, own: 0, budget: 2400 },
@@ -8,11 +8,25 @@ const cases = [
   { what: 'plain streams and stubs', used: 1800, all: 0, own: 0, budget: 1200 },
   { what: 'beside a stream that is at its budget', used: 2400, all: 2400, own: 0, budget: 266 },
   { what: 'a store that others have filled', used: 4000, all: 100, own: 100, budget: 0 },
+  { what: 'a reservation', used: 0, all: 0, own: 0, promised: 1800, budget: 1200 },
+  { what: 'all is reserved', used: 0, all: 0, own: 0, promised: 3600, budget: 150 },
+  {
+    what: 'stubs have used that up',
+    used: 225,
+    all: 0,
+    own: 0,
+    promised: 3600,
+    stubs: 225,
+    budget: 0,
+  },
 ];
 
-for (const { what, used, all, own, budget } of cases)
-  test(`the budget of a store of 3,600 bytes: ${what}`, () =>
-    assert.equal(budgetOf({ maxStore: 3600, usedStore: used }, all, own), budget));
+for (const { what, used, all, own, promised = 0, stubs = 0, budget } of cases)
+  test(`the budget of a store of 3,600 bytes: ${what}`, () => {
+    const pool = new DiskPool({ maxStore: 3600, usedStore: used });
+    Object.assign(pool, { wholeBytes: all, promisedBytes: promised, stubBytes: stubs });
+    assert.equal(pool.budgetOf(own), budget);
+  });
 
 function storeOf(maxStore: number) {
   const store = { maxStore, usedStore: 0 };

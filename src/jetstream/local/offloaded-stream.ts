@@ -245,7 +245,7 @@ export class OffloadedStream implements OffloadOwner {
   /** Hot. Call it when the usage of the stream was counted. */
   countBudget(): void {
     const isBound = !this.isStopped && wantsOffload(this.stream.config);
-    this.budget.count(isBound ? this.local.wholeBytes : undefined);
+    this.budget.count(isBound ? this.local.wholeBytes : undefined, this.localBytes);
   }
 
   /** Hot. How many more bytes all replicas can take. */
@@ -257,8 +257,14 @@ export class OffloadedStream implements OffloadOwner {
     return Math.min(own, stream.replica?.others.tightest?.bytes ?? own);
   }
 
+  get uploadMs(): number {
+    return this.running?.uploadMs ?? 0;
+  }
+
   capacity(): OffloadCapacity {
     const bytes = this.capacityBytes;
+    // Other streams may have taken the room since this one has last looked at its blocks.
+    if (bytes <= 0) this.wake();
     const other = this.stream.replica?.others.tightest;
     return other?.bytes === bytes ? other : { bytes, isFailing: this.isFailing };
   }
@@ -277,13 +283,22 @@ export class OffloadedStream implements OffloadOwner {
     const { host } = this.server;
     const other = this.stream.replica?.others.tightest;
     const server = other?.bytes === this.capacityBytes ? other.server : host.serverName;
-    const text = `too many of its messages wait for the bucket${this.server.isClustered ? ` on the server ${server}` : ''}`;
+    const cause =
+      server === host.serverName && this.hasNoRoom
+        ? 'other streams, their max_bytes and stubs leave it no room in max_file_store'
+        : 'too many of its messages wait for the bucket';
+    const text = `${cause}${this.server.isClustered ? ` on the server ${server}` : ''}`;
     this.warn(`it refuses messages, because ${text}`);
     return text;
   }
 
   private get isFailing(): boolean {
-    return this.direction !== 'bucket' || this.running?.isFailing !== false;
+    return this.direction !== 'bucket' || this.running?.isFailing !== false || this.hasNoRoom;
+  }
+
+  /** Offloading cannot change that. */
+  private get hasNoRoom(): boolean {
+    return this.server.diskPool.bytes <= 1;
   }
 
   status(): OffloadStatus {
@@ -333,8 +348,8 @@ export class OffloadedStream implements OffloadOwner {
     return Math.min(localBytesOf(this.stream.config), this.budget.bytes / 2);
   }
 
-  get openBytesMax(): number {
-    return this.budget.bytes / 4;
+  get budgetBytes(): number {
+    return this.budget.bytes;
   }
 
   get role(): OffloadOwner['role'] {
@@ -382,10 +397,13 @@ export class OffloadedStream implements OffloadOwner {
     return Buffer.from(goJson({ account: account.name, created: rfc3339(createdNs), config }));
   }
 
+  /** A way back that cannot end must not fill the store for other streams. */
   hasCapacity(bytes: number): boolean {
-    const { server } = this;
-    if (server.usedStore + bytes > server.maxStore) server.findsMoreCapacity();
-    return server.usedStore + bytes <= server.maxStore;
+    const { server, local } = this;
+    const stubBytes = local.localBytes - (local.wholeBytes ?? 0);
+    const neededBytes = Math.max(bytes, local.offloadedBytes - stubBytes);
+    if (server.usedStore + neededBytes > server.maxStore) server.findsMoreCapacity();
+    return server.usedStore + neededBytes <= server.maxStore || server.diskPool.canSpare(bytes);
   }
 
   onConverted(): void {

@@ -76,6 +76,7 @@ export class Stream implements StreamContext, StoreListener {
   /** Bytes that the account counts for this stream. */
   countedBytes = 0;
   private countedLocalBytes = 0;
+  private countedPromise = 0;
   /** Damage that was found, for health and monitoring; bounded. */
   readonly damage: DamageReport[] = [];
   /** It has lost messages while it had no peer to repair it, also before this start. */
@@ -148,6 +149,7 @@ export class Stream implements StreamContext, StoreListener {
     this.account.streams.recount(this.name);
     for (const part of this.parts) part.onConfig?.(old);
     this.followOffload();
+    this.countPromise();
   }
 
   /** Call it when the store was opened, or replaced by a repair. */
@@ -206,6 +208,7 @@ export class Stream implements StreamContext, StoreListener {
   /** Stops the stream. With `deleted`, it also removes its files. */
   async stop(deleted: boolean): Promise<void> {
     if (this.closed) return;
+    if (!deleted && this.offload !== undefined) this.ingest?.hurry();
     this.closed = true;
     await runAll([
       ...(this.offload === undefined ? [] : [() => this.offload?.stop(true)]),
@@ -226,9 +229,20 @@ export class Stream implements StreamContext, StoreListener {
       localBytes - this.countedLocalBytes,
     );
     this.countedLocalBytes = localBytes;
-    this.offload?.countBudget();
-    this.account.js.diskPool.onUsage();
     this.countedBytes = bytes;
+    this.offload?.countBudget();
+    this.countPromise();
+  }
+
+  /** Offloaded streams leave the room alone that `max_bytes` of a plain one has reserved. */
+  private countPromise(): void {
+    const { storage, max_bytes } = this.config;
+    const { diskPool } = this.account.js;
+    const isPromised = max_bytes > 0n && storage === 'file' && !this.offload && !this.closed;
+    const promise = isPromised ? Math.max(0, Number(max_bytes) - this.countedBytes) : 0;
+    diskPool.promisedBytes += promise - this.countedPromise;
+    this.countedPromise = promise;
+    diskPool.onUsage();
   }
 
   // ---- StoreListener ----

@@ -1,21 +1,25 @@
 /**
  * Hot: how much of a stream may wait in memory. First its publishers have to wait, then messages are refused. Only the connections of
  * clients wait. A route, gateway or leaf node connection carries the messages of others too, so it is never paused for one stream.
- * Instead, the other servers of the cluster are asked to pause their clients that publish there (cluster/holds/brakes.ts).
+ * Instead, the other servers are asked to pause their clients that publish there (cluster/holds/brakes.ts).
  */
 import type { Connection } from '../../connection/connection.ts';
-import { brakeMs } from '../../deliver/holds.ts';
+import { Brake } from '../../deliver/brake.ts';
+import { type BrakeOrder, brakeMs } from '../../deliver/holds.ts';
 import type { Options } from '../../options/types.ts';
-import type { Timer, Timers } from '../../platform/clock.ts';
+import type { Clock, Timer, Timers } from '../../platform/clock.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 
 type Staged = Pick<StreamStore, 'stagedCount' | 'stagedBytes'>;
 
 export interface PressureParts {
+  readonly clock: Clock;
   readonly timers: Timers;
-  /** Whether publishers should wait now, also for another reason than the disk. */
-  isPressed(areDistant: boolean): boolean;
-  brakeOtherServers(isOn: boolean): void;
+  readonly stream: { readonly store: Staged };
+  /** Whether so much waits for offloading that publishers should wait too. */
+  isOutpaced(): boolean;
+  orderOf(isOn: boolean): BrakeOrder;
+  sendToCluster(order: BrakeOrder): void;
 }
 
 /** What waits in memory for the disk, when the configuration does not say. */
@@ -31,7 +35,10 @@ export class BackPressure {
   private readonly parts: PressureParts;
   /** Publishers that read on after the next commit. */
   private readonly held = new Set<Connection>();
+  /** For waits that outlast a commit. */
+  private brake: Brake | undefined = undefined;
   private braking: Timer | undefined = undefined;
+  private hasDistantPublishers = false;
 
   constructor({ jetstream }: Options, parts: PressureParts) {
     const { streamMaxBufferedMsgs: msgs, streamMaxBufferedSize: bytes } = jetstream;
@@ -41,36 +48,47 @@ export class BackPressure {
     this.maxBytes = bytes > 0n ? Number(bytes) : bufferedBytesMax;
   }
 
-  /** Publishers should wait. Those on other servers take longer to stop, so they begin earlier. */
-  hasBackPressure({ stagedCount, stagedBytes }: Staged, areDistant: boolean): boolean {
+  /** Publishers on other servers take longer to stop, so they begin earlier. */
+  isDiskBehind(areDistant: boolean): boolean {
+    const { stagedCount, stagedBytes } = this.parts.stream.store;
     return stagedCount >= this.pausingMsgs || stagedBytes >= this.maxBytes / (areDistant ? 4 : 2);
   }
 
   /** What comes now is refused. `deferredMsgs`, `deferredBytes`: what is not staged yet. */
-  isFull(store: Staged, deferredMsgs: number, deferredBytes: number): boolean {
+  isFull(deferredMsgs: number, deferredBytes: number): boolean {
+    const { stagedCount, stagedBytes } = this.parts.stream.store;
     return (
-      store.stagedCount + deferredMsgs >= this.maxMsgs ||
-      store.stagedBytes + deferredBytes >= this.maxBytes
+      stagedCount + deferredMsgs >= this.maxMsgs || stagedBytes + deferredBytes >= this.maxBytes
     );
   }
 
-  /** A client reads on after `release`. False: it waits already, or it is no client. */
-  hold(connection: Connection): boolean {
-    if (connection.link) this.braking ??= this.parts.timers.after(0, () => this.brake());
-    if (connection.link || this.held.has(connection)) return false;
-    this.held.add(connection);
-    connection.hold();
-    return true;
+  /** A message has come while the disk or offloading is behind. */
+  slowDown(from: Connection, size: number): void {
+    const { parts, held } = this;
+    if (!from.link && this.isDiskBehind(false)) {
+      if (!held.has(from)) from.hold();
+      held.add(from);
+      return;
+    }
+    if (from.link) this.hasDistantPublishers = true;
+    this.brake ??= new Brake(parts.clock);
+    this.brake.note(from, size);
+    this.braking ??= parts.timers.after(0, () => this.repeatOrder());
   }
 
-  private brake(): void {
+  private repeatOrder(): void {
     const { parts } = this;
-    const isOn = parts.isPressed(true);
-    parts.brakeOtherServers(isOn);
-    this.braking = isOn ? parts.timers.after(brakeMs / 10, () => this.brake()) : undefined;
+    const isOn = parts.isOutpaced() || this.isDiskBehind(true);
+    const order = parts.orderOf(isOn);
+    this.braking = isOn ? parts.timers.after(brakeMs / 10, () => this.repeatOrder()) : undefined;
+    if (this.hasDistantPublishers) parts.sendToCluster(order);
+    this.hasDistantPublishers &&= isOn;
+    this.brake?.follow(order);
   }
 
+  /** A commit has ended. */
   release(): void {
+    if (this.braking !== undefined && !this.parts.isOutpaced()) this.brake?.release();
     if (this.held.size === 0) return;
     const held = [...this.held];
     this.held.clear();
@@ -80,6 +98,7 @@ export class BackPressure {
   stop(): void {
     this.braking?.clear();
     this.braking = undefined;
+    this.brake?.release();
     this.release();
   }
 }

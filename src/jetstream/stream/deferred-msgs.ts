@@ -5,6 +5,7 @@
  */
 
 import { Fifo } from '../../base/fifo.ts';
+import { overheadBytes } from '../../deliver/brake.ts';
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { headsOf } from '../../store/stream-store.ts';
@@ -27,27 +28,36 @@ export interface LateHost {
   process(msg: DeferredMsg): void;
   /** What it needed cannot be read. */
   onLost(msg: DeferredMsg, error: Error): void;
+  /** A request has waited too long for offloading. */
+  onOverdue(msg: DeferredMsg): void;
   /** It could not be judged, which is nobody's fault but ours. */
   onBroken(msg: DeferredMsg, error: Error): void;
 }
 
-type Pace = Pick<OffloadPace, 'isActive' | 'nowMs' | 'waitFor'>;
+type Pace = Pick<OffloadPace, 'isActive' | 'nowMs' | 'restMs' | 'rest' | 'hasCapacityFor'>;
 
 interface Waiting {
   readonly msg: DeferredMsg;
-  readonly arrivedMs: number;
+  /** Then it waits for offloading no longer. */
+  readonly dueMs: number;
+  isRefused: boolean;
 }
+
+/** A request gets its response before its client gives up. Nothing would repeat the other messages. */
+const waitMsMax = { request: 2000, other: 30_000 } as const;
 
 export class DeferredMsgs {
   private readonly host: LateHost;
-  private readonly pace: Pace | undefined;
+  private readonly pace: Pace;
   private msgs = new Fifo<Waiting>();
+  /** Those of `msgs` that have a reply subject, and are not refused. */
+  private requests = new Fifo<Waiting>();
   private gate: Promise<void> | undefined;
   bytes = 0;
   /** Resolves when no message waits any more. */
   emptied: Promise<void> = Promise.resolve();
 
-  constructor(host: LateHost, pace?: Pace) {
+  constructor(host: LateHost, pace: Pace) {
     this.pace = pace;
     this.host = host;
   }
@@ -58,7 +68,7 @@ export class DeferredMsgs {
 
   /** A message that comes now need not wait. */
   get isIdle(): boolean {
-    return this.msgs.length === 0 && this.gate === undefined && this.pace?.isActive !== true;
+    return this.msgs.length === 0 && this.gate === undefined && !this.pace.isActive;
   }
 
   /** Nothing is judged until the function returned is called. */
@@ -74,11 +84,15 @@ export class DeferredMsgs {
   /** Now, or when what it waits for is there. */
   add(msg: DeferredMsg): void {
     if (this.msgs.length === 0) {
-      const cold = this.pause(msg, undefined) ?? this.attempt(msg);
+      const cold = this.pause(msg, Number.POSITIVE_INFINITY) ?? this.attempt(msg);
       if (cold === undefined) return;
       this.emptied = this.run(cold);
     }
-    this.msgs.push({ msg, arrivedMs: this.pace?.nowMs ?? 0 });
+    const isRequest = msg.reply !== '';
+    const dueMs = this.pace.nowMs + waitMsMax[isRequest ? 'request' : 'other'];
+    const waiting = { msg, dueMs, isRefused: false };
+    this.msgs.push(waiting);
+    if (isRequest) this.requests.push(waiting);
     this.bytes += sizeOf(msg);
   }
 
@@ -87,9 +101,29 @@ export class DeferredMsgs {
     this.attempt(msg)?.catch(() => {});
   }
 
-  private pause(msg: DeferredMsg, arrivedMs: number | undefined): Promise<void> | undefined {
+  /** Processes at once what needs nothing from the disk. Call it while the pace is suspended. */
+  hurry(): void {
+    this.processAll()?.catch(() => {});
+  }
+
+  /** The messages of an inflow have had their pause (paced-inflows.ts). */
+  private pause(msg: DeferredMsg, dueMs: number): Promise<void> | undefined {
     const { pace } = this;
-    return pace?.isActive ? pace.waitFor(arrivedMs ?? pace.nowMs, msg.reply !== '') : undefined;
+    const restMs = pace.isActive && msg.inflow === undefined ? pace.restMs() : 0;
+    if (restMs === 0 || pace.nowMs >= dueMs || this.mustMakeWay()) return undefined;
+    return pace.rest(restMs);
+  }
+
+  /** The messages before an overdue request go on if the budget has room for all. Otherwise they keep waiting, and it is refused. */
+  private mustMakeWay(): boolean {
+    const { pace, requests } = this;
+    while (requests.length > 0 && pace.nowMs >= requests.first!.dueMs) {
+      if (pace.hasCapacityFor(this.bytes)) return true;
+      const overdue = requests.shift()!;
+      overdue.isRefused = true;
+      this.host.onOverdue(overdue.msg);
+    }
+    return false;
   }
 
   /** What it has to wait for; undefined: it is done with. */
@@ -128,8 +162,8 @@ export class DeferredMsgs {
   /** In order; a promise when it came upon another cold read. */
   private processAll(): Promise<void> | undefined {
     while (!this.host.closed && this.msgs.length > 0) {
-      const { msg, arrivedMs } = this.msgs.first!;
-      const cold = this.pause(msg, arrivedMs) ?? this.attempt(msg);
+      const { msg, dueMs, isRefused } = this.msgs.first!;
+      const cold = isRefused ? undefined : (this.pause(msg, dueMs) ?? this.attempt(msg));
       if (cold !== undefined) return cold;
       this.shift();
     }
@@ -137,22 +171,23 @@ export class DeferredMsgs {
   }
 
   private shift(): DeferredMsg | undefined {
-    const msg = this.msgs.shift()?.msg;
-    if (msg !== undefined) this.bytes -= sizeOf(msg);
-    return msg;
+    const waiting = this.msgs.shift();
+    if (waiting === undefined) return undefined;
+    if (waiting === this.requests.first) this.requests.shift();
+    this.bytes -= sizeOf(waiting.msg);
+    return waiting.msg;
   }
 
   /** Returns those that will not be judged. */
   clear(): readonly DeferredMsg[] {
     const { msgs } = this;
     this.msgs = new Fifo();
+    this.requests = new Fifo();
     this.bytes = 0;
-    return Array.from({ length: msgs.length }, () => msgs.shift()!.msg);
+    const all = Array.from({ length: msgs.length }, () => msgs.shift()!);
+    return all.flatMap(({ msg, isRefused }) => (isRefused ? [] : [msg]));
   }
 }
-
-/** The objects of a copy take about this much. */
-const overheadBytes = 400;
 
 function sizeOf({ subject, reply, header, payload }: DeferredMsg): number {
   return overheadBytes + subject.length + reply.length + (header?.length ?? 0) + payload.length;

@@ -20,7 +20,7 @@ import type { Json } from '../../base/foreign-json.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
-import { holdKey, streamSinks } from '../../deliver/holds.ts';
+import { type BrakeOrder, holdKey, streamSinks } from '../../deliver/holds.ts';
 import type { InboundSink } from '../../deliver/internal-client.ts';
 import { traceDestHeader, traceDisabled } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
@@ -44,6 +44,7 @@ import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
 import { markerOf } from './marker-msg.ts';
 import { type OffloadBudget, OffloadPace } from './offload-pace.ts';
+import { PacedInflows } from './paced-inflows.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import {
   commitFailed,
@@ -66,6 +67,8 @@ const msgIdOnly = 1 << headers.msgId;
 const dedupeSweep = 256;
 /** With so much that waits for offloading, the connections of publishers wait too. */
 const outpacedBytes = 1 << 20;
+/** Messages that cannot wait any longer, and an atomic batch, may exceed the budget by this much. */
+const overdraftBytes = 4 << 20;
 
 export class StreamIngest implements StreamPart, IngestContext {
   readonly stream: StreamContext;
@@ -85,6 +88,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   private readonly deferred: DeferredMsgs;
   private readonly pressure: BackPressure;
   private readonly pace: OffloadPace;
+  private readonly inflows: PacedInflows;
   readonly deliverer: Deliverer;
   private readonly scan = new HeaderScan();
   private readonly subjects = new LastSubject();
@@ -106,10 +110,14 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.validator = new PublishValidator(this);
     this.pace = new OffloadPace(stream);
     this.deferred = new DeferredMsgs(this.validator, this.pace);
+    this.inflows = new PacedInflows(stream, (msg) => this.deferred.add(msg));
     this.pressure = new BackPressure(host.options, {
+      clock: host.clock,
       timers: host.timers,
-      isPressed: (areDistant) => this.isPressed(areDistant),
-      brakeOtherServers: (isOn) => this.brakeOtherServers(isOn),
+      stream,
+      isOutpaced: () => this.isOutpaced,
+      orderOf: (isOn) => this.brakeOrderOf(isOn),
+      sendToCluster: (order) => this.deliverer.holds?.brakeElsewhere(order),
     });
     this.deliverer = host.deliverer;
     const { js, name } = stream.account;
@@ -149,7 +157,10 @@ export class StreamIngest implements StreamPart, IngestContext {
         this.validator.fast.resume(note);
       }
       this.start();
-    } else this.unsubscribe();
+    } else {
+      this.unsubscribe();
+      this.inflows.clear();
+    }
   }
 
   /** The open batches, as notes for the next leader. Call it when all messages are confirmed. */
@@ -176,6 +187,16 @@ export class StreamIngest implements StreamPart, IngestContext {
   /** Messages wait until the function returned is called. */
   hold(): () => void {
     return this.deferred.hold();
+  }
+
+  /** Stages the messages that wait for offloading, before the stream stops or is emptied. */
+  hurry(): void {
+    const { pace } = this;
+    if (!pace.isActive) return;
+    const { isSuspended } = pace;
+    pace.suspend(true);
+    this.deferred.hurry();
+    pace.suspend(isSuspended);
   }
 
   /** Resolves when all messages that have arrived are staged or refused. */
@@ -232,6 +253,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.unsubscribe();
     this.timers.stop();
     this.pace.suspend(true);
+    this.inflows.clear();
     this.validator.atomic.clear();
     this.validator.fast.clear();
     for (const { reply } of this.deferred.clear())
@@ -259,7 +281,8 @@ export class StreamIngest implements StreamPart, IngestContext {
   private take(from: Connection | null, msg: InboundMsg): boolean {
     const { stream, rules, scan } = this;
     if (stream.closed) return false;
-    if (from !== null && this.isPressed(Boolean(from.link))) this.holdPublisher(from);
+    if (from !== null && (this.pressure.isDiskBehind(Boolean(from.link)) || this.isOutpaced))
+      this.pressure.slowDown(from, msg.size);
     const { headerSize } = msg;
     const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;
     const fast = isFastReply(msg);
@@ -276,33 +299,15 @@ export class StreamIngest implements StreamPart, IngestContext {
     return true;
   }
 
-  private isPressed(areDistant: boolean): boolean {
-    return this.pressure.hasBackPressure(this.stream.store, areDistant) || this.isOutpaced;
-  }
-
-  private brakeOtherServers(isOn: boolean): void {
+  private brakeOrderOf(isOn: boolean): BrakeOrder {
     const { account, name } = this.stream;
     const key = holdKey(account.js.domain, account.name, name);
-    this.deliverer.holds?.brakeElsewhere({
-      key,
-      account: account.name,
-      subjects: isOn ? this.rules.subjects : [],
-    });
+    return { key, account: account.name, subjects: isOn ? this.rules.subjects : [] };
   }
 
   /** Publishers that wait for their acknowledgements seldom get this far, so their other messages are not held up. */
   private get isOutpaced(): boolean {
     return this.deferred.bytes >= outpacedBytes && this.pace.isActive;
-  }
-
-  private holdPublisher(from: Connection): void {
-    // If the waiting messages are refused, no commit follows.
-    if (this.pressure.hold(from) && this.isOutpaced)
-      void this.deferred.emptied.then(() => this.releasePublishers());
-  }
-
-  private releasePublishers(): void {
-    if (!this.isOutpaced) this.pressure.release();
   }
 
   private takePlain(msg: InboundMsg, subject: string, msgId: string): void {
@@ -360,25 +365,38 @@ export class StreamIngest implements StreamPart, IngestContext {
   private capacityError(subject: string, header: number, payload: number): ApiError | undefined {
     const size = recordSize(subject.length, header, payload);
     return (
-      this.mayStore(size) ??
+      this.mayStore(size, true) ??
       (this.rules.discardNew ? this.refusal(subject, header, payload, false) : undefined)
     );
   }
 
-  private mayStore(bytes: number): ApiError | undefined {
+  private mayStore(bytes: number, isPaced: boolean): ApiError | undefined {
     const { stream } = this;
     const error = stream.account.mayStore(stream, bytes);
-    if (error === undefined) return stream.offload && this.takeFromBudget(stream.offload, bytes);
+    if (error === undefined)
+      return stream.offload && this.takeFromBudget(stream.offload, bytes, isPaced);
     stream.replica?.onRefused(error);
     return error;
   }
 
-  private takeFromBudget(budget: OffloadBudget, bytes: number): ApiError | undefined {
+  private takeFromBudget(
+    budget: OffloadBudget,
+    bytes: number,
+    isPaced: boolean,
+  ): ApiError | undefined {
+    const { pace } = this;
     const left = budget.capacityBytes;
-    if (left <= 0) return overBudget(budget.explainShortage());
-    this.pace.onTaken(bytes, left);
+    if (left <= (pace.isSuspended ? -overdraftBytes : 0))
+      return overBudget(budget.explainShortage());
+    if (isPaced) pace.onTaken(bytes, budget, left);
     this.stream.replica?.others.onTaken(bytes);
     return undefined;
+  }
+
+  budgetError(bytes: number): ApiError | undefined {
+    const { offload } = this.stream;
+    const fits = offload === undefined || bytes <= offload.capacityBytes + overdraftBytes;
+    return fits ? undefined : overBudget(offload.explainShortage());
   }
 
   /** Removals that wait, or staged messages that push out others of their subject, may make more room than the store says. */
@@ -395,7 +413,7 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   private isFull(): boolean {
     const { deferred } = this;
-    return this.pressure.isFull(this.stream.store, deferred.length, deferred.bytes);
+    return this.pressure.isFull(deferred.length, deferred.bytes);
   }
 
   /** A publisher without a reply subject hears nothing of it, so the log has to say it. */
@@ -466,7 +484,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     if (this.stream.closed || this.stream.replica?.group.leads === false) return;
     // The fields are listed, because a spread takes a tenth of the time spent on a message from another stream.
     const { subject, header, payload, sequence, timeHi, timeLo, inflow, origin, isMarker } = msg;
-    this.deferred.add({
+    (inflow === undefined ? this.deferred : this.inflows).add({
       subject,
       reply: '',
       header,
@@ -495,7 +513,7 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   accountError(c: Candidate): ApiError | undefined {
     const size = recordSize(c.subject.length, c.headerSize, c.payload.length);
-    return this.mayStore(size);
+    return this.mayStore(size, !c.sourced);
   }
 
   /** The last checks before a message is staged. */
@@ -563,7 +581,7 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   onCommitted(): void {
     this.responses.onCommitted();
-    this.releasePublishers();
+    this.pressure.release();
     this.stager.onCommitted(this.responses.durableSequence);
     this.dedupe.expire(this.clock.nowMs, dedupeSweep);
     this.timers.onCommitted();

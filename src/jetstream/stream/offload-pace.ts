@@ -1,6 +1,6 @@
 /**
  * Hot: slows down the publishers of a stream that outruns its bucket. The stream takes messages at the rate that would use up the rest
- * of its budget on disk within `horizonMs`. So the rate falls as the budget runs out, and rises when blocks leave the disk. Messages
+ * of its budget on disk within a horizon. So the rate falls as the budget runs out, and rises when blocks leave the disk. Messages
  * wait in the stream (deferred-msgs.ts), which works wherever their publishers are connected, and however many they are.
  */
 import type { Clock, Timers } from '../../platform/clock.ts';
@@ -16,51 +16,55 @@ export interface OffloadCapacity {
 /** See local/offloaded-stream.ts. */
 export interface OffloadBudget {
   readonly capacityBytes: number;
+  /** How long an upload takes now. */
+  readonly uploadMs: number;
   capacity(): OffloadCapacity;
   explainShortage(): string;
 }
 
-interface StreamView {
+export interface PacedStream {
   readonly host: { readonly clock: Clock; readonly timers: Timers };
   readonly offload?: OffloadBudget | undefined;
 }
 
-const horizonMs = 4000;
+/** Space comes back only when an upload ends, so the horizon is the time of two uploads, within these bounds. */
+const horizonMs = { least: 4000, most: 30_000 } as const;
 /** Shorter pauses add up first. */
 const pauseMsMin = 10;
 /** A waiting message looks at the budget this often. */
 const pauseMsMax = 50;
-/** Then a message is stored or refused. A request gets its response before its client gives up, and nothing else would repeat the others. */
-const waitMsMax = { request: 2000, other: 30_000 } as const;
+/** What one large message may cost those behind it. */
+const aheadMsMax = 1000;
 
 export class OffloadPace {
-  private readonly stream: StreamView;
+  private readonly stream: PacedStream;
   private readonly waits: Waits;
-  /** The time that the last messages have cost, and that is not in `dueMs` yet. */
-  private costMs = 0;
+  /** The share of the remaining budget that the last messages have taken, and that is not in `dueMs` yet. */
+  private share = 0;
   /** When the next message may be taken. */
   private dueMs = 0;
-  private isSuspended = false;
   private isAhead = false;
+  isSuspended = false;
 
-  constructor(stream: StreamView) {
+  constructor(stream: PacedStream) {
     this.stream = stream;
     this.waits = new Waits(stream.host.timers);
   }
 
-  /** False: no message has to wait, and `waitFor` need not be asked. */
+  /** False: no message has to wait, and `restMs` need not be asked. */
   get isActive(): boolean {
     const { offload } = this.stream;
     return offload !== undefined && (this.isAhead || offload.capacityBytes <= 0);
   }
 
-  /** A message of this size is taken, with `left` bytes of the budget. */
-  onTaken(bytes: number, left: number): void {
-    this.costMs += (horizonMs * bytes) / Math.max(bytes, left);
-    if (this.costMs < 1) return;
+  /** A message of this size is taken. */
+  onTaken(bytes: number, budget: OffloadBudget, left = budget.capacityBytes): void {
+    this.share += bytes / Math.max(bytes, left);
+    if (this.share * horizonMs.least < 1) return;
     const { nowMs } = this;
-    this.dueMs = Math.min(Math.max(this.dueMs, nowMs) + this.costMs, nowMs + waitMsMax.request / 2);
-    this.costMs = 0;
+    const horizon = Math.min(Math.max(horizonMs.least, 2 * budget.uploadMs), horizonMs.most);
+    this.dueMs = Math.min(Math.max(this.dueMs, nowMs) + this.share * horizon, nowMs + aheadMsMax);
+    this.share = 0;
     this.isAhead = this.dueMs - nowMs >= pauseMsMin;
   }
 
@@ -68,16 +72,21 @@ export class OffloadPace {
     return this.stream.host.clock.monotonicMs();
   }
 
-  /** What the next message has to wait for, if anything. */
-  waitFor(arrivedMs: number, isRequest: boolean): Promise<void> | undefined {
-    const { nowMs } = this;
+  hasCapacityFor(bytes: number): boolean {
+    return bytes < (this.stream.offload?.capacityBytes ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** How long the next message should wait before it asks again, or 0. */
+  restMs(): number {
     const capacity = this.isSuspended ? undefined : this.stream.offload?.capacity();
     const isFull = capacity !== undefined && capacity.bytes <= 0;
-    const restMs = isFull ? pauseMsMax : this.dueMs - nowMs;
+    const restMs = isFull ? pauseMsMax : this.dueMs - this.nowMs;
     this.isAhead = capacity?.isFailing === false && restMs >= pauseMsMin;
-    if (!this.isAhead || nowMs - arrivedMs >= waitMsMax[isRequest ? 'request' : 'other'])
-      return undefined;
-    return this.waits.untilWoken(Math.ceil(Math.min(restMs, pauseMsMax))).then(() => {});
+    return this.isAhead ? Math.ceil(Math.min(restMs, pauseMsMax)) : 0;
+  }
+
+  async rest(ms: number): Promise<void> {
+    await this.waits.untilWoken(ms);
   }
 
   /** While it is suspended, no message waits. A leader that hands over has to finish them first. */

@@ -20,7 +20,7 @@ import { headerNames, headers } from './header-scan.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { transformed } from './ingest-rules.ts';
 import { ColdRead, checkReplicated, checkSingle } from './publish-checks.ts';
-import { commitFailed } from './publish-errors.ts';
+import { commitFailed, publishErrors } from './publish-errors.ts';
 import { replyKinds } from './reply-queue.ts';
 import { traceError } from './trace-error.ts';
 
@@ -155,6 +155,13 @@ export class PublishValidator implements LateHost {
   private transform(c: Candidate): void {
     const { transform } = this.ingest.rules;
     if (transform !== undefined) c.subject = transformed(transform, c.subject) ?? c.subject;
+  }
+
+  onOverdue({ reply }: DeferredMsg): void {
+    const error =
+      this.ingest.budgetError(Number.POSITIVE_INFINITY) ?? publishErrors.tooManyRequests;
+    this.ingest.refusals.note(error);
+    this.ingest.responses.error(reply, error);
   }
 
   onLost(msg: DeferredMsg, error: Error): void {

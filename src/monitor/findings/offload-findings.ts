@@ -23,7 +23,7 @@ export function* offloadFindings(
       'offload_missing',
       place,
       `In the ${stream}, ${offload.missing}.`,
-      `Check bucket, prefix and keys in the offload block, or restore an earlier version of the object. Consumers wait at that message. To accept the loss, ${remedy}`,
+      `Check bucket, prefix and keys in the offload block, or restore an earlier version of the object. Consumers wait at that message${group === undefined ? '' : ', unless another replica can read it'}. To accept the loss, ${remedy}`,
     );
   }
   const [old] = offload?.oldHistories ?? [];

@@ -14,14 +14,22 @@ import type { OffloadContext, OffloadOwner } from './offload-context.ts';
 import type { Converted } from './ready-stubs.ts';
 import type { ObjectFault, StubsJob } from './worker/jobs.ts';
 
-/** The whole blocks that are older than what the stream keeps on disk, from the oldest on. */
+/** Blocks and objects end at this size at the latest, so that room comes back to a small budget in small steps. */
+export const stepBytesOf = ({ budgetBytes }: OffloadOwner): number => budgetBytes / 8;
+
+/**
+ * The whole blocks that are older than what the stream keeps on disk, from the oldest on. A budget that has shrunk may have no room for
+ * the block in which that begins.
+ */
 export function dueBlocks({ store, owner }: OffloadContext): BlockView[] {
-  const { keptBytes } = owner;
+  const { keptBytes, budgetBytes } = owner;
   const blocks = store.local.wholeBlocks();
   let newerBytes = blocks.reduce((sum, block) => sum + block.bytes, 0);
   return blocks.filter((block) => {
+    const isTooMuch = newerBytes > 0.75 * budgetBytes;
     newerBytes -= block.bytes;
-    return newerBytes >= keptBytes && block.isOffloaded === false && block.msgs > 0 && block.closed;
+    const isOld = newerBytes >= keptBytes || isTooMuch;
+    return isOld && block.isOffloaded === false && block.msgs > 0 && block.closed;
   });
 }
 
@@ -81,7 +89,7 @@ export class BlockMoves {
     const { store, owner } = this.context;
     const last = store.blocks.at(-1)!;
     const isLarge =
-      last.isOffloaded === false && last.msgs > 0 && last.fileBytes >= owner.openBytesMax;
+      last.isOffloaded === false && last.msgs > 0 && last.fileBytes >= stepBytesOf(owner);
     if (isLarge && owner.direction === 'bucket') store.close(last);
   }
 

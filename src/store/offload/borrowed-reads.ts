@@ -92,6 +92,15 @@ export class BorrowedReads implements StubSource {
     return Promise.any([fetched, borrowed()]).catch(() => fetched);
   }
 
+  /** Whether another replica can read this message. */
+  async isReadableElsewhere(sequence: number): Promise<boolean> {
+    for (const lender of this.parts.lenders()) {
+      const records = await lender(sequence);
+      if (records !== undefined && (runOf(records)?.find(sequence) ?? -1) >= 0) return true;
+    }
+    return false;
+  }
+
   private async borrow(stub: Stub): Promise<boolean> {
     const reader = { isWaiting: true };
     const borrowing = this.requests.run(async () => {

@@ -60,8 +60,8 @@ export interface OffloadOwner {
   readonly direction: 'bucket' | 'disk' | 'nowhere';
   /** So many bytes of the newest messages stay whole. */
   readonly keptBytes: number;
-  /** The last block is closed at this size, so that it can leave a small budget too. */
-  readonly openBytesMax: number;
+  /** The most that its whole messages may take on disk. */
+  readonly budgetBytes: number;
   /** A stream without replicas is its own leader. A replica is `behind` while it is being filled or repaired. */
   readonly role: 'leader' | 'follower' | 'behind';
   /** A new message can remove others of its subject, by a limit or as a rollup. */

@@ -141,6 +141,10 @@ export class StreamOffload {
     return dueBlocks(this.context).reduce((sum, block) => sum + block.bytes, 0);
   }
 
+  get uploadMs(): number {
+    return this.uploads.uploadMs;
+  }
+
   /** An error keeps blocks on disk. */
   get isFailing(): boolean {
     return this.moving.some(({ error }) => error !== undefined) || this.uploads.isResting;

@@ -11,7 +11,7 @@ import type { BlockView } from '../file/offload-store.ts';
 import type { SequenceRange } from '../range-set.ts';
 import { storeSizes } from '../sizes.ts';
 import { StoredMsg } from '../stored-msg.ts';
-import { dueBlocks } from './block-moves.ts';
+import { dueBlocks, stepBytesOf } from './block-moves.ts';
 import { newObjectKey } from './bucket-keys.ts';
 import { type HistoryGuard, unconfirmedMs } from './history-guard.ts';
 import { firstUncovered, isAccepted, type StreamObject } from './object-list.ts';
@@ -41,7 +41,9 @@ export class Uploads {
   private readonly standIn: StandIn;
   private isFollowing = false;
   private checking: Promise<void> | undefined;
-  private readonly underWay = new Set<SequenceRange>();
+  /** With the time at which each has begun. */
+  private readonly underWay = new Map<SequenceRange, number>();
+  private lastUploadMs = 0;
   /** Since when messages wait. Undefined before the first look, and Infinity while none do. */
   private waitingSinceMs: number | undefined;
   /** A failed upload may have arrived all the same, and a new leader does not know what the last one has uploaded. */
@@ -82,6 +84,16 @@ export class Uploads {
       this.waitingBytes > 0
       ? this.fault
       : undefined;
+  }
+
+  /** How long the last upload has taken, or one under way if that is longer. */
+  get uploadMs(): number {
+    const nowMs = this.context.host.clock.monotonicMs();
+    return Math.max(this.lastUploadMs, nowMs - Math.min(nowMs, ...this.underWay.values()));
+  }
+
+  private get objectBytes(): number {
+    return Math.min(storeSizes.objectBytes, stepBytesOf(this.context.owner));
   }
 
   /** It pauses, because an object has failed its check. */
@@ -192,13 +204,15 @@ export class Uploads {
 
   /** Resolves with false if this server may not write to the bucket now. */
   private async send(batch: Batch): Promise<boolean> {
-    const { shared } = this.context;
+    const { shared, host } = this.context;
     const sinceMs = this.waitingSinceMs;
     let isSent = false;
-    this.underWay.add(batch);
+    const beganMs = host.clock.monotonicMs();
+    this.underWay.set(batch, beganMs);
     if (this.nextBatch() === undefined) this.waitingSinceMs = Number.POSITIVE_INFINITY;
     try {
       isSent = await shared.uploads.run(() => this.upload(batch), this.context.signal);
+      this.lastUploadMs = host.clock.monotonicMs() - beganMs;
       return isSent;
     } catch (error) {
       this.mustList = true;
@@ -228,9 +242,7 @@ export class Uploads {
     if (batch === undefined) return (this.waitingSinceMs = Number.POSITIVE_INFINITY);
     this.waitingSinceMs = Math.min(this.waitingSinceMs ?? nowMs, nowMs);
     const isDue =
-      batch.bytes >= storeSizes.objectBytes ||
-      batch.first <= this.urgentThrough ||
-      this.firstDue() > 0;
+      batch.bytes >= this.objectBytes || batch.first <= this.urgentThrough || this.firstDue() > 0;
     return Math.max(
       this.pause.untilMs - nowMs,
       isDue ? 0 : this.waitingSinceMs + rules.uploadAfterMs - nowMs,
@@ -258,15 +270,12 @@ export class Uploads {
 
   /** The oldest messages that wait, as far as they follow each other. */
   private nextBatch(): Batch | undefined {
-    const claimed = [...this.underWay];
+    const claimed = [...this.underWay.keys()];
     let batch: Batch | undefined;
     for (const block of this.context.store.local.wholeBlocks()) {
       if (block.msgs === 0) continue;
       const first = this.firstWaiting(block, claimed);
-      if (
-        batch !== undefined &&
-        (first !== block.firstSequence || batch.bytes >= storeSizes.objectBytes)
-      )
+      if (batch !== undefined && (first !== block.firstSequence || batch.bytes >= this.objectBytes))
         break;
       if (first === 0) continue;
       batch ??= { first, last: 0, bytes: 0, bytesMax: 0 };

@@ -23,7 +23,7 @@ export class CopyOffload implements OffloadOwner {
   readonly nameKey = '';
   readonly direction = 'bucket';
   readonly keptBytes: number;
-  readonly openBytesMax = Number.POSITIVE_INFINITY;
+  readonly budgetBytes = Number.POSITIVE_INFINITY;
   readonly role = 'leader';
   readonly replacesMessages = false;
   private readonly context: RestoreContext;

@@ -18,7 +18,7 @@ export class OffloadRig implements OffloadOwner {
   readonly role = 'leader';
   readonly replacesMessages = false;
   readonly keptBytes: number;
-  readonly openBytesMax = Number.POSITIVE_INFINITY;
+  readonly budgetBytes = Number.POSITIVE_INFINITY;
   direction: OffloadOwner['direction'] = 'bucket';
   /** Blocks that were turned into stubs or back. */
   conversions = 0;

@@ -1,0 +1,71 @@
+/**
+ * Pauses the clients that keep a stream busy. A paused connection carries no other traffic either, so a client that publishes little
+ * goes on. A connection to another server is never paused, but a leaf node is asked to pause its own clients.
+ */
+import type { Connection } from '../connection/connection.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { BrakeOrder } from './holds.ts';
+
+const windowMs = 1000;
+/** What one client, and all that are not paused, may publish within `windowMs`. */
+const lightBytesMax = { one: 64 << 10, all: 256 << 10 } as const;
+/** A waiting message takes about this much memory besides its bytes. */
+export const overheadBytes = 400;
+/** Publishers that nobody can pause may keep a stream busy for ever. The others still have to respond to pings. */
+const pausedMsMax = 30_000;
+
+export class Brake {
+  private readonly clock: Clock;
+  private readonly paused = new Set<Connection>();
+  private readonly leaves = new Set<Connection>();
+  private readonly light = new Map<Connection, number>();
+  private lightBytes = 0;
+  private windowEndMs = 0;
+  private pausedSinceMs = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** Hot. A message has come for the stream. */
+  note(from: Connection, size: number): void {
+    if (from.link) {
+      if (from.link.brake !== null) this.leaves.add(from);
+    } else if (!this.paused.has(from) && !this.isLight(from, size + overheadBytes)) {
+      if (this.paused.size === 0) this.pausedSinceMs = this.clock.monotonicMs();
+      this.paused.add(from);
+      from.hold();
+    }
+  }
+
+  /** The first message is free, however large it is. */
+  private isLight(from: Connection, bytes: number): boolean {
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs >= this.windowEndMs) {
+      this.light.clear();
+      this.lightBytes = 0;
+      this.windowEndMs = nowMs + windowMs;
+    }
+    const before = this.light.get(from) ?? 0;
+    const isLight = before < lightBytesMax.one && this.lightBytes < lightBytesMax.all;
+    const counted = isLight ? Math.min(before + bytes, lightBytesMax.one) : 0;
+    this.lightBytes += counted - before;
+    this.light.set(from, counted);
+    return isLight;
+  }
+
+  /** Call it for each repetition of the order, and for the one that ends it. */
+  follow(order: BrakeOrder): void {
+    for (const { link } of this.leaves) link?.brake?.(order);
+    const isOver = order.subjects.length === 0;
+    if (isOver) this.leaves.clear();
+    if (isOver || this.clock.monotonicMs() - this.pausedSinceMs >= pausedMsMax) this.release();
+  }
+
+  release(): void {
+    if (this.paused.size === 0) return;
+    const paused = [...this.paused];
+    this.paused.clear();
+    for (const connection of paused) connection.release();
+  }
+}

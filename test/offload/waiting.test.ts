@@ -1,0 +1,76 @@
+/** Messages that wait for a slow bucket: how long, behind whom, and what a shutdown or a purge does to them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OffloadWorld, offloaded, payloadOf, slowBucket, upTo } from './offload-world.ts';
+
+const { play } = OffloadWorld;
+
+async function messagesOf(world: OffloadWorld): Promise<number | undefined> {
+  return (await world.ask('STREAM.INFO.S')).state?.messages;
+}
+
+/** Publishes without reply subjects, so much that most of it has to wait. */
+async function flood(world: OffloadWorld, count: number): Promise<void> {
+  world.js.maxStore = 150_000;
+  await world.configure('CREATE', offloaded);
+  for (const n of upTo(count)) world.client.publish(`s.${n % 7}`, Buffer.from(payloadOf(n)));
+  await world.sleep(100);
+  assert.ok((await messagesOf(world))! < count / 2);
+}
+
+async function timedPublish(world: OffloadWorld) {
+  const beganMs = world.clock.monotonicMs();
+  const response = await world.publish('s.1', 'x');
+  return { ...response, ms: world.clock.monotonicMs() - beganMs };
+}
+
+test('a shutdown stores them, also somewhat beyond the budget', () =>
+  play(async (world) => {
+    await flood(world, 280);
+    await world.restart();
+    await world.assertMessages(280);
+  }));
+
+test('a purge removes them', () =>
+  play(async (world) => {
+    await flood(world, 100);
+    await world.ask('STREAM.PURGE.S');
+    await world.sleep(40_000);
+    assert.equal(await messagesOf(world), 0);
+  }));
+
+test('a request behind them is stored after two seconds if the budget has room for all', () =>
+  play(async (world) => {
+    world.service = () => new Promise(() => {});
+    await flood(world, 130);
+    const { seq, ms } = await timedPublish(world);
+    assert.equal(seq, 131);
+    assert.ok(ms < 2200, `${ms}`);
+  }));
+
+test('otherwise that request is refused after two seconds, and they keep waiting', () =>
+  play(async (world) => {
+    world.service = slowBucket(world, 20_000);
+    await flood(world, 500);
+    const { error, ms } = await timedPublish(world);
+    assert.equal(error?.err_code, 10023);
+    assert.ok(ms < 2200, `${ms}`);
+    await world.sleep(40_000);
+    assert.equal(await messagesOf(world), 500);
+  }));
+
+test('a client does not wait behind a source', () =>
+  play(async (world) => {
+    await world.configure('CREATE', {}, { name: 'O', subjects: ['o'], storage: 'memory' });
+    for (const n of upTo(600)) await world.publish('o', payloadOf(n));
+    world.js.maxStore = 150_000;
+    world.service = slowBucket(world, 5000);
+    await world.configure('CREATE', offloaded, { sources: [{ name: 'O' }] });
+    for (let i = 0; i < 10; i++) {
+      await world.sleep(2000);
+      const { error, ms } = await timedPublish(world);
+      assert.deepEqual([error, ms < 100], [undefined, true], `${ms}`);
+    }
+    assert.ok((await messagesOf(world))! < 600);
+    await world.until('the copy', async () => (await messagesOf(world)) === 610);
+  }));

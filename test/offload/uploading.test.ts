@@ -113,7 +113,10 @@ test('uploads whose responses are lost are found, and not repeated without end',
 test('the limits of the stream count whole messages, and those of the server what is on disk', () =>
   play(async (world) => {
     world.js.maxStore = 40_000;
-    await world.prepare(50, { max_bytes: 200 * 433 });
+    assert.equal(await world.configure('CREATE', offloaded, { max_bytes: 200 * 433 }), undefined);
+    await world.fill(50);
+    // So small a store has smaller blocks.
+    await world.until('stubs', () => world.status.offloadedBytes >= 40 * 433);
     assert.equal(world.js.reserved.file, 1024n);
     for (let last = 100; last <= 300; last += 50) {
       await world.fill(last, last - 49);

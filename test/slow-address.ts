@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import * as net from 'node:net';
 import type { TestContext } from 'node:test';
 import { pause } from './patience.ts';
+import { stopProcess } from './stop-process.ts';
 
 const source = `
   const { createServer } = require('node:http');
@@ -22,7 +23,7 @@ export async function slowWebServer(t: TestContext): Promise<{ port: number; wak
   });
   const [line] = (await once(child.stdout, 'data')) as [Buffer];
   const port = Number(line);
-  child.kill('SIGSTOP');
+  stopProcess(child);
   for (let connected = true; connected; ) {
     const socket = net.connect(port, '127.0.0.1').on('error', () => {});
     waiting.push(socket);

@@ -7,6 +7,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { patienceMs } from '../patience.ts';
+import { stopProcess } from '../stop-process.ts';
 import { fillFixtures } from './placeholders.ts';
 import { referenceVersion } from './versions.ts';
 
@@ -172,7 +173,7 @@ export async function startTarget(kind: TargetKind, config: TargetConfig): Promi
     clientPort: Number(new URL(ports.nats?.[0] ?? '').port),
     dir,
     log: () => log,
-    signal: (name) => child.kill(name),
+    signal: (name) => (name === 'SIGSTOP' ? stopProcess(child) : child.kill(name)),
     rewriteConfig,
     reload: async (text) => {
       const before = log.length;

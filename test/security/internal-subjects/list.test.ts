@@ -70,6 +70,7 @@ test('each pattern finds its own row, also behind the way to another cluster', (
 /** They listen where a configuration says: the subjects of a stream, and the deliver subject of its mirror or source. */
 const isChosen = (file: string, subject: string): boolean =>
   file === 'src/jetstream/stream/ingest.ts' ||
+  file === 'src/cluster/holds/brakes.ts' ||
   (file === 'src/cluster/holds/hold.ts' && !subject.startsWith('$')) ||
   (file === 'src/jetstream/sourcing/upstream.ts' && !subject.startsWith('$'));
 
@@ -105,7 +106,14 @@ test('every subscription of a server has a row', async (t) => {
       return subscribe();
     });
   }
-  for (const name of ['server', 'cluster', 'replicatedFeatures', 'callouts', 'resolvers'] as const)
+  for (const name of [
+    'server',
+    'cluster',
+    'replicatedFeatures',
+    'callouts',
+    'resolvers',
+    'offloading',
+  ] as const)
     await tours[name].play(await tours[name].start(1), []);
   // Simulated servers have no monitoring port, which would ask for this.
   const { program } = (await SimJsCluster.alone()).node('n1');

@@ -22,7 +22,8 @@ test(`the local trial of ${offloadPage}`, async (t) => {
   symlinkSync(join(weed, '../..'), join(folder, 'seaweedfs'));
 
   const [install = '', ...commands] = commandsOf(offloadPage).map(({ text }) => text);
-  assert.ok(read('.ci/install').includes(`version=${/seaweedfs=(\S+)$/.exec(install)?.[1]}\n`));
+  const version = /seaweedfs=(\S+)$/.exec(install)?.[1];
+  assert.ok(read('.ci/install').includes(`install_from_conda seaweedfs seaweedfs ${version}\n`));
   assert.match(commands[0]!, /^AWS_ACCESS_KEY_ID=\S+ AWS_SECRET_ACCESS_KEY=.* -ip.bind=127.0.0.1 /);
   const script = [
     'set -e',

@@ -93,6 +93,11 @@ test('under nats-server 2.14 as meta leader, a single replica gives its new peer
   for (const node of cluster.nodes) {
     const hasAll = async () => (await monitor(cluster, node, 'JSZ'))?.messages === load.stored.size;
     await cluster.until(`all messages on ${node.name}`, hasAll);
+    // If its source dies just before it says that a catch-up is complete, nats-server applies nothing for 30 seconds.
+    await cluster.until(
+      `the health of ${node.name}`,
+      async () => (await node.ailment()) === undefined,
+    );
   }
   await source.wipe();
   await cluster.leaderOf('S');

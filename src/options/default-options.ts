@@ -214,6 +214,7 @@ export function emptyJetStream(): JetStreamOptions {
     durability: 'synced',
     balance: 'manual',
     drain: [],
+    keepDeletedNs: 0n,
     offload: undefined,
   };
 }

@@ -332,6 +332,8 @@ export interface JetStreamOptions {
   balance?: 'manual' | 'auto';
   /** Our addition: the names of servers that give their streams away. Each server looks only for its own name. */
   drain?: string[];
+  /** Our addition: how long a deleted stream stays in quarantine while there is space. 0 turns that off. */
+  keepDeletedNs?: bigint;
   /** Our addition: the S3 bucket for old messages. */
   offload?: OffloadOptions | undefined;
 }

@@ -80,6 +80,7 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
     uniqueTag: 'az:',
     balance: 'auto',
     drain: ['old'],
+    keepDeleted: '24h',
     limits: { maxAckPending: 5, duplicateWindow: '1m', batch: { maxMsgs: 3, timeout: '2s' } },
     maxBufferedMsgs: 6,
     maxBufferedSize: '1MB',

@@ -244,6 +244,7 @@ const reloadableJetStream: string[] = [
   'durability',
   'balance',
   'drain',
+  'keepDeletedNs',
   'offload',
 ];
 

@@ -2,6 +2,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfMap } from '../../conf/node.ts';
 import { emptyJetStream } from '../default-options.ts';
 import { minute } from '../duration.ts';
+import { readFreeDuration } from '../read/free-readers.ts';
 import { goStringValue, goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-context.ts';
 import { asBool, asString, readDuration, readStrings } from '../read/readers.ts';
@@ -286,6 +287,15 @@ function readStrict(_context: ParseContext, node: ConfNode, { jetstream }: Optio
   jetstream.strict = node.value;
 }
 
+function readKeepDeleted(_context: ParseContext, node: ConfNode, { jetstream }: Options): void {
+  const ns = readFreeDuration(node);
+  if (ns < 0n) {
+    const advice = 'use a duration such as 24h, or 0 to turn it off';
+    throw new ConfigError(node, `keep_deleted cannot be negative: ${advice}`);
+  }
+  jetstream.keepDeletedNs = ns;
+}
+
 function readConcurrentIos(
   _context: ParseContext,
   node: ConfNode,
@@ -384,6 +394,16 @@ export const jetstreamRows: Row[] = [
     read(context, node, { jetstream }) {
       jetstream.drain = readStrings(context, node, 'drain') ?? [];
     },
+  },
+  {
+    keys: ['keep_deleted'],
+    shape: { oneOf: ['free duration', 'integer'] },
+    ...factsOf({
+      shownBy: 'test/options/keep-deleted.test.ts: keep_deleted',
+      doc: 'How long a deleted stream stays in [quarantine](QUARANTINE.md) while the disk has space, so that you can undelete it. With 0, its files are removed at once. Only tnatsd has this option.',
+      byDefault: '0',
+    }),
+    read: readKeepDeleted,
   },
   size(
     ['max_memory_store', 'max_mem_store', 'max_mem'],

@@ -217,6 +217,8 @@ export interface JetStreamConfig {
   balance?: 'manual' | 'auto';
   /** In a cluster, a server that finds its own name here gives all its streams to other servers. */
   drain?: string[];
+  /** A duration: how long a deleted stream stays in quarantine while there is space. By default it is removed at once. */
+  keepDeleted?: string;
   domain?: string;
   /** Refuse API requests with unknown fields: the default. */
   strict?: boolean;

@@ -11,6 +11,10 @@ export class Fifo<Item> {
     return this.items[this.head];
   }
 
+  some(isWanted: (item: Item) => boolean): boolean {
+    return this.items.some((item, at) => at >= this.head && isWanted(item as Item));
+  }
+
   push(item: Item): void {
     this.items.push(item);
   }

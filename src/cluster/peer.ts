@@ -13,6 +13,7 @@ import type { Connection } from '../connection/connection.ts';
 import { connectionKinds } from '../connection/kinds.ts';
 import { peerLineFactor } from '../connection/link.ts';
 import { refuseLogin } from '../connection/login-result.ts';
+import { mayBeMarked } from '../deliver/holds.ts';
 import { hideReplyWay } from '../deliver/reply-way.ts';
 import { traceArrival } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace } from '../deliver/trace-request.ts';
@@ -298,7 +299,8 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     const { beyond } = deliverer;
     if (beyond?.receive(this.connection, account, msg)) return;
     const matched = account.sublist.match(msg.buffer, msg.subjectStart, msg.subjectEnd);
-    if (!deliverer.reaches(matched)) return;
+    // A released message has to be counted if its stream is gone.
+    if (!deliverer.reaches(matched) && !mayBeMarked(msg)) return;
     hideReplyWay(msg);
     revealSubject(msg);
     deliverer.deliver(this.connection, account, matched, msg);

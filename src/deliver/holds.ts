@@ -76,7 +76,9 @@ export function holdKey(domain: string, account = '', stream = '', consumer = ''
 }
 
 export const heldMark = (key: string): string => `${markQueuePrefix}HELD.${key}!`;
-export const releasedMark = (key: string): string => `${markQueuePrefix}RELEASED.${key}!`;
+/** `leader` is the hash of the name of the server that is to store the message. */
+export const releasedMark = (key: string, leader: string): string =>
+  `${markQueuePrefix}RELEASED.${key}.${leader}!`;
 export const noMarks: readonly string[] = [];
 
 /** Marks are the last queue groups of a line, and one blank follows them. */

@@ -31,13 +31,14 @@ test('a shutdown stores them, also somewhat beyond the budget', () =>
     await world.assertMessages(280);
   }));
 
-test('a purge removes them', () =>
-  play(async (world) => {
-    await flood(world, 100);
-    await world.ask('STREAM.PURGE.S');
-    await world.sleep(40_000);
-    assert.equal(await messagesOf(world), 0);
-  }));
+for (const request of [{}, { filter: 's.*' }])
+  test(`a purge with ${JSON.stringify(request)} removes them`, () =>
+    play(async (world) => {
+      await flood(world, 100);
+      await world.ask('STREAM.PURGE.S', request);
+      await world.sleep(40_000);
+      assert.equal(await messagesOf(world), 0);
+    }));
 
 test('a request behind them is stored after two seconds if the budget has room for all', () =>
   play(async (world) => {

@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nameHash } from '../../src/base/name-hash.ts';
+import { HoldTable } from '../../src/cluster/holds/hold-table.ts';
 import { heldMark, holdKey } from '../../src/deliver/holds.ts';
 import type { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
 import { Queries } from '../../src/store/file/queries.ts';
@@ -27,14 +29,14 @@ async function scene(config: object = {}, options: SimJsClusterOptions = {}) {
   const home = cluster.others(leader)[0]!;
   const client = await cluster.connect(home);
   /** Begins a handover that cannot end before the returned function is called. */
-  const stall = async () => {
+  const stall = async (successor?: SimJsNode) => {
     const group = streamsOf(leader).find(({ account }) => account.name === 'A')!.replica!
       .group as RaftGroup;
     const drain = group.drain!;
     const goOn = new Promise<() => void>((stalled) => {
       group.drain = () => drain().then(() => new Promise(stalled));
     });
-    void group.stepDown();
+    void group.stepDown(successor && nameHash(successor.name));
     const end = await cluster.time.drive(goOn);
     return async () => {
       end();
@@ -335,4 +337,44 @@ test('a purge that waits behind a long change gets its response before the hando
   const purged = client.tryApi('STREAM.PURGE.S');
   await client.api('STREAM.LEADER.STEPDOWN.S');
   assert.equal((await purged)?.purged, 1);
+});
+
+for (const change of ['step-down', 'shutdown']) {
+  test(`the successor carries out a purge and a delete that still wait at a ${change}`, async () => {
+    const { leader, client, stored } = await scene();
+    for (const name of 'abc') await client.store(`S.${name}`, name);
+    const { store } = streamsOf(leader)[0]!;
+    const settled = store.settled.bind(store);
+    const isLagging = () => streamsOf(leader)[0]?.leads === true;
+    Object.defineProperties(store, {
+      isLagging: { get: isLagging },
+      settled: { value: () => (isLagging() ? new Promise(() => {}) : settled()) },
+    });
+    const purged = client.tryApi('STREAM.PURGE.S', { filter: 'S.a' });
+    const deleted = client.tryApi('STREAM.MSG.DELETE.S', { seq: 2 });
+    await client.store('S.d', 'd');
+    await (change === 'shutdown' ? leader.stop() : client.api('STREAM.LEADER.STEPDOWN.S'));
+    assert.deepEqual([(await purged)?.purged, (await deleted)?.success], [1, true]);
+    assert.deepEqual(await stored(), ['c', 'd']);
+  });
+}
+
+test('a released message that finds its new leader gone is refused, or counted and logged', async (t) => {
+  const { cluster, leader, home, client, stall } = await scene();
+  const successor = cluster.others(leader, home)[0]!;
+  const resume = await stall(successor);
+  const responses = client.collect('response');
+  client.publish('S.a', 'dropped');
+  client.publish('S.a', 'refused', {}, 'response');
+  await cluster.sleep(50);
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  patches.around(HoldTable, 'end', (_, end, hold) => {
+    if (hold.messages.length > 0) streamsOf(successor)[0]!.setLeads(false);
+    end();
+  });
+  await resume();
+  assert.deepEqual(countsOf(successor), { held: 0, refused: 1, dropped: 1 });
+  assert.match(responses[0]!.header, /503/);
+  assert.ok(successor.log.some((line) => /dropped 1 messages without a reply/.test(line)));
 });

@@ -48,6 +48,8 @@ export class HoldExchange implements Holds {
   private readonly brakes: Brakes;
   private system: InternalClient | undefined;
   private timer: Timer | undefined;
+  /** The hashes of the names of the servers at the other ends. */
+  private readonly routeIds = new WeakMap<Connection, string>();
   private isAskDue = false;
   private isClosed = false;
   /** Called for each server of another cluster that has begun to hold, by key. */
@@ -56,7 +58,7 @@ export class HoldExchange implements Holds {
   constructor(host: ClusterHost, links: HoldLinks) {
     this.host = host;
     this.links = links;
-    this.table = new HoldTable(host);
+    this.table = new HoldTable(host, (id) => this.routesTo(id));
     this.brakes = new Brakes(host);
   }
 
@@ -185,14 +187,20 @@ export class HoldExchange implements Holds {
     const { table, links } = this;
     const orders = keys.flatMap((key) => table.holds.get(key)?.order ?? []);
     if (orders.length === 0) return;
-    const ways = isDistant
-      ? links.outboundGateways()
-      : [...links.routeConnections()].filter(({ link }) => link?.remoteName === leader);
+    const id = nameHash(leader);
+    const ways = isDistant ? links.outboundGateways() : this.routesTo(id);
     await roundTrips(this.host.timers, ways);
     for (const order of orders) {
       const hold = table.holds.get(order.key);
-      if (hold?.order === order) table.end(hold, { name: leader, isDistant });
+      if (hold?.order === order) table.end(hold, { id, isDistant });
     }
+  }
+
+  private routesTo(id: string): Connection[] {
+    return [...this.links.routeConnections()].filter((route) => {
+      if (!this.routeIds.has(route)) this.routeIds.set(route, nameHash(route.link!.remoteName));
+      return this.routeIds.get(route) === id;
+    });
   }
 
   private review(): void {

@@ -1,5 +1,6 @@
 /** The holds of this server: which messages go into them, and where these go afterwards. deliver/holds.ts has the idea. */
 
+import { nameHash } from '../../base/name-hash.ts';
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
 import {
@@ -13,12 +14,13 @@ import {
 } from '../../deliver/holds.ts';
 import { requesterIn } from '../../deliver/service-imports.ts';
 import { Waits } from '../../platform/waits.ts';
-import { markQueuePrefix, type Subscription, scopes } from '../../subject/subscription.ts';
+import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type HeldKind, HeldMessage, heldBytesOf } from './held-message.ts';
 import { Hold, holdClients, holdLimits } from './hold.ts';
 
 const { route, gateway } = connectionKinds;
+const logAfterMs = 100;
 
 type HostView = Pick<
   ClusterHost,
@@ -26,8 +28,8 @@ type HostView = Pick<
 >;
 
 interface Leader {
-  /** The name of its server. */
-  readonly name: string;
+  /** The hash of its server's name. */
+  readonly id: string;
   /** It is in another cluster. */
   readonly isDistant: boolean;
 }
@@ -37,10 +39,16 @@ export class HoldTable {
   readonly counts: HoldCounts = { held: 0, refused: 0, dropped: 0 };
   private bytes = 0;
   private readonly host: HostView;
+  private readonly self: string;
   private readonly emptied: Waits;
+  private readonly routesTo: (id: string) => readonly Connection[];
+  /** Released messages that were dropped here, and are not in the log yet. */
+  private unlogged = 0;
 
-  constructor(host: HostView) {
+  constructor(host: HostView, routesTo: (id: string) => readonly Connection[]) {
     this.host = host;
+    this.routesTo = routesTo;
+    this.self = nameHash(host.serverName);
     this.emptied = new Waits(host.timers);
   }
 
@@ -59,7 +67,7 @@ export class HoldTable {
         message.kind !== 'stored'
           ? message.deliver()
           : leader !== undefined && message.resume((one) => this.toStream(one, hold.key, leader));
-      if (!isSent) this.giveUp(hold, message);
+      if (!isSent) hold.dropped += this.giveUp(message);
     });
     if (this.bytes === 0) this.emptied.wake();
     if (hold.dropped === 0) return;
@@ -74,9 +82,9 @@ export class HoldTable {
 
   intercept(passage: Passage): 'taken' | readonly string[] {
     let marks = marksOf(passage);
-    const released = /\.RELEASED\.(.+)!$/.exec(marks[0] ?? '')?.[1];
-    if (released !== undefined) {
-      this.toStream(passage, released);
+    const released = /\.RELEASED\.(\w+)\.(\w+)!$/.exec(marks[0] ?? '');
+    if (released !== null) {
+      this.processReleased(passage, released[1]!, released[2]!);
       return 'taken';
     }
     if (this.host.deliverer.trace?.only === true) return marks;
@@ -98,7 +106,7 @@ export class HoldTable {
     const { deliverer } = this.host;
     const message = new HeldMessage(deliverer, kind, passage);
     if (this.bytes >= holdLimits.bytes) {
-      deliverer.afterwards(() => this.giveUp(hold, message));
+      deliverer.afterwards(() => (hold.dropped += this.giveUp(message)));
       return;
     }
     this.counts.held++;
@@ -106,11 +114,29 @@ export class HoldTable {
     hold.add(message, this.bytes);
   }
 
-  private giveUp(hold: Hold, message: HeldMessage): void {
+  /** The leader may have lost its leadership while the message was on its way. */
+  private processReleased(passage: Passage, key: string, id: string): void {
+    const { deliverer, timers, logger } = this.host;
+    const isInCluster = passage.from?.kind === gateway && this.routesTo(id).length > 0;
+    if (id !== this.self && !isInCluster) return;
+    if (this.toStream(passage, key, { id, isDistant: false })) return;
+    const message = new HeldMessage(deliverer, 'stored', passage);
+    deliverer.afterwards(() => {
+      if (this.giveUp(message) === 0 || this.unlogged++ > 0) return;
+      timers.after(logAfterMs, () => {
+        logger.warn(
+          `JetStream dropped ${this.unlogged} messages without a reply subject, because their stream lost its new leader before they arrived`,
+        );
+        this.unlogged = 0;
+      });
+    });
+  }
+
+  /** Returns 1 if the message is dropped without its sender being told. */
+  private giveUp(message: HeldMessage): 0 | 1 {
     if (!message.passage.msg.hasReply) {
       this.counts.dropped++;
-      hold.dropped++;
-      return;
+      return 1;
     }
     this.counts.refused++;
     // A core subscriber has received the message, and may respond to it.
@@ -119,33 +145,24 @@ export class HoldTable {
       matched.groups.length > 0 ||
       matched.plain.subs.some(({ scope }) => scope !== scopes.entrance);
     if (message.kind !== 'stored' || !message.resume(isHeard)) message.sayNoResponders();
+    return 0;
   }
 
-  /**
-   * Sends a published message to its stream alone, and returns whether there was a way. Only the server that has held the message
-   * knows the `leader`.
-   */
-  private toStream(passage: Passage, key: string, leader?: Leader): boolean {
-    const { deliverer, serverName } = this.host;
-    const { matched, from } = passage;
-    const own = matched.plain.subs.filter(({ sink }) => sink && streamSinks.get(sink) === key);
-    if (own.length > 0 && (leader?.name ?? serverName) === serverName) {
-      deliverer.deliverOnly(passage, own);
-      return true;
+  /** Sends a published message to its stream alone, and returns whether there was a way. */
+  private toStream(passage: Passage, key: string, leader: Leader): boolean {
+    const { deliverer } = this.host;
+    const { matched } = passage;
+    if (leader.id === this.self) {
+      const own = matched.plain.subs.filter(({ sink }) => sink && streamSinks.get(sink) === key);
+      if (own.length > 0) deliverer.deliverOnly(passage, own);
+      return own.length > 0;
     }
-    if (leader === undefined && from?.kind === route) return false;
-    const marked = { ...passage, marks: [releasedMark(key)] };
-    if (leader?.isDistant) {
-      // The queue groups have received it already, and ignore it now because of its mark.
-      return deliverer.beyond?.send(marked, []) === true;
-    }
-    const ways = new Map<Connection, Subscription>();
-    for (const sub of matched.remotes) {
-      const to = sub.owner as Connection;
-      if (to.kind === route && (leader === undefined || to.link!.remoteName === leader.name))
-        ways.set(to, sub);
-    }
-    return [...ways.values()].filter((sub) => deliverer.sendTo(marked, sub, [])).length > 0;
+    const marked = { ...passage, marks: [releasedMark(key, leader.id)] };
+    // The queue groups have received it already, and ignore it now because of its mark.
+    if (leader.isDistant) return deliverer.beyond?.send(marked, []) === true;
+    const routes = this.routesTo(leader.id);
+    const way = [...matched.remotes].find(({ owner }) => routes.includes(owner as Connection));
+    return way !== undefined && deliverer.sendTo(marked, way, []);
   }
 }
 

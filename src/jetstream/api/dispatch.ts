@@ -20,7 +20,7 @@ import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { requiresHigherApiLevel } from '../context/required-api-level.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
-import { LeadershipLost } from '../errors/leadership-lost.ts';
+import { LeadershipLost, LeftToSuccessor } from '../errors/leadership-lost.ts';
 import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
@@ -220,6 +220,7 @@ export class ApiDispatch {
       begun = true;
       members = await handler.handle(call, this.catalog);
     } catch (error) {
+      if (error instanceof LeftToSuccessor) this.repeat(request);
       if (error instanceof LeadershipLost) return;
       failed = true;
       // Streams that go with their account are not missing.
@@ -236,6 +237,12 @@ export class ApiDispatch {
     this.send(request, json, call.responseHeader);
     if (!unseen) this.audit(request, json);
     call.afterwards?.();
+  }
+
+  /** Sends a request to all servers again, with its sender and reply subject. During a handover it waits in the hold. */
+  private repeat({ subject, reply, payload, header }: ApiRequest): void {
+    const { deliverer, systemAccount } = this.js.host;
+    deliverer.publish(systemAccount, subject, reply, payload, header);
   }
 
   /** Why nothing can be asked of the account; undefined: it can. */

@@ -5,3 +5,6 @@ export class LeadershipLost extends Error {
     this.name = 'LeadershipLost';
   }
 }
+
+/** Nothing of the request was proposed, so the successor can carry it out. */
+export class LeftToSuccessor extends LeadershipLost {}

@@ -9,6 +9,7 @@ import { overheadBytes } from '../../deliver/brake.ts';
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { headsOf } from '../../store/stream-store.ts';
+import { matchesSubject } from '../../subject/match.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import type { OffloadPace } from './offload-pace.ts';
 import { ColdRead } from './publish-checks.ts';
@@ -99,6 +100,10 @@ export class DeferredMsgs {
   /** Processes a message before those that wait. It is dropped if it would have to wait itself. */
   tryAhead(msg: DeferredMsg): void {
     this.attempt(msg)?.catch(() => {});
+  }
+
+  hasMatch(filter: string): boolean {
+    return this.msgs.some(({ msg }) => matchesSubject(filter, msg.subject));
   }
 
   /** Processes at once what needs nothing from the disk. Call it while the pace is suspended. */

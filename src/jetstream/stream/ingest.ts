@@ -189,10 +189,10 @@ export class StreamIngest implements StreamPart, IngestContext {
     return this.deferred.hold();
   }
 
-  /** Stages the messages that wait for offloading, before the stream stops or is emptied. */
-  hurry(): void {
+  /** Stages the messages that wait for offloading, if one of them matches, before the stream stops or is purged. */
+  hurry(filter = '>'): void {
     const { pace } = this;
-    if (!pace.isActive) return;
+    if (!pace.isActive || !this.deferred.hasMatch(filter)) return;
     const { isSuspended } = pace;
     pace.suspend(true);
     this.deferred.hurry();

@@ -6,8 +6,8 @@
  */
 
 import { startWait } from '../../platform/waits.ts';
-import { LeadershipLost } from '../errors/leadership-lost.ts';
-import type { StreamContext } from './stream-context.ts';
+import { LeftToSuccessor } from '../errors/leadership-lost.ts';
+import type { StreamContext, StreamPart } from './stream-context.ts';
 
 /** Longer than a healthy disk needs for two commit batches, and shorter than clients wait for a response. */
 const waitMaxMs = 500;
@@ -27,12 +27,22 @@ export function settledSoon({
 
 /**
  * The log of a replicated stream waits at a change that comes behind a long one, so such a change is proposed after it. Rejects
- * with LeadershipLost.
+ * with LeftToSuccessor as soon as this server stops leading.
  */
 export async function afterLongChanges(
-  stream: Pick<StreamContext, 'store' | 'replica' | 'leads'>,
+  stream: Pick<StreamContext, 'store' | 'replica' | 'leads' | 'add' | 'remove'>,
 ): Promise<void> {
   if (stream.replica === undefined) return;
-  while (stream.store.isLagging) await stream.store.settled();
-  if (!stream.leads) throw new LeadershipLost();
+  const watcher = stream.add<StreamPart>({});
+  try {
+    while (stream.leads && stream.store.isLagging) {
+      await new Promise<unknown>((resolve, reject) => {
+        watcher.onLeader = resolve;
+        stream.store.settled().then(resolve, reject);
+      });
+    }
+  } finally {
+    stream.remove(watcher);
+  }
+  if (!stream.leads) throw new LeftToSuccessor();
 }

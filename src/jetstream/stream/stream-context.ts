@@ -48,6 +48,8 @@ export interface StreamContext {
   hasInterest(subject: string): boolean;
   /** Removes messages, durably, and moves consumers over them. Resolves with how many. */
   purge(request: PurgeRequest): Promise<number>;
+  add<Part extends StreamPart>(part: Part): Part;
+  remove(part: StreamPart): void;
   /** Moves the consumers, as `purge` does, after messages were removed in another way. */
   afterPurge(request: PurgeRequest): Promise<void>;
   /** All messages were purged on purpose: from now on it tells where it begins, also while it is empty. */

@@ -11,13 +11,8 @@ import type { Handover } from '../replica.ts';
 
 /** A successor could not commit any sooner, because it needs the same disks. */
 const commitMsMax = 2000;
-/** For a long purge: before requests are held, and for one that has begun meanwhile. */
-const purgeMsMax = { serving: 3000, holding: 1000 } as const;
-
-/** Purges and deletes wait behind a long change, and are proposed when it has ended. */
-async function awaitLongChanges(stream: Stream, withinMs: number): Promise<void> {
-  await within(stream.host.timers, withinMs, afterLongChanges(stream)).catch(() => {});
-}
+/** The successor is busy with the same long change, so the old leader serves until that has ended, but at most this long. */
+const longChangeMsMax = 3000;
 
 /** Resolves with the notes for the successor. */
 export async function drainStream(stream: Stream, handover: Handover): Promise<Json[]> {
@@ -25,13 +20,13 @@ export async function drainStream(stream: Stream, handover: Handover): Promise<J
   const group = stream.replica?.group;
   const term = group?.core.term;
   const isSameTerm = (): boolean => group?.core.term === term;
-  if (stream.leads && stream.store.isLagging) await awaitLongChanges(stream, purgeMsMax.serving);
+  if (stream.leads && stream.store.isLagging)
+    await within(host.timers, longChangeMsMax, afterLongChanges(stream)).catch(() => {});
   if (stream.leads && isSameTerm()) await handover.hold();
   if (stream.leads && isSameTerm()) {
     ingest.withdraw();
     if (await handover.flush())
       await group?.changes.until(() => strongReads.counts.waiting === 0, commitMsMax);
-    if (stream.store.isLagging) await awaitLongChanges(stream, purgeMsMax.holding);
   }
   if (!isSameTerm()) return [];
   stream.setLeads(false);

@@ -32,6 +32,10 @@ npm run bench -- large [options]: large requests and large data
 
 npm run bench -- maintenance [options]: what applications notice; --scale is the stream's size in MB
 
+npm run bench -- idle [options]: many consumers, and thin traffic; takes --scale and --only too
+
+  --rest N         multiplies the times for which the cluster is left alone (1)
+
 npm run bench -- spread [options]: 24 streams on three servers and on twelve; takes --scale too`;
 
 const options = {
@@ -54,6 +58,7 @@ const options = {
   assert: { type: 'boolean', default: false },
   profile: { type: 'boolean', default: false },
   scale: { type: 'string' },
+  rest: { type: 'string' },
   only: { type: 'string' },
   list: { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h', default: false },
@@ -82,6 +87,7 @@ export function parseCommandLine(args) {
     seconds: positive(values.seconds, 1, 'seconds'),
     warmup: positive(values.warmup, undefined, 'warmup'),
     syncDelayMs: positive(values['sync-delay'], undefined, 'sync-delay'),
+    rest: positive(values.rest, values.quick ? 0.01 : 1, 'rest'),
     scale: positive(values.scale, values.quick ? 0.0004 : 1, 'scale'),
   };
 }

@@ -253,6 +253,13 @@ function maintenance({ quick, scale, node, reference, only = '' }) {
   return runBundled(node, 'bench/maintenance.ts', [`${scale}`, quick ? 'quick' : 'all', only], env);
 }
 
+function idle({ quick, scale, node, reference, server, rest, only = quick ? 'tnatsd' : '' }) {
+  const env = { ...process.env, NATS_SERVER: reference ?? ensureReference(root) };
+  if (server.length > 0)
+    env[/\.[cm]?js$/.test(server[0]) ? 'TNATSD_PROGRAM' : 'SPAWN_PROGRAM'] = resolve(server[0]);
+  return runBundled(node, 'bench/idle/run.ts', [`${quick ? 0.01 : scale}`, `${rest}`, only], env);
+}
+
 async function spread(options) {
   if (process.platform !== 'linux') throw new SetupError('the spread rows need Linux');
   const context = await prepare({ ...options, 'no-noise': true });
@@ -271,7 +278,7 @@ async function main() {
     return;
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
-  const ownRun = new Map(Object.entries({ large, maintenance, offload, spread })).get(
+  const ownRun = new Map(Object.entries({ idle, large, maintenance, offload, spread })).get(
     options.names.join(),
   );
   if (ownRun !== undefined) {

@@ -49,6 +49,8 @@ export class ConsumerLife {
   private jitterMs = 0;
   private askAgainMs = askAgainMs.first;
   private timer: Timer | null = null;
+  /** The timer waits for a pending message to come due, which an acknowledgement cuts short. */
+  private awaitsPending = false;
   private pauseTimer: Timer | null = null;
 
   constructor(consumer: ConsumerView, leader: LeaderView, target: Target) {
@@ -126,10 +128,11 @@ export class ConsumerLife {
     if (this.thresholdMs === 0) return;
     const { pull } = this.target;
     if (pull !== null) pull.lastActivityMs = this.consumer.steadyMs;
-    else if (this.timer !== null) this.arm(this.thresholdMs);
+    if (pull === null ? this.timer !== null : this.awaitsPending) this.arm(this.thresholdMs);
   }
 
   private arm(ms: number): void {
+    this.awaitsPending = false;
     this.timer?.clear();
     this.timer = null;
     if (ms <= 0 || this.consumer.closed) return;
@@ -165,6 +168,7 @@ export class ConsumerLife {
     const moreMs = this.target.pull === null ? 0 : this.pullMoreMs();
     if (moreMs > 0) this.arm(moreMs);
     else this.end();
+    this.awaitsPending = moreMs > this.thresholdMs;
   }
 
   /** The disk may refuse the deletion, and in a cluster it is a request that may get lost. */

@@ -76,6 +76,22 @@ test('a wall clock that is set ends no request early, and keeps none', async () 
   }
 });
 
+test('the threshold counts from the end of a job that took longer than it', async () => {
+  for (const verb of ['+ACK', '+TERM', '-NAK', '+WPI']) {
+    const times = { inactive_threshold: 2_000_000_000n, ack_wait: 3_600_000_000_000n };
+    const { w, consumer } = await world(times);
+    w.pull(consumer, { batch: 1 });
+    await w.store('a');
+    await w.settle(10_000);
+    w.ack(w.got[0]!, verb);
+    await w.settle(1900);
+    assert.notEqual(w.consumers.get('C'), undefined, verb);
+    await w.settle(1200);
+    const isPending = verb === '-NAK' || verb === '+WPI';
+    assert.equal(w.consumers.get('C') !== undefined, isPending, verb);
+  }
+});
+
 test('max_bytes ends a request before what does not fit', async () => {
   const { w, consumer } = await world();
   w.stage('a', 'x'.repeat(100));

@@ -95,7 +95,10 @@ test('a wait or a loss that fails names its likely cause', async (t) => {
   await assert.rejects(misspelled!.done, /published on: plain/);
   await assert.rejects(plain!.done, /no reply subject/);
   await assert.rejects(unheard!.done, /no responders/);
-  await assert.rejects(copies.waitFor(1, brief), /from: 'server'/);
+  await assert.rejects(
+    copies.waitFor(1, brief),
+    /The server itself published on this subject. To record that, pass { from: 'server' }/,
+  );
   await assert.rejects(nats.drained('S', 'c', brief), /is paused.*loseAcks\('S', 'c'\) has lost 1/);
   copies.stop();
   await assert.rejects(copies.waitFor(1, brief), /was stopped/);

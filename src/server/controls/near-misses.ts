@@ -2,10 +2,11 @@
 import { namesOrNone } from './deadline.ts';
 
 const subjectsMax = 100;
+const hintsMax = 5;
 
 export class NearMisses {
   private readonly subjects = new Set<string>();
-  private hint = '';
+  private readonly hints = new Set<string>();
 
   addSubject(subject: string): void {
     if (this.subjects.size < subjectsMax) this.subjects.add(subject);
@@ -13,11 +14,11 @@ export class NearMisses {
 
   /** A message had the right subject, and this sentence says why it did not count. */
   explain(hint: string): void {
-    this.hint = `${hint}. `;
+    if (this.hints.size < hintsMax) this.hints.add(`${hint}. `);
   }
 
   /** `who` has published the other messages, as in "clients have". */
   describe(who: string): string {
-    return `${this.hint}Other subjects that ${who} published on: ${namesOrNone(this.subjects)}`;
+    return `${[...this.hints].join('')}Other subjects that ${who} published on: ${namesOrNone(this.subjects)}`;
   }
 }

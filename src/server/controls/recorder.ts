@@ -78,8 +78,13 @@ function filterOf(
       return false;
     }
     if (isFromWanted && isWanted(account)) return true;
+    const who = isFromClient ? 'A client' : 'The server itself';
+    const options = [
+      ...(isFromWanted ? [] : [`from: '${publisher}'`]),
+      ...(isWanted(account) ? [] : [`account: '${account.name}'`]),
+    ];
     misses.explain(
-      `There was such a message for { from: '${publisher}', account: '${account.name}' }`,
+      `${who} published on this subject. To record that, pass { ${options.join(', ')} }`,
     );
     return false;
   };

@@ -44,7 +44,7 @@ export function* addJetStream(text: MetricsText, context: MonitorContext): Gener
     ['server_name', info.server_name],
     ['cluster', cluster?.name ?? ''],
     ['domain', info.domain ?? ''],
-    ['meta_leader', cluster?.peers.table.nameOf(cluster.meta.group.core.leader) ?? ''],
+    ['meta_leader', cluster?.peers.table.nameOf(cluster.peers.status.metaLeader) ?? ''],
     ['is_meta_leader', String(cluster?.meta.leads ?? true)],
   ];
   const add: Add = (name, help, value, own = labels) =>

@@ -148,14 +148,8 @@ export abstract class JsCluster<Node extends JsNode = JsNode> {
       client.close();
       const told: Json[] = answers.map(({ payload }) => JSON.parse(payload.toString() || '{}'));
       const leader = told.find(({ server, data }) => server?.name === data?.meta_cluster?.leader);
-      const node = this.settledLeader(leader?.data?.meta_cluster);
-      return node !== undefined && this.hasTakenOver(node) ? node : undefined;
+      return this.settledLeader(leader?.data?.meta_cluster);
     });
-  }
-
-  /** A meta leader is named when it is elected, but answers only after its first commit. Monitoring does not show the difference. */
-  protected hasTakenOver(_leader: Node): boolean {
-    return true;
   }
 
   /** Waits until a stream can be placed on all running servers (on five at most). */

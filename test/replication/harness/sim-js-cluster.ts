@@ -5,7 +5,6 @@
  * `SIM_LOG=file` appends all events, logs and messages to that file.
  */
 import { appendFileSync } from 'node:fs';
-import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import type { SimPlatform } from '../../../src/platform/sim/sim.ts';
 import { missingInCluster } from '../../../src/server/jetstream/cluster-readiness.ts';
 import { type SimServerParts, simMachineOf } from '../../sim/sim-server.ts';
@@ -74,10 +73,6 @@ export class SimJsCluster extends JsCluster<SimJsNode> {
 
   override get running(): SimJsNode[] {
     return super.running.filter((node) => !this.isolated.has(node));
-  }
-
-  protected override hasTakenOver(leader: SimJsNode): boolean {
-    return clusterOf(leader.jetstream)?.meta.leads === true;
   }
 
   /** One more server, not started. */

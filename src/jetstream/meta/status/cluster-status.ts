@@ -32,17 +32,24 @@ export class ClusterStatus {
     this.infos = infos;
   }
 
+  /** The peer id of the meta leader, or ''. A server that is elected names itself only when it has taken over. */
+  get metaLeader(): string {
+    const { meta, self } = this.cluster;
+    const { leader } = meta.group.core;
+    return leader === self && !meta.leads ? '' : leader;
+  }
+
   /** nats-server's MetaClusterInfo. In STATSZ only the leader names the others. */
   buildMeta({ forStatsz = false } = {}): object {
     const { meta, js, name, self } = this.cluster;
     const { core } = meta.group;
     const { peers, size } = core.members;
     const isBrief = forStatsz && !meta.leads;
-    const others = core.leader === '' ? peers : without(peers, [self]);
+    const others = this.metaLeader === '' ? peers : without(peers, [self]);
     return {
       name: isBrief ? meta.group.name : omitEmpty(name),
-      leader: omitEmpty(this.table.nameOf(core.leader)),
-      peer: omitEmpty(core.leader),
+      leader: omitEmpty(this.table.nameOf(this.metaLeader)),
+      peer: omitEmpty(this.metaLeader),
       replicas: isBrief ? undefined : omitEmpty(this.infos.replicas(meta.group, others)),
       cluster_size: size,
       quorum_needed: core.quorum,

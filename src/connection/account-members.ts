@@ -13,11 +13,16 @@ export function countMembers(account: Account): { clients: number; leafNodes: nu
   return { clients, leafNodes };
 }
 
+/** The leaf node connections of an account, here and at other servers. */
+export function countLeafNodes(account: Account): number {
+  return countMembers(account).leafNodes + account.remote.leafNodes;
+}
+
 /** How many leaf nodes it has beyond its limit, here and at other servers; negative: so many may come. */
 export function excessLeafNodes(account: Account): number {
   const { maxLeafnodes } = account.limits;
   if (maxLeafnodes < 0) return Number.NEGATIVE_INFINITY;
-  return countMembers(account).leafNodes + account.remote.leafNodes - maxLeafnodes;
+  return countLeafNodes(account) - maxLeafnodes;
 }
 
 /** The same for clients; leaf nodes are members, too, but do not count. */

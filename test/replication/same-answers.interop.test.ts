@@ -317,3 +317,43 @@ onBoth('an account does not go back to an older JWT', async (t, kind) => {
   const { error } = await ask(await logIn(t, node, system), subject, older);
   assert.match(error.description, /jwt is older than the stored jwt/);
 });
+
+onBoth('account info lists a tier without limits while something is in it', async (t, kind) => {
+  const { operatorJwt, system, systemJwt, signing } = await makeTrust();
+  const account = createAccount();
+  const tier = { mem_storage: -1, disk_storage: -1, streams: -1, consumer: -1 };
+  const withTiers = (tiered_limits: object): Promise<string> => {
+    const limits = { subs: -1, conn: -1, payload: -1, data: -1, tiered_limits };
+    return encodeAccount('A', account, { limits } as Json, { signer: signing });
+  };
+  const jwt = await withTiers({ R1: tier, R2: tier, R3: tier, R5: tier });
+  const accounts = `operator: ${operatorJwt}\nresolver_preload { ${system.getPublicKey()}: ${systemJwt}, ${account.getPublicKey()}: ${jwt} }`;
+  const cluster = await ProcessJsCluster.prepare(t, [kind, kind, kind], { accounts });
+  for (const node of cluster.nodes)
+    node.config += `resolver { type: full, dir: "${node.storeDir}/jwt" }`;
+  await cluster.startAll();
+  const nc = await logIn(t, cluster.nodes[0]!, account);
+  const create = () => ask(nc, '$JS.API.STREAM.CREATE.S', { name: 'S', num_replicas: 3 });
+  await cluster.until('a stream', async () => (await create().catch(() => undefined))?.config);
+  const config = { durable_name: 'C', ack_policy: 'explicit', num_replicas: 1 };
+  await ask(nc, '$JS.API.CONSUMER.CREATE.S.C', { stream_name: 'S', config });
+  await cluster.until('a message', () => ask(nc, 'S', 'x').catch(() => undefined));
+  const info = (): Promise<Json> => ask(nc, '$JS.API.INFO', '');
+  await cluster.until('the bytes of three replicas', async () => (await info()).storage === 96);
+  // The new JWT must be a second younger.
+  await cluster.sleep(1100);
+  await ask(
+    await logIn(t, cluster.nodes[0]!, system),
+    '$SYS.REQ.CLAIMS.UPDATE',
+    await withTiers({ R4: tier, R5: tier }),
+  );
+  await cluster.until('the new limits', async () => !(await info()).tiers.R3?.limits.max_storage);
+  // The servers repeat their reports of usage within this time.
+  await cluster.sleep(2500);
+  const { tiers, storage } = await info();
+  assert.deepEqual(Object.keys(tiers), ['R1', 'R3', 'R4', 'R5']);
+  assert.deepEqual(
+    [tiers.R1.consumers, tiers.R3.streams, tiers.R3.storage, storage],
+    [1, 1, 96, 96],
+  );
+});

@@ -11,6 +11,7 @@
 import { Buffer } from 'node:buffer';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { countLeafNodes } from '../../connection/account-members.ts';
 import { pacedJobs } from '../../platform/paced-jobs.ts';
 import { noteWork } from '../../platform/stall-watch.ts';
 import { OffloadedReadError } from '../../store/stream-store.ts';
@@ -215,6 +216,7 @@ export class ApiDispatch {
     try {
       handler.before?.(call);
       if (requiresHigherApiLevel(request.header)) throw apiError('JSRequiredApiLevel');
+      if (this.isLeftToLeafNodes(task)) return;
       const refused = refusal ?? this.refusalOf(account);
       if (refused !== undefined) throw refused;
       begun = true;
@@ -243,6 +245,16 @@ export class ApiDispatch {
   private repeat({ subject, reply, payload, header }: ApiRequest): void {
     const { deliverer, systemAccount } = this.js.host;
     deliverer.publish(systemAccount, subject, reply, payload, header);
+  }
+
+  /** An account without JetStream may have it on a leaf node. A refusal would overtake the response from there. */
+  private isLeftToLeafNodes({ account, request }: Task): boolean {
+    if (account !== undefined && !account.life.isClosed) return false;
+    if (account !== undefined && this.js.closing) return false;
+    // In a cluster, the system account stands in for an account that this server does not know.
+    if (request.client !== undefined && request.account === this.js.host.systemAccount)
+      return false;
+    return countLeafNodes(request.account) > 0;
   }
 
   /** Why nothing can be asked of the account; undefined: it can. */

@@ -21,6 +21,17 @@ export function tierName(replicas: number): string {
   return `R${replicas === 0 ? 1 : replicas}`;
 }
 
+const usableTiers = [1, 2, 3, 4, 5].map(tierName);
+
+/** The tiers that have limits, and those without limits that are still in use, for example after a new JWT has dropped them. */
+export function tiersToReport(
+  limited: Iterable<string>,
+  isUsed: (tier: string) => boolean,
+): string[] {
+  const names = [...limited];
+  return [...names, ...usableTiers.filter((tier) => !names.includes(tier) && isUsed(tier))];
+}
+
 /** Undefined: the account has tiers, and none for this number of replicas. */
 export function selectLimits(
   { account }: Pick<AccountContext, 'account'>,

@@ -4,6 +4,7 @@ import { omitEmpty } from '../../base/omit-empty.ts';
 import { apiLevel } from '../../base/version.ts';
 import { unlimitedAccountJetStream } from '../../options/default-options.ts';
 import type { AccountJetStreamOptions } from '../../options/types.ts';
+import { tiersToReport } from '../context/account-tiers.ts';
 import type { Usage } from './account-usage.ts';
 import type { JsAccount } from './js-account.ts';
 
@@ -44,8 +45,19 @@ export function accountInfo(account: JsAccount): AccountInfo {
     ...tierInfo(usage.of(), whole),
     domain: omitEmpty(js.domain),
     api: { level: apiLevel, total: apiTotal, errors: apiErrors },
-    tiers: tiers && new Map([...tiers].map(([name, one]) => [name, tierInfo(usage.of(name), one)])),
+    tiers: tiers && tierInfos(account, tiers),
   };
+}
+
+function tierInfos(
+  { usage }: JsAccount,
+  limits: ReadonlyMap<string, AccountJetStreamOptions>,
+): Map<string, TierInfo> {
+  const names = tiersToReport(limits.keys(), (tier) => {
+    const { streams, consumers, memory, store } = usage.of(tier);
+    return streams + consumers + memory + store > 0;
+  });
+  return new Map(names.map((tier) => [tier, tierInfo(usage.of(tier), limits.get(tier))]));
 }
 
 function tierInfo(usage: Usage, limits: AccountJetStreamOptions | undefined): TierInfo {

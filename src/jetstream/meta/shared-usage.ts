@@ -7,7 +7,7 @@ import type { Timer } from '../../platform/clock.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { replicasOf } from '../config/consumer-rules.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
-import { selectLimits, tierName } from '../context/account-tiers.ts';
+import { selectLimits, tierName, tiersToReport } from '../context/account-tiers.ts';
 import { emptyUsage, type Usage, type UsageOfCluster } from '../local/account-usage.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import type { ClusterContext } from './cluster-context.ts';
@@ -76,9 +76,10 @@ class AccountShares implements UsageOfCluster {
   }
 
   private ownTiers(): Map<string, HeldBytes> {
-    const { account } = this.account;
-    const names = [...(account.spec?.jetstreamTiers?.keys() ?? [])];
-    if (names.length === 0) return new Map([['', this.heldHere('')]]);
+    const { account, usage } = this.account;
+    const limited = [...(account.spec?.jetstreamTiers?.keys() ?? [])];
+    if (limited.length === 0) return new Map([['', this.heldHere('')]]);
+    const names = tiersToReport(limited, (tier) => usage.here(tier).streams > 0);
     return new Map(names.map((tier) => [tier, this.heldHere(tier)]));
   }
 

@@ -10,6 +10,7 @@
  */
 
 import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import type { Random } from '../platform/clock.ts';
 import { isPostQuantumAlgorithm, type KeyAlgorithm } from './algorithms.ts';
 import { decodeBase32, decodeChecked, encodeBase32, encodeChecked } from './key-text.ts';
 import { decodePostQuantum, digestOf, encodePostQuantum } from './post-quantum/key-format.ts';
@@ -158,14 +159,16 @@ export class KeyPair {
     this.sign = signer;
   }
 
+  /** Without `signing` it is an Ed25519 pair, which needs no randomness. */
   static fromSeedBytes(
     kind: NkeyKind,
     seed: Uint8Array,
-    algorithm: KeyAlgorithm = 'ed25519-nkey',
+    signing?: { readonly algorithm: KeyAlgorithm; readonly random: Random },
   ): KeyPair {
     if (seed.length !== keyBytes) throw new RangeError('a seed has 32 bytes');
-    if (isPostQuantumAlgorithm(algorithm)) {
-      const pair = loadMlDsa().mlDsaPairOf(algorithm, seed);
+    if (signing !== undefined && isPostQuantumAlgorithm(signing.algorithm)) {
+      const { algorithm, random } = signing;
+      const pair = loadMlDsa().mlDsaPairOf(algorithm, seed, random);
       const letter = encodeBase32(Buffer.of(prefixes[kind])).charAt(0);
       return new KeyPair(
         encodePostQuantum('key', { letter, algorithm, bytes: pair.bytes }),

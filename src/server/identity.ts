@@ -20,7 +20,7 @@ export interface ServerIdentity {
 }
 
 export function createIdentity(random: Random, algorithm?: KeyAlgorithm): ServerIdentity {
-  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), algorithm);
+  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), { algorithm, random });
   const xkeySeed = random.bytes(32);
   const xkey = KeyPair.fromSeedBytes('curve', xkeySeed).publicKey;
   return { serverId: nkeyId(keyPair.publicKey), xkey, keyPair, xkeySeed };

@@ -1,5 +1,6 @@
 /** ML-DSA (FIPS 204). `context` says what a signature is for, and is empty for JWTs. */
 import { ml_dsa44, ml_dsa65, ml_dsa87 } from '@noble/post-quantum/ml-dsa.js';
+import type { Random } from '../../platform/clock.ts';
 import type { MlDsa } from '../algorithms.ts';
 
 const schemes = { 'ML-DSA-44': ml_dsa44, 'ML-DSA-65': ml_dsa65, 'ML-DSA-87': ml_dsa87 };
@@ -9,15 +10,18 @@ export interface MlDsaPair {
   readonly sign: (data: Uint8Array, context?: string) => Buffer;
 }
 
-/** Signs in the deterministic variant, so that a run follows from its seed. */
-export function mlDsaPairOf(algorithm: MlDsa, seed: Uint8Array): MlDsaPair {
+/** Each signature takes fresh bytes from `random`, as in nkeys, which makes fault and timing attacks harder. */
+export function mlDsaPairOf(algorithm: MlDsa, seed: Uint8Array, random: Random): MlDsaPair {
   const scheme = schemes[algorithm];
   const { publicKey, secretKey } = scheme.keygen(seed);
   return {
     bytes: publicKey,
     sign: (data, context = '') =>
       Buffer.from(
-        scheme.sign(data, secretKey, { context: Buffer.from(context), extraEntropy: false }),
+        scheme.sign(data, secretKey, {
+          context: Buffer.from(context),
+          extraEntropy: random.bytes(32),
+        }),
       ),
   };
 }

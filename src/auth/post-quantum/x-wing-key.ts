@@ -4,6 +4,7 @@
  */
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
 import { ml_kem768_x25519 as xWing } from '@noble/post-quantum/hybrid.js';
+import type { Random } from '../../platform/clock.ts';
 import { type HpkeContext, hpkeContextOf } from './hpke.ts';
 import {
   decodePostQuantum,
@@ -24,11 +25,10 @@ export class XWingKey {
   private readonly secretKey: Uint8Array;
   private readonly signer: MlDsaPair;
 
-  /** Each seed is 32 random bytes. */
-  constructor(kemSeed: Uint8Array, signingSeed: Uint8Array) {
-    const { publicKey, secretKey } = xWing.keygen(kemSeed);
+  constructor(random: Random) {
+    const { publicKey, secretKey } = xWing.keygen(random.bytes(32));
     this.secretKey = secretKey;
-    this.signer = mlDsaPairOf('ML-DSA-44', signingSeed);
+    this.signer = mlDsaPairOf('ML-DSA-44', random.bytes(32), random);
     this.own = {
       letter: 'X',
       algorithm: 'X-Wing',

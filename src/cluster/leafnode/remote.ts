@@ -185,8 +185,9 @@ export class Remote {
     if (credentials !== '') {
       this.credentials = credentialsOfFile(
         textFileBytes(await this.host.readFile(credentials)).toString('utf8'),
+        this.host.random,
       );
-    } else if (nkey !== '') this.credentials = credentialsOfSeed(nkey);
+    } else if (nkey !== '') this.credentials = credentialsOfSeed(nkey, this.host.random);
   }
 
   // ---- where ----

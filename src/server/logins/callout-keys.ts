@@ -71,7 +71,8 @@ export class CalloutKeys {
   private signerOf(algorithm: KeyAlgorithm): Signer {
     const known = this.signers.get(algorithm);
     if (known !== undefined) return known;
-    const keyPair = KeyPair.fromSeedBytes('server', this.host.random.bytes(32), algorithm);
+    const { random } = this.host;
+    const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), { algorithm, random });
     const signer = { keyPair, serverId: nkeyId(keyPair.publicKey) };
     this.signers.set(algorithm, signer);
     this.host.events?.addServerId(signer.serverId);
@@ -81,6 +82,6 @@ export class CalloutKeys {
   private async loadXWingKey(): Promise<BoxKey> {
     const { XWingKey } = await import('../../auth/post-quantum/x-wing-key.ts');
     const { random } = this.host;
-    return (this.xWingKey ??= new XWingKey(random.bytes(32), random.bytes(32)));
+    return (this.xWingKey ??= new XWingKey(random));
   }
 }

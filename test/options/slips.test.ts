@@ -29,6 +29,8 @@ const remote = 'url: "nats://127.0.0.1:1"';
 const misnamed: Record<string, string> = {
   system_account: 'system_account: shop',
   no_auth_user: 'no_auth_user: clerk',
+  'jetstream.offload.accounts':
+    'jetstream { offload { endpoint: "http://127.0.0.1:1", bucket: logs, access_key: a, secret_key: s, accounts: [\nshop ] } }',
   'websocket.no_auth_user': 'websocket { port: -1, no_tls: true,\nno_auth_user: clerk }',
   'mqtt.no_auth_user': 'jetstream {}, mqtt { port: -1,\nno_auth_user: clerk }',
   default_js_domain: 'default_js_domain {\nshop: hub }',
@@ -132,4 +134,12 @@ test('a Markdown fence around a file is named', () => {
     }
   }
   assert.match(said('port: 4222\n```\n'), /line 2 is a Markdown fence/);
+});
+
+test('drain warns of several names in one text, and of an empty name', () => {
+  const drain = (value: string): string => said(`jetstream { drain: ${value} }`);
+  for (const value of ['"n2,n3"', '["n2, n3"]', '"n2 n3"'])
+    assert.match(drain(value), /"drain" \(.*\) takes .* one server: write \["n2", "n3"\]$/);
+  for (const value of ['[""]', '""', '[n2, " "]']) assert.match(drain(value), /has an empty name/);
+  for (const value of ['[]', 'n2', '[n2, n3]']) assert.equal(drain(value), '');
 });

@@ -1,5 +1,6 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfMap } from '../../conf/node.ts';
+import { placeOf } from '../../conf/replacement.ts';
 import { emptyJetStream } from '../default-options.ts';
 import { minute } from '../duration.ts';
 import { readFreeDuration } from '../read/free-readers.ts';
@@ -287,6 +288,23 @@ function readStrict(_context: ParseContext, node: ConfNode, { jetstream }: Optio
   jetstream.strict = node.value;
 }
 
+function readDrain(context: ParseContext, node: ConfNode, { jetstream }: Options): void {
+  jetstream.drain = readStrings(context, node, 'drain') ?? [];
+  const option = `Option "drain" (${placeOf(node)})`;
+  for (const name of jetstream.drain) {
+    const parts = name.split(/[\s,;]+/).filter((part) => part !== '');
+    const list = `[${parts.map((part) => goQuote(part)).join(', ')}]`;
+    if (parts.length === 0)
+      context.slips.push(
+        `${option} has an empty name, which drains no server: name one, or write []`,
+      );
+    else if (parts[0] !== name)
+      context.slips.push(
+        `${option} takes ${goQuote(name)} as the name of one server: write ${list}`,
+      );
+  }
+}
+
 function readKeepDeleted(_context: ParseContext, node: ConfNode, { jetstream }: Options): void {
   const ns = readFreeDuration(node);
   if (ns < 0n) {
@@ -391,9 +409,7 @@ export const jetstreamRows: Row[] = [
       shownBy: 'test/replication/drain.test.ts: a drained server',
       doc: 'Names of servers. A server that finds its own name here [gives all its streams to other servers](BALANCE.md#emptying-a-server). Only tnatsd has this option.',
     }),
-    read(context, node, { jetstream }) {
-      jetstream.drain = readStrings(context, node, 'drain') ?? [];
-    },
+    read: readDrain,
   },
   {
     keys: ['keep_deleted'],

@@ -78,7 +78,10 @@ const references: readonly Reference[] = [
     refusal: (name) => `oidc: the account ${name} is not configured`,
   },
   { paths: ['gateway.name'], kind: 'cluster', refusal: () => 'cluster name conflicts' },
-  { paths: ['authorization.auth_callout.account', 'cluster.accounts'], kind: 'account' },
+  {
+    paths: ['authorization.auth_callout.account', 'cluster.accounts', 'jetstream.offload.accounts'],
+    kind: 'account',
+  },
   { paths: ['authorization.auth_callout.auth_users'], kind: 'user' },
 ];
 

@@ -1,6 +1,7 @@
 /** Which web pages may use the API. */
 import type { HttpApiOptions } from '../options/types.ts';
 import type { HeaderList } from '../transport/http/api/exchange.ts';
+import { isAddressOrLocalName } from '../transport/http/local-host.ts';
 import { HttpError } from './http-error.ts';
 import type { HttpExchange } from './http-host.ts';
 
@@ -33,7 +34,7 @@ export function checkAnonymousHost({ peer, headers }: HttpExchange, options: Htt
   const isLoopback = peer.localAddress.startsWith('127.') || peer.localAddress === '::1';
   if (!isLoopback || peer.tls !== undefined) return;
   const host = (headers.host ?? '').toLowerCase();
-  if (/^(?:[\d.]+|\[[^\]]+\]|[^.:]*|[^:]+\.localhost)(?::\d+)?$/.test(host)) return;
+  if (isAddressOrLocalName(host)) return;
   if (allowsOrigin(options, `http://${host}`) || allowsOrigin(options, `https://${host}`)) return;
   throw new HttpError(
     403,

@@ -9,6 +9,7 @@ import {
   listenHttp,
 } from '../transport/http/http-listener.ts';
 import type { HttpsServerSettings } from '../transport/tls/tls-context.ts';
+import { withAllowedOrigins } from './allowed-origins.ts';
 import type { MonitorContext } from './context.ts';
 import { DashboardSwitch } from './dashboard/dashboard-switch.ts';
 import { FindingsRoutes } from './findings/findings-routes.ts';
@@ -53,11 +54,14 @@ export async function startMonitoring(
   const findings = new FindingsRoutes(context, router);
   const dashboard = new DashboardSwitch(context, () => findings.inspection());
   const stop = new StopRoute(context);
-  const handler: HttpHandler = (request) =>
-    dashboard.answer(request) ??
-    findings.answer(request) ??
-    stop.answer(request) ??
-    router(request);
+  const handler: HttpHandler = withAllowedOrigins(
+    context,
+    (request) =>
+      dashboard.answer(request) ??
+      findings.answer(request) ??
+      stop.answer(request) ??
+      router(request),
+  );
   const onError = (error: Error) => context.logger.error(`monitoring: ${error.message}`);
   let listener: HttpListener;
   try {

@@ -325,6 +325,7 @@ export function defaultOptions(): Options {
     httpBasePath: '',
     httpsPort: 0,
     jsonp: false,
+    monitorAllowedOrigins: undefined,
     dashboard: true,
     ioWorkers: undefined,
     dashboardLogin: false,

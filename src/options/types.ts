@@ -519,6 +519,8 @@ export interface Options {
   httpsPort: number;
   /** Our addition: answer `?callback=` with JSONP, as the gnatsd 0.8 manual has it. */
   jsonp: boolean;
+  /** Our addition: the origins of the web pages that may read the monitoring port. Undefined allows all. */
+  monitorAllowedOrigins?: string[] | undefined;
   /** Our addition: the page under /ui of the monitoring port. */
   dashboard: boolean;
   /** Our addition: threads that serve the sockets. Undefined: the environment decides. */

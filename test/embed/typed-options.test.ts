@@ -133,6 +133,7 @@ const all: Required<Omit<ServerConfig, 'tls'>> = {
   noHeaderSupport: true,
   serverMetadata: { maxPayload: 'kept as it is' },
   jsonp: true,
+  monitorAllowedOrigins: ['https://ops.example.com'],
   dashboard: false,
   dashboardLogin: true,
   ioWorkers: 'auto',

@@ -3,6 +3,7 @@ import { parseNetwork } from '../../auth/jwt/source-networks.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { readAmount } from '../read/free-readers.ts';
 import { ConfigError } from '../read/parse-context.ts';
+import { readOrigins } from '../read/read-origins.ts';
 import { asMap, readStrings } from '../read/readers.ts';
 import type { HttpApiOptions, Options } from '../types.ts';
 import { listenRows } from './listen-rows.ts';
@@ -10,19 +11,6 @@ import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import { rateLimitRow } from './rate-limit-block.ts';
 import { boolRow, factsOf } from './row-makers.ts';
 import { tlsRow } from './tls-block.ts';
-
-/** Returns the origin as a browser would send it: in lower case, and without a default port. */
-function readOrigin(node: ConfNode, text: string): string {
-  if (text === '*') return text;
-  if (/^https?:\/\/[^/?#@*]+\/?$/i.test(text) && URL.canParse(text)) return new URL(text).origin;
-  // Apps and browser extensions have schemes of their own, such as capacitor://localhost.
-  if (/^(?!https?:)[a-z][a-z\d+.-]*:\/\/[\w.-]+(?::\d+)?\/?$/i.test(text))
-    return text.toLowerCase().replace(/\/$/, '');
-  throw new ConfigError(
-    node,
-    `http_api: ${JSON.stringify(text)} is not an origin such as "https://app.example.com", or "*"`,
-  );
-}
 
 /** Returns a network in CIDR notation. */
 function readProxy(node: ConfNode, text: string): string {
@@ -47,8 +35,7 @@ const rows: OptionRow<HttpApiOptions>[] = [
     shape: 'strings',
     ...factsOf({ doc: 'Origins of the web pages that may use the API. Without it, none may.' }),
     read: (context, node, api) => {
-      const texts = readStrings(context, node, 'allowed origins') ?? [];
-      api.allowedOrigins = texts.map((text) => readOrigin(node, text));
+      api.allowedOrigins = readOrigins(context, node, 'http_api');
     },
   },
   {

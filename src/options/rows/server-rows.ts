@@ -2,6 +2,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
 import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
+import { readOrigins } from '../read/read-origins.ts';
 import { asString, readListen, readStrings, setEntry } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import { freeDurationRow } from './free-duration-row.ts';
@@ -211,6 +212,20 @@ export const serverRows: OptionRow<Options>[] = [
           node,
           'metrics_prefix takes letters, digits and "_", and cannot start with a digit',
         );
+    },
+  },
+  {
+    keys: ['monitor_allowed_origins'],
+    shape: 'strings',
+    ...factsOf({
+      doc: 'Origins of the web pages that may read [the monitoring port](SECURITY.md#the-monitoring-port). With an empty list, only the dashboard may. Only tnatsd has this option.',
+      byDefault: 'all',
+      reload: 'hot',
+      fields: ['monitorAllowedOrigins'],
+      shownBy: 'test/options/monitor-origins.test.ts: monitor_allowed_origins',
+    }),
+    read: (context, node, options) => {
+      options.monitorAllowedOrigins = readOrigins(context, node, 'monitor_allowed_origins');
     },
   },
   boolRow(

@@ -303,6 +303,8 @@ export interface ServerConfig {
   serverMetadata?: Record<string, string>;
   /** Answer `?callback=` of the monitoring pages with JSONP. */
   jsonp?: boolean;
+  /** The origins of the web pages that may read the monitoring port. By default all may. */
+  monitorAllowedOrigins?: string[];
   /** False: no dashboard under `/ui` of the monitoring port. */
   dashboard?: boolean;
   /** Subjects whose messages get the headers `Sender-Account` and `Sender-User`. */

@@ -28,7 +28,11 @@ reloader:
 podTemplate:
   # Spreads the servers evenly over the nodes, so that one node cannot take the majority. That needs at least three nodes.
   topologySpreadConstraints:
-    kubernetes.io/hostname: { maxSkew: 1, whenUnsatisfiable: DoNotSchedule }
+    kubernetes.io/hostname:
+      maxSkew: 1
+      whenUnsatisfiable: DoNotSchedule
+      # Otherwise a tainted node counts as an empty one, and no other node may have more than one pod.
+      nodeTaintsPolicy: Honor
   merge:
     spec:
       # The minute of the hook, and the chart's own minute for lame duck mode and the shutdown.

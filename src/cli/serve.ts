@@ -11,6 +11,7 @@ import type { Platform } from '../platform/platform.ts';
 import { startStallWatch } from '../platform/stall-watch.ts';
 import type { Pieces } from '../platform/work-turns.ts';
 import { print } from './print.ts';
+import { reloadAndReport } from './reload/reload-report.ts';
 import { handleSignals, type SignalTarget } from './signals.ts';
 
 /*
@@ -175,7 +176,7 @@ function watchForStalls({ clock }: Platform, logger: Logger): void {
 function withLog(server: ProgramServer, log: LogSink | undefined): SignalTarget {
   return {
     shutdown: () => server.shutdown(),
-    reload: () => server.reload(),
+    reload: () => reloadAndReport(() => server.reload()),
     lameDuck: () => server.lameDuck(),
     reopenLog: () => reopenLog(log),
     get isLameDuck() {

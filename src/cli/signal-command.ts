@@ -81,8 +81,9 @@ function runningPids(table: ProcessTable): number[] {
   }
 }
 
-/** The pids that the expression means. */
-function targetPids(expression: string, table: ProcessTable): number[] {
+/** The pids that an expression or a pid file means. Throws. */
+export function pidsOf(pidOrFile: string, table: ProcessTable): number[] {
+  const expression = pidOrFile === '' ? '' : (table.readFile(pidOrFile)?.trim() ?? pidOrFile);
   const isGlob = expression.endsWith('*');
   const prefix = isGlob ? expression.slice(0, -1) : expression;
   if (prefix !== '' && !/^\+?0*[1-9]\d*$/.test(prefix)) throw new Error(`invalid pid: ${prefix}`);
@@ -99,8 +100,7 @@ function targetPids(expression: string, table: ProcessTable): number[] {
 export function sendSignalCommand(parameter: string, table: ProcessTable): void {
   const [command = '', pidOrFile = '', ...rest] = parameter.split('=');
   if (rest.length > 0) throw new Error(`invalid signal parameters: [${rest.join(' ')}]`);
-  const expression = pidOrFile === '' ? '' : (table.readFile(pidOrFile)?.trim() ?? pidOrFile);
-  const pids = targetPids(expression, table);
+  const pids = pidsOf(pidOrFile, table);
   const signal = Object.hasOwn(signals, command) ? signals[command] : undefined;
   if (signal === undefined) throw new Error(`unknown signal ${goQuote(command)}`);
   const failures: string[] = [];

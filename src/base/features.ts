@@ -8,8 +8,8 @@
  *    says how the server publishes held messages of QoS 2 (mqtt/other-servers.ts).
  * 4. `_tnatsd_` in the name of a consumer of retained messages says the first of these for servers behind gateways and leaf nodes
  *    (mqtt/stored/state-sharers.ts).
- * 5. A response to a shared heartbeat says that the peer needs no heartbeat for each group
- *    (jetstream/replication/driver/shared-heartbeats.ts).
+ * 5. Versions up to 0.8.0 send no heartbeat for each group to a peer that responds on `$JSC.TNATSD.REST.<peer>`, so that subject
+ *    must stay without a response.
  * 6. The header `Tnatsd-Report` asks for the report of a survey. A server that does not know it responds with /jsz
  *    (monitor/survey/fetch-report.ts). On a request for /healthz it asks for a test of the disk (monitor/stop/checked-health.ts).
  * 7. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. A
@@ -47,6 +47,8 @@ const features = [
   'handover',
   /** The old copies of a move stay until its end, and a server that leaves passes its consumers on (jetstream/meta/peers/). */
   'safe_moves',
+  /** Idle groups sleep, and servers send each other pulses (jetstream/replication/driver/sleep/). */
+  'sleep',
 ] as const;
 
 export type Feature = (typeof features)[number];

@@ -15,6 +15,8 @@ import type { Passage } from './forward.ts';
 /** What is to wait. All subjects are wire subjects. */
 export interface HoldOrder {
   readonly key: string;
+  /** The Raft group. Only a hold that a server begins by itself has it. */
+  readonly group?: string;
   /** For the log. */
   readonly label: string;
   /** It is empty for the meta group, whose requests come from all accounts. */
@@ -64,6 +66,8 @@ export interface Holds {
    * result is false if none of them responds.
    */
   flush(): Promise<boolean>;
+  /** It is called with the groups for which messages wait on some server. */
+  onNeeded: ((group: string) => void) | undefined;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
   /** Resolves when no message waits here, or after the time limit of a hold. */

@@ -122,7 +122,7 @@ export function processProgress(
   run.lastContactMs = state.nowMs;
   run.awaitedMs = state.nowMs;
   const progress = state.leadership!.progress.get(run.peer);
-  if (progress !== undefined) progress.lastContactMs = state.nowMs;
+  if (progress !== undefined) progress.respondedMs = state.nowMs;
   for (const [index, bytes] of run.sent) {
     if (index > response.index) break;
     run.sent.delete(index);

@@ -23,6 +23,7 @@ import {
 } from './pre-vote.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftLimits, raftTimes } from './rules.ts';
+import { wake } from './sleep.ts';
 import type { PeerId } from './words.ts';
 
 function isUpTo(
@@ -37,7 +38,10 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
   const knowsAsMuch = isUpTo(request, { term: log.lastTerm, index: log.lastIndex });
   const isCurrent = isPreVote(request) || request.term > state.term;
   // A leader that campaigns does not lead any more.
-  if (isCurrent && request.candidate === state.leader) state.leaderLivesUntilMs = 0;
+  if (isCurrent && request.candidate === state.leader) {
+    wake(state, 0);
+    state.leaderLivesUntilMs = 0;
+  }
   const isLed = hasLiveLeader(state);
   if (isPreVote(request)) {
     answerPreVote(state, knowsAsMuch && !isLed, reply);

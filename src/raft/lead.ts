@@ -9,12 +9,13 @@ import { noteLiveResponse, startCatchUp } from './catch-up.ts';
 import { writtenByAll } from './early-commit.ts';
 import { targets } from './effects.ts';
 import { EntryList, entryTypes } from './entry-list.ts';
-import { Leadership, type Progress } from './leadership.ts';
+import { Leadership, Progress } from './leadership.ts';
 import { changedPeers } from './membership.ts';
 import { type AppendEntryResponse, encodePeer } from './messages.ts';
 import { encodePeerState } from './peer-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
+import { hasSleepingQuorum } from './sleep.ts';
 import type { PeerId } from './words.ts';
 
 /**
@@ -40,8 +41,14 @@ export function appendOwn(state: RaftState, entries: EntryList, round = 0): void
   }
   if (round === 0) state.send(targets.everyone, entry);
   else effects.atOnce.push({ to: targets.everyone, message: entry, inbox: 0, round });
-  state.leadership!.heartbeatMs = state.nowMs + raftTimes.heartbeat;
-  state.leadership!.sentCommitIndex = entry.commit;
+  const leadership = state.leadership!;
+  if (leadership.hasOffered) {
+    // A sleeping majority counts as a check that has passed.
+    if (hasSleepingQuorum(state)) leadership.quorumCheckMs = state.nowMs + raftTimes.lostQuorum;
+    leadership.withdrawOffer();
+  }
+  leadership.heartbeatMs = state.nowMs + raftTimes.heartbeat;
+  leadership.sentCommitIndex = entry.commit;
 }
 
 /** The first entry of a term restates the membership. Committing it also commits older entries. */
@@ -93,16 +100,10 @@ function recordContact(state: RaftState, { peer }: AppendEntryResponse): Progres
   const { progress } = state.leadership!;
   let known = progress.get(peer);
   if (known === undefined) {
-    known = {
-      lastContactMs: 0,
-      matchIndex: 0,
-      writtenIndex: 0,
-      target: state.log.lastIndex,
-      round: 0,
-    };
+    known = new Progress(state.log.lastIndex);
     progress.set(peer, known);
   }
-  known.lastContactMs = state.nowMs;
+  known.respondedMs = state.nowMs;
   return known;
 }
 

@@ -4,17 +4,40 @@
 import { raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
+/** An unbroken contact with another server, which stands in for the messages of sleeping members (sleep.ts). */
+export interface StandIn {
+  readonly peer: PeerId;
+  readonly lastContactMs: number;
+  /** Once it is false, it stays so. */
+  readonly isOpen: boolean;
+}
+
 /** The leader's view of a member or learner. */
-export interface Progress {
-  lastContactMs: number;
+export class Progress {
   /** The last index that it has confirmed. */
-  matchIndex: number;
+  matchIndex = 0;
   /** The highest index of this term that it has confirmed, early or after a sync. */
-  writtenIndex: number;
+  writtenIndex = 0;
   /** The index that it must confirm to count as caught up. */
   target: number;
   /** The last round that it has answered (read-rounds.ts). */
-  round: number;
+  round = 0;
+  respondedMs = 0;
+  /** Set while the member sleeps. */
+  standIn: StandIn | undefined = undefined;
+
+  constructor(target: number) {
+    this.target = target;
+  }
+
+  get lastContactMs(): number {
+    return Math.max(this.respondedMs, this.standIn?.lastContactMs ?? 0);
+  }
+
+  onAwake(): void {
+    this.respondedMs = this.lastContactMs;
+    this.standIn = undefined;
+  }
 }
 
 /** A peer that is being sent the entries that it is missing. */
@@ -66,6 +89,8 @@ export class Leadership {
   round = 0;
   readonly progress = new Map<PeerId, Progress>();
   readonly catchUps = new Map<PeerId, PeerCatchUp>();
+  /** It has offered its members to sleep, and has sent no append entry since. */
+  hasOffered = false;
   heartbeatMs: number;
   quorumCheckMs: number;
 
@@ -75,6 +100,11 @@ export class Leadership {
     this.sinceMs = nowMs;
     this.heartbeatMs = nowMs + raftTimes.heartbeat;
     this.quorumCheckMs = nowMs + raftTimes.lostQuorum;
+  }
+
+  withdrawOffer(): void {
+    this.hasOffered = false;
+    for (const one of this.progress.values()) one.onAwake();
   }
 
   hadContactWithin(peer: PeerId, ms: number, nowMs: number): boolean {

@@ -34,13 +34,23 @@ import {
   tickLeader,
   transferLeadership,
 } from './lead.ts';
-import type { Progress } from './leadership.ts';
+import type { Progress, StandIn } from './leadership.ts';
 import type { PeerState } from './peer-state.ts';
 import { RaftState, type Randomness, type RestoredGroup, type Role } from './raft-state.ts';
 import { beginRound, isRoundConfirmed, noteRound } from './read-rounds.ts';
 import { type Eviction, endRescue, evictPeers, rescueQuorum } from './rescue.ts';
-import { followAtRest, hearAtRest, isDueAtRest, type Rest, skipHeartbeat } from './rest.ts';
 import { type RaftRules, raftTimes } from './rules.ts';
+import {
+  acceptSleep,
+  hasSleepingQuorum,
+  isAsleep,
+  isAtRest,
+  type LogEnd,
+  offerSleep,
+  onMemberAwake,
+  onSleepAccepted,
+  wake,
+} from './sleep.ts';
 import type { PeerId } from './words.ts';
 
 export class RaftCore {
@@ -186,6 +196,7 @@ export class RaftCore {
   get dueMs(): number {
     const { leadership, electionMs } = this.state;
     if (leadership === undefined) return Math.min(electionMs, this.askAgainMs);
+    if (leadership.hasOffered) return leadership.heartbeatMs;
     return Math.min(leadership.heartbeatMs, leadership.quorumCheckMs);
   }
 
@@ -213,8 +224,12 @@ export class RaftCore {
   }
 
   private advance(nowMs: number): void {
-    this.state.nowMs = nowMs;
-    endRescue(this.state);
+    const { state } = this;
+    state.nowMs = nowMs;
+    endRescue(state);
+    if (state.leaderStandIn === undefined) return;
+    if (!isAsleep(state)) state.leaderStandIn = undefined;
+    else state.leaderLivesUntilMs = state.leaderStandIn.lastContactMs + raftTimes.live;
   }
 
   receive(incoming: Incoming, nowMs: number): void {
@@ -337,25 +352,61 @@ export class RaftCore {
     return isRoundConfirmed(this.state, round);
   }
 
-  // These four have no effects. See rest.ts.
+  // ---- see sleep.ts ----
 
-  isDueAtRest(nowMs: number): boolean {
-    this.advance(nowMs);
-    return isDueAtRest(this.state);
+  get isAsleep(): boolean {
+    return isAsleep(this.state);
   }
 
-  skipHeartbeat(): void {
-    skipHeartbeat(this.state);
+  get hasOfferedSleep(): boolean {
+    return this.state.leadership?.hasOffered === true;
   }
 
-  followAtRest(rest: Rest, nowMs: number): boolean {
-    this.advance(nowMs);
-    return followAtRest(this.state, rest);
+  get hasSleepingQuorum(): boolean {
+    return hasSleepingQuorum(this.state);
   }
 
-  hearAtRest(peer: PeerId, term: number, nowMs: number): void {
+  isAtRest(nowMs: number): boolean {
     this.advance(nowMs);
-    hearAtRest(this.state, peer, term);
+    return isAtRest(this.state);
+  }
+
+  /** Call it only at rest. It has no effects. */
+  offerSleep(): void {
+    offerSleep(this.state);
+  }
+
+  acceptSleep(standIn: StandIn, end: LogEnd, nowMs: number): boolean {
+    this.advance(nowMs);
+    return acceptSleep(this.state, standIn, end);
+  }
+
+  onSleepAccepted(standIn: StandIn, end: LogEnd): void {
+    onSleepAccepted(this.state, standIn, end);
+  }
+
+  onMemberAwake(peer: PeerId, nowMs: number): void {
+    this.advance(nowMs);
+    onMemberAwake(this.state, peer);
+  }
+
+  wake(nowMs: number, silentMs = 0): void {
+    this.advance(nowMs);
+    wake(this.state, silentMs);
+  }
+
+  /** Its election is overdue, as is that of the other members. They campaign in turns, beginning with 0. */
+  campaignInTurn(turn: number, nowMs: number): void {
+    this.state.electionMs = nowMs + turn * raftTimes.turn;
+  }
+
+  /** Whether its leader was known to be gone at its last step. */
+  get hurries(): boolean {
+    return this.state.hurries;
+  }
+
+  get isSuccessor(): boolean {
+    return this.state.isSuccessor;
   }
 
   /** A peer has applied this entry. Without a leader nobody else says that it is committed. */

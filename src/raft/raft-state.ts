@@ -6,7 +6,7 @@
 import { invariant } from '../base/invariant.ts';
 import type { AppendEntry } from './append-entry.ts';
 import { Effects, type Outgoing } from './effects.ts';
-import type { Leadership } from './leadership.ts';
+import type { Leadership, StandIn } from './leadership.ts';
 import { Membership } from './membership.ts';
 import type { VoteRequest } from './messages.ts';
 import type { PeerState } from './peer-state.ts';
@@ -83,6 +83,8 @@ export class RaftState {
   preVotes: Set<PeerId> | undefined;
   /** Until then a follower takes its leader for alive, and does not help to elect another. */
   leaderLivesUntilMs = 0;
+  /** It counts only while the follower sleeps. */
+  leaderStandIn: StandIn | undefined;
   /** The last request that was ignored for that reason. It may have overtaken the news that the leader is gone. */
   ignoredVote:
     | { readonly request: VoteRequest; readonly reply: string; readonly untilMs: number }

@@ -30,8 +30,8 @@ test('groups at rest keep their leaders when a nats-server takes the place of a 
   for (let at = 0; at < names.length; at += 10) {
     await Promise.all(names.slice(at, at + 10).map((name) => create(client, name)));
   }
-  const heard = cluster.client(first, 'SYS').collect('$JSC.TNATSD.REST.*');
-  await cluster.until('shared heartbeats', () => heard.some(({ payload }) => payload.length > 100));
+  const heard = cluster.client(first, 'SYS').collect('$JSC.TNATSD.PULSE.*');
+  await cluster.until('sleep', () => heard.some(({ payload }) => payload.includes('accepts')));
   await replaced!.stop();
   await replaced!.start('nats-server');
   const leaders = async () => {

@@ -1,9 +1,8 @@
 /** What a server does differently when it has many groups. In simulated time. */
 
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
-import { sharedHeartbeatLimits } from '../../src/jetstream/replication/driver/shared-heartbeats.ts';
 import { streamReplicaOf } from './harness/replica-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -14,10 +13,7 @@ const groupsOf = (node: SimJsNode) => [...clusterOf(node.jetstream)!.groups.all.
 const termsOf = (nodes: readonly SimJsNode[]) =>
   nodes.map((node) => groupsOf(node).map(({ core }) => core.term));
 
-async function start(t: TestContext, servers = 3) {
-  const { groupsMin } = sharedHeartbeatLimits;
-  t.after(() => Object.assign(sharedHeartbeatLimits, { groupsMin }));
-  sharedHeartbeatLimits.groupsMin = 0;
+async function start(servers = 3) {
   const cluster = await SimJsCluster.start({ servers });
   const client = cluster.client();
   for (let i = 0; i < streams; i++) await addStream(client, `S${i}`);
@@ -35,13 +31,13 @@ async function realHeartbeats(cluster: SimJsCluster, seconds: number): Promise<n
   return heard.filter(({ subject }) => !subject.endsWith('_meta_')).length;
 }
 
-test('groups at rest send next to no heartbeats of their own, and stay led and current', async (t) => {
-  const { cluster, client } = await start(t);
+test('groups at rest send no heartbeats of their own, and stay led and current', async () => {
+  const { cluster, client } = await start();
   const before = termsOf(cluster.nodes);
   // The first comparison of the replicas is over.
   await cluster.sleep(20_000);
   const heard = await realHeartbeats(cluster, 59);
-  assert.ok(heard <= streams, `${heard} heartbeats`);
+  assert.equal(heard, 0);
   assert.deepEqual(termsOf(cluster.nodes), before);
   assert.ok(cluster.nodes.flatMap(groupsOf).every(({ isCurrent }) => isCurrent));
   const { replicas } = (await client.api('STREAM.INFO.S0')).cluster;
@@ -49,18 +45,8 @@ test('groups at rest send next to no heartbeats of their own, and stay led and c
   assert.equal(await client.store('S0', 'one'), 1);
 });
 
-test('a peer that does not know shared heartbeats gets real ones, and starts no election', async (t) => {
-  const { cluster, leader } = await start(t);
-  const before = termsOf(cluster.nodes);
-  const { system } = clusterOf(cluster.others(leader)[0]!.jetstream)!;
-  for (const sub of system.subs)
-    if (sub.subject.startsWith('$JSC.TNATSD.REST')) system.unsubscribe(sub);
-  assert.ok((await realHeartbeats(cluster, 30)) > 20 * streams);
-  assert.deepEqual(termsOf(cluster.nodes), before);
-});
-
-test('a leader at rest that falls silent is replaced, and gives up', async (t) => {
-  const { cluster, leader } = await start(t);
+test('a leader at rest that falls silent is replaced, and gives up', async () => {
+  const { cluster, leader } = await start();
   cluster.partition(leader);
   assert.notEqual(await cluster.leaderOf('S0'), leader);
   await cluster.until(
@@ -70,8 +56,8 @@ test('a leader at rest that falls silent is replaced, and gives up', async (t) =
   );
 });
 
-test('a group whose leader has stopped elects, though that server tells of its other groups', async (t) => {
-  const { cluster, leader } = await start(t);
+test('a group whose leader has stopped elects, though that server tells of its other groups', async () => {
+  const { cluster, leader } = await start();
   const { group } = streamReplicaOf(leader.jetstream!.account('A')!.streams.get('S0')!);
   await cluster.time.drive(group.end());
   const leadsIt = (node: SimJsNode) =>
@@ -79,8 +65,8 @@ test('a group whose leader has stopped elects, though that server tells of its o
   await cluster.until('another leader', () => cluster.nodes.some(leadsIt), 10_000);
 });
 
-test('a member that has lost its disk, and one that is added, are filled at once', async (t) => {
-  const { cluster, client, leader } = await start(t, 4);
+test('a member that has lost its disk, and one that is added, are filled at once', async () => {
+  const { cluster, client, leader } = await start(4);
   await client.store('S0', 'one');
   await cluster.sleep(3000);
   const hasIt = (node: SimJsNode) =>
@@ -94,8 +80,8 @@ test('a member that has lost its disk, and one that is added, are filled at once
   await cluster.until('on four servers', () => cluster.nodes.every(hasIt), 4000);
 });
 
-test('snapshots that are due together are taken one after the other', async (t) => {
-  const { cluster } = await start(t);
+test('snapshots that are due together are taken one after the other', async () => {
+  const { cluster } = await start();
   const node = cluster.nodes[0]!;
   await node.kill();
   await node.start();
@@ -107,8 +93,8 @@ test('snapshots that are due together are taken one after the other', async (t) 
   }
 });
 
-test('to create again what is there proposes nothing, and is answered like the first time', async (t) => {
-  const { cluster, client } = await start(t);
+test('to create again what is there proposes nothing, and is answered like the first time', async () => {
+  const { cluster, client } = await start();
   const consumer = { stream_name: 'S0', config: { durable_name: 'C', max_deliver: 3 } };
   const create = async () => [
     await addStream(client, 'S0'),
@@ -130,8 +116,8 @@ test('to create again what is there proposes nothing, and is answered like the f
   assert.ok(core.lastIndex > lastIndex);
 });
 
-test('the restore of one message is answered as soon as it is copied', async (t) => {
-  const { cluster, client } = await start(t);
+test('the restore of one message is answered as soon as it is copied', async () => {
+  const { cluster, client } = await start();
   await client.store('S0', 'one');
   await addConsumer(client, 'S0', 'C');
   const backup = await backUp(cluster, client, 'S0');

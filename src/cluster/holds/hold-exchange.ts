@@ -7,6 +7,7 @@
  * | `confirms` | a server of another cluster | that it holds. Within a cluster, a round trip shows that |
  * | `serves` | a new leader, or one that was asked | the keys that it serves |
  * | `asks` | a server that holds | the keys that it waits for, because it may have missed their notice |
+ * | `needs` | a server that holds after a crash | the groups for which messages wait, so that these elect first |
  * | `brake` | a stream that cannot keep up | whose publishers are to be paused (brakes.ts) |
  */
 import { isTexts, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
@@ -27,6 +28,7 @@ import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { Brakes, decodeBrake } from './brakes.ts';
+import { holdLimits } from './hold.ts';
 import { HoldTable } from './hold-table.ts';
 import { isOverdue, roundTrips } from './round-trips.ts';
 
@@ -42,6 +44,7 @@ const keysPerNotice = 2000;
 const confirmedMsMax = 1000;
 
 export class HoldExchange implements Holds {
+  onNeeded: ((group: string) => void) | undefined;
   private readonly host: ClusterHost;
   private readonly links: HoldLinks;
   private readonly table: HoldTable;
@@ -51,6 +54,10 @@ export class HoldExchange implements Holds {
   /** The hashes of the names of the servers at the other ends. */
   private readonly routeIds = new WeakMap<Connection, string>();
   private isAskDue = false;
+  /** The keys that this server has begun to serve in this turn. */
+  private readonly serving: string[] = [];
+  /** When a leader last ended a hold, by the monotonic clock. */
+  private releasedMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
   /** Called for each server of another cluster that has begun to hold, by key. */
   private readonly confirmations = new Map<string, () => void>();
@@ -113,6 +120,7 @@ export class HoldExchange implements Holds {
     const brake = decodeBrake(objectOf(notice.brake));
     if (brake !== undefined) this.brakes.apply(brake);
     this.confirmations.get(textOf(notice.confirms))?.();
+    if (isTexts(notice.needs)) for (const group of notice.needs) this.onNeeded?.(group);
     if (isTexts(notice.asks)) void this.announce(notice.asks, isDistant);
     if (isTexts(notice.serves)) void this.release(notice.serves, textOf(notice.server), isDistant);
   }
@@ -164,10 +172,14 @@ export class HoldExchange implements Holds {
   // ---- the end ----
 
   onServing(key: string): void {
-    const hold = this.table.holds.get(key);
-    if (hold === undefined) return;
-    void this.announce([key], hold.order.isWide);
-    void this.release([key], this.host.serverName, false);
+    const { table, serving, host } = this;
+    if (!table.holds.has(key) || serving.push(key) > 1) return;
+    host.scheduler.endOfTurn(() => {
+      const keys = serving.splice(0).filter((one) => host.servesAsset(one));
+      const isWide = keys.some((one) => table.holds.get(one)?.order.isWide);
+      void this.announce(keys, isWide);
+      void this.release(keys, host.serverName, false);
+    });
   }
 
   /** Other clusters learn of this server's subscriptions through the servers of its own. */
@@ -190,6 +202,7 @@ export class HoldExchange implements Holds {
     const id = nameHash(leader);
     const ways = isDistant ? links.outboundGateways() : this.routesTo(id);
     await roundTrips(this.host.timers, ways);
+    this.releasedMs = this.host.clock.monotonicMs();
     for (const order of orders) {
       const hold = table.holds.get(order.key);
       if (hold?.order === order) table.end(hold, { id, isDistant });
@@ -207,14 +220,22 @@ export class HoldExchange implements Holds {
     const { table, host } = this;
     const nowMs = host.clock.monotonicMs();
     this.isAskDue = false;
+    const areElecting = nowMs - this.releasedMs < holdLimits.ms;
     for (const hold of table.holds.values()) {
+      if (areElecting) hold.awaitTurn(nowMs);
       if (host.servesAsset(hold.key)) this.onServing(hold.key);
       else if (nowMs >= hold.endMs) table.end(hold);
     }
     const waiting = [...table.holds.values()];
     const isWide = waiting.some(({ order }) => order.isWide);
-    for (let at = 0; at < waiting.length; at += keysPerNotice)
-      this.send(isWide, { asks: waiting.slice(at, at + keysPerNotice).map(({ key }) => key) });
+    for (let at = 0; at < waiting.length; at += keysPerNotice) {
+      const some = waiting.slice(at, at + keysPerNotice);
+      const needs = some.flatMap(
+        ({ messages, order }) => (messages.length > 0 && order.group) || [],
+      );
+      this.send(isWide, { asks: some.map(({ key }) => key), needs });
+      for (const group of needs) this.onNeeded?.(group);
+    }
     if (waiting.length > 0) return;
     this.timer?.clear();
     this.timer = undefined;

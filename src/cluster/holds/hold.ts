@@ -54,6 +54,11 @@ export class Hold {
     for (const client of before) client.close();
   }
 
+  /** After a crash, a group that nobody needs elects after the others. Its time begins when they have done so, or with a message. */
+  awaitTurn(nowMs: number): void {
+    if (this.order.group !== undefined) this.endMs = (this.firstMessageMs ?? nowMs) + holdLimits.ms;
+  }
+
   private subscribe(account: Account, kind: HeldKind): InternalClient {
     const client = new InternalClient(this.host.deliverer, account, true);
     // Messages are taken before they are delivered. One that reaches the sink is not for this server to hold.

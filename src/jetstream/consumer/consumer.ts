@@ -206,7 +206,7 @@ export class Consumer implements ConsumerContext {
   /** Hot. A message that matches was stored. */
   onStored(sequence: number): void {
     this.count.onStored(sequence);
-    this.ownLeader?.onStored();
+    this.notifyStored();
   }
 
   /** Hot. A message that matches is gone; `quietly`: purged, not lost. `byLimits`: those of the whole stream. */
@@ -220,7 +220,7 @@ export class Consumer implements ConsumerContext {
   /** The same as `onStored` for each of the sequences, which ascend. */
   onManyStored(sequences: readonly number[]): void {
     this.count.onManyStored(sequences);
-    this.ownLeader?.onStored();
+    this.notifyStored();
   }
 
   /** The same as `onRemoved` for each of the sequences, which ascend. Those that were never delivered are only counted. */
@@ -233,6 +233,11 @@ export class Consumer implements ConsumerContext {
     if (toCome > 0) this.count.onRemoved(toCome);
     if (byLimits && toCome > 0) this.noteMissed(toCome);
     for (const sequence of known) this.onRemoved(sequence, quietly, byLimits);
+  }
+
+  private notifyStored(): void {
+    if (this.ownLeader !== undefined) this.ownLeader.onStored();
+    else this.replica?.group.onNeeded();
   }
 
   private noteMissed(count: number): void {

@@ -20,6 +20,8 @@ export interface GroupView {
   stepDown(preferred?: PeerId): Promise<void>;
   /** Adds or removes a reason not to lead. */
   abstain(reason: Reason, holds?: boolean): Promise<void>;
+  /** A client waits for the group. If it has no leader, it elects before the groups that nobody waits for. */
+  onNeeded(): void;
   close(): Promise<void>;
   /** Removes its files, too. */
   destroy(): Promise<void>;

@@ -15,6 +15,7 @@ import { raftTimes } from '../../raft/rules.ts';
 import { type PeerId, peerIdBytes, readPeer } from '../../raft/words.ts';
 import { scopes } from '../../subject/subscription.ts';
 import type { RaftGroup } from '../replication/driver/raft-group.ts';
+import { turnOf } from '../replication/driver/sleep/member-turn.ts';
 
 /** Its payload: the id of the witness, and that of the server which is gone. */
 const subject = '$JSC.TNATSD.GONE';
@@ -104,19 +105,11 @@ export class CrashWatch {
       if (gone === peer && clock.monotonicMs() - lastContactMs < validMs) witnesses.add(witness);
     }
     for (const group of this.ledBy(peer)) {
-      const { members, quorum } = group.core;
+      const { members, quorum, hurries } = group.core;
+      if (hurries) continue;
       const voters = members.peers.filter((one) => one !== peer && witnesses.has(one));
       if (voters.length < quorum || !voters.includes(self)) continue;
       group.act((core, nowMs) => core.onLeaderGone(turnOf(self, voters, group.name), nowMs));
     }
   }
-}
-
-/**
- * All voters compute the same order, and a different one for each group, so that the groups are spread over the servers.
- */
-function turnOf(self: PeerId, voters: readonly PeerId[], group: string): number {
-  let first = 0;
-  for (let i = 0; i < group.length; i++) first += group.charCodeAt(i);
-  return (voters.toSorted().indexOf(self) + first) % voters.length;
 }

@@ -64,6 +64,8 @@ function dispositionOfMember(cluster: ClusterView, assignment: Assignment): Disp
   if (asset?.leads) return 'handle';
   const group = asset?.replica?.group;
   if (group !== undefined) {
+    group.onNeeded();
+    if (group.isElectingLate) return 'unsettled';
     if (isLeaderless(cluster, group)) return 'leaderless';
     return group.core.leader === '' || group.core.leader === cluster.self ? 'unsettled' : 'none';
   }

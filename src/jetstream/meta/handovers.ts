@@ -37,6 +37,13 @@ export class Handovers implements ClusterPart {
     return this.cluster.js.host.deliverer.holds;
   }
 
+  start(): void {
+    const { holds, cluster } = this;
+    if (holds === null) return;
+    holds.onNeeded = (group) => cluster.groups.all.get(group)?.onNeeded();
+    holds.listen();
+  }
+
   serves(key: string): boolean {
     return this.served.has(key);
   }
@@ -141,7 +148,7 @@ export class Handovers implements ClusterPart {
     const { leader, members } = meta.group.core;
     if (leader === lost) hold(metaOrder(js.domain, false), members.peers);
     for (const assignment of this.ledWith(interest)) {
-      const order = orderFor(js.domain, assignment, false);
+      const order = { ...orderFor(js.domain, assignment, false), group: assignment.group.name };
       // Followers go on responding to direct gets.
       const keepsGets = assignment.kind === 'stream' && !hasStrongReads(assignment.config);
       hold(keepsGets ? { ...order, requests: [] } : order, assignment.group.peers);
@@ -151,6 +158,7 @@ export class Handovers implements ClusterPart {
   /** A client may have had the same subscription. The real leader then ends the hold at once. */
   private *ledWith(interest: ReadonlyMap<string, ReadonlySet<string>>): Iterable<Assignment> {
     const { js, meta } = this.cluster;
+    if (interest.size === 0) return;
     const inSystem = interest.get(js.host.systemAccount.name);
     for (const one of meta.applied.all()) {
       const subject =

@@ -99,7 +99,13 @@ export class JetStreamCluster implements ClusterContext {
       storeDir,
       encryption,
       transport,
-      system: this.system,
+      pulsing: {
+        system: this.system,
+        // A pulse may arrive while the cluster is being opened.
+        sendsPulses: (peer) =>
+          this.peers?.table.hasFeature(peer, 'sleep') &&
+          this.meta.group.core.members.peers.includes(peer),
+      },
       self: this.self,
       accountName: systemAccount.name,
       earlySetting:
@@ -203,7 +209,7 @@ export class JetStreamCluster implements ClusterContext {
     );
     if (extension !== undefined)
       logger.notice('Turning JetStream metadata controller Observer Mode on');
-    this.js.host.deliverer.holds?.listen();
+    this.handovers.start();
     group.drain = () => this.handovers.drainMeta();
     group.start();
     void reportUntilCurrent(this);

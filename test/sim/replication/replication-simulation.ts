@@ -45,7 +45,7 @@ function planOf(seed: number, random: SimRandom): Plan {
       storage: random.chance(0.1) ? 'memory' : 'file',
     },
     snapshotEntries: random.pick([3, 10, 30, 10_000]),
-    sharesHeartbeats: seed % 2 === 1,
+    sleepsEagerly: seed % 2 === 1,
     // Handshakes of routes are much of what a restart costs.
     cluster: random.chance(0.8) ? 'pool_size: 1' : '',
     jetstream: random.chance(0.1) ? 'key: secret, cipher: aes' : '',

@@ -4,8 +4,12 @@
  */
 
 import { balanceRules } from '../../../src/jetstream/meta/balance/balance-rules.ts';
-import { snapshotLimits } from '../../../src/jetstream/replication/driver/group-snapshots.ts';
-import { sharedHeartbeatLimits } from '../../../src/jetstream/replication/driver/shared-heartbeats.ts';
+import {
+  shortLog,
+  snapshotLimits,
+} from '../../../src/jetstream/replication/driver/group-snapshots.ts';
+import { sleepRules } from '../../../src/jetstream/replication/driver/sleep/member-sleep.ts';
+import { wakeLimits } from '../../../src/jetstream/replication/driver/sleep/wake-turns.ts';
 import { storeSizes } from '../../../src/store/sizes.ts';
 import { ClusterBucket, offloadBlock } from '../../offload/cluster-bucket.ts';
 import { working } from '../../offload/sim-s3.ts';
@@ -31,8 +35,8 @@ export interface TrialSetup extends SimJsClusterOptions {
   readonly stream?: object;
   /** A snapshot is due after so many. */
   readonly snapshotEntries?: number;
-  /** As with hundreds of groups. */
-  readonly sharesHeartbeats?: boolean;
+  /** Groups sleep as soon as they are at rest, and wait for their turns as they do among thousands. */
+  readonly sleepsEagerly?: boolean;
   /** Replaces numbers of the balancer. */
   readonly balanceRules?: Partial<typeof balanceRules>;
   /** Streams are offloaded, with these sizes in the store. */
@@ -108,9 +112,11 @@ export class Trial {
     const watch = new RaftWatch(patches, findings);
     const crash = (error: Error): void => cluster.time.fail(error);
     patches.assign(snapshotLimits, { entries: setup.snapshotEntries ?? snapshotLimits.entries });
-    patches.assign(sharedHeartbeatLimits, {
-      groupsMin: setup.sharesHeartbeats ? 0 : sharedHeartbeatLimits.groupsMin,
-    });
+    if (setup.sleepsEagerly) {
+      patches.assign(sleepRules, { isEager: true });
+      patches.assign(wakeLimits, { needed: 4, background: 2 });
+      patches.assign(shortLog, { groups: 0 });
+    }
     patches.assign(balanceRules, setup.balanceRules ?? {});
     patches.assign(storeSizes, setup.offloadSizes ?? {});
     process.on('unhandledRejection', crash);

@@ -110,6 +110,7 @@ export class RunningAsset implements LocalAsset {
     if (isAlone && assignment.kind === 'stream') await this.configureAlone(assignment);
     if (name === undefined) this.beginAlone();
     else if (this.replica === undefined) await this.join();
+    if (this.replica?.group.maySleep === false) this.replica.group.wake();
     if (this.replica instanceof StreamReplica) await this.replica.config.follow();
     if (this.record.newGroup === group.name) this.record.newGroup = undefined;
     this.onChange();

@@ -47,6 +47,7 @@ export class LeaderlessWatch implements ClusterPart {
     this.timer ??= timers.after(pollMs, () => {
       this.timer = undefined;
       for (const [asset, notifyMs] of this.leaderless) {
+        if (asset.replica?.group.isElectingLate) continue;
         this.evictRemoved(asset);
         // A unanimous election may have waited for current assignments.
         asset.replica?.group.act((core, nowMs) => core.recountVotes(nowMs));

@@ -11,6 +11,8 @@ import { showsDifference, type Verdict } from './verdict.ts';
 
 /** What is to be compared. All members keep it, so that the next leader goes on where this one was. */
 export interface CheckPlan {
+  /** The time until the next pass, if the plan has passes. */
+  readonly untilPassMs?: number;
   /** A few times a minute: which kinds of checks are due. */
   beginRound(): { readonly recent: boolean; readonly pass: boolean };
   /** `isLast`: no other of this kind follows in this round. Never rejects. */
@@ -34,7 +36,8 @@ const repeatAfterMs = 3000;
 
 export class CheckLeader {
   private readonly parts: CheckLeaderParts;
-  private readonly rounds: Timer;
+  private rounds: Timer | undefined;
+  private nextPass: Timer | undefined;
   /** From a difference until its repeat is judged. Nothing else is checked meanwhile. */
   private repeat: Timer | undefined;
   private isEnded = false;
@@ -45,7 +48,25 @@ export class CheckLeader {
 
   constructor(parts: CheckLeaderParts) {
     this.parts = parts;
-    this.rounds = parts.timers.every(roundMs, () => this.beginRound());
+    this.wake();
+  }
+
+  /** The rounds stop while the group sleeps, and nothing is left to compare. */
+  wake(): void {
+    this.rounds ??= this.parts.timers.every(roundMs, () => this.beginRound());
+  }
+
+  private sleep(): void {
+    const { plan, timers } = this.parts;
+    this.clearTimers();
+    if (plan.untilPassMs !== undefined)
+      this.nextPass = timers.after(plan.untilPassMs, () => this.wake());
+  }
+
+  private clearTimers(): void {
+    this.rounds?.clear();
+    this.nextPass?.clear();
+    this.rounds = undefined;
   }
 
   private beginRound(): void {
@@ -56,6 +77,7 @@ export class CheckLeader {
     if (dispute !== undefined) this.propose({ ...dispute, passNext: undefined, isRepeat: true });
     else if (recent) pace.ask('recent', this.turns.recent);
     if (dispute === undefined && pass) pace.ask('pass', this.turns.pass);
+    if (!(dispute ?? (recent || pass)) && this.parts.group.core.isAsleep) this.sleep();
   }
 
   private async takeTurn(kind: 'recent' | 'pass'): Promise<void> {
@@ -81,7 +103,7 @@ export class CheckLeader {
 
   end(): void {
     this.isEnded = true;
-    this.rounds.clear();
+    this.clearTimers();
     this.repeat?.clear();
   }
 }

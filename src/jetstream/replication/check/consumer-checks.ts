@@ -57,6 +57,12 @@ export class ConsumerChecks extends GroupChecks {
 
   onWanted(): void {
     this.checkedIndex = 0;
+    this.wake();
+  }
+
+  /** The members compare their digests as they fall asleep, and one that differs asks for a check. */
+  onSleep(): void {
+    this.checkedIndex = this.parts.group.applied;
   }
 
   override onVerdict(verdict: Verdict, check: Check, isSure: boolean): void {

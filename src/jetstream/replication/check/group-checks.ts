@@ -26,6 +26,10 @@ export abstract class GroupChecks implements Checked {
     this.leader?.onVerdict(verdict, check);
   }
 
+  wake(): void {
+    this.leader?.wake();
+  }
+
   onLeader(leads: boolean): void {
     const { group, exchange, timers, hasFeature } = this.parts;
     this.leader?.end();

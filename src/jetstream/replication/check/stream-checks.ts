@@ -55,6 +55,7 @@ export class StreamChecks extends GroupChecks {
 
   onWanted(): void {
     this.plan.onWanted();
+    this.wake();
   }
 
   override onVerdict(verdict: Verdict, check: Check, isSure: boolean): void {

@@ -67,6 +67,10 @@ export class StreamPlan implements CheckPlan {
     return { recent: hasChanged, pass: from.pass > 0 };
   }
 
+  get untilPassMs(): number {
+    return Math.max(0, this.passDueMs - this.parts.clock.monotonicMs());
+  }
+
   private notePassBegun(): void {
     this.passDueMs = this.parts.clock.monotonicMs() + passEveryMs;
   }

@@ -165,7 +165,35 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   onCurrent(): void {
-    this.checks.member.onCurrent();
+    if (!this.group.core.isAsleep) this.checks.member.onCurrent();
+  }
+
+  get keepsShortLog(): boolean {
+    return true;
+  }
+
+  isIdle(): boolean {
+    const { committed, count } = this.consumer;
+    return (
+      committed.pending.count === 0 &&
+      (count.value === 0 || this.machine.pullers.waiting.size === 0)
+    );
+  }
+
+  digest(): string | undefined {
+    return this.checks.digest();
+  }
+
+  onOtherDigest(): void {
+    this.checks.member.want();
+  }
+
+  onSleep(): void {
+    this.checks.onSleep();
+  }
+
+  onWake(): void {
+    this.checks.wake();
   }
 
   onClosed(): void {

@@ -70,6 +70,10 @@ export class EffectWriter {
     else for (const outgoing of onceStored) member.send(outgoing);
   }
 
+  get isWaiting(): boolean {
+    return this.unstored > 0;
+  }
+
   private get hasUnstored(): boolean {
     return this.unstored > 0 || this.early?.hasUnsynced === true;
   }

@@ -9,6 +9,8 @@ import type { StateMachine } from './state-machine.ts';
 
 /** A snapshot is due after so much was applied, or so long after anything was. Tests lower them. */
 export const snapshotLimits = { entries: 16_384, bytes: 16 << 20, delayMs: 120_000 };
+/** On a server with this many groups, a log of up to this size may stay, because a snapshot writes and removes files. */
+export const shortLog = { groups: 100, entries: 32, bytes: 16 << 10 };
 /** While a peer is served from the log, that may become so many times as long. */
 const catchUpGrace = 4;
 
@@ -19,6 +21,7 @@ interface SnapshotParts {
   readonly machine: StateMachine;
   readonly timers: Timers;
   readonly turns: SnapshotTurns;
+  readonly groups: { readonly size: number };
 }
 
 export class GroupSnapshots {
@@ -43,9 +46,15 @@ export class GroupSnapshots {
     return this.parts.queue.applied <= Math.max(this.index, this.askedIndex);
   }
 
+  get isWorthTaking(): boolean {
+    const { core, machine, groups } = this.parts;
+    if (machine.keepsShortLog !== true || groups.size < shortLog.groups) return true;
+    return core.lastIndex - core.baseIndex > shortLog.entries || core.logBytes > shortLog.bytes;
+  }
+
   onApplied(): void {
     const { queue, core, timers, turns } = this.parts;
-    if (this.isClosed || this.isAsked) return;
+    if (this.isClosed || this.isAsked || !this.isWorthTaking) return;
     this.timer ??= timers.after(snapshotLimits.delayMs, () => turns.ask(this.onTurn));
     const grace = core.isServingCatchUp ? catchUpGrace : 1;
     const entries = queue.applied - Math.max(this.index, this.tried.index);

@@ -8,7 +8,6 @@ import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../../raft/effects.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import { RaftCore } from '../../../raft/raft-core.ts';
-import type { Rest } from '../../../raft/rest.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
 import { Condition } from '../../context/condition.ts';
@@ -30,6 +29,8 @@ import type { Sleeper } from './raft-alarms.ts';
 import type { RaftGroupHost } from './raft-groups.ts';
 import type { GroupLink } from './raft-transport.ts';
 import { lastOpIndex, restoredGroup } from './restored-group.ts';
+import { MemberSleep } from './sleep/member-sleep.ts';
+import { MemberTurn } from './sleep/member-turn.ts';
 import type { StateMachine } from './state-machine.ts';
 
 export interface OpenedGroup {
@@ -42,8 +43,6 @@ export interface OpenedGroup {
 
 /** A follower is current if its last contact with the leader was within this time. */
 const currentMs = 2500;
-/** A real heartbeat follows this many shared ones, for listeners that the leader does not know. */
-const sharedInRowMax = 60;
 const successorMsMax = 500;
 
 export class RaftGroup implements Sleeper {
@@ -65,8 +64,10 @@ export class RaftGroup implements Sleeper {
   /** It may propose, and answers clients. */
   leads = false;
   hadLeader = false;
-  /** When the leader was heard last, by the monotonic clock. */
-  lastContactMs = Number.NEGATIVE_INFINITY;
+  /** Undefined for the meta group, which never sleeps. */
+  readonly sleep: MemberSleep | undefined;
+  private turn: MemberTurn | undefined;
+  private heardMs = Number.NEGATIVE_INFINITY;
   /** Since when this follower has been current without a break; Infinity while it is not. */
   currentSinceMs = Number.POSITIVE_INFINITY;
   /** Runs before leadership is transferred, so that requests under way get their responses. It never rejects, and ends soon. */
@@ -76,12 +77,11 @@ export class RaftGroup implements Sleeper {
   private readonly host: RaftGroupHost;
   readonly rules: RaftGroupRules;
   private readonly files: GroupFiles;
-  private readonly machine: StateMachine;
+  readonly machine: StateMachine;
   private link: GroupLink | undefined;
   private readonly catchUps: CatchUps;
   private readonly writer: EffectWriter;
   private readonly proposed = new ProposedEntries();
-  private sharedInRow: number;
   private isFlushAsked = false;
   /** The commit index found in the files; -1 once that is applied. */
   private recoverThrough: number;
@@ -111,8 +111,7 @@ export class RaftGroup implements Sleeper {
     this.faults = new GroupFaults(host, opened, this);
     this.recoverThrough = this.core.commitIndex;
     this.formerIndex = lastOpIndex(found);
-    // Starts at a random count, so that the groups do not all send real heartbeats at once.
-    this.sharedInRow = random.below(sharedInRowMax);
+    this.sleep = host.pulses && rules.areAll && new MemberSleep(this, host.pulses);
     this.retries = this.faults.retries;
     this.queue = new ApplyQueue(
       {
@@ -133,6 +132,7 @@ export class RaftGroup implements Sleeper {
       machine,
       timers,
       turns: host.snapshotTurns,
+      groups: host.groups,
     });
     this.catchUps = new CatchUps({
       name: rules.name,
@@ -162,6 +162,7 @@ export class RaftGroup implements Sleeper {
     this.act(() => {});
     campaignIfPreferred(this, rules, this.link, host.scheduler);
     this.onApplied(this.applied);
+    this.sleep?.ask(rules.isNew ? 'later' : 'now');
   }
 
   get applied(): number {
@@ -188,38 +189,81 @@ export class RaftGroup implements Sleeper {
   // ---- what happens to it ----
 
   get dueMs(): number {
-    return this.standing.mayVote ? this.core.dueMs : Number.POSITIVE_INFINITY;
+    const isTimed = this.standing.mayVote && this.turn?.awaitsElection !== true;
+    return isTimed ? this.core.dueMs : Number.POSITIVE_INFINITY;
   }
 
   tick(): void {
+    const { core, sleep } = this;
     const nowMs = this.host.clock.monotonicMs();
-    if (this.sharesHeartbeat(nowMs)) {
-      this.core.skipHeartbeat();
-      if (this.core.dueMs > nowMs) return;
-    }
-    this.act((core) => core.tick(nowMs));
-  }
-
-  private sharesHeartbeat(nowMs: number): boolean {
-    const { core, rules, host } = this;
-    if (!this.leads || !core.isDueAtRest(nowMs) || ++this.sharedInRow % sharedInRowMax === 0)
-      return false;
-    return (
-      rules.areAll?.(core.members.peers) === true && host.heartbeats?.take(this, nowMs) === true
-    );
+    if (sleep?.offer(nowMs) === true) return;
+    const isPaced = sleep && core.role !== 'leader' && !core.isSuccessor && core.term > 0;
+    if (isPaced && !this.beginTurn().mayElect()) return;
+    if (isPaced) sleep.ask('later');
+    this.act(() => core.tick(nowMs));
   }
 
   heartbeat(): void {
     this.act((core, nowMs) => core.heartbeat(nowMs));
   }
 
-  followAtRest(rest: Rest, nowMs: number): boolean {
-    const isCurrent = this.currentSinceMs <= nowMs && nowMs - this.lastContactMs <= currentMs;
-    if (!isCurrent || this.faults.error !== undefined || !this.core.followAtRest(rest, nowMs))
+  // ---- sleep ----
+
+  get maySleep(): boolean {
+    const { core, writer } = this;
+    const isDone = this.applied === core.commitIndex && this.proposed.bytes === 0;
+    if (
+      this.link === undefined ||
+      !isDone ||
+      writer.isWaiting ||
+      this.isHandingOver ||
+      !this.standing.mayServe
+    )
       return false;
-    this.lastContactMs = nowMs;
-    this.host.alarms.set(this);
-    return true;
+    return this.rules.areAll?.(core.members.peers) === true;
+  }
+
+  /** Makes a sleeping leader send heartbeats again. */
+  wake(): void {
+    if (this.core.hasOfferedSleep) this.heartbeat();
+  }
+
+  wakeInTurn(peer: PeerId = ''): void {
+    this.beginTurn().wakeFor(peer);
+  }
+
+  /** Hot. A client waits for this group, so its election does not wait for those of others. */
+  onNeeded(): void {
+    const { core } = this;
+    if (this.turn === undefined && core.leader !== '' && !core.hurries) return;
+    if (core.role === 'leader' || this.sleep === undefined) return;
+    this.beginTurn().onNeeded();
+  }
+
+  /** It has had to wait for its turn, so its lack of a leader says nothing about its majority. */
+  get isElectingLate(): boolean {
+    return this.turn?.isLate === true;
+  }
+
+  private beginTurn(): MemberTurn {
+    return (this.turn ??= new MemberTurn(this.host, this));
+  }
+
+  private endTurn(): void {
+    if (this.turn !== undefined) this.host.wakeTurns.leave(this.turn);
+    this.turn = undefined;
+  }
+
+  // ---- messages and proposals ----
+
+  /** When the leader was heard last, by the monotonic clock. */
+  get lastContactMs(): number {
+    return this.sleep?.contact?.lastContactMs ?? this.heardMs;
+  }
+
+  onLeaderContact(atMs: number): void {
+    if (atMs - this.lastContactMs > currentMs) this.currentSinceMs = Number.POSITIVE_INFINITY;
+    this.heardMs = Math.max(this.heardMs, atMs);
   }
 
   private receive(heard: Incoming): void {
@@ -228,18 +272,18 @@ export class RaftGroup implements Sleeper {
     const isEntry = incoming.message.kind === 'appendEntry';
     if (incoming.message.kind === 'appendEntryResponse') this.host.writes.committer.ignoreRead?.();
     this.act((core, nowMs) => {
-      if (isEntry && nowMs - this.lastContactMs > currentMs)
-        this.currentSinceMs = Number.POSITIVE_INFINITY;
-      if (isEntry) this.lastContactMs = nowMs;
+      if (isEntry) this.onLeaderContact(nowMs);
       core.receive(incoming, nowMs);
     });
+    // That member has not heard the offer.
+    if (incoming.message.kind === 'voteRequest' || this.core.isServingCatchUp) this.wake();
     if (!isEntry || !this.standing.mayVote) return;
     if (this.core.conflict !== undefined) this.faults.onConflict();
     this.noteCurrent();
     for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.receive(one);
   }
 
-  private noteCurrent(): void {
+  noteCurrent(): void {
     if (!this.core.isLevel) this.currentSinceMs = Number.POSITIVE_INFINITY;
     else if (this.currentSinceMs === Number.POSITIVE_INFINITY && this.isCurrent) {
       this.currentSinceMs = this.host.clock.monotonicMs();
@@ -308,7 +352,8 @@ export class RaftGroup implements Sleeper {
     });
   }
 
-  private flush(): void {
+  flush(): void {
+    if (this.core.isAsleep && this.proposed.bytes > 0 && !this.beginTurn().mayPropose()) return;
     if (this.proposed.bytes > 0) this.pace.onSending();
     this.proposed.drain((entries) => this.act((core, nowMs) => core.propose(entries, nowMs)));
     if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {
@@ -319,6 +364,7 @@ export class RaftGroup implements Sleeper {
 
   /** Transfers leadership, to `preferred` if that peer is reachable. */
   async stepDown(preferred: PeerId = ''): Promise<void> {
+    this.wake();
     if (!this.leads || this.drain === undefined) return this.transferNow(preferred);
     const { term } = this.core;
     await (this.transfer ??= this.drain().then(async () => {
@@ -360,11 +406,13 @@ export class RaftGroup implements Sleeper {
     this.hadLeader ||= core.leader !== '';
     this.writer.writeAndSend(link);
     this.catchUps.serve(catchUp);
+    if (this.turn?.hasSettled(nowMs) === true) this.endTurn();
     if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
     else this.host.alarms.set(this);
     if (leads !== undefined) this.setLeads(leads);
     if (applyThrough > 0) this.onCommitted(applyThrough, append[0]);
     if (isChanged) this.machine.onChange?.();
+    this.sleep?.onStep(nowMs);
     this.writer.onStep();
     this.machine.onStep?.();
     this.changes.notify();
@@ -415,7 +463,7 @@ export class RaftGroup implements Sleeper {
     this.applyPace.flush();
     this.faults.stopRetries();
     await this.abstain('closing');
-    await this.snapshots.take();
+    if (this.snapshots.isWorthTaking) await this.snapshots.take();
     await this.end();
   }
 
@@ -446,6 +494,8 @@ export class RaftGroup implements Sleeper {
     this.applyPace.cancel();
     this.writer.close();
     this.setLeads(false);
+    this.sleep?.end('now');
+    this.endTurn();
     this.snapshots.close();
     this.catchUps.close();
     this.link?.close();

@@ -1,7 +1,6 @@
 /** All Raft groups of this server, with their shared resources and the location of their files. */
 
 import { mapConcurrently } from '../../../base/concurrently.ts';
-import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
@@ -23,7 +22,8 @@ import { RaftGroup } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
 import { hasEarlyLog, recoverEarlyEntries } from './recover-early-entries.ts';
 import { withFirstSnapshot } from './restored-group.ts';
-import { SharedHeartbeats } from './shared-heartbeats.ts';
+import { type PulseParts, Pulses } from './sleep/pulses.ts';
+import { WakeTurns } from './sleep/wake-turns.ts';
 import { SnapshotTurns } from './snapshot-turns.ts';
 import { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
@@ -32,8 +32,8 @@ export interface RaftGroupsParts extends GroupStore {
   readonly self: PeerId;
   readonly scheduler: Scheduler;
   readonly transport: RaftTransport;
-  /** In the system account. Without it every group sends its own heartbeats. */
-  readonly system?: InternalClient;
+  /** Without it no group sleeps. */
+  readonly pulsing?: Pick<PulseParts, 'system' | 'sendsPulses'>;
   /** Undefined: this machine cannot have `durability: replicated`. */
   readonly earlySetting?: EarlySetting | undefined;
 }
@@ -48,7 +48,9 @@ export interface RaftGroupHost
   readonly budgets: GroupBudgets;
   readonly stalls: StallLog;
   readonly snapshotTurns: SnapshotTurns;
-  readonly heartbeats: SharedHeartbeats | undefined;
+  readonly pulses: Pulses | undefined;
+  readonly wakeTurns: WakeTurns;
+  readonly groups: { readonly size: number };
   readonly early: EarlyDurability | undefined;
   onClosed(group: RaftGroup): void;
 }
@@ -77,7 +79,7 @@ export class RaftGroups {
 
   constructor(parts: RaftGroupsParts) {
     this.parts = parts;
-    const { self, clock, timers, scheduler, committer, system } = parts;
+    const { clock, timers, committer } = parts;
     this.stalls = new StallLog(clock, parts.logger);
     const writes = new StagedWrites(committer, timers);
     const directory = `${parts.storeDir}/${parts.accountName}`;
@@ -95,8 +97,9 @@ export class RaftGroups {
       stalls: this.stalls,
       budgets: new GroupBudgets(),
       alarms: new RaftAlarms(clock, timers),
-      heartbeats:
-        system && new SharedHeartbeats({ self, system, clock, scheduler, groups: this.all }),
+      pulses: this.makePulses(),
+      wakeTurns: new WakeTurns(parts),
+      groups: this.all,
       snapshotTurns: new SnapshotTurns(timers),
       writes,
       ledger: new PromiseLedger({ ...parts, writes }),
@@ -108,6 +111,20 @@ export class RaftGroups {
       writes: new StagedWrites(committer, timers, metaRetryMs),
     };
     this.metaHost.writes.isIndependent = true;
+  }
+
+  private makePulses(): Pulses | undefined {
+    const { parts, all } = this;
+    if (parts.pulsing === undefined) return undefined;
+    return new Pulses(
+      { ...parts, ...parts.pulsing },
+      {
+        onNote: (contact, note) => all.get(note[1])?.sleep?.onNote(contact, note),
+        onPeerChange(peer) {
+          for (const group of all.values()) group.sleep?.onPeerChange(peer);
+        },
+      },
+    );
   }
 
   get self(): PeerId {
@@ -202,6 +219,8 @@ export class RaftGroups {
     await Promise.all([...this.all.values()].map((group) => group.close()));
     this.host.ledger.close();
     this.host.alarms.close();
+    this.host.pulses?.close();
+    this.host.wakeTurns.close();
     this.host.snapshotTurns.close();
     await this.parts.committer.settled().catch(() => {});
     await this.early?.log.close();

@@ -42,6 +42,17 @@ export interface StateMachine {
    * state.
    */
   beginAgain?(): boolean;
+  /** A short text that is equal on members with equal states. They compare it when they fall asleep. */
+  digest?(): string | undefined;
+  /** Called on a follower whose digest differs from its leader's. */
+  onOtherDigest?(): void;
+  /** Called on a leader that offers its members to sleep, and when it withdraws that. */
+  onSleep?(): void;
+  onWake?(): void;
+  /** Whether nothing is due, so that other groups may elect and catch up first. */
+  isIdle?(): boolean;
+  /** Its log has no data of users, so a short one is not worth a snapshot. */
+  readonly keepsShortLog?: boolean;
   /** Called once, when the group has stopped. */
   onClosed?(): void;
   /** A follower wants this op proposed. Nobody has checked it. */

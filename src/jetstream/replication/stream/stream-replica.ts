@@ -358,6 +358,10 @@ export class StreamReplica implements Replica, StateMachine {
     this.checks.member.onCurrent();
   }
 
+  onWake(): void {
+    this.checks.wake();
+  }
+
   onClosed(): void {
     this.config?.close();
     this.checks?.close();

@@ -1,0 +1,205 @@
+/**
+ * Servers that share Raft groups send each other a _pulse_ once a second, with notes about groups that fall asleep or wake up.
+ *
+ * A _contact_ lasts while both hear each other, and no pulse is lost. So the notes of a contact arrive completely and in order,
+ * and all that they have said is void when it ends. Each side has a random epoch, which the other one repeats. A server that starts,
+ * misses a pulse or hears none for a while takes a new epoch, and that ends the contact on both sides.
+ *
+ *     JSON { from, epoch, echo, number, notes: [[kind, group, term, index, digest], …] }
+ */
+import { countOf, type Json, listOf, parseObject, textOf } from '../../../../base/foreign-json.ts';
+import type { InternalClient } from '../../../../deliver/internal-client.ts';
+import type { Clock, Random, Scheduler, Timer, Timers } from '../../../../platform/clock.ts';
+import type { StandIn } from '../../../../raft/leadership.ts';
+import { raftTimes } from '../../../../raft/rules.ts';
+import type { PeerId } from '../../../../raft/words.ts';
+import { scopes } from '../../../../subject/subscription.ts';
+
+const subject = '$JSC.TNATSD.PULSE';
+/** Silence is counted in own pulses, so that a server which stood still does not blame the others. */
+const silentPulsesMax = 4;
+const notesPerPulse = 500;
+
+/** member-sleep.ts says what they mean. */
+export type NoteKind = 'offers' | 'accepts' | 'refuses' | 'withdraws' | 'asks';
+export type Note = readonly [
+  NoteKind,
+  group: string,
+  term?: number,
+  index?: number,
+  digest?: string,
+];
+
+export interface Contact extends StandIn {
+  /** The note leaves at the end of the turn, or with the next pulse. */
+  send(note: Note, when?: 'now' | 'later'): void;
+}
+
+export interface PulseListener {
+  onNote(contact: Contact, note: Required<Note>): void;
+  /** The contact with the peer has begun or ended, or the peer no longer sends pulses. */
+  onPeerChange(peer: PeerId): void;
+}
+
+export interface PulseParts {
+  readonly self: PeerId;
+  readonly system: InternalClient;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  /** Whether a peer is a member of the meta group that is known to have the feature. */
+  readonly sendsPulses: (peer: PeerId) => boolean;
+}
+
+export class Pulses {
+  readonly sendsPulses: PulseParts['sendsPulses'];
+  private readonly parts: PulseParts;
+  private readonly listener: PulseListener;
+  private readonly lines = new Map<PeerId, PulseLine>();
+  private timer: Timer | undefined;
+  private isClosed = false;
+
+  constructor(parts: PulseParts, listener: PulseListener) {
+    this.parts = parts;
+    this.sendsPulses = parts.sendsPulses;
+    this.listener = listener;
+    parts.system.subscribe(
+      `${subject}.${parts.self}`,
+      (_subject, _reply, _header, payload) => {
+        const pulse = parseObject(payload.toString()) ?? {};
+        this.lineTo(textOf(pulse.from))?.process(pulse);
+      },
+      '',
+      scopes.others,
+    );
+  }
+
+  /** The first call for a peer begins to seek contact with it. */
+  contactWith(peer: PeerId): Contact | undefined {
+    return this.lineTo(peer)?.contact;
+  }
+
+  private lineTo(peer: PeerId): PulseLine | undefined {
+    const { lines, parts } = this;
+    if (this.isClosed || peer === parts.self) return undefined;
+    if (!lines.has(peer) && parts.sendsPulses(peer)) {
+      lines.set(peer, new PulseLine(parts, this.listener, peer));
+      this.timer ??= parts.timers.every(raftTimes.heartbeat, () => this.tick());
+    }
+    return lines.get(peer);
+  }
+
+  private tick(): void {
+    for (const [peer, line] of this.lines) {
+      if (this.sendsPulses(peer)) line.tick();
+      else {
+        this.lines.delete(peer);
+        if (!line.endContact()) this.listener.onPeerChange(peer);
+      }
+    }
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer?.clear();
+  }
+}
+
+/** The pulses to and from one peer. */
+class PulseLine {
+  contact: (Contact & { lastContactMs: number; isOpen: boolean }) | undefined;
+  private readonly parts: PulseParts;
+  private readonly listener: PulseListener;
+  private readonly peer: PeerId;
+  private epoch = '';
+  private sent = 0;
+  private heard = { epoch: '', number: 0 };
+  private silentPulses = 0;
+  private notes: Note[] = [];
+  private isSendDue = false;
+
+  constructor(parts: PulseParts, listener: PulseListener, peer: PeerId) {
+    this.parts = parts;
+    this.listener = listener;
+    this.peer = peer;
+    this.beginEpoch();
+  }
+
+  private beginEpoch(): void {
+    this.epoch = this.parts.random.bytes(9).toString('base64url');
+    this.heard = { epoch: '', number: 0 };
+    this.endContact();
+    this.sendSoon();
+  }
+
+  /** Returns whether there was one. */
+  endContact(): boolean {
+    if (this.contact === undefined) return false;
+    this.contact.isOpen = false;
+    this.contact = undefined;
+    this.notes = [];
+    this.listener.onPeerChange(this.peer);
+    return true;
+  }
+
+  tick(): void {
+    if (this.contact !== undefined && ++this.silentPulses >= silentPulsesMax) this.beginEpoch();
+    else this.sendSoon();
+  }
+
+  process(pulse: Json): void {
+    const heard = { epoch: textOf(pulse.epoch).slice(0, 32), number: countOf(pulse.number) };
+    if (heard.epoch !== this.heard.epoch) {
+      this.endContact();
+      this.sendSoon();
+    } else if (heard.number !== this.heard.number + 1) this.beginEpoch();
+    this.heard = heard;
+    if (pulse.echo !== this.epoch) return;
+    const contact = this.contact ?? this.beginContact();
+    contact.lastContactMs = this.parts.clock.monotonicMs();
+    this.silentPulses = 0;
+    for (const note of listOf(pulse.notes)) {
+      const [kind, group, term, index, digest] = listOf(note);
+      this.listener.onNote(contact, [
+        kind as NoteKind,
+        textOf(group),
+        countOf(term),
+        countOf(index),
+        textOf(digest),
+      ]);
+    }
+  }
+
+  private beginContact(): NonNullable<PulseLine['contact']> {
+    const contact = {
+      peer: this.peer,
+      lastContactMs: this.parts.clock.monotonicMs(),
+      isOpen: true,
+      send: (note: Note, when = 'now'): void => {
+        if (!contact.isOpen) return;
+        if (this.notes.push(note) >= notesPerPulse || when === 'now') this.sendSoon();
+      },
+    };
+    this.contact = contact;
+    this.listener.onPeerChange(this.peer);
+    return contact;
+  }
+
+  private sendSoon(): void {
+    if (this.isSendDue) return;
+    this.isSendDue = true;
+    this.parts.scheduler.endOfTurn(() => {
+      this.isSendDue = false;
+      do this.sendPulse();
+      while (this.notes.length > 0);
+    });
+  }
+
+  private sendPulse(): void {
+    const { self: from, system } = this.parts;
+    const notes = this.notes.splice(0, notesPerPulse);
+    const pulse = { from, epoch: this.epoch, echo: this.heard.epoch, number: ++this.sent, notes };
+    system.publish(`${subject}.${this.peer}`, Buffer.from(JSON.stringify(pulse)));
+  }
+}

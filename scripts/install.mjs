@@ -15,6 +15,7 @@ import { root, run } from './project.mjs';
 /** What src/ imports, and what bundles it. */
 const buildPackages = [
   '@nats-io/nats-core',
+  '@nats-io/transport-node',
   '@noble/ciphers',
   '@noble/post-quantum',
   '@rgrove/parse-xml',

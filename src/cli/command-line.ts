@@ -40,3 +40,17 @@ export function durationFlag({ flags }: CommandLine, name: string): number | und
     throw new Error(`--${name} takes a time with a unit, such as 90s, 5m or 26h, not "${text}"`);
   return Number(ns / 1_000_000n);
 }
+
+/** How long a command waits for each response of a server, in milliseconds. Throws. */
+export function timeoutFlag(line: CommandLine): number {
+  const ms = durationFlag(line, 'timeout') ?? 30_000;
+  if (ms < 1000 || ms > 3_600_000) throw new Error('--timeout takes a time from 1s to 1h');
+  return ms;
+}
+
+export function countFlag({ flags }: CommandLine, name: string): number | undefined {
+  const text = flags.get(name);
+  if (text === undefined) return undefined;
+  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
+  throw new Error(`--${name} takes a whole number of at least 1, not "${text}"`);
+}

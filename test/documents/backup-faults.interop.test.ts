@@ -1,4 +1,4 @@
-/* `tnatsd backup` with the real CLI: interruptions, missing permissions, domains, and other versions of server and CLI. */
+/* `tnatsd backup`: interruptions, missing permissions, domains, and other versions of the server. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -41,8 +41,8 @@ class BackupSite extends Site {
     );
   }
 
-  async backup(words: string, expected: RegExp, cli = join(tools, 'cli-0.5.1')): Promise<void> {
-    const line = `PATH="${cli}:$PATH" tnatsd backup ${words} 2>&1; echo "exit $?"`;
+  async backup(words: string, expected: RegExp): Promise<void> {
+    const line = `tnatsd backup ${words} 2>&1; echo "exit $?"`;
     assert.match((await this.shell(line)).output, expected);
   }
 }
@@ -66,13 +66,24 @@ async function clientOf(t: TestContext, machine: Machine) {
     });
     await request((await request('$JS.API.CONSUMER.MSG.NEXT.S.C')).reply!);
   };
-  return { request, api, fill };
+  /** Serves the API under the prefix `mock`, where the last chunk of a restore gets no response. */
+  const takeChunksOnly = (): (() => void) => {
+    nc.subscribe('chunks', { callback: (_, msg) => void (msg.data.length > 0 && msg.respond()) });
+    const mock = nc.subscribe('mock.>', {
+      callback(_, msg) {
+        if (msg.subject.includes('RESTORE')) msg.respond('{"deliver_subject":"chunks"}');
+        else nc.publish(msg.subject.replace('mock', '$JS.API'), msg.data, { reply: msg.reply! });
+      },
+    });
+    return () => mock.unsubscribe();
+  };
+  return { request, api, fill, takeChunksOnly };
 }
 
 test('a restore reports success only for what it has compared', async (t) => {
   const site = new BackupSite(t);
   const machine = await site.serve();
-  const { request, api, fill } = await clientOf(t, machine);
+  const { request, api, fill, takeChunksOnly } = await clientOf(t, machine);
   await fill({}, 100);
   await site.backup('create b app', complete);
 
@@ -95,7 +106,11 @@ test('a restore reports success only for what it has compared', async (t) => {
     await site.backup('restore --skip-existing b app', /^Skipped.*\n.*is finished\.\nexit 0/);
     await api('STREAM.DELETE.S');
     await api('STREAM.CREATE.S', { name: 'S' });
-    await site.backup('restore --skip-existing b app', /ends at sequence 0.*C is missing.*exit 1/s);
+    await request('S');
+    await site.backup(
+      'restore --skip-existing b app',
+      /ends at sequence 1,.*C is missing.*exit 1/s,
+    );
     await fill({}, 100);
     await site.backup('restore --skip-existing b app', /message 1 is not the one.*exit 1/s);
   });
@@ -105,12 +120,11 @@ test('a restore reports success only for what it has compared', async (t) => {
     await fill();
     await site.backup('create b weak', complete);
     await api('STREAM.DELETE.S');
-    const cli = join(site.folder, 'hanging');
-    mkdirSync(cli);
-    const hang = 'echo "Sent 5 chunks, server will now restore the snapshot" >&2; exec sleep 60';
-    const script = `#!/bin/sh\ncase "$*" in *"restore stream"*) ${hang};; esac\nexec '${tools}/nats' "$@"`;
-    writeFileSync(join(cli, 'nats'), script, { mode: 0o755 });
-    await site.backup('restore --timeout 4s b app', /no response within.*exit 1/s, cli);
+    const stop = takeChunksOnly();
+    site.addContext('mock', machine, { user: 'all', jetstream_api_prefix: 'mock' });
+    await request('mock.INFO');
+    await site.backup('restore --timeout 2s b mock', /no response within .* on chunks.*exit 1/s);
+    stop();
   });
 });
 
@@ -133,7 +147,6 @@ test('a stream in memory is saved and restored', async (t) => {
   await fill({ storage: 'memory' });
   await site.backup('create b app', complete);
   await api('STREAM.DELETE.S');
-  await site.backup('restore b app', /need the nats CLI 0.5.1.*exit 1/s, tools);
   await site.backup('restore b app', finished);
 });
 
@@ -142,7 +155,10 @@ for (const version of ['2.10.29', '2.14.11']) {
     const site = new BackupSite(t);
     const old = await clientOf(t, await site.serve({ program: `${version}/nats-server` }));
     await old.fill();
-    await site.backup('create b app', complete);
+    await old.api('STREAM.CREATE.M', { name: 'M', storage: 'memory' });
+    await site.backup('create b app', /M is left out.*is complete\.\nexit 0/s);
+    await old.api('STREAM.DELETE.S');
+    await site.type('nats --context app backup restore stream b/*/SHOP/S');
     await old.api('STREAM.DELETE.S');
     await site.backup('restore b app', finished);
     const { api } = await clientOf(t, await site.serve());

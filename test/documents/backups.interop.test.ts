@@ -65,7 +65,7 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
       const settings = 'KEEP=1 SYSTEM_CONTEXT=admin CONTEXTS="app billing"';
       const output = await once(`${settings}; ${command?.replace('/var/lib/nats-backup/', '')}`);
       assert.match(output, /SHOP > ARCHIVE[\s\S]*SHOP > ORDERS[\s\S]*is complete\.\nexit 0/);
-      assert.match(output, /Warning: BILLING > KV_CACHE is left out/);
+      assert.match(output, /Saved and validated BILLING > KV_CACHE/);
       assert.match(readdirSync(backups).sort().join(), /^[\dT-]+Z,mine$/);
       assert.ok(!readdirSync(backups).includes(first ?? ''));
       assert.match(await once('tnatsd backup verify --max-age 0s backups'), /old: read.*\nexit 1/);
@@ -143,7 +143,7 @@ test('a wrong backup command says what to do', async (t) => {
     ['tnatsd backup create backups', /a context of the nats CLI for each account/],
     ['tnatsd backup create --keep 0 backups app', /--keep takes a whole number of at least 1/],
     ['tnatsd backup verify nowhere', /nowhere holds no complete backup/],
-    [`PATH=/nowhere '${process.execPath}' tnatsd backup create b app`, /CLI is not in the PATH/],
+    ['tnatsd backup create b app', /app.json does not exist: check the name/],
   ];
   for (const [line, expected] of cases) {
     const { ok, output } = await site.shell(line);

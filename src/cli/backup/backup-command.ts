@@ -1,15 +1,17 @@
 /** `tnatsd backup`: saves, verifies and restores the streams of several accounts. */
 import { resolve } from 'node:path';
-import { errorText } from '../../base/error-text.ts';
-import { asksForHelp, type CommandLine, durationFlag, parseCommandLine } from '../command-line.ts';
-import { printable } from '../doctor-verdict.ts';
-import { print } from '../print.ts';
+import {
+  type CommandLine,
+  countFlag,
+  durationFlag,
+  parseCommandLine,
+  timeoutFlag,
+} from '../command-line.ts';
+import { type Job, runJob, say } from '../terminal.ts';
 import { createBackup } from './create-backup.ts';
+import { withLogins } from './open-logins.ts';
 import { restoreBackup } from './restore-backup.ts';
 import { verifyBackup } from './verify-backup.ts';
-
-/** Resolves with its errors. */
-type Job = () => Promise<string[]>;
 
 const usageOf = (
   program: string,
@@ -17,8 +19,8 @@ const usageOf = (
        ${program} backup verify [options] <dir>
        ${program} backup restore [options] <dir> <context>...
 
-Each <context> is a context of the nats CLI, which must be installed. Name one for each account,
-and for each JetStream domain in which the account has streams.
+Each <context> is the name of a context of the nats CLI, the path of a context file, or a URL. Name
+one for each account, and for each JetStream domain in which the account has streams.
     --timeout <time>     How long to wait for each response of a server (default: 30s)
 
 create saves all streams of these accounts in a new folder of <dir>, and validates them.
@@ -28,7 +30,7 @@ create saves all streams of these accounts in a new folder of <dir>, and validat
 
 verify and restore take one backup, or the newest complete backup in <dir>.
     --max-age <time>     verify: fail if the backup is older than this, such as 26h
-    --skip-existing      restore: leave the streams that exist as they are, and only compare them
+    --skip-existing      restore: only compare the streams that exist and have had messages
     --partial            restore: leave out the accounts that have no context, and offloaded streams
                          that were not restored from their bucket
     --replicas <count>   restore: give every stream and durable consumer this many replicas
@@ -36,23 +38,8 @@ verify and restore take one backup, or the newest complete backup in <dir>.
 Exit code: 0 success, 1 failure, 2 the command is wrong.
 `;
 
-const say = (line: string): void => print(1, `${printable(line)}\n`);
-
-export async function backupCommand(args: readonly string[], program: string): Promise<number> {
-  if (asksForHelp(args)) {
-    print(1, usageOf(program));
-    return 0;
-  }
-  let job: Job;
-  try {
-    job = jobOf(args);
-  } catch (error) {
-    print(2, `${program}: ${printable(errorText(error))}\n\n${usageOf(program)}`);
-    return 2;
-  }
-  const errors = await job().catch((error: unknown) => [errorText(error)]);
-  for (const error of errors) print(2, `${program}: ${printable(error)}\n`);
-  return errors.length === 0 ? 0 : 1;
+export function backupCommand(args: readonly string[], program: string): Promise<number> {
+  return runJob(args, program, usageOf(program), jobOf);
 }
 
 function jobOf([verb, ...args]: readonly string[]): Job {
@@ -72,7 +59,9 @@ function createJob(args: readonly string[]): Job {
   const timeoutMs = timeoutFlag(line);
   const includesOffloaded = line.flags.has('include-offloaded');
   return () =>
-    createBackup({ directory, contexts, system, keep, includesOffloaded, timeoutMs }, say);
+    withLogins({ contexts, timeoutMs }, (logins) =>
+      createBackup({ directory, system, keep, includesOffloaded }, logins),
+    );
 }
 
 function verifyJob(args: readonly string[]): Job {
@@ -91,24 +80,13 @@ function restoreJob(args: readonly string[]): Job {
   const replicas = countFlag(line, 'replicas');
   const timeoutMs = timeoutFlag(line);
   return () =>
-    restoreBackup({ path, contexts, skipsExisting, isPartial, replicas, timeoutMs }, say);
+    withLogins({ contexts, timeoutMs }, (logins) =>
+      restoreBackup({ path, skipsExisting, isPartial, replicas }, logins),
+    );
 }
 
 function pathAndContexts({ words: [path, ...contexts] }: CommandLine): [string, string[]] {
   if (!path || contexts.length === 0 || contexts.includes(''))
     throw new Error('name a directory, and a context of the nats CLI for each account');
   return [resolve(path), contexts];
-}
-
-function timeoutFlag(line: CommandLine): number {
-  const ms = durationFlag(line, 'timeout') ?? 30_000;
-  if (ms < 1000 || ms > 3_600_000) throw new Error('--timeout takes a time from 1s to 1h');
-  return ms;
-}
-
-function countFlag({ flags }: CommandLine, name: string): number | undefined {
-  const text = flags.get(name);
-  if (text === undefined) return undefined;
-  if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
-  throw new Error(`--${name} takes a whole number of at least 1, not "${text}"`);
 }

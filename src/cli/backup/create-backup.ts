@@ -2,8 +2,10 @@
 import { rm } from 'node:fs/promises';
 import { errorText } from '../../base/error-text.ts';
 import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { contextLabel } from '../client/context-file.ts';
+import { Login, placeText } from '../client/login.ts';
+import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { beginBackup, completeBackup, deleteOldBackups } from './backup-folders.ts';
-import { Login, placeText } from './login.ts';
 import {
   checksums,
   type OffloadedStream,
@@ -11,29 +13,24 @@ import {
   streamFolder,
   writeManifest,
 } from './manifest.ts';
-import { runNats } from './nats-cli.ts';
 import {
   bucketIdOf,
   leftOutText,
   saveOffloaded,
   withoutOffloadedText,
 } from './offloaded-streams.ts';
-import { openLogins } from './open-logins.ts';
-import { memoryAdvice, memoryRefusal } from './restore-stream.ts';
-import { readContents } from './saved-contents.ts';
+import type { Logins } from './open-logins.ts';
+import { saveArchive } from './save-archive.ts';
 import { type Configured, originsFirst } from './stream-order.ts';
-import { withProgress } from './with-progress.ts';
 
 export interface CreateOptions {
   readonly directory: string;
-  readonly contexts: readonly string[];
-  /** A context of the system account, to find accounts that `contexts` leave out. */
+  /** A context of the system account, to find accounts that the logins leave out. */
   readonly system: string | undefined;
   /** Undefined: nothing is deleted. */
   readonly keep: number | undefined;
   /** Offloaded streams are saved with their messages. */
   readonly includesOffloaded: boolean;
-  readonly timeoutMs: number;
 }
 
 interface Found extends Configured {
@@ -42,13 +39,13 @@ interface Found extends Configured {
 
 /** How long all servers have to list their accounts. */
 const surveyMs = 5000;
+const memoryAdvice = 'a nats-server before 2.15 cannot save a stream in memory';
 
 /** Resolves with the errors; without any, the backup is complete. */
 export async function createBackup(
-  { directory, contexts, system, keep, includesOffloaded, timeoutMs }: CreateOptions,
-  say: (line: string) => void,
+  { directory, system, keep, includesOffloaded }: CreateOptions,
+  { logins, errors }: Logins,
 ): Promise<string[]> {
-  const { logins, errors } = await openLogins(contexts, timeoutMs);
   if (logins.length === 0) return errors;
   const { folder, time } = await beginBackup(directory);
   if (system !== undefined) errors.push(...(await leftOutAccounts(system, logins)));
@@ -68,8 +65,9 @@ export async function createBackup(
     const name = `${placeText(login)} > ${stream}`;
     const responds = await forStream(login, stream, errors, async () => {
       if (offloadId !== undefined) {
-        const uploading = saveOffloaded(login, stream, streamFolder(folder, place));
-        const { files, history } = await withProgress(`uploading ${name}`, say, uploading);
+        const { files, history } = await withProgress(`Uploading ${name}`, () =>
+          saveOffloaded(login, stream, streamFolder(folder, place)),
+        );
         const note = leftOutText(history ?? offloadId);
         offloaded.push({ ...place, files, offloadId: history ?? offloadId, note });
         if (history === undefined)
@@ -78,8 +76,9 @@ export async function createBackup(
           );
         return say(`Warning: ${name} is offloaded. ${note}`);
       }
-      const saving = saveStream(login, stream, streamFolder(folder, place));
-      const files = await withProgress(`saving ${name}`, say, saving);
+      const files = await withProgress(`Saving ${name}`, (onProgress) =>
+        saveStream(login, stream, streamFolder(folder, place), onProgress),
+      );
       if (files === undefined) return say(`Warning: ${name} is left out: ${memoryAdvice}`);
       streams.unshift({ ...place, files });
       say(`Saved and validated ${name}`);
@@ -137,51 +136,34 @@ async function forStream(
   }
 }
 
-/** Resolves with the checksums, or with undefined if the CLI cannot save this kind of stream. */
+/** Resolves with the checksums, or with undefined if the server cannot save this kind of stream. */
 async function saveStream(
   login: Login,
   stream: string,
   folder: string,
+  onProgress: OnProgress,
 ): Promise<SavedStream['files'] | undefined> {
   try {
-    await login.transfer([
-      'backup',
-      'stream',
-      '--no-progress',
-      '--consumers',
-      '--',
-      stream,
-      folder,
-    ]);
-    await validate(folder);
+    await saveArchive(login, stream, folder, onProgress);
     return await checksums(folder);
   } catch (error) {
     await rm(folder, { recursive: true, force: true });
-    if (memoryRefusal.test(errorText(error))) return undefined;
+    if (errorText(error).endsWith('no impl')) return undefined;
     throw error;
-  }
-}
-
-/** The CLI cannot validate the format of a nats-server before 2.15. */
-async function validate(folder: string): Promise<void> {
-  try {
-    await runNats(['--no-context', 'backup', 'validate', '--no-progress', folder]);
-  } catch (error) {
-    if (!errorText(error).includes('not a NATS Server 2.15')) throw error;
-    await readContents(folder);
   }
 }
 
 /** An error for each account that has streams in some domain, and no login there. */
 async function leftOutAccounts(system: string, logins: readonly Login[]): Promise<string[]> {
   try {
-    const accounts = await accountsWithStreams(new Login(system, surveyMs));
+    const admin = await Login.read(system, surveyMs);
+    const accounts = await accountsWithStreams(admin).finally(() => admin.close());
     for (const login of logins) accounts.delete(placeText(login));
     return [...accounts].map(
       (account) => `the account ${account} has streams that were not saved: add a context for it`,
     );
   } catch (error) {
-    return [`context "${system}": ${errorText(error)}`];
+    return [`context "${contextLabel(system)}": ${errorText(error)}`];
   }
 }
 

@@ -18,10 +18,10 @@ import {
 import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import { offloadIdKey, offloadKey } from '../../jetstream/config/offload-keys.ts';
 import { counted } from '../../monitor/findings/wording.ts';
+import type { Login } from '../client/login.ts';
 import { compareConfigs } from './compare-stream.ts';
-import type { Login } from './login.ts';
 import { checksums, type SavedStream } from './manifest.ts';
-import { type Target, whenAvailable } from './restore-stream.ts';
+import type { Target } from './restored-stream.ts';
 
 const fileName = 'offloaded.json';
 /** A consumer with another deliver policy cannot be reset to a sequence. */
@@ -51,7 +51,7 @@ export async function saveOffloaded(
   stream: string,
   folder: string,
 ): Promise<SavedOffloaded> {
-  const consumers = await whenAvailable(login, () => login.consumerInfos(stream));
+  const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
   const { config, created, state } = await login.api(`STREAM.INFO.${stream}`);
   const history = await uploadThrough(login, stream, countOf(objectOf(state).last_seq));
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -90,11 +90,11 @@ export async function completeOffloaded(
 ): Promise<void> {
   const { login, stream, folder, label } = target;
   const saved = parseObject(await readFile(join(folder, fileName), 'utf8')) ?? {};
-  const live = await whenAvailable(login, () => login.api(`STREAM.INFO.${stream}`));
+  const live = await login.whenAvailable(() => login.api(`STREAM.INFO.${stream}`));
   const warn = (text: string): void => say(`Warning: ${label}: ${text}`);
   const shared = await lastShared(target, objectOf(saved.state), objectOf(live.state));
   for (const text of compareOffloaded(saved, live, shared)) warn(text);
-  const infos = await whenAvailable(login, () => login.consumerInfos(stream));
+  const infos = await login.whenAvailable(() => login.consumerInfos(stream));
   const present = new Map(infos.map((info) => [info.name, info]));
   for (const consumer of listOf(saved.consumers).map(objectOf)) {
     const { durable_name, direct, sourcing } = objectOf(consumer.config);
@@ -119,7 +119,7 @@ async function lastShared({ login, stream }: Target, saved: Json, live: Json): P
     return Math.max(0, countOf(live.first_seq) - 1);
   try {
     const request = { start_time: rfc3339(savedNs + 1n), next_by_subj: '>' };
-    const { message } = await whenAvailable(login, () =>
+    const { message } = await login.whenAvailable(() =>
       login.api(`STREAM.MSG.GET.${stream}`, request),
     );
     return countOf(objectOf(message).seq) - 1;
@@ -163,7 +163,7 @@ function createConsumer(
 ): Promise<Json> {
   const own = countOf(objectOf(config).num_replicas);
   const fits = replicas === undefined && own <= countOf(objectOf(live.config).num_replicas);
-  return whenAvailable(login, () =>
+  return login.whenAvailable(() =>
     login.api(`CONSUMER.CREATE.${stream}.${textOf(name)}`, {
       stream_name: stream,
       action: 'create',
@@ -189,7 +189,7 @@ async function position(
     return `consumer ${name} has the deliver policy "${policy}", and begins anew by that policy`;
   const floor = Math.min(countOf(objectOf(saved.ack_floor).stream_seq), lastSequence);
   if (floor > countOf(delivered.stream_seq))
-    await whenAvailable(login, () =>
+    await login.whenAvailable(() =>
       login.api(`CONSUMER.RESET.${stream}.${name}`, { seq: floor + 1 }),
     );
   return undefined;

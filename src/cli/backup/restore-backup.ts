@@ -4,8 +4,12 @@
  */
 import { errorText } from '../../base/error-text.ts';
 import { countOf } from '../../base/foreign-json.ts';
+import { type Login, placeText } from '../client/login.ts';
+import { bringStream } from '../restore/bring-stream.ts';
+import { archiveSource } from '../restore/send-archive.ts';
+import { isUnused, removeIfUnused } from '../restore/unused-stream.ts';
+import { say, withProgress } from '../terminal.ts';
 import { findBackup } from './backup-folders.ts';
-import { type Login, placeText } from './login.ts';
 import {
   damageOf,
   type OffloadedStream,
@@ -14,26 +18,27 @@ import {
   streamFolder,
 } from './manifest.ts';
 import { completeOffloaded } from './offloaded-streams.ts';
-import { openLogins } from './open-logins.ts';
-import { differencesOf, restoreStream, scaleConsumers, type Target } from './restore-stream.ts';
+import type { Logins } from './open-logins.ts';
+import { differencesOf, scaleConsumers, type Target } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
-import { withProgress } from './with-progress.ts';
 
 export interface RestoreOptions {
   readonly path: string;
-  readonly contexts: readonly string[];
+  /** Undefined: all streams. */
+  readonly only?: string;
   /** Streams that exist are left as they are, instead of preventing the restore. */
   readonly skipsExisting: boolean;
   /** Accounts without a context, and offloaded streams that do not exist, are left out instead of failing the restore. */
   readonly isPartial: boolean;
   /** Undefined: as in the backup. */
   readonly replicas: number | undefined;
-  readonly timeoutMs: number;
 }
 
 interface Step extends SavedStream, Target {
   readonly label: string;
+  /** A stream that is about to be replaced does not count. */
   readonly exists: boolean;
+  readonly isReplaced?: boolean;
 }
 
 /** A backup has the position of a source only in the headers of its messages. */
@@ -43,28 +48,49 @@ const mayLackPositions =
 /** Resolves with the errors. */
 export async function restoreBackup(
   options: RestoreOptions,
-  say: (line: string) => void,
+  { logins, errors }: Logins,
 ): Promise<string[]> {
   const backup = await findBackup(options.path);
   const manifest = await readManifest(backup);
-  const { logins, errors } = await openLogins(options.contexts, options.timeoutMs);
   const all = [...manifest.streams, ...manifest.offloaded];
-  const steps = await planSteps(backup, manifest.streams, all, logins);
-  const offloaded = await planSteps(backup, manifest.offloaded, all, logins);
+  const isWanted = ({ stream }: SavedStream): boolean => stream === (options.only ?? stream);
+  const planned = await planSteps(backup, manifest.streams.filter(isWanted), all, logins);
+  const offloaded = await planSteps(backup, manifest.offloaded.filter(isWanted), all, logins);
+  const steps: Step[] = [];
+  for (const step of planned)
+    steps.push(
+      (await mayReplace(step, options)) ? { ...step, exists: false, isReplaced: true } : step,
+    );
   if (errors.length === 0) errors.push(...obstacles(all, steps, offloaded, options));
-  errors.push(...(await damageOf(backup, [...steps, ...offloaded])));
+  errors.push(
+    ...(await withProgress('Checking the files', () => damageOf(backup, [...steps, ...offloaded]))),
+  );
   if (errors.length > 0) return [...errors, 'nothing was restored'];
   for (const error of manifest.errors) say(`Warning: this backup is incomplete: ${error}`);
-  const present = await forEach(steps, 'was not restored', errors, (step) =>
-    withProgress(`restoring ${step.label}`, say, restore(step, options.replicas, say)),
+  // All go first, or an empty mirror would begin to copy its restored origin.
+  const ready = await forEach(steps, 'was not replaced', errors, async (step) => {
+    if (step.isReplaced) await removeIfUnused(step.login, step.stream);
+  });
+  const present = await forEach(ready, 'was not restored', errors, (step) =>
+    restore(step, options.replicas),
   );
   await forEach(present, 'could not be compared with the backup', errors, async (step) => {
-    errors.push(...(await withProgress(`comparing ${step.label}`, say, compare(step, say))));
+    errors.push(...(await withProgress(`Comparing ${step.label}`, () => compare(step))));
   });
-  await forEach(offloaded, 'was not restored', errors, (step) => complete(step, options, say));
-  if (errors.length > 0) return [...errors, 'fix the cause, and repeat with --skip-existing'];
+  await forEach(offloaded, 'was not restored', errors, (step) => complete(step, options));
+  const how = options.only === undefined ? 'with --skip-existing' : 'the command';
+  if (errors.length > 0) return [...errors, `fix the cause, and repeat ${how}`];
   say(`The restore of ${backup} is finished.`);
   return [];
+}
+
+/** A stream that was saved without ever having had a message may be the result of an earlier attempt. */
+async function mayReplace(step: Step, { skipsExisting }: RestoreOptions): Promise<boolean> {
+  if (!step.exists) return false;
+  // A stream that does not respond stays, and so does one whose backup is damaged. Both are reported later.
+  const info = await step.login.streamInfo(step.stream).catch(() => undefined);
+  if (info === undefined || !isUnused(info)) return false;
+  return !skipsExisting || !isUnused(await readDescription(step.folder).catch(() => ({})));
 }
 
 /** Resolves with the steps that can go on. It gives up on servers that do not respond, instead of waiting for each stream. */
@@ -95,14 +121,13 @@ async function forEach<One extends Step>(
   return done.filter(({ login }) => !silent.has(login));
 }
 
-async function restore(
-  step: Step,
-  replicas: number | undefined,
-  say: (line: string) => void,
-): Promise<void> {
-  const isRestored = !step.exists && (await restoreStream(step, replicas));
+async function restore(step: Step, replicas: number | undefined): Promise<void> {
+  const { login, stream, folder } = step;
+  const isRestored =
+    !step.exists && (await bringStream({ login, stream, replicas }, archiveSource(folder)));
+  const note = step.isReplaced ? ', in place of a stream that never had a message' : '';
   if (replicas !== undefined) await scaleConsumers(step, replicas);
-  say(isRestored ? `Restored ${step.label}` : `Skipped ${step.label}, which exists`);
+  say(isRestored ? `Restored ${step.label}${note}` : `Skipped ${step.label}, which exists`);
   if (!step.hasSources || !isRestored) return;
   const { state } = await readDescription(step.folder);
   if (countOf(state.messages) < countOf(state.last_seq))
@@ -112,17 +137,17 @@ async function restore(
 /** It never creates the stream, which would be empty and look restored. */
 async function complete(
   step: Step & OffloadedStream,
-  { isPartial, replicas }: RestoreOptions,
-  say: (line: string) => void,
+  { isPartial, replicas, only }: RestoreOptions,
 ): Promise<void> {
   if (step.exists) return completeOffloaded(step, replicas, say);
   const text = `it is offloaded, and the backup does not have its messages. Get them from the bucket with "tnatsd offload restore -c <file> ${step.offloadId}"`;
+  if (only !== undefined) throw new Error(text);
   if (!isPartial) throw new Error(`${text}, or leave the stream out with --partial`);
   say(`Warning: ${step.label} was not restored: ${text}`);
 }
 
 /** Resolves with the errors. */
-async function compare(step: Step, say: (line: string) => void): Promise<string[]> {
+async function compare(step: Step): Promise<string[]> {
   const head = `stream ${step.label} differs from the backup`;
   const errors: string[] = [];
   for (const { isError, text } of await differencesOf(step)) {
@@ -170,12 +195,14 @@ function* obstacles(
   saved: readonly SavedStream[],
   steps: readonly Step[],
   offloaded: readonly Step[],
-  { isPartial, skipsExisting }: RestoreOptions,
+  { isPartial, skipsExisting, only }: RestoreOptions,
 ): Generator<string> {
   const leftOut = new Set(saved.map(placeText));
   for (const step of [...steps, ...offloaded]) leftOut.delete(placeText(step));
   if (isPartial && steps.length + offloaded.length === 0)
-    yield 'the backup has no streams of these accounts';
+    yield only === undefined
+      ? 'the backup has no streams of these accounts'
+      : `the backup has no stream ${only} in the account of this context`;
   for (const account of isPartial ? [] : leftOut)
     yield `no context is in the account ${account}: add one, or leave the account out with --partial`;
   for (const { label, exists } of skipsExisting ? [] : steps) {

@@ -40,15 +40,17 @@ export interface SavedContents {
 /** What a store adds to the subject, headers and payload of a message, at most. */
 const recordOverheadBytes = 34;
 
-async function archiveIn(folder: string): Promise<string> {
+export const descriptionName = 'backup.json';
+
+export async function archiveIn(folder: string): Promise<string> {
   const name = (await readdir(folder)).find((one) => one.endsWith('.s2'));
   if (name === undefined) throw new Error(`${folder} has no archive`);
   return join(folder, name);
 }
 
-/** The `config` and `state` that the CLI has saved beside the archive. */
+/** The `config` and `state` that are saved beside the archive. */
 export async function readDescription(folder: string): Promise<{ config: Json; state: Json }> {
-  const json = parseObject(await readFile(join(folder, 'backup.json'), 'utf8'));
+  const json = parseObject(await readFile(join(folder, descriptionName), 'utf8'));
   return { config: objectOf(json?.config), state: objectOf(json?.state) };
 }
 

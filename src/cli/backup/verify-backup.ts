@@ -1,6 +1,6 @@
 import { counted, spanText } from '../../monitor/findings/wording.ts';
+import { placeText } from '../client/login.ts';
 import { findBackup } from './backup-folders.ts';
-import { placeText } from './login.ts';
 import { damageOf, readManifest } from './manifest.ts';
 import { leftOutText, withoutOffloadedText } from './offloaded-streams.ts';
 

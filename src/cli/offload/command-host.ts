@@ -8,7 +8,7 @@ import type { S3Settings } from '../../s3/s3-settings.ts';
 import { NodeHttpClient } from '../../transport/http/http-client.ts';
 import { printable } from '../doctor-verdict.ts';
 import { print } from '../print.ts';
-import { ProgressLine } from './progress-line.ts';
+import { ProgressLine } from '../progress-line.ts';
 
 export interface CommandHost extends Platform, Pick<S3Host, 'http'> {
   readonly turns: Turns;

@@ -1,5 +1,5 @@
 /** Shows how far a long command is: on a terminal in one line that changes, and elsewhere in a new line now and then. */
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock } from '../platform/clock.ts';
 
 export interface Screen {
   readonly isTTY?: boolean;

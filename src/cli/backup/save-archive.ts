@@ -1,0 +1,76 @@
+/** Receives the snapshot of a stream, and writes the two files that the `nats` CLI writes for it. */
+import { type FileHandle, mkdir, open, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { NatsConnection, Subscription } from '@nats-io/transport-node';
+import { goJson } from '../../base/go-json.ts';
+import { sizeText, spanText } from '../../monitor/findings/wording.ts';
+import { nodeTimers } from '../../platform/node/node-timers.ts';
+import { connectionLost, permissionError } from '../client/client-errors.ts';
+import type { Login } from '../client/login.ts';
+import type { OnProgress } from '../terminal.ts';
+import { descriptionName, readContents } from './saved-contents.ts';
+
+const archiveNames = { current: 'stream.arc.s2', before215: 'stream.tar.s2' };
+const chunkBytes = 128 << 10;
+
+/** Rejects unless the archive on disk can be read to its end. */
+export async function saveArchive(
+  login: Login,
+  stream: string,
+  folder: string,
+  onProgress: OnProgress,
+): Promise<void> {
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const path = join(folder, archiveNames.current);
+  const connection = await login.connected();
+  const file = await open(path, 'w', 0o600);
+  const chunks = connection.subscribe(login.newInbox());
+  try {
+    const request = { deliver_subject: chunks.getSubject(), chunk_size: chunkBytes };
+    const { config, state } = await login.exactApi(`STREAM.SNAPSHOT.${stream}`, request);
+    await receive({ login, connection, chunks }, file, onProgress);
+    await writeFile(join(folder, descriptionName), goJson({ config, state }, 2));
+  } finally {
+    chunks.unsubscribe();
+    await file.close();
+  }
+  onProgress('validating');
+  const { listsMessages } = await readContents(folder);
+  if (!listsMessages) await rename(path, join(folder, archiveNames.before215));
+}
+
+interface Transfer {
+  readonly login: Login;
+  readonly connection: NatsConnection;
+  readonly chunks: Subscription;
+}
+
+/** A chunk is acknowledged when it is written, so the window of the server limits what waits in memory. */
+async function receive(
+  { login, connection, chunks }: Transfer,
+  file: FileHandle,
+  onProgress: OnProgress,
+): Promise<void> {
+  const giveUp = (): void => chunks.unsubscribe();
+  let silence = nodeTimers.after(login.timeoutMs, giveUp);
+  let bytes = 0;
+  try {
+    for await (const chunk of chunks) {
+      silence.clear();
+      const { code = 0, description = '' } = chunk.headers ?? {};
+      if (code >= 300) throw new Error(`the server has ended the transfer: ${description}`);
+      if (chunk.data.length === 0) return;
+      await file.appendFile(chunk.data);
+      if (!connection.isClosed()) chunk.respond();
+      onProgress(sizeText((bytes += chunk.data.length)));
+      silence = nodeTimers.after(login.timeoutMs, giveUp);
+    }
+    if (connection.isClosed()) throw connectionLost();
+    throw new Error(`the server did not respond for ${spanText(login.timeoutMs)}`);
+  } catch (error) {
+    // A small backup succeeds without acknowledgements, and the server ends a large one.
+    throw permissionError(error) ?? login.denial ?? error;
+  } finally {
+    silence.clear();
+  }
+}

@@ -1,0 +1,203 @@
+/** A context of the `nats` CLI, and the JetStream that it reaches. An account has one JetStream in each domain. */
+
+import { setTimeout as pause } from 'node:timers/promises';
+import { createInbox, type NatsConnection } from '@nats-io/transport-node';
+import { errorText } from '../../base/error-text.ts';
+import {
+  countOf,
+  type Json,
+  listOf,
+  objectOf,
+  parseObject,
+  textOf,
+} from '../../base/foreign-json.ts';
+import { goJson } from '../../base/go-json.ts';
+import {
+  checked,
+  isApiError,
+  permissionError,
+  requestError,
+  SilenceError,
+} from './client-errors.ts';
+import { connectContext } from './connect-context.ts';
+import { contextLabel, readContext } from './context-file.ts';
+import { parseExactly } from './exact-json.ts';
+
+export interface Place {
+  readonly account: string;
+  /** Empty if the servers have no domain. */
+  readonly domain: string;
+}
+
+export const placeText = ({ account, domain }: Place): string =>
+  domain === '' ? account : `${account} (domain ${domain})`;
+
+/** A server without a leader may not respond at all, so a question is repeated after this time. */
+const askAgainMs = 5000;
+
+export class Login implements Place {
+  /** For messages. It contains no password. */
+  readonly context: string;
+  readonly timeoutMs: number;
+  /** These two are set by `open`. */
+  account = '';
+  domain = '';
+  /** The last permission that the server has found missing. */
+  denial: Error | undefined;
+  private readonly settings: Json;
+  private connection: Promise<NatsConnection> | undefined;
+
+  private constructor(context: string, settings: Json, timeoutMs: number) {
+    this.context = contextLabel(context);
+    this.settings = settings;
+    this.timeoutMs = timeoutMs;
+  }
+
+  /** For a user without JetStream. The caller closes it. */
+  static async read(context: string, timeoutMs: number): Promise<Login> {
+    return new Login(context, await readContext(context), timeoutMs);
+  }
+
+  /** The caller closes it. An error names the context. */
+  static async open(context: string, timeoutMs: number): Promise<Login> {
+    let login: Login | undefined;
+    try {
+      login = await Login.read(context, timeoutMs);
+      await login.findPlace();
+      return login;
+    } catch (error) {
+      await login?.close();
+      throw new Error(`context "${contextLabel(context)}": ${errorText(error)}`);
+    }
+  }
+
+  private async findPlace(): Promise<void> {
+    const user = parseObject((await this.request('$SYS.REQ.USER.INFO', '{}')).toString());
+    this.account = textOf(objectOf(user?.data).account);
+    if (this.account === '') throw new Error('the server did not name the account of the user');
+    this.domain = textOf((await this.api('INFO')).domain);
+  }
+
+  /** Connects again if the connection was lost. */
+  connected(): Promise<NatsConnection> {
+    if (this.connection !== undefined) return this.connection;
+    const connection = connectContext(this.settings, this.timeoutMs);
+    const forget = (): undefined => (this.connection = undefined);
+    connection.then((open) => this.watch(open)).then(forget, forget);
+    return (this.connection = connection);
+  }
+
+  /** Resolves when the connection has closed. */
+  private async watch(connection: NatsConnection): Promise<void> {
+    for await (const status of connection.status()) {
+      if (status.type === 'error') this.denial = permissionError(status.error) ?? this.denial;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.connection?.then((open) => open.close()).catch(() => {});
+  }
+
+  newInbox(): string {
+    return createInbox(textOf(this.settings.inbox_prefix));
+  }
+
+  async request(subject: string, body: string | Buffer, timeout = this.timeoutMs): Promise<Buffer> {
+    const connection = await this.connected();
+    try {
+      return Buffer.from((await connection.request(subject, body, { timeout })).data);
+    } catch (error) {
+      throw requestError(error, subject, timeout);
+    }
+  }
+
+  private requestApi(subject: string, body: Json, timeoutMs?: number): Promise<Buffer> {
+    const domain = textOf(this.settings.jetstream_domain);
+    const prefix = domain ? `$JS.${domain}.API` : textOf(this.settings.jetstream_api_prefix);
+    return this.request(`${prefix || '$JS.API'}.${subject}`, goJson(body), timeoutMs);
+  }
+
+  /** Rejects with the error of the API. */
+  async api(subject: string, body: Json = {}): Promise<Json> {
+    const response = parseObject((await this.requestApi(subject, body)).toString());
+    if (response === undefined) throw new Error(`the response to ${subject} is not JSON`);
+    return checked(response);
+  }
+
+  /** The same, for a response whose large integers must not be rounded. */
+  async exactApi(subject: string, body: Json = {}, timeoutMs?: number): Promise<Json> {
+    return checked(parseExactly(await this.requestApi(subject, body, timeoutMs)));
+  }
+
+  /** Repeats a request until the timeout, because a group may be electing a leader. */
+  async whenAvailable<T>(ask: () => Promise<T>): Promise<T> {
+    const endMs = performance.now() + this.timeoutMs;
+    for (;;) {
+      try {
+        return await ask();
+      } catch (error) {
+        const mayPass =
+          error instanceof SilenceError || /respond|unavailable/.test(errorText(error));
+        if (!mayPass || performance.now() > endMs) throw error;
+        await pause(1000);
+      }
+    }
+  }
+
+  /** For a short request that does no harm if it is carried out twice. */
+  insist(subject: string, body?: Json): Promise<Json> {
+    let waitMs = askAgainMs / 2;
+    return this.whenAvailable(() =>
+      this.exactApi(subject, body, Math.min((waitMs *= 2), this.timeoutMs)),
+    );
+  }
+
+  /** The responses of all servers that arrive within the timeout. It always waits that long. */
+  async requestAll(subject: string, body: Json): Promise<Json[]> {
+    const connection = await this.connected();
+    const responses: Json[] = [];
+    try {
+      const options = { strategy: 'timer', maxWait: this.timeoutMs } as const;
+      for await (const one of await connection.requestMany(subject, goJson(body), options))
+        responses.push(parseObject(one.string()) ?? {});
+    } catch (error) {
+      const cause = requestError(error, subject, this.timeoutMs);
+      if (!(cause instanceof SilenceError) || connection.isClosed()) throw cause;
+    }
+    return responses;
+  }
+
+  /** With buckets, object stores, and streams that are offline. */
+  async streamNames(): Promise<string[]> {
+    const names: string[] = [];
+    for (;;) {
+      const page = await this.api('STREAM.NAMES', { offset: names.length });
+      const more = listOf(page.streams).map(textOf);
+      if (names.push(...more) >= countOf(page.total) || more.length === 0) return names.sort();
+    }
+  }
+
+  /** Resolves with undefined if there is no such stream. */
+  streamInfo(stream: string): Promise<Json | undefined> {
+    return this.insist(`STREAM.INFO.${stream}`).catch((error: unknown) => {
+      if (!isApiError(error, 'JSStreamNotFound')) throw error;
+      return undefined;
+    });
+  }
+
+  async updateStream(config: Json): Promise<void> {
+    await this.insist(`STREAM.UPDATE.${textOf(config.name)}`, config);
+  }
+
+  /** Rejects if a consumer does not respond. */
+  async consumerInfos(stream: string): Promise<Json[]> {
+    const infos: Json[] = [];
+    for (;;) {
+      const page = await this.api(`CONSUMER.LIST.${stream}`, { offset: infos.length });
+      const [missing] = listOf(page.missing);
+      if (missing !== undefined) throw new Error(`consumer ${textOf(missing)} does not respond`);
+      const more = listOf(page.consumers).map(objectOf);
+      if (infos.push(...more) >= countOf(page.total) || more.length === 0) return infos;
+    }
+  }
+}

@@ -50,7 +50,8 @@ const jetStreamLayers = {
   api: 7,
   'replication/driver': 8,
   replication: 9,
-  meta: 10,
+  recovery: 10,
+  meta: 11,
 };
 /** All that store/offload/ may import of the file store: its border, and the formats of blocks and records. */
 const offloadBorder = /^store\/file\/(offload-store|whole-reads|block-copy|record|stub)\.ts$/;

@@ -45,6 +45,28 @@ export const commandRows = [
     doc: 'Back up the streams of all accounts, verify a backup, or restore it',
   },
   {
+    name: 'restore',
+    synopsis: '<stream>',
+    words: [
+      '--context',
+      '--replicas',
+      '--list',
+      '--server',
+      '--entry',
+      '--backup',
+      '--bucket',
+      '-c',
+      '--id',
+    ],
+    doc: 'Undelete a stream, or bring it into running servers from the quarantine, a backup or the bucket',
+  },
+  {
+    name: 'repair',
+    synopsis: '<stream>',
+    words: ['--context', '--accept-loss', '--use'],
+    doc: 'Show the replicas of a damaged stream, and accept its loss or choose a replica',
+  },
+  {
     name: 'declarations',
     synopsis: '<url>...',
     words: ['--json'],

@@ -28,6 +28,8 @@ const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   doctor: async () => (await import('./doctor.ts')).doctorCommand,
   'can-stop': async () => (await import('./stop/can-stop-command.ts')).canStopCommand,
   backup: async () => (await import('./backup/backup-command.ts')).backupCommand,
+  restore: async () => (await import('./restore/restore-command.ts')).restoreCommand,
+  repair: async () => (await import('./repair/repair-command.ts')).repairCommand,
   declarations: async () => (await import('./declarations-command.ts')).declarationsCommand,
   oidc: async () => (await import('./oidc-command.ts')).oidcCommand,
   offload: async () => (await import('./offload/offload-command.ts')).offloadCommand,

@@ -24,8 +24,9 @@ const usage = `Usage: tnatsd store fold -sd <dir>
 fold     Applies the journal that a crash left behind to the store files, and removes the journal. nats-server then
          finds all acknowledged data. There is no journal after a clean shutdown.
 list     Lists the quarantine: streams, consumers and Raft logs that their cluster does not know, and copies of
-         damaged files. Streams that were deleted while the server was down are kept there for 24 hours.
+         damaged files. Deleted streams are there for the time of keep_deleted, or for 24 hours if the server was down.
 restore  Moves a stream or consumer from quarantine back into the store. A restored stream is detached.
+         "tnatsd restore" brings a stream back while the servers run, also into a cluster.
 delete   Permanently deletes entries from quarantine.
 detach   Detaches a stream from its cluster, so that a standalone server can serve it. If the server starts in a
          cluster, the files are used only if this server has the only replica of the stream with that name.

@@ -5,7 +5,11 @@ import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { ownerFile } from '../jetstream/context/owner-file.ts';
 import { findStreamPath, foldersIn, storedStreams } from '../jetstream/context/stored-streams.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
-import { orphanPlace, orphansFolder } from '../jetstream/replication/quarantine.ts';
+import {
+  orphanPlace,
+  orphansFolder,
+  removeEmptyParents,
+} from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
 import { namesIn, removeTree } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';
@@ -91,7 +95,7 @@ export class StoreFolder {
   async delete(id: string): Promise<void> {
     await this.find(id);
     await removeTree(this.disk, `${this.quarantine}/${id}`);
-    await this.removeEmptyParents(id);
+    await removeEmptyParents(this.disk, this.quarantine, id);
   }
 
   /**
@@ -126,7 +130,7 @@ export class StoreFolder {
       if (kind === 'stream') await ownerFile.replace(disk, from, { owner: 'detached' });
       await moveTree(disk, from, to);
     });
-    await this.removeEmptyParents(id);
+    await removeEmptyParents(this.disk, this.quarantine, id);
     return { path: to, ...(replaced !== undefined && { replaced }) };
   }
 
@@ -205,14 +209,6 @@ export class StoreFolder {
       await work(lock.disk);
     } finally {
       await lock.release();
-    }
-  }
-
-  private async removeEmptyParents(id: string): Promise<void> {
-    for (let parent = dirname(id); parent !== '.'; parent = dirname(parent)) {
-      const path = `${this.quarantine}/${parent}`;
-      if ((await this.disk.readdir(path)).length > 0) return;
-      await this.disk.rmdir(path);
     }
   }
 }

@@ -1,4 +1,4 @@
-/** `tnatsd backup` with an offloaded stream, and the real `nats` CLI. */
+/** `tnatsd backup` with an offloaded stream. */
 
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -39,7 +39,7 @@ test('backups of an offloaded stream', async (t) => {
   await next();
   await server.untilOffloaded('S', 8e6);
   const id = await offloadIdOf(server, 'S');
-  const advice = `"tnatsd offload restore -c <file> ${id}"`;
+  const advice = `"tnatsd restore S --bucket -c <file> --id ${id}"`;
 
   await t.test(
     'by default the bucket gets all messages, and all say what is left out',

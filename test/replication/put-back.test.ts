@@ -4,10 +4,7 @@ import { basename } from 'node:path';
 import { test } from 'node:test';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
-import {
-  deletedCheckMs,
-  deletedKeptMs,
-} from '../../src/jetstream/meta/reconcile/deleted-streams.ts';
+import { deletedCheckMs, deletedKeptMs } from '../../src/jetstream/recovery/deleted-streams.ts';
 import { copyTree, moveTree } from '../../src/jetstream/replication/move-tree.ts';
 import { removeTree } from '../../src/platform/files/read-if-there.ts';
 import { makeDirectory } from '../../src/platform/files/replace-file.ts';
@@ -65,14 +62,15 @@ async function deleteEverywhere(cluster: SimJsCluster): Promise<void> {
   }
 }
 
-const restoreCommand = /run: tnatsd store restore -sd \/data --replace (strays\/deleted-\S+)$/;
+const restoreCommand =
+  /kept in \S+\/(strays\/deleted-\S+)\. To get it back, run: tnatsd restore \w$/;
 
 function loggedEntry(cluster: SimJsCluster, node: SimJsNode): Promise<string> {
   const find = () => node.log.map((line) => restoreCommand.exec(line)?.[1]).find(Boolean);
   return cluster.until('the restore command in the log', find);
 }
 
-/** Does what the log says, and checks that the messages and the state of the consumer are back. */
+/** Restores the logged entry with `tnatsd store`, and checks that the messages and the state of the consumer are back. */
 async function restoreAsLogged(cluster: SimJsCluster, node: SimJsNode): Promise<void> {
   const entry = await loggedEntry(cluster, node);
   await cluster.ready();

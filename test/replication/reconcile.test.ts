@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { ownerFile } from '../../src/jetstream/context/owner-file.ts';
-import { deletedKeptMs } from '../../src/jetstream/meta/reconcile/deleted-streams.ts';
+import { deletedKeptMs } from '../../src/jetstream/recovery/deleted-streams.ts';
 import { replaceFile } from '../../src/platform/files/replace-file.ts';
 import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';

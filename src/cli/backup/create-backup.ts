@@ -68,7 +68,7 @@ export async function createBackup(
         const { files, history } = await withProgress(`Uploading ${name}`, () =>
           saveOffloaded(login, stream, streamFolder(folder, place)),
         );
-        const note = leftOutText(history ?? offloadId);
+        const note = leftOutText(stream, history ?? offloadId);
         offloaded.push({ ...place, files, offloadId: history ?? offloadId, note });
         if (history === undefined)
           say(

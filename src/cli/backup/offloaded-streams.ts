@@ -1,6 +1,6 @@
 /**
  * Offloaded streams in a backup. Their messages may be terabytes, so the server uploads those that the bucket lacks, and only the infos of the stream and its consumers are saved, in a file
- * that the `nats` CLI does not take for a backup. When `tnatsd offload restore` has brought the stream back, a restore adds the consumers.
+ * that the `nats` CLI does not take for a backup. When the stream is back from the bucket, a restore adds the consumers.
  */
 
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -33,8 +33,11 @@ export function bucketIdOf({ metadata }: Json): string | undefined {
   return mode === 's3' && textOf(id) !== '' ? textOf(id) : undefined;
 }
 
-export const leftOutText = (id: string): string =>
-  `Its messages are not in this backup, only its definition and its consumers. "tnatsd offload restore -c <file> ${id}" gets them back from the bucket. "backup create --include-offloaded" saves all.`;
+export const bucketCommand = (stream: string, id = ''): string =>
+  `"tnatsd restore ${stream} --bucket -c <file> --id ${id}"`;
+
+export const leftOutText = (stream: string, id: string): string =>
+  `Its messages are not in this backup, only its definition and its consumers. ${bucketCommand(stream, id)} gets them back from the bucket. "backup create --include-offloaded" saves all.`;
 
 export const withoutOffloadedText = ({ length }: readonly unknown[]): string =>
   length === 0 ? '' : `, without the messages of ${counted(length, 'offloaded stream')}`;
@@ -137,10 +140,10 @@ function compareOffloaded(saved: Json, live: Json, last: number): string[] {
   const sharesNothing = last < savedLast && last < Math.max(1, first);
   if (
     countOf(was.messages) > 0 &&
-    (sharesNothing || (beginsLater && live.created !== saved.created))
+    (sharesNothing || (beginsLater && last < first && live.created !== saved.created))
   )
     throw new Error(
-      `the stream of that name is not the one that was saved. Delete it, and get the messages from the bucket with "tnatsd offload restore -c <file> ${bucketIdOf(objectOf(saved.config))}"`,
+      `the stream of that name is not the one that was saved. Delete it, and get the messages from the bucket with ${bucketCommand(textOf(objectOf(saved.config).name), bucketIdOf(objectOf(saved.config)))}`,
     );
   const differences = [...compareConfigs('it', objectOf(saved.config), objectOf(live.config))];
   const warnings = differences.map(({ text }) => text);

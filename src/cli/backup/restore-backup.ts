@@ -17,7 +17,7 @@ import {
   type SavedStream,
   streamFolder,
 } from './manifest.ts';
-import { completeOffloaded } from './offloaded-streams.ts';
+import { bucketCommand, completeOffloaded } from './offloaded-streams.ts';
 import type { Logins } from './open-logins.ts';
 import { differencesOf, scaleConsumers, type Target } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
@@ -140,7 +140,7 @@ async function complete(
   { isPartial, replicas, only }: RestoreOptions,
 ): Promise<void> {
   if (step.exists) return completeOffloaded(step, replicas, say);
-  const text = `it is offloaded, and the backup does not have its messages. Get them from the bucket with "tnatsd offload restore -c <file> ${step.offloadId}"`;
+  const text = `it is offloaded, and the backup does not have its messages. Get them from the bucket with ${bucketCommand(step.stream, step.offloadId)}`;
   if (only !== undefined) throw new Error(text);
   if (!isPartial) throw new Error(`${text}, or leave the stream out with --partial`);
   say(`Warning: ${step.label} was not restored: ${text}`);

@@ -21,7 +21,9 @@ export async function verifyBackup(
   const accounts = counted(new Set(streams.map(({ account }) => account)).size, 'account');
   const contents = `${counted(streams.length, 'stream')} of ${accounts}${withoutOffloadedText(offloaded)}`;
   for (const one of offloaded)
-    say(`Warning: ${placeText(one)} > ${one.stream} is offloaded. ${leftOutText(one.offloadId)}`);
+    say(
+      `Warning: ${placeText(one)} > ${one.stream} is offloaded. ${leftOutText(one.stream, one.offloadId)}`,
+    );
   if (errors.length === 0)
     say(`The backup ${backup} is intact. It has ${contents}, and is ${spanText(ageMs)} old.`);
   return errors;

@@ -2,15 +2,21 @@
 
 import { errorText } from '../../base/error-text.ts';
 import type { OffloadOptions, Options } from '../../options/types.ts';
-import { isOffloadId } from '../../store/lineage.ts';
 import { readOptions } from '../check-config.ts';
-import { asksForHelp, type CommandLine, durationFlag, parseCommandLine } from '../command-line.ts';
+import { asksForHelp, type CommandLine, parseCommandLine } from '../command-line.ts';
 import { printable } from '../doctor-verdict.ts';
 import { print } from '../print.ts';
 import { BucketCheck } from './bucket-check.ts';
 import { type CommandHost, withCommandHost } from './command-host.ts';
 import { discardHistory } from './discard-history.ts';
 import { listStreams } from './list-streams.ts';
+import {
+  bucketFlags,
+  bucketFlagsUsage,
+  bucketTimeoutFlag,
+  checkedId,
+  restoreRequestOf,
+} from './restore/restore-flags.ts';
 import { restoreFromBucket } from './restore/restore-from-bucket.ts';
 import { SourceBucket } from './source-bucket.ts';
 
@@ -33,15 +39,9 @@ list shows each history of each stream in the bucket, with its id and the server
 
 restore copies a stream from the bucket into the store of a stopped server. The copy gets objects of
 its own, and the old ones are only read. Repeat the command to continue an interrupted restore.
-    -sd, --store_dir <dir>  The store directory, if it is not the one in the configuration file
+"${program} restore --bucket" does the same while the server runs.
     --account <name>        Restore into this account instead of the original one
-    --allow-gaps            Accept ranges of sequences that no object covers
-    --skip-damaged          Leave out the messages that cannot be read from any object
-    --until <sequence>      Leave out later messages
-    --exclude <names>       Ignore these objects, separated by commas
-    --no-limits             Remove max_age, max_msgs and max_bytes from the configuration
-    --apply-limits          Let the limits remove the oldest messages, if there are too many
-    --include-removed       Also restore deleted and purged messages that the objects still have
+${bucketFlagsUsage}
 
 discard deletes an old history from the bucket, except for the objects that a later one needs.
     --yes                   Delete it. Without this flag, the command only says what it would do
@@ -100,8 +100,8 @@ const verbs = {
   check: { switches: [], valued: [], words: 0, parse: checkJob },
   list: { switches: [], valued: ['timeout'], words: 0, parse: listJob },
   restore: {
-    switches: ['allow-gaps', 'skip-damaged', 'no-limits', 'apply-limits', 'include-removed'],
-    valued: ['timeout', 'sd', 'store_dir', 'account', 'until', 'exclude'],
+    switches: bucketFlags.switches,
+    valued: ['timeout', 'account', ...bucketFlags.valued],
     words: 1,
     parse: restoreJob,
   },
@@ -117,54 +117,25 @@ function checkJob(): Job {
 }
 
 function listJob(line: CommandLine): Job {
-  const timeoutMs = timeoutFlag(line);
+  const timeoutMs = bucketTimeoutFlag(line);
   return (host, settings) => listStreams(new SourceBucket(settings, host, timeoutMs), host);
-}
-
-function idOf({ words: [id = ''] }: CommandLine): string {
-  if (!isOffloadId(id)) throw new Error(`"${id}" is not an id: "offload list" shows the ids`);
-  return id;
 }
 
 function discardJob(line: CommandLine): Job {
   const { flags } = line;
   const request = {
-    id: idOf(line),
+    id: checkedId(line.words[0]),
     isConfirmed: flags.has('yes'),
     isForced: flags.has('force'),
-    timeoutMs: timeoutFlag(line),
+    timeoutMs: bucketTimeoutFlag(line),
   };
   return (host, settings) => discardHistory(host, settings, request);
 }
 
 function restoreJob(line: CommandLine): Job {
-  const { flags } = line;
-  const request = {
-    id: idOf(line),
-    storeDir: flags.get('sd') ?? flags.get('store_dir'),
-    account: flags.get('account'),
-    allowsGaps: flags.has('allow-gaps'),
-    skipsDamaged: flags.has('skip-damaged'),
-    liftsLimits: flags.has('no-limits'),
-    appliesLimits: flags.has('apply-limits'),
-    includesRemoved: flags.has('include-removed'),
-    until: untilFlag(line),
-    excluded: flags.get('exclude')?.split(',') ?? [],
-    timeoutMs: timeoutFlag(line),
-  };
+  const request = restoreRequestOf(line, checkedId(line.words[0]));
   return async (host, settings, options) => {
     await restoreFromBucket({ host, settings, options, request });
     return true;
   };
-}
-
-function timeoutFlag(line: CommandLine): number {
-  return durationFlag(line, 'timeout') ?? 60_000;
-}
-
-function untilFlag({ flags }: CommandLine): number | undefined {
-  const text = flags.get('until');
-  if (text === undefined) return undefined;
-  if (/^[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
-  throw new Error(`--until takes a sequence of at least 1, not "${text}"`);
 }

@@ -1,13 +1,11 @@
 /** The way of every stream into a running server or cluster. Only the source of its messages differs. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorText } from '../../base/error-text.ts';
-import { type Login, placeText } from '../client/login.ts';
+import { labelOf, type NamedStream } from '../client/named-stream.ts';
 import { type OnProgress, withProgress } from '../terminal.ts';
 import { removeIfUnused } from './unused-stream.ts';
 
-export interface Destination {
-  readonly login: Login;
-  readonly stream: string;
+export interface Destination extends NamedStream {
   /** Undefined: as many as the stream had. */
   readonly replicas: number | undefined;
 }
@@ -17,9 +15,6 @@ export type Source = (to: Destination, onProgress: OnProgress) => Promise<void>;
 
 /** The servers free the name of an interrupted restore within this time. */
 const nameFreeMs = 45_000;
-
-export const labelOf = ({ login, stream }: Pick<Destination, 'login' | 'stream'>): string =>
-  `${placeText(login)} > ${stream}`;
 
 /** Resolves with false if a stream with messages has the name, as it does when an interrupted restore had sent everything. */
 export function bringStream(to: Destination, source: Source): Promise<boolean> {

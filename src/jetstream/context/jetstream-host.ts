@@ -16,6 +16,8 @@ export interface JetStreamHost {
   readonly logger: Logger;
   /** For moments of rest. */
   releaseMemory?(): void;
+  /** The free space of the file system. Undefined: it is not known. */
+  availableBytes?(path: string): number | undefined;
   readonly deliverer: Deliverer;
   readonly serverName: string;
   readonly serverId: string;

@@ -1,10 +1,13 @@
 /** How a stream ends for good. */
 import { dirname } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
-import { type Backoff, backoffMs } from '../../platform/backoff.ts';
+import type { Backoff } from '../../platform/backoff.ts';
+import { Chore, never } from '../../platform/chore.ts';
+import { isOutOfSpace } from '../../store/commit/write-all.ts';
 import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { reopenStream } from './recover-account.ts';
 import type { Stream } from './stream.ts';
+import { announceDeleted, describeDeleted, isWorthKeeping } from './stream-keeper.ts';
 
 const reopenings: Backoff = { first: 1000, most: 30_000 };
 
@@ -26,12 +29,15 @@ async function removeStream(stream: Stream): Promise<void> {
   const cleanUp = prepareCleanup(stream);
   account.streams.delete(name);
   try {
-    await stream.stop(true);
+    // A cluster has decided before it comes here (meta/reconcile/stream-steps.ts).
+    await (!account.js.isClustered && isWorthKeeping(stream)
+      ? keepStream(stream)
+      : stream.stop(true));
   } catch (error) {
     if ((await disk.stat(directory)) !== undefined) {
       await reopenStream(stream);
       // In a cluster the assignment is gone, so the stream is not needed again.
-      if (!account.js.isClustered) void reopenWhileOffline(stream);
+      if (!account.js.isClustered) reopenWhileOffline(stream);
       throw error;
     }
     // It is gone; a start removes the rest of its files.
@@ -46,16 +52,30 @@ async function removeStream(stream: Stream): Promise<void> {
     await disk.syncDirectory(parent);
 }
 
+async function keepStream(stream: Stream): Promise<void> {
+  const { account, name } = stream;
+  const copy = describeDeleted(stream);
+  announceDeleted(stream);
+  await stream.stop(false).catch((error: unknown) => {
+    if (!isOutOfSpace(error)) throw error;
+  });
+  const { path } = account.storeParts(name);
+  await account.js.deletedStreams?.keep(path, `${account.name} > ${name}`, copy);
+}
+
 /** The disk that refused the deletion may also refuse to open the stream for a while. A purge of the account ends the attempts. */
-async function reopenWhileOffline(stream: Stream): Promise<void> {
-  const { offline, delays, life } = stream.account;
+function reopenWhileOffline(stream: Stream): void {
+  const { offline, chores, life, host } = stream.account;
   const { name } = stream;
-  const attempt = async (): Promise<void> => {
+  if (!offline.has(name) || life.isClosed) return;
+  const attempt = async (): Promise<number> => {
     if (offline.has(name)) await reopenStream(stream);
+    if (offline.has(name)) throw new Error(offline.get(name));
+    chores.delete(chore);
+    return never;
   };
-  for (let attempts = 0; offline.has(name); attempts++) {
-    if (!(await delays.wait(backoffMs(reopenings, attempts)))) return;
-    // It rejects when the account has closed.
-    await life.change(name, attempt).catch(() => {});
-  }
+  const rules = { time: host, name: 'opening the stream', pauses: reopenings };
+  const chore: Chore = new Chore(rules, () => life.change(name, attempt));
+  chores.add(chore);
+  chore.retryLater();
 }

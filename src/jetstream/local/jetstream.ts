@@ -30,6 +30,7 @@ import { DiskPool } from './disk-budget.ts';
 import { JsAccount } from './js-account.ts';
 import type { Reserved } from './server-reservations.ts';
 import { StreamFolders } from './stream-folders.ts';
+import type { StreamKeeper } from './stream-keeper.ts';
 import { StreamTurns } from './stream-turns.ts';
 import type { DetachedCopy } from './unopened-replicas.ts';
 
@@ -68,6 +69,8 @@ export class JetStream implements JetStreamContext {
   cluster: ClusterHooks | undefined;
   /** The same, on a server with an `offload` block. */
   offload: OffloadService | undefined;
+  /** The server sets it before streams are recovered. */
+  deletedStreams: StreamKeeper | undefined;
   readonly folders: StreamFolders;
   readonly deletionMarks: DeletionMarks;
   readonly upstreams = new Upstreams();
@@ -283,6 +286,7 @@ export class JetStream implements JetStreamContext {
     if (removing !== undefined) await removing;
     while (this.leaving.size > 0) await Promise.all(this.leaving.values());
     if (this.cluster !== undefined) await this.cluster.close();
+    if (this.deletedStreams !== undefined) await this.deletedStreams.stop();
     if (this.offload !== undefined) await this.offload.close();
     await this.committer.close();
     await this.folders.settle();

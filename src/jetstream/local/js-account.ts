@@ -9,6 +9,7 @@ import { goJson } from '../../base/go-json.ts';
 import { Nuid } from '../../base/nuid.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { StoredDelivery } from '../../deliver/stored-delivery.ts';
+import type { Chore } from '../../platform/chore.ts';
 import { readIfThere } from '../../platform/files/read-if-there.ts';
 import { pacedJobs } from '../../platform/paced-jobs.ts';
 import { Waits } from '../../platform/waits.ts';
@@ -40,6 +41,8 @@ export class JsAccount implements AccountContext {
   readonly life: AccountLife;
   /** They end when the account closes. */
   readonly delays: Waits;
+  /** They are stopped when the account closes. */
+  readonly chores = new Set<Chore>();
   /** What its limits promise is taken from what the server has. */
   admitted = false;
   readonly client: InternalClient;
@@ -188,6 +191,7 @@ export class JsAccount implements AccountContext {
   async close(): Promise<void> {
     const { js, life, streams } = this;
     this.delays.stop();
+    for (const chore of this.chores) void chore.stop();
     await life.close(async () => {
       await Promise.all([...this.restores].map((session) => session.cancel()));
     });

@@ -123,7 +123,12 @@ function warnOfKeys({ config, host, label }: Stream): void {
 }
 
 /** A stream that was stopped and is to go on: it comes back as after a restart. */
-export async function reopenStream({ account, config, createdNs, name }: Stream): Promise<void> {
+export async function reopenStream({
+  account,
+  config,
+  createdNs,
+  name,
+}: Pick<Stream, 'account' | 'config' | 'createdNs' | 'name'>): Promise<void> {
   const definition = { name, config, createdNs, error: undefined };
   const stream = await recoverStream(account, definition);
   if (stream === undefined) return;
@@ -189,7 +194,7 @@ function readDefinition({ name, definition, error: failure }: FoundStore): Defin
 }
 
 /** Throws with what is not understood. */
-function decodeDefinition(json: Buffer): { config: StreamConfig; createdNs: bigint } {
+export function decodeDefinition(json: Buffer): { config: StreamConfig; createdNs: bigint } {
   const value = decodeStrictly(json, definitionShape);
   const config = streamConfigOf(value);
   if (!supportsRequiredLevel(config)) {

@@ -202,7 +202,10 @@ export function openStore(stream: Stream, clear?: () => Promise<void>): Promise<
 }
 
 /** What `meta.inf` says of it; `config`: what it is to be. */
-export function definitionOf({ config: now, createdNs }: Stream, config = now): Buffer {
+export function definitionOf(
+  { config: now, createdNs }: Pick<Stream, 'config' | 'createdNs'>,
+  config = now,
+): Buffer {
   return Buffer.from(goJson({ Created: rfc3339(createdNs), ...config }), 'utf8');
 }
 

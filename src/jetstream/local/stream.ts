@@ -325,6 +325,14 @@ export class Stream implements StreamContext, StoreListener {
     this.hasLostMessages = false;
   }
 
+  /** Accepts what damage has cost. The unreadable bytes are removed from `local`, or the next start would report them again. */
+  async dropDamage(local: StreamStore): Promise<void> {
+    if (local instanceof FileStreamStore) await local.maintain();
+    await this.committer.settled();
+    await this.forgetLoss();
+    this.damage.length = 0;
+  }
+
   insistOn<T>(work: () => Promise<T>): Promise<T> {
     return this.replica?.unreadable.insistOn(work) ?? work();
   }

@@ -20,10 +20,12 @@ import { SystemApi } from '../api/system-api.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
 import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
+import { recoveryHandler, recoveryRequestOf } from '../recovery/late-recovery.ts';
 import { metaCatalog } from './assign/meta-catalog.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type Addressee, type Disposition, dispositionFor, suspicionMs } from './disposition.ts';
 import { accountOf } from './group/assignment.ts';
+import { recoveryViewOf } from './recovery-view.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -119,6 +121,11 @@ export class ClusterApi {
   }
 
   private address(handler: ApiHandler, request: ApiRequest, account: string): AddressedRequest {
+    const recovery = recoveryRequestOf(request);
+    if (recovery !== undefined) {
+      const to = { account, server: recovery.server };
+      return { handler: recoveryHandler(recovery, recoveryViewOf(this.cluster)), request, to };
+    }
     const direct = handler === consumerCreate ? this.streamOfDirect(request, account) : undefined;
     if (direct !== undefined)
       return { handler: directCreate, request, to: { account, stream: direct } };

@@ -69,6 +69,7 @@ export interface ClusterContext {
 
 /** The streams and consumers that run on this server (assets/local-assets.ts). */
 export interface AssetDirectory {
+  readonly adoptionError: string | undefined;
   readonly groupFolders: GroupFolders;
   of(assignment: Assignment): LocalAsset | undefined;
   all(): Iterable<LocalAsset>;

@@ -14,6 +14,8 @@ export interface Addressee {
   readonly account: string;
   readonly stream?: string | undefined;
   readonly consumer?: string | undefined;
+  /** The name of the one server that is asked, whatever it leads. */
+  readonly server?: string | undefined;
 }
 
 /**
@@ -31,9 +33,10 @@ export const suspicionMs = 500;
 
 export function dispositionFor(
   cluster: ClusterView,
-  { account, stream, consumer }: Addressee,
+  { account, stream, consumer, server }: Addressee,
 ): Disposition {
   const { meta } = cluster;
+  if (server) return server === cluster.js.host.serverName ? 'handle' : 'none';
   if (stream === undefined) return meta.leads ? 'handle' : withoutMetaLeader(cluster);
   const assignment = meta.proposed.find(account, stream, consumer);
   // What is only proposed is unknown to its members: none of them would answer.

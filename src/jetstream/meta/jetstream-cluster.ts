@@ -156,6 +156,7 @@ export class JetStreamCluster implements ClusterContext {
     cluster.peers = new ClusterPeers(cluster);
     cluster.api = new ClusterApi(cluster, cluster.peers.handlers);
     js.cluster = hooksOf(cluster);
+    js.deletedStreams = cluster.assets.deletedStreams;
     clusters.set(js, cluster);
     js.processRequest = (request) => cluster.api.process(request);
     return cluster;
@@ -210,7 +211,6 @@ export class JetStreamCluster implements ClusterContext {
     this.clockWatch.start();
     extension?.update();
     void this.leaderWait.run();
-    this.assets.deletedStreams.watch();
   }
 
   /** Called when an account has gained or lost JetStream, or its settings have changed. */
@@ -241,7 +241,6 @@ export class JetStreamCluster implements ClusterContext {
 
   async close(): Promise<void> {
     await this.assets.groupFolders.idle();
-    await this.assets.deletedStreams.idle();
     await this.groups.close();
     this.transports.close();
     this.system.close();

@@ -35,7 +35,11 @@ export async function completeCopy(account: JsAccount, copy: DetachedCopy): Prom
  * Does the same, but leaves the owner file of the stream as it is. This is for a stream that the cluster has deleted:
  * after a crash its files must still be known as those of that stream, or a new stream of the name could take them over.
  */
-export async function replayLogs(account: JsAccount, copy: DetachedCopy): Promise<StreamConfig> {
+export async function replayLogs(
+  account: JsAccount,
+  copy: DetachedCopy,
+  onWhole?: (stream: Stream) => void,
+): Promise<StreamConfig> {
   const { js } = account;
   // Consumers are opened when the stream is whole, or they would be taken back to its earlier end.
   const config = await whileOpen(account, copy, async (stream) => {
@@ -43,7 +47,10 @@ export async function replayLogs(account: JsAccount, copy: DetachedCopy): Promis
     await prepareStream(stream);
     if (log !== undefined) await replayStreamLog(stream, log);
   });
-  await whileOpen(account, { ...copy, config }, completeConsumers);
+  await whileOpen(account, { ...copy, config }, async (stream) => {
+    await completeConsumers(stream);
+    onWhole?.(stream);
+  });
   return config;
 }
 

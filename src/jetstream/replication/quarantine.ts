@@ -1,8 +1,9 @@
 /**
  * Takes folders that nobody has open out of the store: for good, or into quarantine. Orphans, of which no assignment
- * speaks and no tombstone, go to `<store>.quarantine/strays/<time>/`, from where `tnatsd store` brings them back.
+ * speaks and no tombstone, go to `<store>.quarantine/strays/<time>/`, from where `tnatsd restore` brings them back.
  * nats-server deletes them, and so all streams when the meta group has lost its state.
  */
+import { dirname } from 'node:path';
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -46,6 +47,14 @@ export async function retireTree(
   await mapConcurrently(await disk.readdir(`${storeDir}/${path}`), filesTogether, (name) =>
     retireTree(parts, `${path}/${name}`),
   );
+}
+
+/** Removes the folders above an entry that has left the quarantine at `root`, as far as they are empty. */
+export async function removeEmptyParents(disk: Disk, root: string, entry: string): Promise<void> {
+  for (let parent = dirname(entry); parent !== '.'; parent = dirname(parent)) {
+    if ((await disk.readdir(`${root}/${parent}`)).length > 0) return;
+    await disk.rmdir(`${root}/${parent}`);
+  }
 }
 
 export class Quarantine {

@@ -1,6 +1,6 @@
 /**
  * A store mends itself by forgetting what it cannot read. A stream without peers goes on with the rest, and a file beside its
- * definition keeps the finding until the operator removes it. A replica has a fault instead (replica-file.ts).
+ * definition keeps the finding until the operator accepts the loss. A replica has a fault instead (replica-file.ts).
  */
 
 import { removeIfThere } from '../../platform/files/read-if-there.ts';

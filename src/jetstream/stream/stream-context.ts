@@ -15,7 +15,7 @@ import type { StreamConfig } from '../config/stream-config.ts';
 import type { AccountContext } from '../context/account-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { GroupMembership } from '../context/membership.ts';
-import type { ReplicaRights, ReplicaState } from '../context/replica-state.ts';
+import type { Fault, ReplicaRights, ReplicaState } from '../context/replica-state.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import type { StrongReads } from './direct/strong-reads.ts';
 import type { InternalMsg } from './internal-msg.ts';
@@ -70,6 +70,9 @@ export interface OtherReplicas {
 export interface StreamMembership extends GroupMembership {
   readonly others: OtherReplicas;
   readonly state: ReplicaState;
+  readonly fault: { raise(fault: Fault): void };
+  /** Ends its fault without a repair, because an operator has chosen this copy. Rejects with the error of the disk. */
+  acceptCopy(): Promise<void>;
   /** What it may do in that state. */
   readonly rights: ReplicaRights;
   /** Stands in front of the stream's own, and proposes what is staged. */

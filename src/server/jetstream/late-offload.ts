@@ -31,6 +31,7 @@ export async function openOffload(
       cluster: js.isClustered ? options.cluster.name || 'without a name' : '',
     },
     marks: js.deletionMarks,
+    keptMs: () => js.deletedStreams?.configuredMs ?? 0,
     isGone: (mark) => isGone(js, mark),
   });
   logger.notice(

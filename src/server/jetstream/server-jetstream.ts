@@ -18,9 +18,12 @@ import { ApiDispatch } from '../../jetstream/api/dispatch.ts';
 import { SystemApi } from '../../jetstream/api/system-api.ts';
 import { ClusterClock } from '../../jetstream/context/cluster-clock.ts';
 import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
+import type { ApiRequest } from '../../jetstream/local/api-listener.ts';
 import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import { DeletedStreams } from '../../jetstream/recovery/deleted-streams.ts';
+import { recoveryHandler, recoveryRequestOf } from '../../jetstream/recovery/late-recovery.ts';
 import { doubtAllReplicas } from '../../jetstream/stream/forgotten-removals.ts';
 import { formatDuration } from '../../options/duration.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -205,6 +208,7 @@ export class ServerJetStream {
     jetstream.dynamicStore = false;
     clusterOf(jetstream)?.start();
     jetstream.offload?.start();
+    jetstream.deletedStreams?.watch();
     if (!dynamicStore) return;
     const ofUsed = () => Math.floor(jetstream.usedStore / 4) * 3;
     jetstream.maxStore += ofUsed();
@@ -284,6 +288,7 @@ export class ServerJetStream {
       });
     } else if (enabled) await this.applyAccounts();
     if (this.jetstream !== undefined) reloadOffload(this.jetstream);
+    this.jetstream?.deletedStreams?.watch();
     this.logDurability();
     await inTurns(workTurns(server.scheduler), server.accounts.mapAgainInPieces());
     if (server.shuttingDown) return;
@@ -412,6 +417,7 @@ export class ServerJetStream {
       serverName,
       serverId: server.identity.serverId,
       releaseMemory: () => platform.machine.releaseMemory(),
+      availableBytes: (path) => platform.machine.availableBytes(path),
       get options() {
         return server.options;
       },
@@ -438,13 +444,19 @@ function serveAlone(jetstream: JetStream): void {
     const { completeCopy } = await import('../../jetstream/replication/complete-copy.ts');
     return completeCopy(account, copy);
   };
+  jetstream.deletedStreams = new DeletedStreams(jetstream);
+  const processOfAccount = (request: ApiRequest): void => {
+    const recovery = recoveryRequestOf(request);
+    if (recovery === undefined) dispatch.process(request);
+    else dispatch.start(recoveryHandler(recovery), request);
+  };
   jetstream.processRequest = (request) => {
-    if (request.account !== host.systemAccount) return dispatch.process(request);
+    if (request.account !== host.systemAccount) return processOfAccount(request);
     // Accounts of a leaf node that was to extend its hub ask through the system account.
     const client = sharesJetStream(host.options) ? requesterIn(request.header) : undefined;
     const account = client && host.account(client.svc || client.acc || '');
     return client && account
-      ? dispatch.process({ ...request, account, client })
+      ? processOfAccount({ ...request, account, client })
       : system.process(request);
   };
 }

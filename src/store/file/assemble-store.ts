@@ -1,5 +1,6 @@
 /** Creates the parts of a file store, and connects them. The comment at the head of each part says what it does. */
 
+import type { Chore } from '../../platform/chore.ts';
 import { StagedStream } from '../changes/staged-stream.ts';
 import { StreamChanges } from '../changes/stream-changes.ts';
 import { SubjectPages } from '../subject-pages.ts';
@@ -31,8 +32,8 @@ import { Queries } from './queries.ts';
 import { Reader } from './reader.ts';
 import { readMissingTtls } from './recovery.ts';
 import { Remains } from './remains.ts';
+import { removalChore } from './removal-chore.ts';
 import { RemovalLedger } from './removal-ledger.ts';
-import { RemovalRetry } from './removal-retry.ts';
 import { Remover } from './remover.ts';
 import { Searches } from './searches.ts';
 import type { Segment } from './segment.ts';
@@ -145,12 +146,12 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     isRemoving: (sequence) => changes.isRemoving(sequence),
     stageRemove: (sequence, reason) => changes.remove(sequence, reason, false),
   });
-  const retry: RemovalRetry = new RemovalRetry(core, () => {
+  const retry: Chore = removalChore(core, () => {
     changes.retry();
     core.track(readMissingTtls(core, loader, retry));
   });
   const changes = new StreamChanges(core.config, {
-    onInterrupted: () => retry.ask(),
+    onInterrupted: () => retry.retryLater(),
     stream,
     removals: new BlockRemovals({
       core,

@@ -15,7 +15,7 @@ export async function closeStore(parts: StoreAssembly, store: Settling): Promise
   let complete = false;
   core.isClosing = true;
   core.snapshots.close();
-  parts.retry.stop();
+  void parts.retry.stop();
   parts.changes.retryPurges();
   await runAll([
     async () => {
@@ -45,7 +45,7 @@ export async function destroyStore(parts: StoreAssembly): Promise<void> {
   core.isClosing = true;
   core.closed = true;
   core.snapshots.close();
-  parts.retry.stop();
+  void parts.retry.stop();
   await parts.maintenance.stop();
   parts.staging.onDropped();
   parts.changes.abandon(core.config);

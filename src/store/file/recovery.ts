@@ -3,6 +3,7 @@
  * blocks. An interrupted purge of nats-server is finished first.
  */
 
+import type { Chore } from '../../platform/chore.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../format/meta-files.ts';
 import type { Block } from './block.ts';
@@ -16,7 +17,6 @@ import { Loader } from './loader.ts';
 import { hasStubs } from './local-blocks.ts';
 import { Rebuild } from './rebuild.ts';
 import { headerOf, sequenceAt, subjectOf, timeHiAt, timeLoAt } from './record.ts';
-import type { RemovalRetry } from './removal-retry.ts';
 import type { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
@@ -88,7 +88,7 @@ async function readTail(core: StoreCore, loader: Loader): Promise<boolean> {
 export async function readMissingTtls(
   core: StoreCore,
   loader: Loader,
-  retry: Pick<RemovalRetry, 'ask'>,
+  retry: Pick<Chore, 'retryLater'>,
 ): Promise<void> {
   if (!core.timed.lacksTtls) return;
   try {
@@ -96,7 +96,7 @@ export async function readMissingTtls(
     core.timed.lacksTtls = false;
   } catch (error) {
     core.listener.onLimitsStalled?.(core.parts.path, error as Error);
-    retry.ask();
+    retry.retryLater();
   }
   core.changes++;
   core.listener.onCommitted();

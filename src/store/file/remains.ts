@@ -7,6 +7,8 @@
  * - A purge from the front writes no tombstones. Its note says through which sequence a start must ignore the messages.
  * - An erasure may have to rewrite its block, or to remove the block's index. Its note has the number of the block.
  */
+
+import type { Chore } from '../../platform/chore.ts';
 import type { Block } from './block.ts';
 import type { Indexer } from './block-index/indexer.ts';
 import type { Maintenance } from './maintenance.ts';
@@ -17,7 +19,7 @@ import {
   purgedKeys,
   purgedThrough,
 } from './remains-notes.ts';
-import { RemovalRetry } from './removal-retry.ts';
+import { removalChore } from './removal-chore.ts';
 import type { Remover } from './remover.ts';
 import type { Staging } from './staging.ts';
 import type { StoreCore } from './store-core.ts';
@@ -45,11 +47,11 @@ export class Remains {
   private hasNotes = false;
   /** The notes of the last run must not be dropped before they were read. */
   private hasBegun = false;
-  private readonly retry: RemovalRetry;
+  private readonly retry: Chore;
 
   constructor(parts: RemainsParts) {
     this.parts = parts;
-    this.retry = new RemovalRetry(parts.core, () => void this.attemptAll());
+    this.retry = removalChore(parts.core, () => void this.attemptAll());
   }
 
   /** Takes up the notes of the last run. Blocks without messages must have been handed to the remover. */
@@ -121,7 +123,7 @@ export class Remains {
 
   private add(block: Block, ...remainders: Remainder[]): void {
     this.due.set(block, new Set([...(this.due.get(block) ?? []), ...remainders]));
-    this.retry.ask();
+    this.retry.retryLater();
   }
 
   private async attemptAll(): Promise<void> {
@@ -196,7 +198,7 @@ export class Remains {
 
   /** Makes a last attempt, unless the store is removed. What fails stays in the journal. */
   stop(): Promise<void> {
-    this.retry.stop();
+    void this.retry.stop();
     return this.attemptAll();
   }
 }

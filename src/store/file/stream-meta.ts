@@ -17,7 +17,10 @@ export async function writeStreamMeta(parts: FileStoreParts, json: Buffer): Prom
 }
 
 /** The definition, to be written with what belongs to it. The stream's store is, or was, open. */
-export async function encodeStreamMeta(parts: FileStoreParts, json: Buffer): Promise<WriteMeta> {
+export async function encodeStreamMeta(
+  parts: FileStoreParts,
+  json: Buffer,
+): Promise<(batch: Pick<CommitBatch, 'replace'>) => void> {
   const { name, random, path } = parts;
   const keys = new StoreKeys(parts);
   if (keys.encrypted) await keys.open(true);

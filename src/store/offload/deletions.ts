@@ -15,6 +15,8 @@ const lateUploadsMs = 3_600_000;
 export interface DeletionsHost extends Pick<OffloadHost, 'bucket' | 'clock' | 'rules'> {
   readonly marks: DeletionMarks;
   readonly logger: Pick<Logger, 'warn'>;
+  /** For how long a deleted stream can be undeleted, and so needs its objects. */
+  readonly keptMs?: (() => number) | undefined;
   /** Whether it is certain that no stream uses the mark's history, also after a power cut. */
   readonly isGone: (mark: DeletionMark) => Promise<boolean>;
 }
@@ -24,7 +26,10 @@ export async function deleteMarked(host: DeletionsHost, signal: AbortSignal): Pr
   const { bucket, clock, marks, rules } = host;
   let nextMs = Number.POSITIVE_INFINITY;
   await deleteEach(marks, async (mark) => {
-    let restMs = mark.atMs + rules.deleteAfterMs - clock.nowMs();
+    const keptMs = host.keptMs?.() ?? 0;
+    // A stream that is undeleted at the last moment has until the next sweep to show that it uses them.
+    const afterMs = Math.max(rules.deleteAfterMs, keptMs && keptMs + rules.sweepIntervalMs);
+    let restMs = mark.atMs + afterMs - clock.nowMs();
     if (await host.isGone(mark)) {
       // A new stream of that name should not report it as lost.
       if (mark.nameKey) await bucket.delete(mark.nameKey, signal);

@@ -1,11 +1,13 @@
 /** The offloading of one server: its worker, what its streams share, and the counters for the metrics. */
+
+import type { Chore } from '../../platform/chore.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import type { S3Settings } from '../../s3/s3-settings.ts';
 import type { OffloadStore } from '../file/offload-store.ts';
-import { Chore } from './chore.ts';
 import { type DeletionsHost, deleteMarked } from './deletions.ts';
 import type { ObjectCache } from './object-cache.ts';
+import { offloadChore } from './offload-chore.ts';
 import type {
   OffloadHost,
   OffloadOwner,
@@ -16,7 +18,8 @@ import type {
 import { StreamOffload, sharedLimits } from './stream-offload.ts';
 import { OffloadWorker, type StartWorker } from './worker/offload-worker.ts';
 
-export interface OffloadServiceParts extends Pick<DeletionsHost, 'marks' | 'isGone' | 'logger'> {
+export interface OffloadServiceParts
+  extends Pick<DeletionsHost, 'marks' | 'isGone' | 'keptMs' | 'logger'> {
   readonly server: ServerIdentity;
   readonly platform: Pick<Platform, 'clock' | 'timers' | 'scheduler' | 'random'>;
   readonly settings: S3Settings & OffloadRules;
@@ -65,12 +68,20 @@ export class OffloadService {
       random,
       onRead,
     };
-    this.deleting = new Chore(
+    this.deleting = offloadChore(
       { host: this.host, owner: logger, signal },
       'Deleting the objects of former streams',
       () =>
         deleteMarked(
-          { bucket: worker, clock, marks, rules: this.host.rules, logger, isGone },
+          {
+            bucket: worker,
+            clock,
+            marks,
+            rules: this.host.rules,
+            logger,
+            isGone,
+            keptMs: parts.keptMs,
+          },
           signal,
         ),
     );

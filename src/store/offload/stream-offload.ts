@@ -1,18 +1,19 @@
 /** Puts the offloading of one stream together. README.md in this folder describes the parts. */
 
 import { FewAtATime } from '../../base/few-at-a-time.ts';
+import type { Chore } from '../../platform/chore.ts';
 import { within } from '../../platform/waits.ts';
 import type { ListedObject } from '../../s3/bucket.ts';
 import type { OffloadStore } from '../file/offload-store.ts';
 import type { SequenceRange } from '../range-set.ts';
 import { BlockMoves, dueBlocks } from './block-moves.ts';
-import { Chore } from './chore.ts';
 import { Flushes } from './flushes.ts';
 import { HistoryGuard } from './history-guard.ts';
 import { MissingObjects } from './missing-objects.ts';
 import { ObjectCache } from './object-cache.ts';
 import { ObjectList } from './object-list.ts';
 import { ObjectReads } from './object-reads.ts';
+import { offloadChore } from './offload-chore.ts';
 import type { OffloadContext, OffloadHost, OffloadOwner, SharedLimits } from './offload-context.ts';
 import { ReadSlots } from './read-slots.ts';
 import { ReadyStubs } from './ready-stubs.ts';
@@ -90,7 +91,7 @@ export class StreamOffload {
       missing: this.missing,
     });
     this.sweeps = new Sweeps(context, this.guard, this.missing);
-    this.sweeping = new Chore(context, 'the sweep', () => this.sweeps.run());
+    this.sweeping = offloadChore(context, 'the sweep', () => this.sweeps.run());
     store.whole.source = this.reads;
   }
 
@@ -99,10 +100,10 @@ export class StreamOffload {
     if (this.moving.length > 0) return;
     this.moving = Array.from({ length: parallel })
       .flatMap(() => [
-        new Chore(this.context, 'uploading', () => this.uploads.run()),
-        new Chore(this.context, 'moving messages', () => this.moves.run()),
+        offloadChore(this.context, 'uploading', () => this.uploads.run()),
+        offloadChore(this.context, 'moving messages', () => this.moves.run()),
       ])
-      .concat(new Chore(this.context, 'keeping the record', () => this.guard.run()));
+      .concat(offloadChore(this.context, 'keeping the record', () => this.guard.run()));
     this.sweeping.wake();
     this.wake();
   }

@@ -8,6 +8,8 @@ export interface RestoreRequest {
   readonly storeDir: string | undefined;
   /** Undefined: the original account. */
   readonly account: string | undefined;
+  /** The name of the stream, if its server is running. The copy then goes to the quarantine, and the store is left alone. */
+  readonly liveStream?: string;
   readonly allowsGaps: boolean;
   readonly skipsDamaged: boolean;
   /** The stream gets no `max_age`, `max_msgs` or `max_bytes`. */

@@ -1,5 +1,5 @@
 /**
- * `tnatsd offload restore`: plans, copies, checks, applies the limits, and then moves the stream into the store.
+ * Copies a stream from the bucket: it plans, copies, checks, applies the limits, and then hands the stream over (target-store.ts).
  *
  * What must stay true:
  * - The old objects are only read. The copy has a new id from its first file on, so no sweep or deletion mark of it can reach them.
@@ -63,7 +63,9 @@ async function restoreInto(context: RestoreContext, target: TargetStore): Promis
   target.checkAccount(account);
   if (await target.hasStream(account, config, (await folder.readState())?.id)) {
     await folder.remove();
-    return host.say(`An earlier attempt has already restored ${label}.`);
+    return host.say(
+      `An earlier attempt has already ${target.isLive ? 'copied' : 'restored'} ${label}.`,
+    );
   }
   const source = `${counted(plan.objects.length, 'object')} with ${sizeText(sizeOf(plan.objects))}`;
   host.say(`Restoring ${label} from ${source}, ${sequencesText(plan)}.`);
@@ -153,11 +155,10 @@ function removalsText({ record, last }: RestorePlan, { msgs, firstSequence }: St
 async function reportOf(restore: Restore, label: string, result: Result): Promise<string[]> {
   const { plan, state, folder } = restore;
   const { msgs, bytes, firstSequence: first, lastSequence: last } = result;
-  const { num_replicas } = plan.description.config;
   const lastTime = rfc3339(nanosToBigInt(result.lastTimeHi, result.lastTimeLo));
   const removed = state.messages - msgs;
   const lines = [
-    `Restored and checked ${label}: ${counted(msgs, 'message')} with ${sizeText(bytes)}, ${sequencesText({ first, last })}. Its new id is ${state.id}.`,
+    `${folder.target.isLive ? 'Copied' : 'Restored'} and checked ${label}: ${counted(msgs, 'message')} with ${sizeText(bytes)}, ${sequencesText({ first, last })}. Its new id is ${state.id}.`,
     msgs === 0
       ? 'The stream was empty, and has no consumers. --include-removed restores removed messages whose objects still exist.'
       : `The newest message is from ${lastTime}. Later ones were not restored, and their sequences will be used again. The stream has no consumers.`,
@@ -171,6 +172,15 @@ async function reportOf(restore: Restore, label: string, result: Result): Promis
     removed > 0 &&
       `The limits and rollups of the stream have removed ${counted(removed, 'message')}.`,
     result.hasExpired && 'The server will remove the messages that are older than max_age.',
+    ...(folder.target.isLive ? [] : await nextSteps(restore)),
+  ];
+  return lines.filter((line) => line !== false);
+}
+
+/** For the store of a stopped server. */
+async function nextSteps({ plan, folder }: Restore): Promise<string[]> {
+  const { num_replicas } = plan.description.config;
+  const lines = [
     num_replicas > 1 &&
       `The stream had ${num_replicas} replicas, and now has one. Scale it up in its cluster.`,
     (await folder.target.isOfCluster())

@@ -1,10 +1,12 @@
 /** The files of the new stream in the work folder, opened with the server's own store. Its limits are off until the copy is checked. */
+
 import { goJson } from '../../../base/go-json.ts';
 import { rfc3339 } from '../../../base/rfc3339.ts';
 import { withOffloadId } from '../../../jetstream/config/asset-metadata.ts';
 import { offloadKey } from '../../../jetstream/config/offload-keys.ts';
 import type { StreamConfig } from '../../../jetstream/config/stream-config.ts';
 import { storeConfigOf } from '../../../jetstream/local/stream.ts';
+import { wantedReplicasKey } from '../../../jetstream/recovery/recovery-protocol.ts';
 import { openCommitter } from '../../../store/commit/open-committer.ts';
 import {
   type FileStoreParts,
@@ -45,6 +47,8 @@ export function describeCopy(
 ): Description {
   const old = request.liftsLimits ? withoutRiskyLimits(description.config) : description.config;
   const metadata = new Map(old.metadata).set(offloadKey.name, 's3');
+  if (request.liveStream === undefined) metadata.delete(wantedReplicasKey);
+  else if (old.num_replicas > 1) metadata.set(wantedReplicasKey, String(old.num_replicas));
   return {
     account,
     createdNs: description.createdNs,

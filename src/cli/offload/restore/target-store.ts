@@ -1,10 +1,16 @@
-/** The stopped store that gets the stream. It is locked for as long as the restore runs, so no server can start on it. */
+/**
+ * The store that gets the stream. That of a stopped server is locked for as long as the restore runs, so no server can start on it.
+ * Beside a running server only the work folders are locked, and the server takes the finished copy from its quarantine.
+ */
+import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isTexts, objectOf, parseObject } from '../../../base/foreign-json.ts';
 import { offloadIdKey } from '../../../jetstream/config/offload-keys.ts';
 import type { StreamConfig } from '../../../jetstream/config/stream-config.ts';
 import { configuredKeys } from '../../../jetstream/local/configured-keys.ts';
+import { bucketFolderPrefix } from '../../../jetstream/recovery/recovery-protocol.ts';
 import { moveTree } from '../../../jetstream/replication/move-tree.ts';
+import { orphansFolder } from '../../../jetstream/replication/quarantine.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { namesIn } from '../../../platform/files/read-if-there.ts';
 import { silentLogger } from '../../../platform/logger.ts';
@@ -39,20 +45,26 @@ export class TargetStore {
     context: RestoreContext,
     work: (store: TargetStore) => Promise<void>,
   ): Promise<void> {
-    const { host, options, request } = context;
-    const storeDir = request.storeDir ?? options.storeDir;
-    if (storeDir === '')
-      throw new Error('the configuration has no store_dir: specify the store with -sd <dir>');
-    const directory = `${resolve(storeDir)}/${storeNames.root}`;
-    await prepareStore(host, directory);
-    const lock = await lockStoreOf(host, directory, silentLogger);
+    const { host, request } = context;
+    const directory = storeOf(context);
+    const isLive = request.liveStream !== undefined;
+    const locked = isLive ? `${directory}.restore` : directory;
+    if (isLive) await checkOwner(directory);
+    await prepareStore(host, locked);
+    const lock = await lockStoreOf(host, locked, silentLogger);
     try {
       const store = new TargetStore(context, directory, lock.disk);
-      await store.checkUsable();
+      if (!isLive) await store.checkUsable();
       await work(store);
     } finally {
       await lock.release();
+      // It stays if it has the work of an unfinished restore.
+      if (isLive) await host.disk.rmdir(locked).catch(() => {});
     }
+  }
+
+  get isLive(): boolean {
+    return this.context.request.liveStream !== undefined;
   }
 
   private async checkUsable(): Promise<void> {
@@ -81,6 +93,7 @@ export class TargetStore {
   /** Resolves with whether the store has the stream already, with `ownId`. Rejects if another stream has its name or its subjects. */
   async hasStream(account: string, config: StreamConfig, ownId?: string): Promise<boolean> {
     const { disk, directory, context } = this;
+    if (this.isLive) return this.isInQuarantine(account, config.name);
     const parts = { disk, random: context.host.random, encryption: this.encryptionOf(account) };
     for (const folder of streamFolders) {
       for (const { name, definition } of await findStreams(
@@ -98,6 +111,18 @@ export class TargetStore {
       }
     }
     return false;
+  }
+
+  private async isInQuarantine(account: string, stream: string): Promise<boolean> {
+    const { id, liveStream } = this.context.request;
+    if (stream !== liveStream)
+      throw new Error(`${id} is a history of the stream ${stream}: check the name and the id`);
+    return (await this.disk.stat(this.placeOf(account, stream))) !== undefined;
+  }
+
+  private placeOf(account: string, stream: string): string {
+    const entry = `.quarantine/${orphansFolder}/${bucketFolderPrefix}${this.context.request.id}`;
+    return `${this.directory}${this.isLive ? entry : ''}/${streamPath(account, stream)}`;
   }
 
   /** A stream that was deleted in this store has left a mark, by which the server would delete its objects. True: there was one. */
@@ -120,7 +145,7 @@ export class TargetStore {
 
   /** The stream appears whole or not at all. */
   moveIn(from: string, { account, stream }: RestoreState): Promise<void> {
-    return moveTree(this.disk, from, `${this.directory}/${streamPath(account, stream)}`);
+    return moveTree(this.disk, from, this.placeOf(account, stream));
   }
 
   async isOfCluster(): Promise<boolean> {
@@ -136,3 +161,22 @@ export class TargetStore {
 
 export const streamPath = (account: string, stream: string): string =>
   `${account}/${storeNames.offloaded}/${stream}`;
+
+/** `<store_dir>/jetstream`. Throws if nothing names it. */
+export function storeOf({ options, request }: RestoreContext): string {
+  const storeDir = request.storeDir ?? options.storeDir;
+  if (storeDir === '')
+    throw new Error('the configuration has no store_dir: specify the store with -sd <dir>');
+  return `${resolve(storeDir)}/${storeNames.root}`;
+}
+
+/** The server could not open the files of another user. */
+async function checkOwner(directory: string): Promise<void> {
+  const { uid } = await stat(directory).catch(() => {
+    throw new Error(
+      `there is no store in ${directory} that this user can read: run the command on the machine of the server and as its user, or pass -sd <dir>`,
+    );
+  });
+  if (uid !== (process.getuid?.() ?? uid))
+    throw new Error(`${directory} belongs to the user ${uid}: run the command as that user`);
+}

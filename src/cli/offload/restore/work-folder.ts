@@ -101,7 +101,7 @@ export class WorkFolder {
     const journal = await namesIn(this.target.disk, `${this.directory}/${journalDirectoryName}`);
     if (journal.some((name) => name.endsWith('.journal')))
       throw new Error('the files of the stream could not be written completely');
-    if (await this.target.isOfCluster())
+    if (!this.target.isLive && (await this.target.isOfCluster()))
       await ownerFile.replace(this.target.disk, this.streamDirectory(state), { owner: 'offered' });
     state.step = 'moving';
     await this.save(state);

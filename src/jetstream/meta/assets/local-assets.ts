@@ -6,6 +6,7 @@
 
 import type { Consumer } from '../../consumer/consumer.ts';
 import { streamNamesOf } from '../../context/stored-streams.ts';
+import { DeletedStreams } from '../../recovery/deleted-streams.ts';
 import { Quarantine } from '../../replication/quarantine.ts';
 import type { StreamContext } from '../../stream/stream-context.ts';
 import { reportUnused } from '../assign/member-requests.ts';
@@ -23,7 +24,6 @@ import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.
 import type { Assignments } from '../group/assignments.ts';
 import { isConfirmed, mayFollow } from '../group/meta-state.ts';
 import { isOnlyHolder } from '../place/peer-sets.ts';
-import { DeletedStreams } from '../reconcile/deleted-streams.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
@@ -52,8 +52,7 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
     const quarantine = new Quarantine({ disk, clock, logger, committer, storeDir });
     this.cluster = cluster;
     this.known = new KnownConsumers(cluster);
-    const { delays } = cluster;
-    this.deletedStreams = new DeletedStreams({ disk, clock, logger, storeDir, quarantine, delays });
+    this.deletedStreams = new DeletedStreams(cluster.js);
     this.groupFolders = new GroupFolders({
       disk,
       logger,

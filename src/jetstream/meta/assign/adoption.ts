@@ -100,7 +100,8 @@ function offerOf(
         kind: 'consumer',
         name: one.name,
         created: rfc3339(one.createdNs),
-        config: { ...one.config, num_replicas: Math.min(one.config.num_replicas, 1) },
+        // With 0 it gets replicas again when its stream does.
+        config: { ...one.config, num_replicas: one.config.num_replicas === 1 ? 1 : 0 },
       }),
     ),
   ];

@@ -8,7 +8,15 @@ import { checkServerCapacity } from '../../local/account-limits.ts';
 import { deleteStream } from '../../local/delete-stream.ts';
 import type { JsAccount } from '../../local/js-account.ts';
 import type { Stream } from '../../local/stream.ts';
+import {
+  announceDeleted,
+  type DeletedCopy,
+  describeDeleted,
+  hasHadMessages,
+  isWorthKeeping,
+} from '../../local/stream-keeper.ts';
 import { createStream } from '../../local/stream-life.ts';
+import type { DeletedStreams } from '../../recovery/deleted-streams.ts';
 import { completeCopy, replayLogs } from '../../replication/complete-copy.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
 import { prepareCleanup } from '../../sourcing/consumer-cleanup.ts';
@@ -23,7 +31,6 @@ import {
   isReplicated,
   type StreamAssignment,
 } from '../group/assignment.ts';
-import type { DeletedStreams } from './deleted-streams.ts';
 import type { Stored } from './facts.ts';
 import type { GroupFolders } from './group-folders.ts';
 import type { History } from './history.ts';
@@ -207,6 +214,9 @@ export class StreamSteps implements Steps<StreamAssignment> {
 
   async delete(because: Deletion): Promise<void> {
     const { stream } = this;
+    const keepsAll = because === 'removed' && this.parts.deletedStreams.configuredMs > 0;
+    if (keepsAll && (stream === undefined || isWorthKeeping(stream)))
+      return this.keep(because, false);
     if (stream === undefined) {
       await this.parts.quarantine.discard(this.path);
       this.forgetOffline();
@@ -222,35 +232,53 @@ export class StreamSteps implements Steps<StreamAssignment> {
     await deleteStream(stream, because === 'moved');
   }
 
-  async keepDeleted(because: Deletion): Promise<void> {
-    const { record, deletedStreams } = this.parts;
+  keepDeleted(because: Deletion): Promise<void> {
+    return this.stream?.config.storage === 'memory'
+      ? this.delete(because)
+      : this.keep(because, true);
+  }
+
+  private async keep(because: Deletion, wasAway: boolean): Promise<void> {
+    const { record, deletedStreams, quarantine } = this.parts;
     const { stream } = this;
-    if (stream?.config.storage === 'memory') return this.delete(because);
     const keep = async (): Promise<void> => {
-      if (stream !== undefined) await this.closeDeleted(stream);
+      if (stream !== undefined && !wasAway) announceDeleted(stream);
+      const copy = stream && (await this.closeDeleted(stream));
       await this.quarantineAssignedLogs();
-      await deletedStreams.keep(this.path, record.label);
+      const isUnused = stream && copy && !hasHadMessages(stream.config, copy.lastSequence);
+      if (isUnused && !wasAway) await quarantine.discard(this.path);
+      else await deletedStreams.keep(this.path, record.label, copy && { ...copy, wasAway });
     };
     const offload = because === 'removed' ? stream?.offload : undefined;
-    await (offload?.givingUp(keep) ?? keep());
+    const leave = (): Promise<void> => offload?.givingUp(keep) ?? keep();
+    await (stream && !wasAway
+      ? stream.account.cleanups.withNote(stream, undefined, leave)
+      : leave());
     this.forgetOffline();
   }
 
   /** Its Raft logs are deleted afterwards, so they are applied now. A full disk must not keep the stream in the store. */
-  private async closeDeleted(stream: Stream): Promise<void> {
+  private async closeDeleted(stream: Stream): Promise<DeletedCopy | undefined> {
     const { account } = this.parts;
     const { config, createdNs, label } = stream;
     const { logName } = this;
     const cleanUp = prepareCleanup(stream);
+    const running = describeDeleted(stream);
+    const { term, index, isFaulty } = running;
+    let copy = logName === undefined ? running : undefined;
     try {
       await this.stop('the stream was deleted, and its files could not be moved to quarantine yet');
-      if (logName !== undefined) await replayLogs(account, { config, createdNs, logName });
+      if (logName !== undefined)
+        await replayLogs(account, { config, createdNs, logName }, (whole) => {
+          copy = { ...describeDeleted(whole), term, index, isFaulty };
+        });
     } catch (error) {
       account.host.logger.warn(
         `The files of the deleted stream ${label} may be missing its last changes: ${errorText(error)}`,
       );
     }
     cleanUp();
+    return copy;
   }
 
   /** The Raft log that may be ahead of the files of the open stream. */

@@ -24,6 +24,8 @@ const wholeState: Check = { first: 0, last: 0, passNext: undefined, isRepeat: fa
 
 export class ConsumerChecks extends GroupChecks {
   readonly label: string;
+  readonly remedy =
+    'Make the server with the correct data the leader, scale down to one replica, and then scale up again';
   isOutvoted = false;
   protected readonly plan: CheckPlan = {
     beginRound: () => ({ recent: this.parts.group.applied > this.checkedIndex, pass: false }),

@@ -8,6 +8,7 @@ export type GroupChecksParts = ReplicaCheckParts;
 
 export abstract class GroupChecks implements Checked {
   abstract readonly label: string;
+  abstract readonly remedy: string;
   readonly member: ReplicaCheck;
   protected readonly parts: GroupChecksParts;
   protected abstract readonly plan: CheckPlan;

@@ -24,6 +24,8 @@ import {
 export interface Checked {
   /** For the log. */
   readonly label: string;
+  /** What an operator does if no majority has the same data. */
+  readonly remedy: string;
   /** Returns undefined if no digest can be computed now. The log is not applied meanwhile. */
   digest(check: Check): string | undefined | Promise<string | undefined>;
   /** Whether one digest shows more messages than another. */
@@ -226,7 +228,7 @@ export class ReplicaCheck {
       exchange.counts.differences++;
       logger.error(
         `JetStream ${label} differs between its replicas, and no majority has the same data. ` +
-          'Make the server with the correct data the leader, scale down to one replica, and then scale up again',
+          this.checked.remedy,
       );
     } else if (verdict === 'undecided' && !this.hasWarned) {
       this.hasWarned = true;

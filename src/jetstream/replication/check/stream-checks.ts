@@ -20,6 +20,7 @@ export interface CheckedStream {
 
 export class StreamChecks extends GroupChecks {
   readonly label: string;
+  readonly remedy = 'Choose the replica with the correct data with "tnatsd repair"';
   readonly hasMore = hasMoreMessages;
   protected readonly plan: StreamPlan;
   private readonly stream: CheckedStream;

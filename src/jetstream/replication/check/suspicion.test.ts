@@ -39,6 +39,7 @@ function play(rounds: readonly Round[]): { sure: string[]; errors: number } {
     logger: { ...silentLogger, error: () => outcome.errors++ },
   };
   const member = new ReplicaCheck(parts as unknown as ReplicaCheckParts, {
+    remedy: '',
     label: 'stream S',
     digest: () => digests[0],
     onCheck() {},

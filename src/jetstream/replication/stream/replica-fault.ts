@@ -3,7 +3,6 @@
 import { type Fault, isGraver } from '../../context/replica-state.ts';
 import type { Stream } from '../../local/stream.ts';
 import { isOfMessages } from '../../stream/damage-mark.ts';
-import { replicaFile } from '../../stream/replica-file.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 
 export interface FaultHost {
@@ -50,11 +49,11 @@ export class ReplicaFault {
 
   /** Those who find that a replica is outvoted log why. */
   private log(fault: Fault): void {
-    const { account, name, label, host } = this.host.stream;
+    const { name, label, host } = this.host.stream;
     if (fault === 'damaged') {
       host.logger.error(
         `JetStream stream ${label} is damaged on this server, and will be repaired as soon as another replica is the leader. ` +
-          `If all replicas are damaged, stop one server, remove ${account.storeParts(name).directory}/${replicaFile.name} and start that server again. It then becomes the leader with the remaining messages`,
+          `If all replicas are damaged, choose one with "tnatsd repair ${name}"`,
       );
     } else if (fault === 'lacking') {
       host.logger.warn(

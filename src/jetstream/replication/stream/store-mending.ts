@@ -1,6 +1,6 @@
 /**
  * The two ways in which a repair (store-repair.ts) changes the files of a store: it puts the lost messages back, or it begins empty
- * and fetches all. Both run while the log is paused.
+ * and fetches all. Both run while the log is paused, and can be repeated after an error of the disk.
  */
 
 import { removeTree } from '../../../platform/files/read-if-there.ts';
@@ -10,6 +10,7 @@ import { restoreMessages } from '../../../store/file/restore-messages.ts';
 import type { FileStoreParts } from '../../../store/file/store-parts.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { openStore } from '../../local/stream-life.ts';
+import { orphanPlace } from '../quarantine.ts';
 import type { AppliedConfig } from './applied-config.ts';
 import type { FetchHost } from './fetch-messages.ts';
 import { keepOutvoted } from './keep-outvoted.ts';
@@ -24,13 +25,58 @@ export interface MendingHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
 /** Reading all blocks may show more damage, and the leader may have been busy. */
 const patchesMax = 3;
 
+/** After so many failed attempts, the files are taken to be unreadable for good. */
+const failedPatchesMax = 4;
+
+interface MendingPlan {
+  /** The last sequence that the store must have afterwards. */
+  readonly through: number;
+  /** None of its messages can stay. */
+  readonly isUseless: boolean;
+  /** Its files go to the quarantine. */
+  readonly isOutvoted: boolean;
+}
+
+/** One repair of a store. */
 export class StoreMending {
+  /** For the log, when an attempt has succeeded. */
+  outcome = '';
+  private readonly plan: MendingPlan;
+  private step: 'patching' | 'emptying' | 'filling';
+  private attempts = 0;
+  private isFetchOpen = false;
+  /** Where the files of an outvoted replica go. */
+  private keptIn: string | undefined;
   private readonly host: MendingHost;
   private readonly rounds: SyncRounds;
 
-  constructor(host: MendingHost, rounds: SyncRounds) {
+  constructor(host: MendingHost, rounds: SyncRounds, plan: MendingPlan) {
+    this.plan = plan;
+    this.step = plan.isUseless ? 'emptying' : 'patching';
     this.host = host;
     this.rounds = rounds;
+  }
+
+  get isPatched(): boolean {
+    return this.step === 'patching';
+  }
+
+  /** Goes on where the last attempt has failed. */
+  async attempt(): Promise<void> {
+    const failures = this.attempts++;
+    if (this.isPatched && failures >= failedPatchesMax) this.step = 'emptying';
+    // A failure may have left the store closed.
+    if (failures > 0 && this.step !== 'emptying') await this.exchange(async () => {});
+    const patched = this.isPatched ? await this.patch(this.plan.through) : undefined;
+    if (this.rounds.isCancelled) throw new Error('the stream was closed');
+    this.outcome = patched === undefined ? await this.refill() : `${patched} messages were fetched`;
+  }
+
+  /** The replica counts as fetching until a fetch has ended well. */
+  private async fetch(): Promise<void> {
+    this.isFetchOpen = true;
+    await this.host.fetch(this.plan.through, this.host.group.applied);
+    this.isFetchOpen = false;
   }
 
   private get files(): FileStoreParts {
@@ -39,7 +85,7 @@ export class StoreMending {
   }
 
   /** Resolves with the number of messages fetched, or with undefined if the store cannot be repaired this way. */
-  async patch(through: number): Promise<number | undefined> {
+  private async patch(through: number): Promise<number | undefined> {
     const { store, group, applier, committer } = this.host;
     let fetched = 0;
     for (let patches = 0; patches <= patchesMax && !this.rounds.isCancelled; patches++) {
@@ -55,7 +101,7 @@ export class StoreMending {
       }
       await this.exchange(() => restoreMessages(this.files, local.blockEnds, lost.messages));
       fetched += lost.messages.length + through - store.local.tailSequence;
-      if (store.local.tailSequence < through) await this.host.fetch(through, group.applied);
+      if (store.local.tailSequence < through || this.isFetchOpen) await this.fetch();
       // Remove the unreadable bytes, or they would be reported again.
       if (store.local instanceof FileStreamStore) await store.local.maintain();
     }
@@ -63,34 +109,45 @@ export class StoreMending {
   }
 
   /** Replaces the store with an empty one, and fills that. Resolves with a text for the log. */
-  async refill(through: number, keepsFiles: boolean): Promise<string> {
+  private async refill(): Promise<string> {
     const { host, files } = this;
-    const { stream, store, group } = host;
+    const { store, group } = host;
     const quarantined = `${files.directory}/${storeNames.damagedMessages}`;
-    const { storeDir, host: server } = stream.account.js;
-    const quarantine = { ...files, storeDir, logger: server.logger };
-    let kept: string | undefined;
-    await this.exchange(async () => {
-      if (store.storage !== 'file') await store.local.destroy();
-      else if (keepsFiles) kept = await keepOutvoted(quarantine, files);
-      else await this.quarantine(quarantined);
-      // A start detects by itself that an empty store is missing messages.
-      await stream.replicaFile.update({ fault: undefined });
-    });
+    if (this.step !== 'filling') {
+      this.step = 'emptying';
+      await this.exchange(() => this.empty(quarantined));
+    }
     await host.config.onEmptied();
-    await host.fetch(through, group.applied);
+    await this.fetch();
     await host.applier.correct(group.applied);
     await host.committer.whenDurable();
     if (store.storage === 'file' && (await files.disk.stat(quarantined)) !== undefined)
       await removeTree(files.disk, quarantined);
-    return `all its messages were fetched${kept === undefined ? '' : `; the previous files are kept in ${kept}`}`;
+    return `all its messages were fetched${this.keptIn === undefined ? '' : `; the previous files are kept in ${this.keptIn}`}`;
+  }
+
+  private async empty(quarantined: string): Promise<void> {
+    const { files } = this;
+    const { stream, store } = this.host;
+    const { storeDir, host } = stream.account.js;
+    if (store.storage !== 'file') await store.local.destroy();
+    else if (this.plan.isOutvoted) {
+      this.keptIn ??= orphanPlace(storeDir, files.path, host.clock.nowNs());
+      await keepOutvoted({ ...files, storeDir, logger: host.logger }, files, this.keptIn);
+    } else await this.quarantine(quarantined);
+    // A start detects by itself that an empty store is missing messages.
+    await stream.replicaFile.update({ fault: undefined });
+    this.step = 'filling';
   }
 
   private quarantine(quarantined: string): Promise<void> {
     const { disk, directory, path, committer } = this.files;
     return committer.remove([`${path}/${storeNames.messages}`], async () => {
-      if ((await disk.stat(quarantined)) !== undefined) await removeTree(disk, quarantined);
-      await disk.rename(`${directory}/${storeNames.messages}`, quarantined);
+      const messages = `${directory}/${storeNames.messages}`;
+      if ((await disk.stat(messages)) !== undefined) {
+        if ((await disk.stat(quarantined)) !== undefined) await removeTree(disk, quarantined);
+        await disk.rename(messages, quarantined);
+      }
       await disk.syncDirectory(directory);
     });
   }

@@ -7,11 +7,13 @@
  * | `lacking`, `damaged` | It fetches the lost messages. If that does not do, it begins empty. |
  * | `outvoted` | It begins empty, and its former messages stay in the quarantine. |
  *
- * A nats-server does not tell its state, so under such a leader every repair begins empty.
+ * A nats-server does not tell its state, so under such a leader every repair begins empty. A repair that the disk interrupts is
+ * repeated, and the log stays paused until it has succeeded.
  */
 
 import { errorText } from '../../../base/error-text.ts';
 import { nextBackoffMs } from '../../../platform/backoff.ts';
+import { Chore, type ChoreRules, never } from '../../../platform/chore.ts';
 import { Waits } from '../../../platform/waits.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { isOfMessages } from '../../stream/damage-mark.ts';
@@ -28,6 +30,7 @@ export interface RepairHost extends MendingHost {
 
 const leaderWaitMs = 60_000;
 const askAgainMs = 250;
+const diskPausesMs = { first: 500, most: 30_000 } as const;
 /** The delay before the second refill of a replica that keeps differing. It doubles for each further refill. */
 const againAfterMs = { first: 60_000, most: 3_600_000 } as const;
 
@@ -35,16 +38,25 @@ export class StoreRepair {
   private readonly host: RepairHost;
   private readonly wakeup: Waits;
   private readonly rounds: SyncRounds;
-  private readonly mending: StoreMending;
   /** The last refill of a replica that differed, and how long the next one waits after it. */
   private refilled = { atMs: Number.NEGATIVE_INFINITY, restMs: 0 };
   private isRunning = false;
+  /** It is set while the files are being changed. */
+  private attempts: Chore | undefined;
 
   constructor(host: RepairHost) {
     this.host = host;
     this.wakeup = new Waits(host.stream.host.timers);
     this.rounds = new SyncRounds(host);
-    this.mending = new StoreMending(host, this.rounds);
+  }
+
+  get isMending(): boolean {
+    return this.attempts !== undefined;
+  }
+
+  /** Why the last attempt of the repair has failed. */
+  get error(): string | undefined {
+    return this.attempts?.error;
   }
 
   /** Reads the store in the background, until a repair is about to replace it. */
@@ -140,14 +152,18 @@ export class StoreRepair {
   private async compare(reported: ReportedState): Promise<void> {
     const { stream, store, applier, committer, config, fault } = this.host;
     const { state, index } = reported;
-    await applier.correct(index);
-    await store.local.settled();
+    await this.insistOn(async () => {
+      await applier.correct(index);
+      await store.local.settled();
+    });
     if (fault.current !== 'unverified') return;
     if (store.local.tailSequence > state.last) return this.mend(reported);
     if (lostRanges(store.local, state).length > 0) return fault.raise('lacking');
-    await applier.adopt(state, index);
-    await config.onCompared(index);
-    await committer.whenDurable();
+    await this.insistOn(async () => {
+      await applier.adopt(state, index);
+      await config.onCompared(index);
+      await committer.whenDurable();
+    });
     // Removing messages may have come upon damage.
     if (fault.current !== 'unverified') return;
     fault.lower(undefined);
@@ -163,22 +179,43 @@ export class StoreRepair {
     if (through < store.local.tailSequence) this.onSurplus(through);
     const isOutvoted = fault.current === 'outvoted';
     const isUseless = isOutvoted || config.hasOrphanedStubs || reported === undefined;
-    const patched = isUseless ? undefined : await this.mending.patch(through);
-    if (this.rounds.isCancelled) throw new Error('the stream was closed');
-    const how =
-      patched === undefined
-        ? await this.mending.refill(through, isOutvoted)
-        : `${patched} messages were fetched`;
+    const mending = new StoreMending(this.host, this.rounds, { through, isUseless, isOutvoted });
+    await this.insistOn(() => mending.attempt());
     if (isOutvoted) this.noteRefilled(stream.host.clock.monotonicMs());
     store.local.listener = stream;
     stream.damage.splice(0, Infinity, ...stream.damage.filter((one) => !isOfMessages(one)));
-    await stream.forgetLoss();
+    await this.insistOn(() => stream.forgetLoss());
     // Damage may have destroyed tombstones too, and their messages are there until the correction is applied.
-    fault.lower(patched !== undefined && applier.correction.isDue ? 'unverified' : undefined);
+    fault.lower(mending.isPatched && applier.correction.isDue ? 'unverified' : undefined);
     stream.onCommitted();
     stream.host.logger.notice(
-      `JetStream stream ${stream.label} was repaired from its peers: ${how}`,
+      `JetStream stream ${stream.label} was repaired from its peers: ${mending.outcome}`,
     );
+  }
+
+  /** Repeats work while the disk refuses it. Rejects with any other error, and when the replica stops. */
+  private async insistOn(work: () => Promise<void>): Promise<void> {
+    const { host, label } = this.host.stream;
+    const rules: ChoreRules = {
+      time: host,
+      name: 'the repair',
+      pauses: diskPausesMs,
+      onError: (text, isNew) =>
+        isNew && host.logger.error(`JetStream stream ${label}: ${text}. It will be tried again`),
+    };
+    let failure: Error | undefined;
+    const onError = (error: NodeJS.ErrnoException): void => {
+      if (/^E[A-Z]+$/.test(error.code ?? '')) throw error;
+      failure = error;
+    };
+    this.attempts = new Chore(rules, () =>
+      work()
+        .catch(onError)
+        .then(() => never),
+    );
+    const isDone = !this.rounds.isCancelled && (await this.attempts.finish());
+    this.attempts = undefined;
+    if (failure !== undefined || !isDone) throw failure ?? new Error('the stream was closed');
   }
 
   /** The group has lost the end of its log, and will give these sequences to other messages. */
@@ -202,6 +239,7 @@ export class StoreRepair {
   /** Prevents further repairs from starting. */
   stop(): void {
     this.rounds.cancel();
+    void this.attempts?.stop();
     this.wakeup.wake();
   }
 }

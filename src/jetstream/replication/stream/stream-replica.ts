@@ -249,6 +249,7 @@ export class StreamReplica implements Replica, StateMachine {
       return `stream write error: ${this.group.faults.error}`;
     if (this.group.retries.error !== undefined)
       return `stream disk error: ${this.group.retries.error}`;
+    if (this.repair.error !== undefined) return `stream disk error: ${this.repair.error}`;
     if (this.ids.isFetching && !this.differs) return replicaRights.fetching.error;
     return this.differs ? differsError : this.rights.error;
   }
@@ -537,6 +538,14 @@ export class StreamReplica implements Replica, StateMachine {
     await this.fetching.run();
     this.fetching = undefined;
     this.onState();
+  }
+
+  async acceptCopy(): Promise<void> {
+    if (this.repair.isMending) throw new Error('this replica is being repaired from another one');
+    await this.stream.dropDamage(this.store.local);
+    if (this.repair.isMending || this.isEnding || this.fault.current === undefined) return;
+    this.fault.lower(undefined);
+    this.stream.onCommitted();
   }
 
   /** Call it when a fault or a fetch begins or ends. The other states only put off direct gets, which `joinReadsSoon` looks after. */

@@ -1,0 +1,89 @@
+/** The stream that a command is about, and the requests that it sends to single servers about it. */
+import { errorText } from '../../base/error-text.ts';
+import { type Json, listOf } from '../../base/foreign-json.ts';
+import { isAssetName } from '../../jetstream/config/asset-names.ts';
+import {
+  decodeServer,
+  type RecoveryRequest,
+  type RecoveryServer,
+  recoveryMember,
+} from '../../jetstream/recovery/recovery-protocol.ts';
+import { type CommandLine, timeoutFlag } from '../command-line.ts';
+import type { Job } from '../terminal.ts';
+import { isApiError } from './client-errors.ts';
+import { selectedContext } from './context-file.ts';
+import { Login, placeText } from './login.ts';
+
+export interface NamedStream {
+  readonly login: Login;
+  readonly stream: string;
+}
+
+export interface Survey {
+  readonly responses: { readonly server: string; readonly json: Json }[];
+  /** A sentence for each server that has not responded, or has failed. */
+  readonly failures: string[];
+}
+
+/** A server that has just crashed still counts as online, and an older one stays silent. */
+const surveyMs = 5000;
+
+export const labelOf = ({ login, stream }: NamedStream): string =>
+  `${placeText(login)} > ${stream}`;
+
+/** Reads the name of the stream, `--context` and `--timeout`. Throws if one of them is wrong. */
+export function jobOnStream(
+  line: CommandLine,
+  work: (named: NamedStream) => Promise<string[]>,
+): Job {
+  const [stream, ...others] = line.words;
+  if (stream === undefined || others.length > 0) throw new Error('name one stream');
+  if (!isAssetName(stream)) throw new Error(`"${stream}" cannot be the name of a stream`);
+  const timeoutMs = timeoutFlag(line);
+  return async () => {
+    const context = line.flags.get('context') ?? (await selectedContext());
+    const login = await Login.open(context, timeoutMs);
+    return work({ login, stream }).finally(() => login.close());
+  };
+}
+
+export function askServer(
+  { login, stream }: NamedStream,
+  request: RecoveryRequest,
+  timeoutMs?: number,
+): Promise<Json> {
+  return login.exactApi(`STREAM.RESTORE.${stream}`, { [recoveryMember]: request }, timeoutMs);
+}
+
+/** All servers that run JetStream together, by name. */
+export async function serversOf({ login, stream }: NamedStream): Promise<RecoveryServer[]> {
+  const request = { [recoveryMember]: { action: 'servers' } };
+  const response = await login.insist(`STREAM.RESTORE.${stream}`, request).catch((error) => {
+    if (!isApiError(error, 'JSInvalidJSON')) throw error;
+    return undefined;
+  });
+  const servers = listOf(response?.servers).map(decodeServer);
+  if (servers.length > 0) return servers.sort((a, b) => (a.name < b.name ? -1 : 1));
+  throw new Error(
+    'the server, or the meta leader of its cluster, is a nats-server or a tnatsd before 0.9.0: upgrade it, or let another server lead',
+  );
+}
+
+export async function surveyServers(
+  named: NamedStream,
+  servers: readonly RecoveryServer[],
+  action: string,
+): Promise<Survey> {
+  const ask = async ({ name: server, mayRespond }: RecoveryServer) => {
+    if (!mayRespond) return `${server} is offline, or is a nats-server`;
+    return askServer(named, { action, server }, Math.min(surveyMs, named.login.timeoutMs)).then(
+      (json) => ({ server, json }),
+      (error: unknown) => `${server} could not be asked: ${errorText(error)}`,
+    );
+  };
+  const results = await Promise.all(servers.map(ask));
+  return {
+    responses: results.filter((one) => typeof one !== 'string'),
+    failures: results.filter((one) => typeof one === 'string'),
+  };
+}

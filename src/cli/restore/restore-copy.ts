@@ -1,0 +1,88 @@
+/**
+ * Restores a stream from a folder that lies beside the store of a running server. The command keeps no state: a repetition asks the
+ * servers how far the last attempt has come, and goes on from there.
+ */
+import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { counted } from '../../monitor/findings/wording.ts';
+import { SilenceError } from '../client/client-errors.ts';
+import { askServer, labelOf } from '../client/named-stream.ts';
+import { waitFor } from '../client/wait-for.ts';
+import { type OnProgress, say, withProgress } from '../terminal.ts';
+import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
+import { bringStream, type Destination, type Source } from './bring-stream.ts';
+import { chooseCopy, doubtsAbout, type FoundCopy } from './choose-copy.ts';
+import { findCopies, printCopies } from './find-copies.ts';
+import { isUnused } from './unused-stream.ts';
+
+/** Chooses or makes the copy to restore. It gets those that the quarantines have. */
+export type Provider = (copies: readonly FoundCopy[]) => FoundCopy | Promise<FoundCopy>;
+
+export async function restoreCopy(to: Destination, provide: Provider): Promise<void> {
+  const { login, stream } = to;
+  const label = labelOf(to);
+  const { copies, arrivingOn } = await findCopies(to);
+  const existing = arrivingOn === undefined ? await login.streamInfo(stream) : undefined;
+  if (arrivingOn !== undefined || wantedReplicasOf(existing) > 0)
+    say(`Continuing the earlier restore of ${label}.`);
+  else if (existing !== undefined && !isUnused(existing)) throw existsError(to);
+  else if (!(await bringStream(to, copySource(await provide(copies))))) throw existsError(to);
+  const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
+    if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
+    return addReplicas(to, onProgress);
+  });
+  const { messages, consumer_count } = objectOf(info.state);
+  const replicas = counted(countOf(objectOf(info.config).num_replicas), 'replica');
+  say(
+    `Restored ${label} with ${counted(countOf(messages), 'message')}, ${counted(countOf(consumer_count), 'consumer')} and ${replicas}.`,
+  );
+}
+
+function existsError(to: Destination): Error {
+  return new Error(
+    `stream ${labelOf(to)} exists and has had messages, so nothing was changed\nIf an earlier attempt has restored it, you are done. To replace it, save what you need of it, and delete it first.`,
+  );
+}
+
+/** `entry` and `server` narrow the choice. */
+export function fromQuarantine(to: Destination, entry?: string, server?: string): Provider {
+  return (all) => {
+    if (all.length === 0)
+      throw new Error(
+        `no server has a copy of ${labelOf(to)} in its quarantine\nA deleted stream is kept only with the option keep_deleted. Check the name and the context, or use --backup or --bucket.`,
+      );
+    const named = all.filter(
+      (one) => one.entry === (entry ?? one.entry) && one.server === (server ?? one.server),
+    );
+    const copy = chooseCopy(named);
+    if (copy === undefined) {
+      printCopies(all);
+      throw new Error('choose one of these copies with --server and --entry');
+    }
+    say(`Using ${copy.entry} on ${copy.server}.`);
+    if (named.some(({ created }) => created !== copy.created))
+      say('The quarantine also has an earlier stream of this name, which --list shows.');
+    for (const doubt of doubtsAbout(copy, all)) say(`Warning: ${doubt}`);
+    return copy;
+  };
+}
+
+function copySource({ server, entry }: FoundCopy): Source {
+  return async (to, onProgress) => {
+    onProgress(`${server} opens the files`);
+    await askServer(to, { action: 'take', server, entry, replicas: to.replicas }).catch((error) => {
+      // A large stream may need longer than the timeout.
+      if (!(error instanceof SilenceError)) throw error;
+    });
+    await awaitArrival(to, server, onProgress);
+  };
+}
+
+function awaitArrival(to: Destination, server: string, onProgress: OnProgress): Promise<void> {
+  const ask = async (): Promise<string | undefined> => {
+    const { isArriving, adoptionError } = await to.login.whenAvailable(() =>
+      askServer(to, { action: 'copies', server }),
+    );
+    return isArriving ? textOf(adoptionError) || `${server} opens the files` : undefined;
+  };
+  return waitFor(ask, 2 * to.login.timeoutMs, onProgress);
+}

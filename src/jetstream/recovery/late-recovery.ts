@@ -1,0 +1,34 @@
+/** Recognizes the requests of recovery-protocol.ts. Their code is loaded with the first of them. */
+import { countOf, isObject, parseObject, textOf } from '../../base/foreign-json.ts';
+import type { ApiHandler } from '../api/api-handler.ts';
+import type { ApiRequest } from '../local/api-listener.ts';
+import type { RecoveryCluster } from './recovery-cluster.ts';
+import { type RecoveryRequest, recoveryMember } from './recovery-protocol.ts';
+
+const restoreSubject = /^\$JS\.API\.STREAM\.RESTORE\.[^.]+$/;
+
+/** Undefined for any other request. */
+export function recoveryRequestOf({ subject, payload }: ApiRequest): RecoveryRequest | undefined {
+  if (!restoreSubject.test(subject) || !payload.includes(recoveryMember)) return undefined;
+  const asked = parseObject(payload.toString())?.[recoveryMember];
+  if (!isObject(asked)) return undefined;
+  return {
+    action: textOf(asked.action),
+    server: textOf(asked.server),
+    entry: textOf(asked.entry),
+    replicas: countOf(asked.replicas),
+  };
+}
+
+export function recoveryHandler(asked: RecoveryRequest, cluster?: RecoveryCluster): ApiHandler {
+  return {
+    subjects: ['STREAM.RESTORE.*'],
+    type: 'stream_restore_response',
+    // An action that changes the account takes its place among the changes by itself.
+    reads: true,
+    async handle(call) {
+      const { processRecovery } = await import('./process-recovery.ts');
+      return processRecovery(call, asked, cluster);
+    },
+  };
+}

@@ -1,0 +1,60 @@
+/** Carries out a request of recovery-protocol.ts on the server that is to respond. */
+import { errorText } from '../../base/error-text.ts';
+import type { ApiCall, ApiResponse } from '../api/api-call.ts';
+import { isAssetName } from '../config/asset-names.ts';
+import { ApiError } from '../errors/api-error.ts';
+import { apiError } from '../errors/error-table.ts';
+import { describeCopies } from './quarantined-copies.ts';
+import type { RecoveryCluster } from './recovery-cluster.ts';
+import type { RecoveryRequest } from './recovery-protocol.ts';
+import { acceptCopy, discardCopy, reportReplica } from './replica-choice.ts';
+import { isArriving, takeCopy } from './take-copy.ts';
+
+/** Rejects with an ApiError. */
+export function processRecovery(
+  call: ApiCall,
+  asked: RecoveryRequest,
+  cluster: RecoveryCluster | undefined,
+): Promise<ApiResponse> {
+  return carryOut(call, asked, cluster).catch((error: unknown) => {
+    throw error instanceof ApiError ? error : apiError('JSStreamGeneralError', errorText(error));
+  });
+}
+
+async function carryOut(
+  call: ApiCall,
+  { action, server, entry = '', replicas }: RecoveryRequest,
+  cluster: RecoveryCluster | undefined,
+): Promise<ApiResponse> {
+  const { account } = call;
+  const { serverName } = account.host;
+  const name = call.token(2);
+  if (!isAssetName(name)) throw apiError('JSBadRequest');
+  if (action === 'servers') {
+    const hasReplica = account.streams.has(name) || account.offline.has(name);
+    const alone = { name: serverName, mayRespond: true, hasReplica };
+    return { servers: cluster?.servers(account.name, name) ?? [alone] };
+  }
+  if (server !== serverName) throw new Error(`the request does not name the server ${serverName}`);
+  switch (action) {
+    case 'copies':
+      return {
+        copies: await describeCopies(account, name),
+        isArriving: await isArriving(account, name),
+        adoptionError: cluster?.adoptionError(),
+      };
+    case 'replica':
+      return { replica: reportReplica(call.stream(name)) };
+    case 'take':
+      await takeCopy({ account, name, entry, replicas, cluster });
+      return { success: true };
+    case 'accept':
+      await acceptCopy(call.stream(name));
+      return { success: true };
+    case 'discard':
+      await discardCopy(call.stream(name));
+      return { success: true };
+    default:
+      throw new Error(`the server ${serverName} does not know this request: upgrade it`);
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * What `tnatsd restore` and `tnatsd repair` ask of the servers. A request is `STREAM.RESTORE.<stream>` with
+ * `{"tnatsd_recovery":{…}}`, so the permissions, imports and domains of that subject apply. The server that it names responds, and
+ * the meta leader if it names none.
+ */
+
+import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import type { DeletedCopy } from '../local/stream-keeper.ts';
+
+export const recoveryMember = 'tnatsd_recovery';
+/** A restored stream has this metadata until it has got that number of replicas, so that a repeated command can go on. */
+export const wantedReplicasKey = '_tnatsd.restore_replicas';
+/** The folder in `strays` of a copy that was made from the bucket begins with this. */
+export const bucketFolderPrefix = 'bucket-';
+
+export interface RecoveryRequest {
+  /** `servers`, `copies`, `take`, `replica`, `accept` or `discard`. */
+  readonly action: string;
+  readonly server?: string;
+  /** These two are for `take`. */
+  readonly entry?: string;
+  readonly replicas?: number | undefined;
+}
+
+export interface RecoveryServer {
+  readonly name: string;
+  /** It is online, and a tnatsd. */
+  readonly mayRespond: boolean;
+  /** The stream is assigned to it. */
+  readonly hasReplica: boolean;
+}
+
+/** A copy of a stream in the quarantine of one server. Its numbers are known only if it was deleted, and are 0 otherwise. */
+export interface QuarantinedCopy extends DeletedCopy {
+  /** Its path below the quarantine, as `tnatsd store list` shows it. */
+  readonly entry: string;
+  /** Why it cannot be restored, or empty. */
+  readonly error: string;
+  readonly replicas: number;
+  readonly deletedMs: number;
+}
+
+export interface ReplicaReport {
+  /** A `ReplicaState`, `disputed`, or `lost` for the only copy after a loss. */
+  readonly state: string;
+  readonly leads: boolean;
+  readonly messages: number;
+  readonly lastSequence: number;
+}
+
+export function decodeServer(value: unknown): RecoveryServer {
+  const { name, mayRespond, hasReplica } = objectOf(value);
+  return { name: textOf(name), mayRespond: mayRespond === true, hasReplica: hasReplica === true };
+}
+
+export function decodeCopy(value: unknown): QuarantinedCopy {
+  const json = objectOf(value);
+  return {
+    entry: textOf(json.entry),
+    error: textOf(json.error),
+    created: textOf(json.created),
+    replicas: countOf(json.replicas),
+    isFaulty: json.isFaulty === true,
+    deletedMs: countOf(json.deletedMs),
+    term: countOf(json.term),
+    index: countOf(json.index),
+    wasAway: json.wasAway === true,
+    messages: countOf(json.messages),
+    lastSequence: countOf(json.lastSequence),
+    consumers: listOf(json.consumers).map(textOf),
+  };
+}
+
+export function decodeReplica({ state, leads, messages, lastSequence }: Json): ReplicaReport {
+  return {
+    state: textOf(state),
+    leads: leads === true,
+    messages: countOf(messages),
+    lastSequence: countOf(lastSequence),
+  };
+}

@@ -33,6 +33,12 @@ export const commandRows = [
     doc: 'Report problems of a server or its cluster, and how to fix them',
   },
   {
+    name: 'reload',
+    synopsis: '[<pid>]',
+    words: ['--timeout'],
+    doc: 'Reload the configuration of a server on this machine, and wait for the result',
+  },
+  {
     name: 'can-stop',
     synopsis: '<url>',
     words: ['-c', '--machine', '--wait', '--json'],

@@ -26,6 +26,7 @@ const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   mkpasswd: async () => (await import('./mkpasswd.ts')).mkpasswd,
   store: async () => (await import('./store-command.ts')).storeCommand,
   doctor: async () => (await import('./doctor.ts')).doctorCommand,
+  reload: async () => (await import('./reload/reload-command.ts')).reloadCommand,
   'can-stop': async () => (await import('./stop/can-stop-command.ts')).canStopCommand,
   backup: async () => (await import('./backup/backup-command.ts')).backupCommand,
   restore: async () => (await import('./restore/restore-command.ts')).restoreCommand,

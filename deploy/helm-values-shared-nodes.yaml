@@ -7,6 +7,26 @@ container:
       valueFrom:
         fieldRef: { fieldPath: spec.nodeName }
     NODE_TAG: '"machine:$(NODE_NAME)"'
+  merge:
+    lifecycle:
+      preStop:
+        exec:
+          # The budget below counts pods and not nodes, so this wait protects the streams while another node is still catching up.
+          command:
+            - sh
+            - -c
+            - nats-server can-stop --wait 600s -c /etc/nats-config/nats.conf; exec nats-server -sl=ldm=/var/run/nats/nats.pid
+
+podTemplate:
+  merge:
+    spec:
+      terminationGracePeriodSeconds: 660
+
+podDisruptionBudget:
+  merge:
+    spec:
+      # The pods of one node. An evicted pod cannot start elsewhere, so with a smaller number `kubectl drain` would never end.
+      maxUnavailable: 4
 
 config:
   merge:

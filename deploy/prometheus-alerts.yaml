@@ -193,6 +193,20 @@ groups:
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} gives up every message at max_deliver"
           description: "Fix the client that fails on these messages, or increase ack_wait."
+      - alert: NatsMqttDropsMessages
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="mqtt_drops_messages"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} drops MQTT messages in the account {{ $labels.account }}"
+          description: "Run tnatsd doctor to see the device and the limit, which is max_payload or max_queued_messages."
+      - alert: NatsStoreTemporary
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="store_temporary"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} keeps its streams in a temporary folder"
+          description: "Stop the server, move its store to a lasting disk, and set store_dir."
       - alert: NatsRouteMissing
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="route_missing"})
         for: 1m

@@ -16,7 +16,7 @@ const mediaTypeOf = (kind) => `application/vnd.oci.image.${kind}`;
 
 const containerConfig = (version) => ({
   User: `${user}:${user}`,
-  Env: ['PATH=/usr/local/bin:/usr/bin:/bin'],
+  Env: ['PATH=/usr/local/bin:/usr/bin:/bin', 'TNATSD_STORE_VOLUME=/data'],
   Entrypoint: ['docker-entrypoint.sh'],
   Cmd: ['nats-server', '--config', '/etc/nats/nats-server.conf'],
   ExposedPorts: { '4222/tcp': {}, '6222/tcp': {}, '8222/tcp': {} },

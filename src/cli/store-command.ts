@@ -175,7 +175,7 @@ async function fold(directory: string, configFile: string): Promise<number> {
   const { key, oldKey, cipher } = configured.jetstream;
   const encryption = { key, oldKey, cipher };
   const platform = nodePlatform();
-  const configuredStore = storeDirectory(configured, platform.machine.tempDir());
+  const configuredStore = storeDirectory(configured, platform.machine);
   const storeDir = resolve(directory || dirname(configuredStore));
   // A service runs this after every stop, also of a server without JetStream.
   const hasNoStore = directory === '' && !platform.disk.existsSync(configuredStore);

@@ -23,6 +23,7 @@ import type { HttpApiNumbers } from './http-api-metrics.ts';
 import type { LeafNodeFacts } from './leafz.ts';
 import type { MqttNumbers } from './mqtt-metrics.ts';
 import type { RouteFacts } from './routez.ts';
+import type { MqttDropFacts } from './survey/facts.ts';
 
 export interface MonitorContext {
   /** Current options, after the last reload. */
@@ -84,6 +85,9 @@ export interface MonitorContext {
   httpApiNumbers?(): HttpApiNumbers | undefined;
   /** Undefined without an MQTT listener. */
   mqttNumbers?(): MqttNumbers | undefined;
+  mqttDrops?(): MqttDropFacts[];
+  /** The path of the store, if it is in a temporary folder because `store_dir` is not set. */
+  temporaryStore?(): string | undefined;
   /** One entry for each OpenID Connect provider. */
   oidcStatus?(): OidcStatus[];
   /** The cache of OCSP answers about peers; undefined when there is none. */

@@ -9,6 +9,7 @@ const metrics = {
   ],
   retained_messages: ['gauge', 'retained messages in the accounts that use MQTT on this server'],
   dropped_messages_total: ['counter', 'messages that were dropped because of max_queued_messages'],
+  oversized_messages_total: ['counter', 'messages that were dropped because of max_payload'],
   expired_messages_total: ['counter', 'stored messages that were removed because they expired'],
   takeovers_total: [
     'counter',

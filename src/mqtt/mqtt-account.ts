@@ -1,5 +1,6 @@
 import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
+import { DropCount } from './drop-count.ts';
 import { Router } from './inbound/router.ts';
 import { expiryMs } from './message/property-lines.ts';
 import type { MqttHost } from './mqtt-host.ts';
@@ -29,6 +30,8 @@ export class MqttAccount {
   readonly recall: Recall;
   readonly holds: SharedHolds;
   readonly queueLimit: QueueLimit;
+  /** Messages above `max_payload`. */
+  readonly oversized = new DropCount();
   readonly expiries: Expiries;
   readonly brokerTopics: BrokerTopics;
   /** Its streams were found or made. */
@@ -54,7 +57,7 @@ export class MqttAccount {
     const facts = {
       connections: () => [...this.sessions.tenants.values()].map(({ connection }) => connection),
       retainedCount: () => this.retained.index.subjects.size,
-      droppedCount: () => this.queueLimit.droppedCount,
+      droppedCount: () => this.queueLimit.drops.count,
       expiredCount: () => this.sessions.expiredCount(),
       sharedCount: () => this.sessions.sharedCount(),
     };

@@ -1,6 +1,7 @@
 /** The resources of the machine, from which limits are derived. */
 import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
+import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
 
 export interface Machine {
@@ -14,6 +15,8 @@ export interface Machine {
   bootId?(): string | undefined;
   /** The folder for temporary files. */
   tempDir(): string;
+  /** Where a store without `store_dir` goes, if the machine has a better place than `temporaryStore`. */
+  defaultStore?(temporaryStore: string): string;
   /** Frees unused memory at once. It blocks, so call it only when idle. */
   releaseMemory(): void;
 }
@@ -54,6 +57,8 @@ export const nodeMachine: Machine = {
     }
   },
   tempDir: () => goTempDir(process.env, process.platform),
+  defaultStore: (temporaryStore) =>
+    chooseDefaultStore(temporaryStore, process.env.TNATSD_STORE_VOLUME),
   releaseMemory: collectGarbage,
 };
 

@@ -25,7 +25,7 @@ export async function dryStart(
     logger.warn('the startup check was skipped: there is no directory for temporary files');
     return;
   }
-  const hidden = storeDirectory(options, platform.machine.tempDir());
+  const hidden = storeDirectory(options, platform.machine);
   const disk = dryDisk({ folder, hidden });
   try {
     await startOn({ ...platform, disk }, options, logger);

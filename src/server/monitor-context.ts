@@ -18,6 +18,7 @@ import type { HttpApiNumbers } from '../monitor/http-api-metrics.ts';
 import type { LeafNodeFacts } from '../monitor/leafz.ts';
 import type { MqttNumbers } from '../monitor/mqtt-metrics.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
+import type { MqttDropFacts } from '../monitor/survey/facts.ts';
 import type { CertificateTime } from '../options/read/certificate-times.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Scheduler, Timers } from '../platform/clock.ts';
@@ -122,6 +123,14 @@ export class ServerMonitorContext implements MonitorContext {
 
   httpApiNumbers(): HttpApiNumbers | undefined {
     return this.server.httpApi?.numbers();
+  }
+
+  temporaryStore(): string | undefined {
+    return this.server.jetstream?.temporaryStore;
+  }
+
+  mqttDrops(): MqttDropFacts[] {
+    return this.server.mqtt?.drops() ?? [];
   }
 
   mqttNumbers(): MqttNumbers | undefined {

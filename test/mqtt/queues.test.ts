@@ -259,6 +259,10 @@ scenarios('queues', { versions: [5] }, (it) => {
         () => w.broker.page('/metrics'),
         (page) => /^tnatsd_mqtt_dropped_messages_total.* 9$/m.test(page),
       );
+      await until(
+        () => w.broker.page('/findings'),
+        (page) => /dropped 9 MQTT messages .* because of max_queued_messages/.test(page),
+      );
       for (const [id, copies] of [
         ['away', 2],
         ['worker', 1],

@@ -1,5 +1,6 @@
 /** The container image, used as the official one is. */
 import assert from 'node:assert/strict';
+import { chmodSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { connect } from '@nats-io/transport-node';
@@ -19,6 +20,7 @@ export async function checkDefaultStart(t: TestContext, image: Image): Promise<v
   assert.throws(() => container.exec('mkdir', '/tmp/x'), /Read-only file system/);
   assert.match(container.exec('/nats-server', '-v'), /^nats-server: v2\./);
   assert.match(container.exec(...image.config.Entrypoint, 'tnatsd', '-v'), /^tnatsd: /);
+  assert.match(container.exec('tnatsd', 'reload'), /\(process 1\) has reloaded/);
   process.kill(container.pid, 'SIGTERM');
   assert.equal(await container.exit, 0);
 }
@@ -26,7 +28,7 @@ export async function checkDefaultStart(t: TestContext, image: Image): Promise<v
 export async function checkDataVolume(t: TestContext, image: Image): Promise<void> {
   // A new volume has the owner that the folder has in the image.
   const volumes = { '/data': join(image.root, 'data') };
-  const first = await startContainer(t, image, { volumes, args: ['-js', '-sd', '/data'] });
+  const first = await startContainer(t, image, { volumes, args: ['-js'] });
   await first
     .talk('SUB r 1\r\nPUB $JS.API.STREAM.CREATE.S r 12\r\n{"name":"S"}\r\n')
     .logs(/"did_create":true/);
@@ -35,6 +37,19 @@ export async function checkDataVolume(t: TestContext, image: Image): Promise<voi
   await first.exit;
   const second = await startContainer(t, image, { volumes, args: [...image.config.Cmd, '-js'] });
   assert.equal(second.get('/jsz').messages, 1);
+  process.kill(second.pid, 'SIGKILL');
+  await second.exit;
+
+  // A store in the temporary folder is still found, and a volume there is still used.
+  rmSync(join(volumes['/data'], 'jetstream'), { recursive: true });
+  const temporary = temporaryFolder(t);
+  chmodSync(temporary, 0o777);
+  for (const mounted of [{ '/tmp': temporary }, { ...volumes, '/tmp': temporary }]) {
+    const next = await startContainer(t, image, { volumes: mounted, args: ['-js', '-m', '8222'] });
+    assert.equal(next.get('/jsz').config.store_dir, '/tmp/nats/jetstream');
+    process.kill(next.pid, 'SIGTERM');
+    await next.exit;
+  }
 }
 
 /** With the libraries of the image. */

@@ -28,6 +28,17 @@ test('the Helm values tag each pod with its node', () => {
   assert.deepEqual(config.merge.server_tags, [`<< $${tag} >>`]);
 });
 
+test('the Helm values schedule all pods beside a tainted node, and let one node be drained', () => {
+  const { topologySpreadConstraints } = parse(read('deploy/helm-values.yaml')).podTemplate;
+  assert.equal(topologySpreadConstraints['kubernetes.io/hostname'].nodeTaintsPolicy, 'Honor');
+  const { config, container, podDisruptionBudget, podTemplate } = parse(
+    read('deploy/helm-values-shared-nodes.yaml'),
+  );
+  assert.equal(podDisruptionBudget.merge.spec.maxUnavailable, config.cluster.replicas / 3);
+  const [, seconds] = /--wait (\d+)s/.exec(container.merge.lifecycle.preStop.exec.command.at(-1))!;
+  assert.equal(podTemplate.merge.spec.terminationGracePeriodSeconds, Number(seconds) + 60);
+});
+
 test('instances on three machines share one file, and can-stop checks a machine', {
   skip: process.platform === 'win32',
 }, async (t) => {

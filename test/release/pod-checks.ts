@@ -51,6 +51,7 @@ function configOfChart(t: TestContext, chart: string): string {
   run(['env', 'SERVER_NAME=nats-0', inProject('bin/nats-server.cjs'), '-t', '-c', file]);
   const { spec, config } = render(t, chart);
   const [nats, reloader] = spec.containers;
+  assert.equal(spec.topologySpreadConstraints[0].nodeTaintsPolicy, 'Honor');
   assert.equal(spec.topologySpreadConstraints[0].topologyKey, 'kubernetes.io/hostname');
   assert.deepEqual(pod, {
     image: nats.image,

@@ -82,6 +82,8 @@ export async function checkUnitCommands(t: TestContext): Promise<void> {
     settings('ExecReload').map((line) => run(commandOf(line.replace('$MAINPID', String(pid)))));
   reload();
   await service.logs(/Reloaded server configuration/);
+  writeFileSync(config, '\nserver_name: other', { flag: 'a' });
+  assert.throws(reload, /a change needs a restart/);
   writeFileSync(config, 'prot: 1');
   assert.throws(reload, /unknown field "prot"/);
 

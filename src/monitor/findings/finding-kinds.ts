@@ -329,6 +329,27 @@ export const findingKinds = {
       description: 'Fix the client that fails on these messages, or increase ack_wait.',
     },
   },
+  mqtt_drops_messages: {
+    severity: 'warning',
+    title: 'drops MQTT messages',
+    about: 'servers',
+    when: 'In the last hour, the server dropped an MQTT message that was [larger than `max_payload`](MQTT.md#limits), or the oldest messages of [a full queue](MQTT.md#queues)',
+    alert: {
+      summary: `The server ${server} drops MQTT messages in the account ${account}`,
+      description:
+        'Run tnatsd doctor to see the device and the limit, which is max_payload or max_queued_messages.',
+    },
+  },
+  store_temporary: {
+    severity: 'warning',
+    title: 'temporary store',
+    about: 'servers',
+    when: '`store_dir` is not set, and the store is in a temporary folder. If you want it there, name that folder in `store_dir`',
+    alert: {
+      summary: `The server ${server} keeps its streams in a temporary folder`,
+      description: 'Stop the server, move its store to a lasting disk, and set store_dir.',
+    },
+  },
   report_missing: {
     severity: 'warning',
     title: 'no report',

@@ -6,6 +6,7 @@ import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
 import { streamQuarantined, streamUnknown } from './loss-findings.ts';
+import { mqttDropFindings } from './mqtt-findings.ts';
 import { counted, digits, namesText, spanText } from './wording.ts';
 
 /** `row` has the streams and consumers that are down with it, if that is known. */
@@ -75,6 +76,8 @@ export function* serverFindings(
   }
   if (facts.reloadFailedMs > 0) yield reloadFailed(server, facts.nowMs - facts.reloadFailedMs);
   yield* powerFailure(server, facts);
+  if (facts.temporaryStore !== '') yield storeTemporary(server, facts.temporaryStore);
+  yield* mqttDropFindings(server, facts);
   for (const { account, stream } of facts.quarantined)
     yield streamQuarantined(server, account, stream);
   for (const { account, stream } of facts.unknownStreams)
@@ -117,6 +120,15 @@ function reloadFailed(server: string, agoMs: number): Finding {
     { server },
     `The last reload of ${server} failed ${spanText(agoMs)} ago, so changes of its configuration and certificates are not in force.`,
     'Read the reason in the log of that server, correct it, and reload again. Until then, a restart may fail too.',
+  );
+}
+
+function storeTemporary(server: string, path: string): Finding {
+  return finding(
+    'store_temporary',
+    { server },
+    `The server ${server} keeps its streams in the temporary folder ${path}, so a reboot or a new container can lose them.`,
+    'Stop the server, move that folder into a directory on a lasting disk, and start the server with that directory as store_dir.',
   );
 }
 

@@ -188,6 +188,8 @@ export const decodeServer = record<ServerFacts>({
   confirmsEarly: flag,
   possibleLosses: optional(record({ groups: amount, atMs: amount })),
   reloadFailedMs: amount,
+  temporaryStore: text,
+  mqttDrops: list(record({ account: text, limit: text, count: amount, lastMs: amount, who: text })),
   missingDeclared: list(record({ account: text, stream: text, consumer: text, error: text })),
   quarantined: list(record({ account: text, stream: text }), asideMax),
   unknownStreams: list(record({ account: text, stream: text }), asideMax),

@@ -237,6 +237,10 @@ export interface ServerFacts {
   possibleLosses: { groups: number; atMs: number } | undefined;
   /** When its last reload failed; 0: it did not. The error is left out, because it may quote a password. */
   reloadFailedMs: number;
+  /** The path of its store if that is in a temporary folder by default, or else empty. */
+  temporaryStore: string;
+  /** The latest first. */
+  mqttDrops: MqttDropFacts[];
   /** Streams on this server that the meta leader does not know. */
   unknownStreams: { account: string; stream: string }[];
   missingDeclared: MissingDeclared[];
@@ -283,3 +287,14 @@ export const hasOffloadProblem = ({ offload }: StreamFacts): boolean =>
     offload.missing !== '' ||
     offload.oldHistories.length > 0 ||
     offload.kept !== undefined);
+
+/** The MQTT messages of an account that one limit has dropped since the server started. */
+export interface MqttDropFacts {
+  account: string;
+  /** The name of the option. */
+  limit: string;
+  count: number;
+  lastMs: number;
+  /** The client or group whose message was dropped last, as in `client "door"`. */
+  who: string;
+}

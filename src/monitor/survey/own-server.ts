@@ -55,6 +55,10 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     confirmsEarly: confirmsEarly(js),
     possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
     reloadFailedMs: context.reloadFailedMs ?? 0,
+    temporaryStore: context.temporaryStore?.() ?? '',
+    mqttDrops: (context.mqttDrops?.() ?? [])
+      .sort((a, b) => b.lastMs - a.lastMs)
+      .slice(0, listedMax),
     missingDeclared: missingDeclared(js),
     quarantined,
     unknownStreams: (clusterOf(js)?.unknownStreams.all ?? [])

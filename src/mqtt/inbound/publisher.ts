@@ -3,6 +3,7 @@
  * An acknowledgement leaves when the message is stored.
  */
 
+import { goQuote } from '../../base/go-quote.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
 import { tracePayload } from '../../deliver/trace.ts';
 import { sleep } from '../../platform/waits.ts';
@@ -65,6 +66,7 @@ export class Publisher {
   retains = false;
   private readonly channel: Channel;
   private readonly account: MqttAccount;
+  private readonly clientId: string;
   private readonly subjectBytesMax: number;
   private aliases: Map<number, Span> | undefined;
   private imported: { router: Router; subject: string }[] | undefined;
@@ -77,6 +79,7 @@ export class Publisher {
   constructor(channel: Channel, account: MqttAccount, clientId: string) {
     this.channel = channel;
     this.account = account;
+    this.clientId = clientId;
     this.subjectBytesMax = subjectBytesMax(channel.host.options);
     this.responses = new InboundResponses(channel);
     this.unreleased = new UnreleasedMessages(channel, account, clientId, this);
@@ -132,6 +135,7 @@ export class Publisher {
     const { connection, host } = this.channel;
     const nowMs = host.clock.monotonicMs();
     this.respondAtOnce(qos, packetId, reasons.notAccepted);
+    this.account.oversized.add(1, `client ${goQuote(this.clientId)}`, host.clock.nowMs());
     if (nowMs - this.dropLoggedMs < dropLogEveryMs) return;
     this.dropLoggedMs = nowMs;
     connection.logError(

@@ -9,6 +9,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { DropCount } from '../drop-count.ts';
 import { ackWaitNs, maxQueuedMessages } from '../mqtt-host.ts';
 import { discardOldest, lengthOf } from '../stored/discard-oldest.ts';
 import { streams } from '../stored/names.ts';
@@ -22,7 +23,7 @@ const pauseMs = 1000;
 const idleMs = 60_000;
 
 export class QueueLimit {
-  droppedCount = 0;
+  readonly drops = new DropCount();
   private readonly sessions: Sessions;
   private storedCount = 0;
   private pageCount = 1;
@@ -116,10 +117,10 @@ export class QueueLimit {
       sessions.tenants.has(hash) ? 0 : await discardOldest(store.js, store.requests, config, limit),
     );
     if (count === 0) return;
-    this.droppedCount += count;
     const whose = isShared
       ? `group ${goQuote(textOf(config.deliver_group))}`
       : `client ${goQuote(record?.id ?? hash)}`;
+    this.drops.add(count, whose, store.js.host.clock.nowMs());
     store.js.warn(
       `dropped the ${count} oldest messages for ${whose}, whose queue is above max_queued_messages (${limit})`,
     );

@@ -25,11 +25,23 @@ export interface JetStreamLimits {
   readonly dynamicStore: boolean;
 }
 
-/** `<store_dir>/jetstream`; without a configured folder nats-server's, which depends on the limits. */
-export function storeDirectory({ storeDir, jetstream }: Options, tempDir: string): string {
+/** `<store_dir>/jetstream`; without a configured folder nats-server's, which depends on the limits, or the image's volume. */
+export function storeDirectory(
+  { storeDir, jetstream }: Options,
+  machine: Platform['machine'],
+): string {
   if (storeDir !== '') return `${storeDir.replace(/\/+$/, '')}/jetstream`;
   const bounded = jetstream.maxMemory > 0n && jetstream.maxStore > 0n;
-  return bounded ? `${tempDir}/jetstream` : `${tempDir}/nats/jetstream`;
+  const temporary = `${machine.tempDir()}${bounded ? '' : '/nats'}/jetstream`;
+  return machine.defaultStore?.(temporary) ?? temporary;
+}
+
+/** The folders that Linux, macOS and Windows clean up. `TMPDIR` may name a lasting one, as it does in the systemd unit. */
+const temporaryFolders = /^(?:\/private)?\/(?:var\/folders|dev\/shm|run)\/|[\\/]te?mp[\\/]/i;
+
+/** Whether the store is in a temporary folder although nobody has asked for that. */
+export function isTemporaryByDefault(options: Options, storeDir: string): boolean {
+  return options.storeDir === '' && temporaryFolders.test(storeDir);
 }
 
 /** The configured limits, or three quarters of what there is. */

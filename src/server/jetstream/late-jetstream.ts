@@ -39,6 +39,10 @@ export class LateJetStream {
     return this.loaded?.current;
   }
 
+  get temporaryStore(): string | undefined {
+    return this.loaded?.temporaryStore;
+  }
+
   /** Undefined on a single server, too. */
   get cluster(): JetStreamCluster | undefined {
     return clusterOf(this.current);

@@ -46,6 +46,7 @@ import { hasJetStream } from './jetstream-domains.ts';
 import {
   checkClustering,
   convertKeys,
+  isTemporaryByDefault,
   jetStreamLimits,
   lockStoreOf,
   logJetStreamBanner,
@@ -130,7 +131,7 @@ export class ServerJetStream {
     checkClustering(options, logger);
     const storeDir = this.storeDirectory();
     await refuseDroppedStore(platform.disk, options, storeDir);
-    if (options.storeDir === '') {
+    if (isTemporaryByDefault(options, storeDir)) {
       logger.warn('Temporary storage directory used, data could be lost on system reboot');
     }
     // The folder is needed to find the free space. A failure to create it is reported below.
@@ -246,10 +247,17 @@ export class ServerJetStream {
     }
   }
 
+  /** The store, if it is in a temporary folder by default. That of an embedded server is meant to be. */
+  get temporaryStore(): string | undefined {
+    const storeDir = this.current?.storeDir;
+    if (storeDir === undefined || this.storeIsOurs) return undefined;
+    return isTemporaryByDefault(this.server.options, storeDir) ? storeDir : undefined;
+  }
+
   private storeDirectory(): string {
     const { options } = this.server;
     if (options.storeDir !== '' || !this.storeIsOurs) {
-      return storeDirectory(options, this.platform.machine.tempDir());
+      return storeDirectory(options, this.platform.machine);
     }
     this.ownStoreDir ??= this.server.controls?.temporaryStore();
     if (this.ownStoreDir === undefined) {

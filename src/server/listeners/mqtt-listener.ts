@@ -6,6 +6,7 @@ import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Accepted } from '../../connection/server-network.ts';
 import type { MqttNumbers } from '../../monitor/mqtt-metrics.ts';
+import type { MqttDropFacts } from '../../monitor/survey/facts.ts';
 import { MqttClient } from '../../mqtt/mqtt-client.ts';
 import { MqttService } from '../../mqtt/mqtt-service.ts';
 import { packetEnd } from '../../mqtt/wire/encode.ts';
@@ -100,10 +101,25 @@ export class MqttListener {
         clients.map(({ session }) => session!.receiver.window.openCount),
       ),
       retained_messages: sum(accounts.map(({ retained }) => retained.index.subjects.size)),
-      dropped_messages_total: sum(accounts.map(({ queueLimit }) => queueLimit.droppedCount)),
+      dropped_messages_total: sum(accounts.map(({ queueLimit }) => queueLimit.drops.count)),
+      oversized_messages_total: sum(accounts.map(({ oversized }) => oversized.count)),
       expired_messages_total: sum(accounts.map(({ expiries }) => expiries.removedCount)),
       takeovers_total: sum(accounts.map(({ sessions }) => sessions.takeoverCount)),
     };
+  }
+
+  drops(): MqttDropFacts[] {
+    return [...this.service.accounts.values()].flatMap(({ js, oversized, queueLimit }) =>
+      Object.entries({ max_payload: oversized, max_queued_messages: queueLimit.drops })
+        .filter(([, { count }]) => count > 0)
+        .map(([limit, { count, lastMs, who }]) => ({
+          account: js.account.name,
+          limit,
+          count,
+          lastMs,
+          who,
+        })),
+    );
   }
 
   /** The `mqtt` block has changed. */

@@ -69,7 +69,7 @@ export function failure(
 }
 
 export function* serverFindings(js: JetStream): Generator<Finding> {
-  const { error } = js.committer;
+  const error = js.committer.error ?? js.fullError;
   if (error !== undefined) yield serverFinding(`JetStream write error: ${error}`);
 }
 

@@ -189,6 +189,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   'repair marks': { plants: ['damaged.tnatsd', 'outvoted.tnatsd'] },
   // After a crash, the journal would write the file again.
   'replica state': { end: 'stop', prepare: recordBlocks, check: assertUnverified },
+  'cluster reserve': { plants: ['reserve.1.tnatsd'] },
   'loss mark': { plants: ['lost.tnatsd'] },
   'restore mark':
     'It exists only during a restore, move or removal, which have their own crash tests.',

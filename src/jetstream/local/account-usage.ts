@@ -6,7 +6,7 @@ import type { StoringStream } from '../context/account-context.ts';
 import { selectLimits, tierName } from '../context/account-tiers.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
-import { commitFailed } from '../stream/publish-errors.ts';
+import { commitFailed, publishErrors } from '../stream/publish-errors.ts';
 import type { JsAccount } from './js-account.ts';
 
 /** Bytes and counts of streams and consumers. */
@@ -85,6 +85,8 @@ export class AccountUsage {
     }
     const refusal = inMemory ? undefined : js.committer.refusal;
     if (refusal !== undefined) return commitFailed(refusal);
+    if (!inMemory && js.lacksDiskSpace?.(this.account.name, config.name))
+      return publishErrors.insufficient;
     const ofAll = inMemory ? js.usedMemory : js.usedStore;
     const total = ofAll + staged + ofServer;
     if (total <= (inMemory ? js.maxMemory : js.maxStore)) return undefined;

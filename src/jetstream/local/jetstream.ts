@@ -85,6 +85,10 @@ export class JetStream implements JetStreamContext {
   dynamicStore = false;
   /** The text for /healthz while the disk hangs. */
   hangError: string | undefined;
+  /** The same while a member of a cluster has only its reserve left (store/disk-reserve.ts). */
+  fullError: string | undefined;
+  /** Hot. It is set while any disk of the cluster is full, and says whether that stream must refuse messages. */
+  lacksDiskSpace: ((account: string, stream: string) => boolean) | undefined;
   /** What `maxStore` would be if the server started now; only where it follows from the room on the disk. */
   measureMaxStore: (() => number) | undefined;
   private measuredMs = Number.NEGATIVE_INFINITY;

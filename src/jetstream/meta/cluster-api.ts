@@ -24,6 +24,7 @@ import { recoveryHandler, recoveryRequestOf } from '../recovery/late-recovery.ts
 import { metaCatalog } from './assign/meta-catalog.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type Addressee, type Disposition, dispositionFor, suspicionMs } from './disposition.ts';
+import type { FullDisks } from './full-disks.ts';
 import { accountOf } from './group/assignment.ts';
 import { recoveryViewOf } from './recovery-view.ts';
 
@@ -62,11 +63,13 @@ const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
 export class ClusterApi {
   readonly dispatch: ApiDispatch;
   private readonly cluster: ClusterView;
+  private readonly fullDisks: FullDisks;
   private readonly system: SystemApi;
   private readonly waiting = { count: 0, bytes: 0 };
 
   /** `peerApis` take the place of those with which a single server refuses. */
-  constructor(cluster: ClusterView, peerApis: readonly ApiHandler[]) {
+  constructor(cluster: ClusterView, peerApis: readonly ApiHandler[], fullDisks: FullDisks) {
+    this.fullDisks = fullDisks;
     this.cluster = cluster;
     this.dispatch = new ApiDispatch(cluster.js, metaCatalog(cluster), [
       ...peerApis,
@@ -86,6 +89,7 @@ export class ClusterApi {
     const handler = this.dispatch.find(heard.subject.slice(apiPrefix.length));
     if (handler === undefined) return;
     const account = accountOf({ client });
+    this.fullDisks.onRequest(account, heard.subject);
     this.dispatch.pace.admit(account, heard, () => {
       if (!this.cluster.isStopped) this.begin(this.address(handler, { ...heard, client }, account));
     });

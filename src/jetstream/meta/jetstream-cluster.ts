@@ -32,6 +32,7 @@ import { clusters } from './cluster-of.ts';
 import type { ClusterPart } from './cluster-part.ts';
 import { ClusterResponses } from './cluster-responses.ts';
 import { CrashWatch } from './crash-watch.ts';
+import { FullDisks } from './full-disks.ts';
 import { createdNsOf } from './group/asset-id.ts';
 import { expectedServers, listedServers } from './group/census.ts';
 import { FirstElection } from './group/first-election.ts';
@@ -66,6 +67,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly unknownStreams: UnknownStreams;
   readonly handovers: Handovers;
   readonly usage: SharedUsage;
+  readonly fullDisks: FullDisks;
   readonly crashes: CrashWatch;
   readonly clockWatch: ClockWatch;
   /** Undefined: it is no leaf node that may be a part of its hub's JetStream. */
@@ -128,6 +130,7 @@ export class JetStreamCluster implements ClusterContext {
     this.unknownStreams = this.add(new UnknownStreams(this));
     this.handovers = this.add(new Handovers(this));
     this.usage = this.add(new SharedUsage(this));
+    this.fullDisks = this.add(new FullDisks(this));
     this.crashes = new CrashWatch({
       self: this.self,
       system: this.system,
@@ -160,7 +163,7 @@ export class JetStreamCluster implements ClusterContext {
       throw error;
     }
     cluster.peers = new ClusterPeers(cluster);
-    cluster.api = new ClusterApi(cluster, cluster.peers.handlers);
+    cluster.api = new ClusterApi(cluster, cluster.peers.handlers, cluster.fullDisks);
     js.cluster = hooksOf(cluster);
     js.deletedStreams = cluster.assets.deletedStreams;
     clusters.set(js, cluster);
@@ -217,6 +220,7 @@ export class JetStreamCluster implements ClusterContext {
     this.clockWatch.start();
     extension?.update();
     void this.leaderWait.run();
+    this.fullDisks.reserve.start();
   }
 
   /** Called when an account has gained or lost JetStream, or its settings have changed. */
@@ -247,6 +251,7 @@ export class JetStreamCluster implements ClusterContext {
 
   async close(): Promise<void> {
     await this.assets.groupFolders.idle();
+    await this.fullDisks.reserve.stop();
     await this.groups.close();
     this.transports.close();
     this.system.close();

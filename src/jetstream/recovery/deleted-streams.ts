@@ -61,7 +61,7 @@ export class DeletedStreams implements StreamKeeper {
 
   get lacksSpace(): boolean {
     const { committer, usedStore, maxStore, measureMaxStore, host, storeDir } = this.js;
-    if (committer.isOutOfSpace === true) return true;
+    if (committer.isOutOfSpace === true || this.js.fullError !== undefined) return true;
     // The default of max_file_store follows the free space, so kept streams would lower it.
     if (measureMaxStore && usedStore > 0.9 * Math.max(maxStore, measureMaxStore())) return true;
     const needed = Math.min(Math.max(usedStore / 3, freeBytes.least), freeBytes.most);

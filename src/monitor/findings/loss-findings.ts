@@ -1,5 +1,4 @@
 /** Messages that are lost, refused or given up, and data that has fewer good copies than it should. */
-import { lostMarkName } from '../../jetstream/stream/damage-mark.ts';
 import { refusalTexts } from '../../jetstream/stream/publish-errors.ts';
 import type { Streak } from '../survey/facts.ts';
 import type { ConsumerRow, StreamRow } from '../survey/rows.ts';
@@ -23,8 +22,8 @@ export function streamDamaged(place: Place, isReplica: boolean): Finding {
     place,
     `The ${isReplica ? 'replica of the ' : ''}${assetText(place)} on ${place.server} has lost messages because of damaged files.`,
     isReplica
-      ? 'The replica is repaired as soon as another replica is the leader, so start the servers that are down. Then check the disk.'
-      : `Read the log of that server to see what was lost, check its disk, and restore a backup. To accept the loss, stop the server and remove ${lostMarkName} from the directory of the stream.`,
+      ? 'The replica is repaired as soon as another replica is the leader, so start the servers that are down. If all replicas are damaged, run tnatsd repair. Then check the disk.'
+      : `Read the log of that server to see what was lost, check its disk, and restore a backup. To accept the loss, run: tnatsd repair ${place.stream} --accept-loss`,
   );
 }
 
@@ -42,7 +41,7 @@ export function streamQuarantined(server: string, account: string, stream: strin
     'stream_quarantined',
     { server, account, stream },
     `A copy of the ${assetText({ account, stream })} is in the quarantine of ${server}.`,
-    'Run tnatsd store list on that server, and restore or delete the copy.',
+    'Run tnatsd store list on that server. Bring the copy back with tnatsd restore, or remove it with tnatsd store delete.',
   );
 }
 

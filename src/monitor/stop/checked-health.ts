@@ -29,5 +29,5 @@ async function diskError(context: MonitorContext): Promise<string | undefined> {
   const error = outcome === 'synced' ? js.committer.refusal : outcome;
   if (error !== undefined) return `its disk refuses writes: ${fileErrorText(error)}`;
   const freeBytes = context.availableBytes?.(js.storeDir) ?? freeBytesMin;
-  return freeBytes < freeBytesMin ? 'its disk is full' : undefined;
+  return freeBytes < freeBytesMin || js.fullError !== undefined ? 'its disk is full' : undefined;
 }

@@ -35,8 +35,9 @@ export class JetStreamStorageWatch {
   }
 
   private look(): void {
-    const { committer, host } = this.js;
-    const { error, isOutOfSpace = false } = committer;
+    const { committer, host, fullError } = this.js;
+    const { error } = committer;
+    const isOutOfSpace = committer.isOutOfSpace === true || fullError !== undefined;
     if (error === undefined && this.hadError)
       host.logger.notice('JetStream store: writing works again');
     if (isOutOfSpace && !this.wasFull) this.tell();

@@ -1,0 +1,93 @@
+/**
+ * Servers tell each other when their disks are full (store/disk-reserve.ts). A stream refuses messages if the disk of its leader is
+ * full, or if no majority of its replicas has space. So a majority keeps its reserve, and can still commit a purge or a delete.
+ */
+import { utf8FromLatin1 } from '../../base/go-json.ts';
+import type { PeerId } from '../../raft/words.ts';
+import { DiskReserve } from '../../store/disk-reserve.ts';
+import type { ClusterContext } from './cluster-context.ts';
+import type { ClusterPart } from './cluster-part.ts';
+import { majorityOf } from './place/choose-peers.ts';
+
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'peers'>;
+
+/** The payload is the id of the server, a blank, and `full` or `free`. A full one repeats it after each check. */
+const subject = '$JSC.TNATSD.DISK';
+const validMs = 10_000;
+const removal = /^\$JS\.API\.STREAM\.(?:PURGE|DELETE|UPDATE)\.([^.]+)$/;
+const fullError = 'no space left on the disk, except the reserve for purges and deletes';
+
+export class FullDisks implements ClusterPart {
+  readonly reserve: DiskReserve;
+  private readonly cluster: ClusterView;
+  /** When each of the other servers has last said that its disk is full. */
+  private readonly full = new Map<PeerId, number>();
+
+  constructor(cluster: ClusterView) {
+    const { js, system } = cluster;
+    const { host, storeDir, committer } = js;
+    this.cluster = cluster;
+    this.reserve = new DiskReserve({
+      host,
+      directory: storeDir,
+      usedBytes: () => js.usedStore,
+      availableBytes: () => (js.hangError ? undefined : host.availableBytes?.(storeDir)),
+      isOutOfSpace: () => committer.isOutOfSpace === true,
+      onChecked: () => this.onChecked(),
+    });
+    system.subscribe(subject, (_subject, _reply, _header, payload) => this.onReport(payload));
+  }
+
+  /** Every server hears every API request, also if it cannot store the entry that follows. */
+  onRequest(account: string, requested: string): void {
+    const stream = this.reserve.isFull ? removal.exec(requested)?.[1] : undefined;
+    if (stream && this.cluster.js.account(account)?.streams.has(utf8FromLatin1(stream)))
+      this.reserve.onRemovalAsked();
+  }
+
+  private onChecked(): void {
+    const { js, self, system } = this.cluster;
+    const { logger, clock } = js.host;
+    const [isFull, wasFull] = [this.reserve.isFull, js.fullError !== undefined];
+    js.fullError = isFull ? fullError : undefined;
+    if (isFull && !wasFull)
+      logger.error(
+        `JetStream has ${fullError}: purge or delete streams, or enlarge the volume of ${js.storeDir}`,
+      );
+    if (wasFull && !isFull) logger.notice('JetStream has space on the disk again');
+    if (isFull || wasFull)
+      system.publish(subject, Buffer.from(`${self} ${isFull ? 'full' : 'free'}`));
+    for (const [peer, atMs] of this.full)
+      if (clock.monotonicMs() - atMs > validMs) this.full.delete(peer);
+    this.apply();
+  }
+
+  private onReport(payload: Buffer): void {
+    const { js, self, meta } = this.cluster;
+    const [peer = '', state] = payload.toString('latin1', 0, 64).split(' ');
+    // A report may come before the meta group is open.
+    if (js.cluster === undefined || peer === self) return;
+    if (state === 'full' && meta.group.core.members.peers.includes(peer))
+      this.full.set(peer, js.host.clock.monotonicMs());
+    else if (state === 'free') this.full.delete(peer);
+    this.apply();
+  }
+
+  private apply(): void {
+    const isAnyFull = this.reserve.isFull || this.full.size > 0;
+    this.cluster.js.lacksDiskSpace = isAnyFull ? this.lacksSpace : undefined;
+  }
+
+  private readonly lacksSpace = (account: string, stream: string): boolean => {
+    const { js, peers } = this.cluster;
+    if (this.reserve.isFull) return true;
+    const members = js.account(account)?.streams.get(stream)?.replica?.group.core.members.peers;
+    if (members?.some((peer) => this.full.has(peer)) !== true) return false;
+    const able = members.filter((peer) => !this.full.has(peer) && peers.table.isOnline(peer));
+    return able.length < majorityOf(members.length);
+  };
+
+  stop(): void {
+    void this.reserve.stop();
+  }
+}

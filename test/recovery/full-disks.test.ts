@@ -1,0 +1,110 @@
+/** Servers on small real file systems. Mounting them needs root on Linux. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { appendFileSync, existsSync } from 'node:fs';
+import { describe, test } from 'node:test';
+import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
+import { Rig } from './recovery-rig.ts';
+
+const skip = spawnSync('unshare', ['--mount', 'true']).status !== 0;
+const jetstream = 'max_file_store: 10GB';
+const payload = Buffer.alloc(64_000, 'x');
+
+/** Publishes on S with 16 messages in flight until it is stopped. */
+function publishers(rig: Rig) {
+  const client = rig.cluster.client();
+  const state = { last: 0, storedMs: performance.now(), errorCode: 0, isOver: false };
+  const publish = async (): Promise<void> => {
+    while (!state.isOver && !client.isClosed) {
+      const response = await client.ask('S', payload, { timeoutMs: 1000 });
+      state.errorCode = response?.error?.err_code ?? 0;
+      if (response?.seq > 0) {
+        state.last = Math.max(state.last, response.seq);
+        state.storedMs = performance.now();
+      } else await rig.cluster.sleep(100);
+    }
+  };
+  const running = Promise.all(Array.from({ length: 16 }, publish));
+  return {
+    state,
+    untilRefused: () =>
+      rig.cluster.until(
+        'full disks',
+        () => state.errorCode === 10023 && performance.now() - state.storedMs > 3000,
+        40_000,
+      ),
+    async stop(): Promise<void> {
+      state.isOver = true;
+      await running;
+    },
+  };
+}
+
+const diskOf = ({ target, storeDir }: ProcessJsNode): string =>
+  `/proc/${target?.pid}/root${storeDir}`;
+
+describe('all disks of a cluster are full', { skip }, () => {
+  for (const disksMiB of [
+    [128, 128, 128],
+    [96, 160, 256],
+  ]) {
+    test(`a purge and a delete work while publishers go on: ${disksMiB.join(', ')} MiB`, async (t) => {
+      const rig = await Rig.start(t, { jetstream, disksMiB });
+      await rig.fill(1);
+      await rig.client.api('STREAM.CREATE.K', { name: 'K', num_replicas: 3 });
+      await rig.client.store('K', 'kept');
+      for (const verb of ['PURGE', 'DELETE']) {
+        const load = publishers(rig);
+        await load.untilRefused();
+        assert.match((await rig.nodes[1]!.ailment()) ?? '', /no space left/);
+        assert.ok(
+          load.state.last * payload.length > disksMiB[1]! * 0.6 * 2 ** 20,
+          `only ${load.state.last} fit`,
+        );
+        assert.ok((await rig.info()).state.last_seq >= load.state.last);
+        await rig.client.api(`STREAM.${verb}.S`, verb === 'PURGE' ? { keep: 3 } : '');
+        await load.stop();
+        await rig.untilHealthy();
+        await rig.cluster.leaderOf('K');
+        await rig.client.store('K', verb);
+      }
+      assert.equal((await rig.info('K')).state.messages, 3);
+    });
+  }
+
+  test('a purge works after another program has filled the disks', async (t) => {
+    const rig = await Rig.start(t, { jetstream, disksMiB: [128, 128, 128] });
+    await rig.fill(600, {}, 100_000);
+    const hasReserve = (node: ProcessJsNode): boolean =>
+      existsSync(`${diskOf(node)}/jetstream/reserve.2.tnatsd`);
+    await rig.cluster.until('the reserves', () => rig.nodes.every(hasReserve));
+    const load = publishers(rig);
+    for (const node of rig.nodes) {
+      assert.throws(() => {
+        for (;;) appendFileSync(`${diskOf(node)}/other`, payload);
+      }, /ENOSPC/);
+    }
+    await load.untilRefused();
+    await load.stop();
+    await rig.client.api('STREAM.PURGE.S');
+    await rig.untilHealthy();
+    assert.ok((await rig.client.store('S')) > load.state.last);
+  });
+});
+
+test('keep_deleted gives way to new messages, and keeps nothing on a full disk', {
+  skip,
+}, async (t) => {
+  const rig = await Rig.start(t, { servers: 1, jetstream: 'keep_deleted: 1h', disksMiB: [160] });
+  await rig.fill(400, {}, 100_000);
+  await rig.client.api('STREAM.DELETE.S');
+  await rig.run('restore S --list', /n1 +\S+ +400 /);
+  await rig.fill(700, {}, 100_000);
+  await rig.untilLogged(/from quarantine early/);
+  const load = publishers(rig);
+  await load.untilRefused();
+  await load.stop();
+  await rig.client.api('STREAM.DELETE.S');
+  await rig.untilLogged(/deleted at once in spite of keep_deleted/);
+  await rig.run('restore S --list', /^No server has a copy/);
+});

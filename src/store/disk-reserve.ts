@@ -3,7 +3,8 @@
  * the Raft logs, behind all messages that were on their way. The journal's own reserve (commit/segments.ts) is too small for that.
  *
  * The first file goes when the disk is nearly full. From then on the disk counts as full, until both files fit again. A follower
- * whose group goes on uses that space up, so the second file goes only when somebody asks to remove something.
+ * whose group goes on uses that space up, and then stops taking messages. The second file goes when somebody asks to remove
+ * something, so that such a follower can catch up with the removal.
  */
 import { Chore, type ChoreRules } from '../platform/chore.ts';
 import type { Random } from '../platform/clock.ts';
@@ -19,7 +20,7 @@ const chunkBytes = 1 << 20;
 const fileBytes = { least: 2 << 20, most: 64 << 20 };
 /** The files are written when the store is larger than this or the free space is smaller, so most small servers never pay for them. */
 const wantedFromBytes = 2 * 2 ** 30;
-const checkMs = { usual: 1000, nearlyFull: 25, full: 250 };
+const checkMs = { usual: 1000, nearlyFull: 25 };
 /** The other replicas get this long to remove the messages, or this one would fetch those into its last space. */
 const removalHeadStartMs = 2000;
 
@@ -40,6 +41,8 @@ export interface ReserveParts {
 
 export class DiskReserve {
   isFull = false;
+  /** The space of the first file is nearly used up too, and the second file is still there. */
+  isExhausted = false;
   private readonly parts: ReserveParts;
   private readonly checking: Chore;
   /** The paths of the files that exist. It is undefined before the first check. */
@@ -53,7 +56,7 @@ export class DiskReserve {
     const rules: ChoreRules = {
       time: parts.host,
       name: 'Keeping disk space for purges and deletes',
-      pauses: { first: checkMs.full, most: 2 * checkMs.usual },
+      pauses: { first: 250, most: 2 * checkMs.usual },
       onError: (text, isNew) => isNew && parts.host.logger.warn(text),
     };
     this.checking = new Chore(rules, () => this.check().finally(() => parts.onChecked()));
@@ -84,10 +87,10 @@ export class DiskReserve {
     const isLastDue = parts.host.clock.monotonicMs() >= (this.lastFileDueMs ?? Infinity);
     if (isLastDue) this.lastFileDueMs = undefined;
     const missingBytes = (fileNames.length - held.length) * this.bytes;
-    if (freeBytes < this.bytes / 2 || parts.isOutOfSpace()) {
+    this.isExhausted = this.isFull && held.length > 0 && freeBytes < this.bytes * 0.75;
+    if (this.isExhausted || freeBytes < this.bytes / 2 || parts.isOutOfSpace()) {
       if (!this.isFull || isLastDue) await this.release(held);
     } else if (freeBytes >= missingBytes + this.bytes) await this.refill(held);
-    if (this.isFull) return checkMs.full;
     return freeBytes < 8 * fileBytes.most ? checkMs.nearlyFull : checkMs.usual;
   }
 

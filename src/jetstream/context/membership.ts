@@ -23,6 +23,8 @@ export interface GroupView {
   /** A client waits for the group. If it has no leader, it elects before the groups that nobody waits for. */
   onNeeded(): void;
   close(): Promise<void>;
+  /** Ends it without a successor or a snapshot. */
+  end(): Promise<void>;
   /** Removes its files, too. */
   destroy(): Promise<void>;
 }

@@ -87,6 +87,8 @@ export class JetStream implements JetStreamContext {
   hangError: string | undefined;
   /** The same while a member of a cluster has only its reserve left (store/disk-reserve.ts). */
   fullError: string | undefined;
+  /** Followers of streams store no more entries, so that the rest of the reserve stays for removals. */
+  isDiskExhausted = false;
   /** Hot. It is set while any disk of the cluster is full, and says whether that stream must refuse messages. */
   lacksDiskSpace: ((account: string, stream: string) => boolean) | undefined;
   /** What `maxStore` would be if the server started now; only where it follows from the room on the disk. */

@@ -9,10 +9,15 @@ import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart } from './cluster-part.ts';
 import { majorityOf } from './place/choose-peers.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'peers'>;
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'system' | 'meta' | 'peers' | 'groups' | 'delays'
+>;
 
-/** The payload is the id of the server, a blank, and `full` or `free`. A full one repeats it after each check. */
+/** The payload is the id of the server, a blank, and `full` or `free`. A full one repeats it. */
 const subject = '$JSC.TNATSD.DISK';
+const repeatMs = 1000;
+const snapshotAfterMs = 1000;
 const validMs = 10_000;
 const removal = /^\$JS\.API\.STREAM\.(?:PURGE|DELETE|UPDATE)\.([^.]+)$/;
 const fullError = 'no space left on the disk, except the reserve for purges and deletes';
@@ -22,6 +27,9 @@ export class FullDisks implements ClusterPart {
   private readonly cluster: ClusterView;
   /** When each of the other servers has last said that its disk is full. */
   private readonly full = new Map<PeerId, number>();
+  private reportedMs = 0;
+  /** The groups whose logs are about to be compacted. */
+  private readonly compacting = new Set<string>();
 
   constructor(cluster: ClusterView) {
     const { js, system } = cluster;
@@ -40,9 +48,22 @@ export class FullDisks implements ClusterPart {
 
   /** Every server hears every API request, also if it cannot store the entry that follows. */
   onRequest(account: string, requested: string): void {
-    const stream = this.reserve.isFull ? removal.exec(requested)?.[1] : undefined;
-    if (stream && this.cluster.js.account(account)?.streams.has(utf8FromLatin1(stream)))
-      this.reserve.onRemovalAsked();
+    const { js } = this.cluster;
+    const name = js.lacksDiskSpace && removal.exec(requested)?.[1];
+    const stream = name ? js.account(account)?.streams.get(utf8FromLatin1(name)) : undefined;
+    if (stream === undefined) return;
+    this.reserve.onRemovalAsked();
+    if (stream.replica !== undefined) void this.compact(stream.replica.group.name);
+  }
+
+  /** The log still has the removed messages. A follower that is behind would have to store them before it reaches the removal. */
+  private async compact(group: string): Promise<void> {
+    const { groups, delays } = this.cluster;
+    if (this.compacting.has(group)) return;
+    this.compacting.add(group);
+    const goesOn = await delays.wait(snapshotAfterMs);
+    this.compacting.delete(group);
+    if (goesOn) await groups.all.get(group)?.snapshots.take();
   }
 
   private onChecked(): void {
@@ -50,13 +71,16 @@ export class FullDisks implements ClusterPart {
     const { logger, clock } = js.host;
     const [isFull, wasFull] = [this.reserve.isFull, js.fullError !== undefined];
     js.fullError = isFull ? fullError : undefined;
+    js.isDiskExhausted = this.reserve.isExhausted;
     if (isFull && !wasFull)
       logger.error(
         `JetStream has ${fullError}: purge or delete streams, or enlarge the volume of ${js.storeDir}`,
       );
     if (wasFull && !isFull) logger.notice('JetStream has space on the disk again');
-    if (isFull || wasFull)
+    if (isFull !== wasFull || (isFull && clock.monotonicMs() - this.reportedMs >= repeatMs)) {
+      this.reportedMs = clock.monotonicMs();
       system.publish(subject, Buffer.from(`${self} ${isFull ? 'full' : 'free'}`));
+    }
     for (const [peer, atMs] of this.full)
       if (clock.monotonicMs() - atMs > validMs) this.full.delete(peer);
     this.apply();

@@ -267,7 +267,10 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { term, index, isFaulty } = running;
     let copy = logName === undefined ? running : undefined;
     try {
+      // A handover would make all servers hold requests for a successor that never comes.
+      const ending = [...stream.consumers, stream].map(async ({ replica }) => replica?.group.end());
       await this.stop('the stream was deleted, and its files could not be moved to quarantine yet');
+      await Promise.all(ending);
       if (logName !== undefined)
         await replayLogs(account, { config, createdNs, logName }, (whole) => {
           copy = { ...describeDeleted(whole), term, index, isFaulty };

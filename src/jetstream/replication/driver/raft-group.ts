@@ -267,7 +267,8 @@ export class RaftGroup implements Sleeper {
   }
 
   private receive(heard: Incoming): void {
-    const incoming = this.host.writes.isOverrun ? withoutEntries(heard) : heard;
+    const cannotStore = this.host.writes.isOverrun || this.machine.lacksSpace?.() === true;
+    const incoming = cannotStore ? withoutEntries(heard) : heard;
     if (incoming === undefined) return;
     const isEntry = incoming.message.kind === 'appendEntry';
     if (incoming.message.kind === 'appendEntryResponse') this.host.writes.committer.ignoreRead?.();

@@ -12,6 +12,8 @@ export interface StateMachine {
   onOpened?(state: Buffer | undefined): void;
   /** Whether nothing on this follower waits for entries, so that they may be applied a few milliseconds later (apply-pace.ts). */
   mayLag?(): boolean;
+  /** Whether this follower must not store entries now. It catches up later. */
+  lacksSpace?(): boolean;
   /** Everything that was applied so far, for a snapshot. Undefined: not at this index. */
   encodeState(): Buffer | undefined | Promise<Buffer | undefined>;
   /** Encodes the state from before the first log entry; from now on only the log changes it. Undefined if there is none. */

@@ -296,6 +296,10 @@ export class StreamReplica implements Replica, StateMachine {
       : waiting.then(() => this.onApplied(index));
   }
 
+  lacksSpace(): boolean {
+    return this.stream.account.js.isDiskExhausted && this.store.storage === 'file';
+  }
+
   mayLag(): boolean {
     return !this.isEnding && this.reads.length === 0 && !this.stream.consumers.mayDeliverHere;
   }
@@ -651,7 +655,7 @@ export class StreamReplica implements Replica, StateMachine {
       void group.queue.stop();
     this.fetching?.cancel();
     this.ids.cancel();
-    await (deleted ? group.end() : group.close());
+    await (deleted || group.isClosed ? group.end() : group.close());
     this.census?.close();
     this.store.expiry.markersDue.clear();
     this.store.local.listener = this.stream;

@@ -98,6 +98,10 @@ export class ClusterApi {
   private begin(asked: AddressedRequest): void {
     const { js } = this.cluster;
     const disposition = dispositionFor(this.cluster, asked.to);
+    if (asked.to.stream === undefined && this.isTakingOver) {
+      void this.beginAfterTakeover(asked);
+      return;
+    }
     if (
       disposition === 'none' ||
       (disposition === 'unsettled' && !repeatable.includes(asked.handler))
@@ -108,6 +112,34 @@ export class ClusterApi {
     if (isSure && js.account(asked.to.account) !== undefined && !this.namesNewLeader(asked))
       this.carryOut(asked, disposition);
     else void this.processLater(asked, isSure);
+  }
+
+  /** Other servers already name this one as the meta leader, but it can respond only after its first commit. */
+  private get isTakingOver(): boolean {
+    const { meta, self } = this.cluster;
+    return meta.group.core.leader === self && !meta.leads;
+  }
+
+  private async beginAfterTakeover(asked: AddressedRequest): Promise<void> {
+    const { cluster } = this;
+    const endWait = this.countWait(asked.request);
+    if (endWait === undefined) return;
+    await cluster.changes.until(() => !this.isTakingOver, electionMs);
+    endWait();
+    if (!cluster.isStopped && cluster.meta.leads) this.begin(asked);
+  }
+
+  /** Returns what to call when the request waits no longer, or undefined if too many wait already. */
+  private countWait({ payload, header }: ApiRequest): (() => void) | undefined {
+    const { waiting } = this;
+    const bytes = payload.length + (header?.length ?? 0);
+    if (waiting.count >= waitingMax.count || waiting.bytes >= waitingMax.bytes) return undefined;
+    waiting.count++;
+    waiting.bytes += bytes;
+    return () => {
+      waiting.count--;
+      waiting.bytes -= bytes;
+    };
   }
 
   /** Such an info must not overtake the leader's subscriptions, because clients take it as the end of a failover. */
@@ -158,12 +190,10 @@ export class ClusterApi {
   }
 
   private async processLater(asked: AddressedRequest, isSure: boolean): Promise<void> {
-    const { cluster, waiting } = this;
-    const { payload, header, client } = asked.request;
-    const bytes = payload.length + (header?.length ?? 0);
-    if (waiting.count >= waitingMax.count || waiting.bytes >= waitingMax.bytes) return;
-    waiting.count++;
-    waiting.bytes += bytes;
+    const { cluster } = this;
+    const { client } = asked.request;
+    const endWait = this.countWait(asked.request);
+    if (endWait === undefined) return;
     const disposition = (): Disposition => dispositionFor(cluster, asked.to);
     const first = disposition();
     const isRepeatable = repeatable.includes(asked.handler);
@@ -174,8 +204,7 @@ export class ClusterApi {
     }
     if (client && this.namesNewLeader(asked)) await cluster.responses.whenAnnounced({ client });
     await cluster.host.lookUpAccount(asked.to.account);
-    waiting.count--;
-    waiting.bytes -= bytes;
+    endWait();
     // A change that another leader may have made is not made again.
     if (!cluster.isStopped) this.carryOut(asked, isSure || isRepeatable ? disposition() : first);
   }

@@ -19,7 +19,10 @@ export interface ServerIdentity {
   readonly xkeySeed: Uint8Array;
 }
 
-export function createIdentity(random: Random, algorithm?: KeyAlgorithm): ServerIdentity {
+export function createIdentity(
+  random: Random,
+  algorithm: KeyAlgorithm = 'ed25519-nkey',
+): ServerIdentity {
   const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), { algorithm, random });
   const xkeySeed = random.bytes(32);
   const xkey = KeyPair.fromSeedBytes('curve', xkeySeed).publicKey;

@@ -30,6 +30,7 @@ import { localOcspCache } from '../../src/options/rows/ocsp-rows.ts';
 import type { PlacedRow } from '../../src/options/table.ts';
 import type { Options } from '../../src/options/types.ts';
 import { unsupportedAt } from '../../src/options/validate/unsupported-options.ts';
+import { simMachine } from '../../src/platform/machine.ts';
 import {
   jetStreamLimits,
   storeDirectory,
@@ -213,7 +214,10 @@ const inWords: Record<string, (place: PlacedRow) => void | Promise<void>> = {
   '75 % of the memory': () => assert.equal(limitsOn(400, 800).maxMemory, 300),
   '75 % of the free space': () => assert.equal(limitsOn(400, 800).maxStore, 600),
   'a temporary directory': () =>
-    assert.match(storeDirectory(optionsWith('jetstream {}'), '/temp'), /^\/temp\//),
+    assert.match(
+      storeDirectory(optionsWith('jetstream {}'), { ...simMachine, tempDir: () => '/temp' }),
+      /^\/temp\//,
+    ),
   'one for each route, 3 at most': () => {
     const replicas = [1, 2, 3, 4].map((count) => {
       const routes = Array.from({ length: count }, (_, i) => `"nats://127.0.0.1:${i + 1}"`);

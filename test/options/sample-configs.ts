@@ -144,6 +144,7 @@ const values: Entries = {
   trusted_keys: createOperator().getPublicKey(),
   allowed_connection_types: 'MQTT',
   allowed_accounts: '[B]',
+  monitor_allowed_origins: '"https://app.example.com"',
   'http_api.allowed_origins': '"https://app.example.com"',
   'http_api.trusted_proxies': '"10.0.0.0/8"',
   allowed_algorithms: 'ed25519',

@@ -30,7 +30,7 @@ const misnamed: Record<string, string> = {
   system_account: 'system_account: shop',
   no_auth_user: 'no_auth_user: clerk',
   'jetstream.offload.accounts':
-    'jetstream { offload { endpoint: "http://127.0.0.1:1", bucket: logs, access_key: a, secret_key: s, accounts: [\nshop ] } }',
+    'jetstream { offload { endpoint: "http://127.0.0.1:1", path_style: true, bucket: logs, access_key: a, secret_key: s, accounts: [\nshop ] } }',
   'websocket.no_auth_user': 'websocket { port: -1, no_tls: true,\nno_auth_user: clerk }',
   'mqtt.no_auth_user': 'jetstream {}, mqtt { port: -1,\nno_auth_user: clerk }',
   default_js_domain: 'default_js_domain {\nshop: hub }',

@@ -4,6 +4,7 @@ import { chmodSync, rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
+import { afterIfAlive } from '../../platform/node/node-timers.ts';
 import { reportAddress } from './reload-report.ts';
 
 const listenAgainMs = 100;
@@ -15,7 +16,9 @@ export async function awaitReport(
   sendSignal: () => void,
   timeoutMs: number,
 ): Promise<string> {
-  const signal = AbortSignal.timeout(timeoutMs);
+  const deadline = new AbortController();
+  const { signal } = deadline;
+  afterIfAlive(timeoutMs, () => deadline.abort());
   const listener = await listen(reportAddress(pid), signal);
   try {
     sendSignal();

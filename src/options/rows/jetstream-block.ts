@@ -413,7 +413,7 @@ export const jetstreamRows: Row[] = [
   },
   {
     keys: ['keep_deleted'],
-    shape: { oneOf: ['free duration', 'integer'] },
+    shape: 'free duration',
     ...factsOf({
       shownBy: 'test/options/keep-deleted.test.ts: keep_deleted',
       doc: 'How long a deleted stream stays in [quarantine](QUARANTINE.md) while the disk has space, so that you can undelete it. With 0, its files are removed at once. Only tnatsd has this option.',

@@ -6,6 +6,8 @@
  * read any more.
  */
 
+import { budgeted } from './memory-budget.ts';
+
 /** Smaller ones come from Node's own pool. */
 const bytesMin = 4 << 10;
 const sizes = [6, 8, 12, 16, 24, 32, 48, 64, 96, 136, 192, 272, 384].map((kib) => kib << 10);
@@ -54,7 +56,7 @@ export function giveBackMemory(view: Buffer, lease: Readonly<Lease> = over): voi
   if (lease.isOver) shelf.unshift({ memory, lease });
   else shelf.push({ memory, lease });
   state.keptBytes += memory.byteLength;
-  while (state.keptBytes > keptBytesMax) takeOldest(fullestShelf());
+  while (state.keptBytes > budgeted(keptBytesMax)) takeOldest(fullestShelf());
 }
 
 function fullestShelf(): Kept[] {

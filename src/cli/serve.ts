@@ -5,6 +5,7 @@ import { goLogSecond } from '../platform/log/log-format.ts';
 import type { LogSink } from '../platform/log/log-sink.ts';
 import { openLog } from '../platform/log/open-log.ts';
 import { type Logger, silentLogger } from '../platform/logger.ts';
+import { keepMemory } from '../platform/memory/keep-memory.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { afterIfAlive } from '../platform/node/node-timers.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -132,6 +133,7 @@ export async function serve(parts: ServeParts): Promise<void> {
   const logger: Logger = log ?? silentLogger;
   process.on('exit', () => log?.flush());
   reportFaults(log);
+  keepMemory(platform);
   let server: ProgramServer;
   try {
     const { options } = parts;

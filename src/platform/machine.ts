@@ -3,6 +3,7 @@ import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
+import { collectGarbage } from './memory/node-memory.ts';
 
 export interface Machine {
   /** Memory in bytes: that of the machine, or what a container allows. */
@@ -19,23 +20,6 @@ export interface Machine {
   defaultStore?(temporaryStore: string): string;
   /** Frees unused memory at once. It blocks, so call it only when idle. */
   releaseMemory(): void;
-}
-
-let collect: (() => void) | undefined;
-
-/**
- * A runtime that has nothing to do does not collect garbage, and keeps the buffers of the last load for ever. Its collector is
- * reached through a context that is made while the flag is set; nobody else sees it.
- */
-function collectGarbage(): void {
-  if (collect === undefined) {
-    const { setFlagsFromString } = process.getBuiltinModule('node:v8');
-    const { runInNewContext } = process.getBuiltinModule('node:vm');
-    setFlagsFromString('--expose-gc');
-    collect = runInNewContext('gc') as () => void;
-    setFlagsFromString('--no-expose-gc');
-  }
-  collect();
 }
 
 export const nodeMachine: Machine = {

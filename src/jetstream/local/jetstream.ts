@@ -8,7 +8,6 @@
 
 import type { Account } from '../../account/account.ts';
 import { Nuid } from '../../base/nuid.ts';
-import { sweepReusedMemory } from '../../base/reused-memory.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { eachInPieces, inTurns, workTurns } from '../../platform/work-turns.ts';
@@ -24,6 +23,7 @@ import type { JetStreamContext } from '../context/jetstream-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { Upstreams } from '../context/upstreams.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
+import { CacheSweeper, sweepEveryMs } from './cache-sweeper.ts';
 import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
 import { DiskPool } from './disk-budget.ts';
@@ -39,9 +39,6 @@ const closedPerPiece = 64;
 
 const warningsEveryMs = 10_000;
 const warningsMax = 1000;
-/** What was not read for so long leaves the cache. */
-const sweepEveryMs = 20_000;
-const releasedBytesMin = 2 << 20;
 
 /** Without a stream: of an account that nobody knows. */
 export interface UnservedStream {
@@ -143,15 +140,12 @@ export class JetStream implements JetStreamContext {
       process: (request) => this.processRequest(request),
       isComing: (account) => this.of(account)?.life.isComing === true,
     });
-    this.sweeping = host.timers.every(sweepEveryMs, () => this.sweep());
-  }
-
-  /** Memory of a load that is over goes back to the system. */
-  private sweep(): void {
-    const freed = this.cache.sweep() + sweepReusedMemory() + this.offloadCache.sweep();
-    if (freed > releasedBytesMin && this.cache.bytes < releasedBytesMin) {
-      this.host.releaseMemory?.();
-    }
+    const sweeper = new CacheSweeper({
+      blocks: this.cache,
+      objects: this.offloadCache,
+      releaseMemory: () => host.releaseMemory?.(),
+    });
+    this.sweeping = host.timers.every(sweepEveryMs, () => sweeper.sweep());
   }
 
   /** Whether the disk has got more room since `maxStore` was last found out. */

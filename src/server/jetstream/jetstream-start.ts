@@ -7,6 +7,7 @@ import type { Options } from '../../options/types.ts';
 import { goFileError } from '../../platform/files/go-file-error.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import type { Logger } from '../../platform/logger.ts';
+import { memoryLimitOf } from '../../platform/memory/memory-limit.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Committer } from '../../store/committer.ts';
 import { convertStore } from '../../store/keys/convert-store.ts';
@@ -51,11 +52,10 @@ export function jetStreamLimits(
   storeDir: string,
 ): JetStreamLimits {
   const { maxMemory, maxMemorySet, maxStore, maxStoreSet } = options.jetstream;
-  const allowed = processStats.memoryLimit ?? Number.NaN;
-  const memory = Math.min(machine.memoryBytes(), allowed >= 0 ? allowed : Number.POSITIVE_INFINITY);
+  const memory = memoryLimitOf({ machine, processStats });
   const above = storeDir.slice(0, storeDir.lastIndexOf('/')) || '/';
   const free = machine.availableBytes(storeDir) ?? machine.availableBytes(above);
-  const isKnown = memory > 0 || allowed === 0;
+  const isKnown = memory > 0 || processStats.memoryLimit === 0;
   const dynamicMemory = isKnown ? Math.floor(memory / 4) * 3 : maxMemoryWhenUnknown;
   const dynamicStore = free === undefined ? maxStoreWhenUnknown : Math.floor(free / 4) * 3;
   return {

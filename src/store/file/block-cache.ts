@@ -8,6 +8,7 @@
  * runs.
  */
 
+import { budgeted } from '../../base/memory-budget.ts';
 import type { Scheduler } from '../../platform/clock.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
@@ -37,7 +38,7 @@ function isWritten({ block, start, end }: Segment): boolean {
 }
 
 export class BlockCache {
-  readonly bytesMax: number;
+  private readonly fullBytes: number;
   bytes = 0;
   /** These are few and small, so they do not count towards the cache's size. */
   readonly singles = new SingleRecords();
@@ -53,8 +54,20 @@ export class BlockCache {
   private leaving: Segment[] = [];
   private isEnding = false;
 
-  constructor(bytesMax = storeSizes.cacheBytes) {
-    this.bytesMax = bytesMax;
+  constructor(fullBytes = storeSizes.cacheBytes) {
+    this.fullBytes = fullBytes;
+  }
+
+  get bytesMax(): number {
+    return budgeted(this.fullBytes);
+  }
+
+  /** What is cached only to be read. Each stream also keeps the segment that it writes to. */
+  unpinnedBytes(): number {
+    let bytes = 0;
+    for (let entry = this.oldest; entry !== undefined; entry = entry.newer)
+      if (!entry.pinned) bytes += entry.cachedBytes;
+    return bytes;
   }
 
   /** Returns uninitialised memory for a segment. */
@@ -89,7 +102,7 @@ export class BlockCache {
     const { spares } = this;
     spares.push(...this.leaving);
     // One file that cannot be written must not hold on to the memory of all other spares.
-    while (spares.length > (isWritten(spares[0] as Segment) ? sparesMax : waitingMax)) {
+    while (spares.length > budgeted(isWritten(spares[0] as Segment) ? sparesMax : waitingMax)) {
       spares.shift();
     }
     this.leaving = [];

@@ -2,6 +2,8 @@
  * The memory for what all streams of a server have fetched from the bucket. When it is full, the stream that has most gives up what it
  * has not used for longest. So the readers of one stream cannot push out what another stream is about to read.
  */
+
+import { budgeted } from '../../base/memory-budget.ts';
 import { storeSizes } from '../sizes.ts';
 
 export interface CachedItem {
@@ -40,7 +42,7 @@ export class CacheShare {
   /** What it can have without losing anything to the others. */
   get capacity(): number {
     const { bytes, shares } = this.cache;
-    const { objectCacheBytes } = storeSizes;
+    const objectCacheBytes = budgeted(storeSizes.objectCacheBytes);
     return Math.max(
       objectCacheBytes / Math.max(1, shares.size),
       objectCacheBytes - bytes + this.bytes,
@@ -57,7 +59,7 @@ export class CacheShare {
 
   /** Call it after items were added. */
   trim(): void {
-    while (this.cache.bytes > storeSizes.objectCacheBytes) {
+    while (this.cache.bytes > budgeted(storeSizes.objectCacheBytes)) {
       let largest: CacheShare | undefined;
       for (const share of this.cache.shares) {
         const isSpared = share === this && this.items.size <= itemsMin;

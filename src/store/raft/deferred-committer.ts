@@ -7,6 +7,7 @@
  * of a file. While the stream is not replicated, everything is passed on at once.
  */
 
+import { budgeted } from '../../base/memory-budget.ts';
 import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
 import type { CommitBatch, CommitFile, CommitParticipant, Committer, Leave } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
@@ -77,7 +78,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
   }
 
   get hasBackPressure(): boolean {
-    return this.handedBytes > backPressureBytes;
+    return this.handedBytes > budgeted(backPressureBytes);
   }
 
   // ---- batches ----
@@ -109,7 +110,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
     } finally {
       this.isCommitting = false;
     }
-    if (this.deferredBytes >= storeSizes.deferredBytes) this.flush();
+    if (this.deferredBytes >= budgeted(storeSizes.deferredBytes)) this.flush();
     return true;
   }
 

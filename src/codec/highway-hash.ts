@@ -9,6 +9,7 @@
  * The module hashes one input at a time, from begin to end in one call of ours: nothing is shared between
  * calls but which key was loaded last. `RunningHash` takes its state out of the module after each call.
  */
+import { keptBytes } from '../base/kept-bytes.ts';
 import { createHash } from 'node:crypto';
 import { plainHighwayHash } from './highway-hash-plain.ts';
 import {
@@ -31,7 +32,7 @@ export class HighwayKey {
   }
 
   static from(text: string | Uint8Array): HighwayKey {
-    return new HighwayKey(createHash('sha256').update(text).digest());
+    return new HighwayKey(keptBytes(createHash('sha256').update(text).digest()));
   }
 }
 

@@ -18,6 +18,11 @@ export interface FileHandle {
   writeNow?(bytes: Uint8Array, position: number): number;
   /** Makes written data (and the size needed to read it) durable. */
   datasync(): Promise<void>;
+  /**
+   * The same in a line of syncs that are done one after the other, and hold up no other calls. That is cheaper for many files.
+   * Undefined: there is no such line now, and nothing was done.
+   */
+  datasyncInLine?(): Promise<void> | undefined;
   sync(): Promise<void>;
   truncate(length: number): Promise<void>;
   size(): Promise<number>;
@@ -80,6 +85,8 @@ export interface Disk {
   openAlone?(path: string): Promise<LockedFile | 'taken' | undefined>;
   /** Makes the entries of a directory durable. False: this file system cannot do that. */
   syncDirectory(path: string): Promise<boolean>;
+  /** See `FileHandle.datasyncInLine`. */
+  syncDirectoryInLine?(path: string): Promise<boolean> | undefined;
   readFileSync(path: string): Buffer;
   writeFileSync(path: string, data: Uint8Array | string, permissions?: number): void;
   unlinkSync(path: string): void;

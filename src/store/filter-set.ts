@@ -48,7 +48,7 @@ export class FilterSet {
     this.wild = compiled.some((one) => !one.isLiteral);
     this.literals = new Set(filters.filter((_one, i) => compiled[i]?.isLiteral === true));
     this.literal = !this.wild && this.literals.size === 1 ? filters[0] : undefined;
-    this.literalBytes = Buffer.from(this.literal ?? '', 'latin1');
+    this.literalBytes = this.literal === undefined ? Buffer.alloc(0) : compiled[0]!.bytes;
     this.lookup = this.literals.size > storeSizes.comparedFilters;
     const compared = this.lookup ? compiled.filter((one) => !one.isLiteral) : compiled;
     this.compared =

@@ -7,6 +7,7 @@
  * and the tail of the inbound message. Interest changes patch the lists and mark their runs stale;
  * runs are rebuilt on the next publish.
  */
+import { keptBytes } from '../base/kept-bytes.ts';
 import { type ImportedSubject, roles, type Subscription } from './subscription.ts';
 
 /** Spare bytes behind every buffer that is copied 4 bytes at a time. */
@@ -120,7 +121,7 @@ export class MatchResult {
 
   constructor(subject: string, hash: number, tokenBucket: number) {
     this.subject = subject;
-    this.bytes = Buffer.from(subject, 'latin1');
+    this.bytes = keptBytes(subject);
     this.hash = hash;
     this.tokenBucket = tokenBucket;
   }

@@ -1,4 +1,4 @@
-/** What file-thread.ts has done in its thread, and how. Each task is a few calls of the system that wait for no sync. */
+/** What file-thread.ts has done in its thread, and how. Each task is a few calls of the system. */
 import * as fs from 'node:fs';
 
 /** Larger files are read and written by Node's own threads, so that the small tasks do not wait behind them. */
@@ -26,6 +26,24 @@ export const fileTasks = {
   writeAndRename(from: string, to: string, bytes: Uint8Array, mode: number): void {
     fs.writeFileSync(from, bytes, { mode });
     fs.renameSync(from, to);
+  },
+  open: (path: string, flags: string, mode: number): number => fs.openSync(path, flags, mode),
+  close: (fd: number): void => fs.closeSync(fd),
+  /** The bytes of this and the next one are latin1 text, which passes between threads faster than a buffer. */
+  readStart(fd: number, length: number): string {
+    const bytes = Buffer.allocUnsafe(length);
+    return bytes.toString('latin1', 0, fs.readSync(fd, bytes, 0, length, 0));
+  },
+  write: (fd: number, text: string, position: number): number =>
+    fs.writeSync(fd, text, position, 'latin1'),
+  datasync: (fd: number): void => fs.fdatasyncSync(fd),
+  syncDirectory(path: string): void {
+    const fd = fs.openSync(path, 'r');
+    try {
+      fs.fsyncSync(fd);
+    } finally {
+      fs.closeSync(fd);
+    }
   },
 };
 

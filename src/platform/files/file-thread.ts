@@ -68,6 +68,7 @@ export class FileThread {
     try {
       this.link = this.parts.workers.start(source, {
         onMessage: (outcomes) => this.onAnswer(outcomes as TaskOutcome[]),
+        youngHeapMegabytes: 2,
         onExit: (error) => this.onBroken(error),
       });
       // Its answer says that it is there.

@@ -1,124 +1,13 @@
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
-import { fileErrorText } from '../../base/error-text.ts';
 import { activity } from '../activity.ts';
-import type { Disk, FileHandle } from '../disk.ts';
+import type { Disk } from '../disk.ts';
 import { hasDurableWrites, onceClosed, syncIfPossible } from '../files/disk-differences.ts';
 import { taskBytesMax } from '../files/file-tasks.ts';
-import { FileThread } from '../files/file-thread.ts';
+import { NodeFile } from './node-file.ts';
+import { syncThread, fileThread as thread } from './node-file-threads.ts';
 import { hold, isGone, isHeld, openAlone, scopeOf } from './node-locked-file.ts';
-import { afterIfAlive, nodeScheduler, nodeTimers } from './node-timers.ts';
-import { nodeWorkers } from './node-worker.ts';
-import { performance } from './real-time.ts';
-
-/**
- * A write into the page cache takes 5 µs, while a round trip to another thread takes 30 µs and two wake-ups. When
- * too much awaits write-back, the system makes writers wait. After a write that waited, the next ones go to the
- * other thread, for longer each time. One slow write means little, because the process may just have been
- * descheduled.
- */
-const promptWriteMs = 5;
-const pauseMsMin = 20;
-const pauseMsMax = 5000;
-const promptWrites = { fromMs: 0, pauseMs: pauseMsMin };
-
-function notePromptWrite(begin: number, end: number): void {
-  const { pauseMs } = promptWrites;
-  if (end - begin <= promptWriteMs) {
-    if (pauseMs > pauseMsMin) promptWrites.pauseMs = Math.max(pauseMsMin, pauseMs * 0.99);
-    return;
-  }
-  promptWrites.fromMs = end + pauseMs;
-  promptWrites.pauseMs = Math.min(pauseMsMax, pauseMs * 4);
-}
-
-/**
- * Node names the file only in the errors of calls that take a path. The message stays as it is, because a failed write is
- * reported to clients of all accounts, and the path has the name of a stream.
- */
-function withPath(error: NodeJS.ErrnoException, path: string): NodeJS.ErrnoException {
-  return Object.assign(error, { path });
-}
-
-/** Reads and writes by callback: the promises of `fs` take twice the time on our side of the call. */
-class NodeFileHandle implements FileHandle {
-  private readonly handle: fs.promises.FileHandle;
-  private readonly path: string;
-  private readonly syncsPerWrite: 0 | 1;
-  private readonly fail = (error: unknown): never => {
-    throw withPath(error as NodeJS.ErrnoException, this.path);
-  };
-
-  constructor(handle: fs.promises.FileHandle, path: string, syncsPerWrite: 0 | 1 = 0) {
-    this.path = path;
-    this.syncsPerWrite = syncsPerWrite;
-    this.handle = handle;
-  }
-
-  read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      fs.read(this.handle.fd, buffer, offset, length, position, (error, count) => {
-        if (error === null) resolve(count);
-        else reject(Object.assign(error, { message: fileErrorText(withPath(error, this.path)) }));
-      });
-    });
-  }
-
-  write(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
-    activity.syncs += this.syncsPerWrite;
-    return new Promise((resolve, reject) => {
-      fs.write(this.handle.fd, buffer, offset, length, position, (error, count) => {
-        if (error === null) resolve(count);
-        else reject(withPath(error, this.path));
-      });
-    });
-  }
-
-  writeNow(bytes: Uint8Array, position: number): number {
-    const begin = performance.now();
-    if (begin < promptWrites.fromMs) return 0;
-    activity.syncs += this.syncsPerWrite;
-    try {
-      const count = fs.writeSync(this.handle.fd, bytes, 0, bytes.length, position);
-      notePromptWrite(begin, performance.now());
-      return count;
-    } catch (error) {
-      return this.fail(error);
-    }
-  }
-
-  writev(buffers: readonly Uint8Array[], position: number): Promise<number> {
-    activity.syncs += this.syncsPerWrite;
-    return new Promise((resolve, reject) => {
-      fs.writev(this.handle.fd, buffers, position, (error, count) => {
-        if (error === null) resolve(count);
-        else reject(withPath(error, this.path));
-      });
-    });
-  }
-
-  datasync(): Promise<void> {
-    activity.syncs++;
-    return this.handle.datasync().catch(this.fail);
-  }
-
-  sync(): Promise<void> {
-    activity.syncs++;
-    return this.handle.sync().catch(this.fail);
-  }
-
-  truncate(length: number): Promise<void> {
-    return this.handle.truncate(length).catch(this.fail);
-  }
-
-  async size(): Promise<number> {
-    return (await this.handle.stat()).size;
-  }
-
-  close(): Promise<void> {
-    return this.handle.close();
-  }
-}
+import { nodeTimers } from './node-timers.ts';
 
 function isMissing(error: unknown): boolean {
   const code = (error as NodeJS.ErrnoException).code;
@@ -146,13 +35,6 @@ async function syncDirectory(path: string): Promise<boolean> {
 const whenClosed = <T>(work: () => Promise<T>, isEmptied = false): Promise<T> =>
   onceClosed(process.platform, nodeTimers, work, isEmptied);
 
-const thread = new FileThread({
-  workers: nodeWorkers,
-  clock: { monotonicMs: () => performance.now() },
-  timers: { after: afterIfAlive },
-  scheduler: nodeScheduler,
-});
-
 async function readFile(path: string): Promise<Buffer> {
   const bytes = await thread.run('readFile', path);
   return bytes
@@ -176,16 +58,9 @@ async function statOrUndefined(path: string) {
 const DEFAULT_PERMISSIONS = 0o640;
 const DIRECTORY_PERMISSIONS = 0o750;
 
-async function openDurable(path: string): Promise<FileHandle> {
-  const flags = fs.constants.O_RDWR | fs.constants.O_DSYNC;
-  return new NodeFileHandle(await fs.promises.open(path, flags), path, 1);
-}
-
 export const nodeDisk: Disk = {
-  ...(hasDurableWrites(process.platform) ? { openDurable } : {}),
-  async open(path, mode, permissions = DEFAULT_PERMISSIONS) {
-    return new NodeFileHandle(await fs.promises.open(path, mode, permissions), path);
-  },
+  ...(hasDurableWrites(process.platform) ? { openDurable: (path) => NodeFile.openDurable(path) } : {}),
+  open: (path, mode, permissions = DEFAULT_PERMISSIONS) => NodeFile.open(path, mode, permissions),
   readFile,
   writeFile: (path, data, permissions = DEFAULT_PERMISSIONS) =>
     fs.promises.writeFile(path, data, { mode: permissions }),
@@ -207,6 +82,11 @@ export const nodeDisk: Disk = {
   isHeld,
   ...(openAlone === undefined ? { isGone, scopeOf } : { openAlone }),
   syncDirectory,
+  syncDirectoryInLine(path) {
+    const task = process.platform === 'win32' ? undefined : syncThread.run('syncDirectory', path);
+    if (task !== undefined) activity.syncs++;
+    return task && syncIfPossible(() => task);
+  },
   readFileSync: (path) => fs.readFileSync(path),
   writeFileSync(path, data, permissions = DEFAULT_PERMISSIONS) {
     fs.writeFileSync(path, data, { mode: permissions });

@@ -13,7 +13,8 @@ export const nodeWorkers: Workers = {
     const env = handler.inheritsEnvironment ? process.env : {};
     const { youngHeapMegabytes: young } = handler;
     const resourceLimits = young === undefined ? {} : { maxYoungGenerationSizeMb: young };
-    const worker = new Worker(source, { eval: true, execArgv: [], env, resourceLimits });
+    // The files that the thread for files opens must outlive it.
+    const worker = new Worker(source, { eval: true, execArgv: [], env, resourceLimits, trackUnmanagedFds: false });
     let keepsAlive = false;
     let ended = false;
     let failure: Error | undefined;

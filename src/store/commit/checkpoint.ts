@@ -19,6 +19,11 @@ import { isOutOfSpace } from './write-all.ts';
 /** Some threads do them: there should always be one that waits for its turn. */
 const closingSyncs = 32;
 const retryDelayMs = 500;
+/**
+ * A file costs a checkpoint the same however little was written to it. So after one with many files, the next waits longer, but
+ * only until there are as many as a start after a crash can write again in a few seconds.
+ */
+const fileCounts = { perDelay: 100, delaysMax: 4, touchedMax: 8192 } as const;
 
 export interface CheckpointRules {
   readonly journalBytesMax: number;
@@ -58,6 +63,7 @@ export class Checkpoints {
   /** Of interval mode: the journal is full, and its files are written. */
   private turning: Promise<void> | undefined;
   private closed = false;
+  private delays = 1;
 
   constructor(parts: CheckpointParts) {
     this.parts = parts;
@@ -74,7 +80,9 @@ export class Checkpoints {
         return;
       }
     }
-    this.later(rules.delayMs);
+    const isCrowded = this.parts.files.touchedCount >= fileCounts.touchedMax;
+    if (isCrowded && this.error === undefined) void this.run();
+    this.later(host.mode === 'always' ? rules.delayMs * this.delays : rules.delayMs);
   }
 
   /** A batch has ended, perhaps without writing to any file. */
@@ -95,6 +103,8 @@ export class Checkpoints {
     if (this.turning !== undefined) return this.turning.then(() => this.run());
     this.running ??= this.runNow().finally(() => {
       this.running = undefined;
+      // The timer for these may have run out meanwhile.
+      if (this.parts.files.touchedCount > 0) this.later(this.parts.rules.delayMs);
     });
     return this.running;
   }
@@ -105,12 +115,14 @@ export class Checkpoints {
     this.timer = undefined;
     const through = host.applied;
     const batch = files.takeTouched();
+    this.delays = Math.min(fileCounts.delaysMax, Math.max(1, batch.length / fileCounts.perDelay));
     const grown = host.syncDirectories().then(
       () => undefined,
       (error: Error) => error,
     );
     const failed =
       (await syncFiles(access, batch, this.closed ? closingSyncs : 1)) ?? (await grown);
+    files.forgetWritten();
     if (failed !== undefined) {
       this.failed(failed, batch);
       return;

@@ -12,6 +12,9 @@ import {
 } from './open-files.ts';
 import { writeAll } from './write-all.ts';
 
+/** With more than `from` files, so many are worked on at once, because their calls then share the way to another thread. */
+export const manyFiles = { from: 64, atOnce: 32 } as const;
+
 /**
  * The resources that the files of a store share: the disk, open descriptors, and the limit on concurrent
  * syncs.
@@ -77,8 +80,10 @@ export class FileAccess {
     await this.disk.rename(unfinished, path);
   }
 
-  async syncDirectory(path: string): Promise<void> {
-    const isSynced = await this.gate.run(() => this.disk.syncDirectory(path));
+  async syncDirectory(path: string, isOneOfMany = false): Promise<void> {
+    const { disk, gate } = this;
+    const inLine = isOneOfMany ? disk.syncDirectoryInLine?.(path) : undefined;
+    const isSynced = await (inLine ?? gate.run(() => disk.syncDirectory(path)));
     if (!isSynced) this.losesEntries = true;
   }
 

@@ -1,6 +1,6 @@
 /** Syncs files and the directories whose entries changed. */
 import { mapConcurrently } from '../../base/concurrently.ts';
-import type { FileAccess } from './file-access.ts';
+import { type FileAccess, manyFiles } from './file-access.ts';
 import type { JournaledFile } from './journaled-file.ts';
 
 /** Everything of the file so far is durable, its entry in the directory as well. */
@@ -14,18 +14,21 @@ async function syncNewEntry(access: FileAccess, file: JournaledFile): Promise<vo
 }
 
 /**
- * The same for many, some at a time. All are tried; resolves with the last error.
+ * The same for many, of which the disk gets `sideBySide` at a time. All are tried; resolves with the last error.
  */
 export async function syncFiles(
   access: FileAccess,
   files: readonly JournaledFile[],
-  atOnce: number,
+  sideBySide: number,
 ): Promise<Error | undefined> {
+  const areMany = files.length > manyFiles.from;
+  const atOnce = areMany ? manyFiles.atOnce : sideBySide;
+  const isInLine = areMany && sideBySide === 1;
   const byDirectory = new Map<string, JournaledFile[]>();
   let failed: Error | undefined;
   await mapConcurrently(files, atOnce, async (file) => {
     try {
-      await file.sync();
+      await file.sync(isInLine);
       if (!file.created) return;
       const inside = byDirectory.get(file.directoryPath);
       if (inside === undefined) byDirectory.set(file.directoryPath, [file]);
@@ -36,7 +39,7 @@ export async function syncFiles(
   });
   await mapConcurrently([...byDirectory], atOnce, async ([directory, inside]) => {
     try {
-      await syncStaying(access, directory, inside);
+      await syncStaying(access, directory, inside, isInLine);
     } catch (error) {
       failed = error as Error;
     }
@@ -49,6 +52,7 @@ async function syncStaying(
   access: FileAccess,
   directory: string,
   files: readonly JournaledFile[],
+  isOneOfMany = false,
 ): Promise<void> {
   const undecided = () => files.find(({ leaving }) => leaving !== undefined);
   for (let file = undecided(); file !== undefined; file = undecided()) await file.leaving;
@@ -56,7 +60,7 @@ async function syncStaying(
   if (staying.length === 0) return;
   for (const file of staying) file.enter();
   try {
-    await syncEntries(access, directory, staying);
+    await syncEntries(access, directory, staying, isOneOfMany);
   } finally {
     for (const file of staying) file.exit();
   }
@@ -67,10 +71,11 @@ export async function syncEntries(
   access: FileAccess,
   directory: string,
   files: readonly JournaledFile[],
+  isOneOfMany = false,
 ): Promise<void> {
   // What is renamed meanwhile needs another sync.
   const made = files.map(({ entriesMade }) => entriesMade);
-  await access.syncDirectory(directory);
+  await access.syncDirectory(directory, isOneOfMany);
   files.forEach((file, i) => {
     file.entriesSynced = Math.max(file.entriesSynced, made[i] as number);
   });

@@ -20,7 +20,6 @@ import type { FileAccess } from './file-access.ts';
 import { JournaledFile } from './journaled-file.ts';
 import { PathMap } from './path-map.ts';
 
-const sweepMin = 1024;
 /** With more, files are written although they may go soon. */
 const lazyBytesMax = 48 << 20;
 
@@ -33,7 +32,9 @@ interface Parting {
 export class FileTable {
   private readonly access: FileAccess;
   private readonly known = new PathMap<WeakRef<JournaledFile>>();
-  private sweepAt = sweepMin;
+  private readonly collected = new FinalizationRegistry<string>((path) => {
+    if (this.known.get(path)?.deref() === undefined) this.known.delete(path);
+  });
   /** Written since the last checkpoint took them. */
   private touched = new Set<JournaledFile>();
   /** May have something pending. */
@@ -54,14 +55,8 @@ export class FileTable {
     this.known.set(path, new WeakRef(file));
     const parting = this.partings.around(path);
     if (parting !== undefined) join(parting, file);
-    if (this.known.size > this.sweepAt) this.sweep();
+    this.collected.register(file, path);
     return file;
-  }
-
-  private sweep(): void {
-    for (const [path, ref] of this.known.entries())
-      if (ref.deref() === undefined) this.known.delete(path);
-    this.sweepAt = Math.max(sweepMin, this.known.size * 2);
   }
 
   touch(file: JournaledFile): void {
@@ -81,11 +76,20 @@ export class FileTable {
   takeTouched(): JournaledFile[] {
     const taken = [...this.touched];
     this.touched = new Set();
+    return taken;
+  }
+
+  get touchedCount(): number {
+    return this.touched.size;
+  }
+
+  /** Call it after a checkpoint, so that files which nobody uses take no memory. */
+  forgetWritten(): void {
     for (const [directory, files] of this.byDirectory) {
-      for (const file of files) if (file.pendingBytes === 0) files.delete(file);
+      for (const file of files)
+        if (file.pendingBytes === 0 && !this.touched.has(file)) files.delete(file);
       if (files.size === 0) this.byDirectory.delete(directory);
     }
-    return taken;
   }
 
   unwrittenBytes(): number {

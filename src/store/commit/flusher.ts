@@ -8,6 +8,7 @@
 import { fileErrorText } from '../../base/error-text.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
+import { manyFiles } from './file-access.ts';
 import type { FileTable } from './file-table.ts';
 import { smallBatchBytes } from './journal.ts';
 import type { JournaledFile } from './journaled-file.ts';
@@ -23,6 +24,7 @@ const flushBytes = 256 << 10;
 const flushDelayMs = 20;
 const retryDelayMs = 250;
 const writersMax = 2;
+const smallWrites = { files: 8, bytes: 4 << 10 } as const;
 
 export class Flusher {
   error: NodeJS.ErrnoException | undefined;
@@ -104,7 +106,7 @@ export class Flusher {
   /** Writes what these files have pending. Rejects with the error. */
   private async write(files: readonly JournaledFile[]): Promise<void> {
     try {
-      await this.files.drain(files, writersMax);
+      await this.files.drain(files, this.areManySmall(files) ? manyFiles.atOnce : writersMax);
     } catch (error) {
       this.note(error as Error);
       throw error;
@@ -112,6 +114,10 @@ export class Flusher {
     if (this.error === undefined) return;
     this.logger.notice('JetStream store: files can be written again');
     this.error = undefined;
+  }
+
+  private areManySmall({ length }: readonly JournaledFile[]): boolean {
+    return length > smallWrites.files && this.files.unwrittenBytes() < length * smallWrites.bytes;
   }
 
   private note(error: NodeJS.ErrnoException): void {

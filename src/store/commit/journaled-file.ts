@@ -224,7 +224,7 @@ export class JournaledFile implements CommitFile {
         entrySynced?.catch(() => {});
         await writeParts(handle, parts, position);
         if (sync) {
-          await this.syncHandle(handle);
+          await this.awaitSync(handle.datasync());
           this.unsyncedBytes = this.pendingBytes;
         } else this.dirty = true;
         await entrySynced;
@@ -309,6 +309,8 @@ export class JournaledFile implements CommitFile {
     }
     for (const { bytes } of this.pending.splice(0, this.inWrite)) this.count(-bytes.length);
     this.inWrite = 0;
+    // An emptied array keeps its memory.
+    if (this.pending.length === 0) this.pending = [];
   }
 
   private async writeNext(): Promise<void> {
@@ -346,7 +348,7 @@ export class JournaledFile implements CommitFile {
   }
 
   /** Makes everything durable that was committed before, the entry in its directory excepted. */
-  async sync(): Promise<void> {
+  async sync(isOneOfMany = false): Promise<void> {
     while (this.pending.length > 0 || this.draining !== undefined) await this.drain();
     // One that began earlier does not cover everything, and this one does not end before it.
     while (this.syncing !== undefined) await this.syncing.catch(() => {});
@@ -361,7 +363,7 @@ export class JournaledFile implements CommitFile {
     this.unsyncedBytes = 0;
     const since = this.access.unsyncedSince.get(this);
     this.access.unsyncedSince.delete(this);
-    this.syncing = this.step(() => this.syncNow(since)).finally(() => {
+    this.syncing = this.step(() => this.syncNow(since, isOneOfMany)).finally(() => {
       this.syncing = undefined;
     });
     await this.syncing;
@@ -369,10 +371,14 @@ export class JournaledFile implements CommitFile {
     if (this.suspect) await this.sync();
   }
 
-  private async syncNow(since: number | undefined): Promise<void> {
+  private async syncNow(since: number | undefined, isOneOfMany: boolean): Promise<void> {
     try {
       await this.access.open.use(this.absolutePath, undefined, (handle) =>
-        this.access.gate.run(() => this.syncHandle(handle)),
+        {
+        const inLine = isOneOfMany ? handle.datasyncInLine?.() : undefined;
+        if (inLine !== undefined) return this.awaitSync(inLine);
+        return this.access.gate.run(() => this.awaitSync(handle.datasync()));
+        }
       );
     } catch (error) {
       // A file that is gone has nothing to sync.
@@ -383,9 +389,9 @@ export class JournaledFile implements CommitFile {
     }
   }
 
-  private async syncHandle(handle: FileHandle): Promise<void> {
+  private async awaitSync(sync: Promise<void>): Promise<void> {
     try {
-      await handle.datasync();
+      await sync;
     } catch (error) {
       this.suspect = true;
       this.sealed = true;

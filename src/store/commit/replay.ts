@@ -8,7 +8,9 @@
  */
 import { dirname } from 'node:path';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
-import type { FileAccess } from './file-access.ts';
+import { mapConcurrently } from '../../base/concurrently.ts';
+import { PathMap } from './path-map.ts';
+import { type FileAccess, manyFiles } from './file-access.ts';
 import { entryKinds, type JournalBatch, type JournalEntry } from './journal-format.ts';
 import { isOutOfSpace, writeAll } from './write-all.ts';
 
@@ -40,12 +42,12 @@ export async function replay(
   const refused = new Map<string, readonly JournalEntry[]>();
   // A killed process may not have synced the directories that it made, including that of the journal.
   const directories = new Set([access.directory]);
-  for (const [path, entries] of files) {
+  await eachFile([...files], async ([path, entries]) => {
     const absolute = `${access.directory}/${path}`;
     const directory = dirname(absolute);
     if (await isRemoved(access, absolute, entries)) {
       removed++;
-      continue;
+      return;
     }
     for (const step of access.directoriesDownTo(directory)) directories.add(step);
     const end = endOf(entries);
@@ -54,16 +56,25 @@ export async function replay(
     else if (synced && end !== undefined && !(await reaches(access, absolute, entries, end))) {
       errors.push(`${path} is shorter than the journal says`);
     }
-    if (end === 0) continue;
+    if (end === 0) return;
     try {
       await redo(access, absolute, entries, end);
     } catch (error) {
       if (!isOutOfSpace(error)) throw error;
       refused.set(path, entries);
     }
-  }
-  for (const directory of directories) await access.disk.syncDirectory(directory);
+  });
+  await eachFile([...directories], (directory) => access.disk.syncDirectory(directory));
   return { files: files.size - removed, refused, notes, errors };
+}
+
+/** When it rejects, nothing is being written any more. */
+async function eachFile<T>(all: readonly T[], work: (one: T) => Promise<unknown>): Promise<void> {
+  const errors: unknown[] = [];
+  await mapConcurrently(all, all.length > manyFiles.from ? manyFiles.atOnce : 1, async (one) => {
+    if (errors.length === 0) await work(one).catch((error: unknown) => errors.push(error));
+  });
+  if (errors.length > 0) throw errors[0];
 }
 
 async function isRemoved(
@@ -94,7 +105,8 @@ export function gather(batches: readonly JournalBatch[]): {
 } {
   const files = new Map<string, JournalEntry[]>();
   const notes = new Map<string, Buffer[]>();
-  for (const { entries } of batches) for (const entry of entries) take(entry, files, notes);
+  const seen = new PathMap<true>();
+  for (const { entries } of batches) for (const entry of entries) take(entry, files, notes, seen);
   return { files, notes };
 }
 
@@ -102,15 +114,15 @@ function take(
   entry: JournalEntry,
   files: Map<string, JournalEntry[]>,
   notes: Map<string, Buffer[]>,
+  seen: PathMap<true>,
 ): void {
   const { kind, path } = entry;
+  if (!seen.get(path)) seen.set(path, true);
   if (kind === entryKinds.write || kind === entryKinds.extent) listOf(files, path).push(entry);
   else if (kind === entryKinds.replace) files.set(path, [entry]);
   else if (kind === entryKinds.retire) files.delete(path);
   else if (kind === entryKinds.retireTree) {
-    for (const map of [files, notes]) {
-      for (const known of map.keys()) if (isInside(known, path)) map.delete(known);
-    }
+    for (const known of seen.inside(path)) for (const map of [files, notes, seen]) map.delete(known);
   } else if (kind === entryKinds.note) listOf(notes, path).push(entry.bytes);
   else if (kind === entryKinds.dropNotes) notes.delete(path);
 }

@@ -2,6 +2,7 @@
  * Hot: a subject filter, ready to be held against the bytes of subjects. `*` is one token, `>` at the end one or
  * more; both only as whole tokens. '' and '>' match everything.
  */
+import { keptBytes } from '../../base/kept-bytes.ts';
 
 const dot = 0x2e;
 const star = 0x2a;
@@ -25,7 +26,7 @@ export class SubjectFilter {
 
   /** `text` is latin1. */
   constructor(text: string) {
-    this.bytes = Buffer.from(text, 'latin1');
+    this.bytes = keptBytes(text);
     this.isEverything = text === '' || text === '>';
     this.prefixLength = this.isEverything ? 0 : this.literalLength();
     this.isLiteral = !this.isEverything && this.prefixLength === this.bytes.length;

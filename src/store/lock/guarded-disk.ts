@@ -52,6 +52,11 @@ class GuardedHandle implements FileHandle {
     return guarded(this.guard, () => this.handle.datasync());
   }
 
+  datasyncInLine(): Promise<void> | undefined {
+    const task = this.guard.isSure ? this.handle.datasyncInLine?.() : undefined;
+    return task && guarded(this.guard, () => task);
+  }
+
   sync(): Promise<void> {
     return guarded(this.guard, () => this.handle.sync());
   }
@@ -98,6 +103,7 @@ export function guardDisk(disk: Disk, guard: Guard): Disk {
     hold: (path) => disk.hold(path),
     isHeld: (path) => disk.isHeld(path),
     syncDirectory: (path) => disk.syncDirectory(path),
+    syncDirectoryInLine: (path) => disk.syncDirectoryInLine?.(path),
     readFileSync: (path) => disk.readFileSync(path),
     writeFileSync(path, data, permissions) {
       guard.check();

@@ -11,7 +11,8 @@
  */
 import { invariant } from '../../../base/invariant.ts';
 
-const smallest = 16;
+/** V8 keeps an array of this size in its heap, which is much cheaper. */
+const smallest = 2;
 /** Rings above this are given back when nothing is pending. */
 const keptMax = 4096;
 /** The time of an entry that has its consumer sequence, and was never sent: 1970-01-01T00:00:01Z. It is stored like any other. */
@@ -19,10 +20,12 @@ export const unsentStampMs = 1000;
 /** The time of an entry that was terminated, and waits for its dead letter. Other servers take it for one that is overdue. */
 export const terminatedStampMs = 2000;
 
+const none = new Float64Array(0);
+
 export class PendingRing {
-  private seqs = new Float64Array(0);
-  private deliveries = new Float64Array(0);
-  private stamps = new Float64Array(0);
+  private seqs = none;
+  private deliveries = none;
+  private stamps = none;
   private mask = 0;
   private head = 0;
   /** Slots in use, dead ones included. */
@@ -146,9 +149,9 @@ export class PendingRing {
   }
 
   private setArrays(size: number): void {
-    this.seqs = new Float64Array(size);
-    this.deliveries = new Float64Array(size);
-    this.stamps = new Float64Array(size);
+    this.seqs = size === 0 ? none : new Float64Array(size);
+    this.deliveries = size === 0 ? none : new Float64Array(size);
+    this.stamps = size === 0 ? none : new Float64Array(size);
     this.mask = size - 1;
   }
 

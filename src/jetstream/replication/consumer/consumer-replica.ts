@@ -46,7 +46,7 @@ export interface ConsumerReplicaParts extends ReplicaParts {
 }
 
 /** The log has every change: o.dat counts only without it (consumer-log.ts). */
-const writeWithinMs = 2000;
+const writeWithinMs = { least: 2000, perGroup: 20, most: 20_000 } as const;
 const drainMsMax = 500;
 /** A successor could not commit any sooner, because it needs the same disks. */
 const handoverMsMax = 2000;
@@ -152,11 +152,16 @@ export class ConsumerReplica implements Replica, StateMachine {
     const count = this.machine.apply(entry, (other) =>
       this.applyOther(other, entry.previousIndex + 1),
     );
-    if (count > 0) this.consumer.store?.markDirty(writeWithinMs);
+    if (count > 0) this.consumer.store?.markDirty(this.writeDelayMs);
     this.log?.onApplied(count);
     // Its settings or its members may have changed.
     if (this.log !== undefined && !entry.entries.areNormal)
       this.features.watch(this.consumer, this.checks.label);
+  }
+
+  private get writeDelayMs(): number {
+    const { least, perGroup, most } = writeWithinMs;
+    return Math.min(most, Math.max(least, perGroup * this.parts.groups.all.size));
   }
 
   private applyOther({ type, data }: Entry, index: number): void {

@@ -1,0 +1,173 @@
+/** An open file. It uses descriptors and callbacks, because the promises of `fs` take twice the time on our side of the call. */
+import * as fs from 'node:fs';
+import { promisify } from 'node:util';
+import { fileErrorText } from '../../base/error-text.ts';
+import { activity } from '../activity.ts';
+import type { FileHandle } from '../disk.ts';
+import { inBatchIfCrowded, syncThread } from './node-file-threads.ts';
+import { performance } from './real-time.ts';
+
+/**
+ * A write into the page cache takes 5 µs, while a round trip to another thread takes 30 µs and two wake-ups. When
+ * too much awaits write-back, the system makes writers wait. After a write that waited, the next ones go to the
+ * other thread, for longer each time. One slow write means little, because the process may just have been
+ * descheduled.
+ */
+const promptWriteMs = 5;
+const pauseMsMin = 20;
+const pauseMsMax = 5000;
+const promptWrites = { fromMs: 0, pauseMs: pauseMsMin };
+
+function notePromptWrite(begin: number, end: number): void {
+  const { pauseMs } = promptWrites;
+  if (end - begin <= promptWriteMs) {
+    if (pauseMs > pauseMsMin) promptWrites.pauseMs = Math.max(pauseMsMin, pauseMs * 0.99);
+    return;
+  }
+  promptWrites.fromMs = end + pauseMs;
+  promptWrites.pauseMs = Math.min(pauseMsMax, pauseMs * 4);
+}
+
+/**
+ * Node names the file only in the errors of calls that take a path. The message stays as it is, because a failed write is
+ * reported to clients of all accounts, and the path has the name of a stream.
+ */
+function withPath(error: NodeJS.ErrnoException, path: string): NodeJS.ErrnoException {
+  return Object.assign(error, { path });
+}
+
+/** Up to this size, a read or write may be copied to and from the thread for files. */
+const smallBytes = 16 << 10;
+
+const calls = {
+  open: promisify(fs.open),
+  close: promisify(fs.close),
+  stat: promisify(fs.fstat),
+  sync: promisify(fs.fsync),
+  datasync: promisify(fs.fdatasync),
+  truncate: promisify(fs.ftruncate),
+};
+
+export class NodeFile implements FileHandle {
+  private fd: number;
+  private readonly path: string;
+  private readonly syncsPerWrite: 0 | 1;
+  /** The descriptor is closed only after these calls, because the next file that is opened gets its number. */
+  private underWay = 0;
+  private onStill: (() => void) | undefined;
+  private closing: Promise<void> | undefined;
+
+  private constructor(fd: number, path: string, syncsPerWrite: 0 | 1) {
+    this.fd = fd;
+    this.path = path;
+    this.syncsPerWrite = syncsPerWrite;
+  }
+
+  static async open(path: string, mode: string, permissions: number): Promise<NodeFile> {
+    const alone = (): Promise<number> => calls.open(path, mode, permissions);
+    return new NodeFile(await inBatchIfCrowded(alone, 'open', path, mode, permissions), path, 0);
+  }
+
+  static async openDurable(path: string): Promise<NodeFile> {
+    return new NodeFile(await calls.open(path, fs.constants.O_RDWR | fs.constants.O_DSYNC), path, 1);
+  }
+
+  private async call<T>(work: (fd: number) => Promise<T>): Promise<T> {
+    this.underWay++;
+    try {
+      if (this.fd < 0) throw Object.assign(new Error('file closed'), { code: 'EBADF' });
+      return await work(this.fd);
+    } catch (error) {
+      throw withPath(error as NodeJS.ErrnoException, this.path);
+    } finally {
+      if (--this.underWay === 0) this.onStill?.();
+    }
+  }
+
+  /** Reads in the middle of a file may wait for the disk, so they stay with Node's threads, which wait side by side. */
+  read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    return this.call(async (fd) => {
+      const alone = () => counted((done) => fs.read(fd, buffer, offset, length, position, done));
+      try {
+        const isSmallFile = position === 0 && length <= smallBytes;
+        const read = await (isSmallFile ? inBatchIfCrowded(alone, 'readStart', fd, length) : alone());
+        if (typeof read === 'number') return read;
+        return Buffer.from(read, 'latin1').copy(buffer, offset);
+      } catch (error) {
+        const message = fileErrorText(withPath(error as NodeJS.ErrnoException, this.path));
+        throw Object.assign(error as Error, { message });
+      }
+    });
+  }
+
+  write(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
+    activity.syncs += this.syncsPerWrite;
+    return this.call((fd) => {
+      const alone = () => counted((done) => fs.write(fd, buffer, offset, length, position, done));
+      if (this.syncsPerWrite > 0 || length > smallBytes) return alone();
+      const text = Buffer.from(buffer.buffer, buffer.byteOffset + offset, length).latin1Slice();
+      return inBatchIfCrowded(alone, 'write', fd, text, position);
+    });
+  }
+
+  writeNow(bytes: Uint8Array, position: number): number {
+    const begin = performance.now();
+    if (begin < promptWrites.fromMs) return 0;
+    activity.syncs += this.syncsPerWrite;
+    try {
+      const count = fs.writeSync(this.fd, bytes, 0, bytes.length, position);
+      notePromptWrite(begin, performance.now());
+      return count;
+    } catch (error) {
+      throw withPath(error as NodeJS.ErrnoException, this.path);
+    }
+  }
+
+  writev(buffers: readonly Uint8Array[], position: number): Promise<number> {
+    activity.syncs += this.syncsPerWrite;
+    return this.call((fd) => counted((done) => fs.writev(fd, buffers, position, done)));
+  }
+
+  datasync(): Promise<void> {
+    activity.syncs++;
+    return this.call(calls.datasync);
+  }
+
+  datasyncInLine(): Promise<void> | undefined {
+    const task = this.fd < 0 ? undefined : syncThread.run('datasync', this.fd);
+    if (task !== undefined) activity.syncs++;
+    return task && this.call(() => task);
+  }
+
+  sync(): Promise<void> {
+    activity.syncs++;
+    return this.call(calls.sync);
+  }
+
+  truncate(length: number): Promise<void> {
+    return this.call((fd) => calls.truncate(fd, length));
+  }
+
+  async size(): Promise<number> {
+    return (await this.call((fd) => calls.stat(fd))).size;
+  }
+
+  close(): Promise<void> {
+    return (this.closing ??= this.closeNow());
+  }
+
+  private async closeNow(): Promise<void> {
+    const { fd } = this;
+    this.fd = -1;
+    if (this.underWay > 0) await new Promise<void>((resolve) => (this.onStill = resolve));
+    await inBatchIfCrowded(() => calls.close(fd), 'close', fd);
+  }
+}
+
+function counted(
+  begin: (done: (error: Error | null, count: number) => void) => void,
+): Promise<number> {
+  return new Promise((resolve, reject) =>
+    begin((error, count) => (error === null ? resolve(count) : reject(error))),
+  );
+}

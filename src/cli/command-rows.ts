@@ -33,6 +33,12 @@ export const commandRows = [
     doc: 'Report problems of a server or its cluster, and how to fix them',
   },
   {
+    name: 'reload',
+    synopsis: '[<pid>]',
+    words: ['--timeout'],
+    doc: 'Reload the configuration of a server on this machine, and wait for the result',
+  },
+  {
     name: 'can-stop',
     synopsis: '<url>',
     words: ['-c', '--machine', '--wait', '--json'],
@@ -43,6 +49,28 @@ export const commandRows = [
     synopsis: '<command> <dir>',
     words: ['create', 'verify', 'restore'],
     doc: 'Back up the streams of all accounts, verify a backup, or restore it',
+  },
+  {
+    name: 'restore',
+    synopsis: '<stream>',
+    words: [
+      '--context',
+      '--replicas',
+      '--list',
+      '--server',
+      '--entry',
+      '--backup',
+      '--bucket',
+      '-c',
+      '--id',
+    ],
+    doc: 'Undelete a stream, or bring it into running servers from the quarantine, a backup or the bucket',
+  },
+  {
+    name: 'repair',
+    synopsis: '<stream>',
+    words: ['--context', '--accept-loss', '--use'],
+    doc: 'Show the replicas of a damaged stream, and accept its loss or choose a replica',
   },
   {
     name: 'declarations',

@@ -1,6 +1,6 @@
 /**
  * Offloaded streams in a backup. Their messages may be terabytes, so the server uploads those that the bucket lacks, and only the infos of the stream and its consumers are saved, in a file
- * that the `nats` CLI does not take for a backup. When `tnatsd offload restore` has brought the stream back, a restore adds the consumers.
+ * that the `nats` CLI does not take for a backup. When the stream is back from the bucket, a restore adds the consumers.
  */
 
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -18,10 +18,10 @@ import {
 import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import { offloadIdKey, offloadKey } from '../../jetstream/config/offload-keys.ts';
 import { counted } from '../../monitor/findings/wording.ts';
+import type { Login } from '../client/login.ts';
 import { compareConfigs } from './compare-stream.ts';
-import type { Login } from './login.ts';
 import { checksums, type SavedStream } from './manifest.ts';
-import { type Target, whenAvailable } from './restore-stream.ts';
+import type { Target } from './restored-stream.ts';
 
 const fileName = 'offloaded.json';
 /** A consumer with another deliver policy cannot be reset to a sequence. */
@@ -33,8 +33,11 @@ export function bucketIdOf({ metadata }: Json): string | undefined {
   return mode === 's3' && textOf(id) !== '' ? textOf(id) : undefined;
 }
 
-export const leftOutText = (id: string): string =>
-  `Its messages are not in this backup, only its definition and its consumers. "tnatsd offload restore -c <file> ${id}" gets them back from the bucket. "backup create --include-offloaded" saves all.`;
+export const bucketCommand = (stream: string, id = ''): string =>
+  `"tnatsd restore ${stream} --bucket -c <file> --id ${id}"`;
+
+export const leftOutText = (stream: string, id: string): string =>
+  `Its messages are not in this backup, only its definition and its consumers. ${bucketCommand(stream, id)} gets them back from the bucket. "backup create --include-offloaded" saves all.`;
 
 export const withoutOffloadedText = ({ length }: readonly unknown[]): string =>
   length === 0 ? '' : `, without the messages of ${counted(length, 'offloaded stream')}`;
@@ -51,7 +54,7 @@ export async function saveOffloaded(
   stream: string,
   folder: string,
 ): Promise<SavedOffloaded> {
-  const consumers = await whenAvailable(login, () => login.consumerInfos(stream));
+  const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
   const { config, created, state } = await login.api(`STREAM.INFO.${stream}`);
   const history = await uploadThrough(login, stream, countOf(objectOf(state).last_seq));
   await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -90,11 +93,11 @@ export async function completeOffloaded(
 ): Promise<void> {
   const { login, stream, folder, label } = target;
   const saved = parseObject(await readFile(join(folder, fileName), 'utf8')) ?? {};
-  const live = await whenAvailable(login, () => login.api(`STREAM.INFO.${stream}`));
+  const live = await login.whenAvailable(() => login.api(`STREAM.INFO.${stream}`));
   const warn = (text: string): void => say(`Warning: ${label}: ${text}`);
   const shared = await lastShared(target, objectOf(saved.state), objectOf(live.state));
   for (const text of compareOffloaded(saved, live, shared)) warn(text);
-  const infos = await whenAvailable(login, () => login.consumerInfos(stream));
+  const infos = await login.whenAvailable(() => login.consumerInfos(stream));
   const present = new Map(infos.map((info) => [info.name, info]));
   for (const consumer of listOf(saved.consumers).map(objectOf)) {
     const { durable_name, direct, sourcing } = objectOf(consumer.config);
@@ -119,7 +122,7 @@ async function lastShared({ login, stream }: Target, saved: Json, live: Json): P
     return Math.max(0, countOf(live.first_seq) - 1);
   try {
     const request = { start_time: rfc3339(savedNs + 1n), next_by_subj: '>' };
-    const { message } = await whenAvailable(login, () =>
+    const { message } = await login.whenAvailable(() =>
       login.api(`STREAM.MSG.GET.${stream}`, request),
     );
     return countOf(objectOf(message).seq) - 1;
@@ -137,10 +140,10 @@ function compareOffloaded(saved: Json, live: Json, last: number): string[] {
   const sharesNothing = last < savedLast && last < Math.max(1, first);
   if (
     countOf(was.messages) > 0 &&
-    (sharesNothing || (beginsLater && live.created !== saved.created))
+    (sharesNothing || (beginsLater && last < first && live.created !== saved.created))
   )
     throw new Error(
-      `the stream of that name is not the one that was saved. Delete it, and get the messages from the bucket with "tnatsd offload restore -c <file> ${bucketIdOf(objectOf(saved.config))}"`,
+      `the stream of that name is not the one that was saved. Delete it, and get the messages from the bucket with ${bucketCommand(textOf(objectOf(saved.config).name), bucketIdOf(objectOf(saved.config)))}`,
     );
   const differences = [...compareConfigs('it', objectOf(saved.config), objectOf(live.config))];
   const warnings = differences.map(({ text }) => text);
@@ -163,7 +166,7 @@ function createConsumer(
 ): Promise<Json> {
   const own = countOf(objectOf(config).num_replicas);
   const fits = replicas === undefined && own <= countOf(objectOf(live.config).num_replicas);
-  return whenAvailable(login, () =>
+  return login.whenAvailable(() =>
     login.api(`CONSUMER.CREATE.${stream}.${textOf(name)}`, {
       stream_name: stream,
       action: 'create',
@@ -189,7 +192,7 @@ async function position(
     return `consumer ${name} has the deliver policy "${policy}", and begins anew by that policy`;
   const floor = Math.min(countOf(objectOf(saved.ack_floor).stream_seq), lastSequence);
   if (floor > countOf(delivered.stream_seq))
-    await whenAvailable(login, () =>
+    await login.whenAvailable(() =>
       login.api(`CONSUMER.RESET.${stream}.${name}`, { seq: floor + 1 }),
     );
   return undefined;

@@ -249,6 +249,7 @@ export class StreamReplica implements Replica, StateMachine {
       return `stream write error: ${this.group.faults.error}`;
     if (this.group.retries.error !== undefined)
       return `stream disk error: ${this.group.retries.error}`;
+    if (this.repair.error !== undefined) return `stream disk error: ${this.repair.error}`;
     if (this.ids.isFetching && !this.differs) return replicaRights.fetching.error;
     return this.differs ? differsError : this.rights.error;
   }
@@ -293,6 +294,10 @@ export class StreamReplica implements Replica, StateMachine {
     return waiting === undefined
       ? this.onApplied(index)
       : waiting.then(() => this.onApplied(index));
+  }
+
+  lacksSpace(): boolean {
+    return this.stream.account.js.isDiskExhausted && this.store.storage === 'file';
   }
 
   mayLag(): boolean {
@@ -543,6 +548,14 @@ export class StreamReplica implements Replica, StateMachine {
     this.onState();
   }
 
+  async acceptCopy(): Promise<void> {
+    if (this.repair.isMending) throw new Error('this replica is being repaired from another one');
+    await this.stream.dropDamage(this.store.local);
+    if (this.repair.isMending || this.isEnding || this.fault.current === undefined) return;
+    this.fault.lower(undefined);
+    this.stream.onCommitted();
+  }
+
   /** Call it when a fault or a fetch begins or ends. The other states only put off direct gets, which `joinReadsSoon` looks after. */
   onState(): void {
     const { stream } = this;
@@ -642,7 +655,7 @@ export class StreamReplica implements Replica, StateMachine {
       void group.queue.stop();
     this.fetching?.cancel();
     this.ids.cancel();
-    await (deleted ? group.end() : group.close());
+    await (deleted || group.isClosed ? group.end() : group.close());
     this.census?.close();
     this.store.expiry.markersDue.clear();
     this.store.local.listener = this.stream;

@@ -52,7 +52,11 @@ export async function measureManyConsumers(
   const burst = (): Promise<void> => fleet.reach(fleet.devices, 'burst');
   note('delivering a message for every consumer', await secondsOf(burst));
   await cluster.sleep(10_000 * restScale);
-  note('elections meanwhile', `${elections.length}`);
+  // The balancer hands leaders back to a server that has restarted.
+  const unplanned = elections.filter(
+    ({ payload }) => JSON.parse(`${payload}`).leader !== victim.name,
+  );
+  note('elections that the other two servers have won meanwhile', `${unplanned.length}`);
   note('most memory of a server', memoryOf(cluster, 'VmHWM'));
   note('stopping a server', await secondsOf(() => cluster.nodes[1]!.stop()));
 }

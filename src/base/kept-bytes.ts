@@ -9,3 +9,8 @@ export function keptBytes(from: string | Uint8Array): Buffer {
   else for (let at = 0; at < from.length; at++) bytes[at] = from.charCodeAt(at);
   return bytes;
 }
+
+/** A part of a string keeps the whole string in memory in the same way. */
+export function keptText<Text extends string | undefined>(text: Text): Text {
+  return text && JSON.parse(JSON.stringify(text));
+}

@@ -9,8 +9,9 @@
  * The module hashes one input at a time, from begin to end in one call of ours: nothing is shared between
  * calls but which key was loaded last. `RunningHash` takes its state out of the module after each call.
  */
-import { keptBytes } from '../base/kept-bytes.ts';
+
 import { createHash } from 'node:crypto';
+import { keptBytes } from '../base/kept-bytes.ts';
 import { plainHighwayHash } from './highway-hash-plain.ts';
 import {
   flags,

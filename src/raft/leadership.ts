@@ -1,6 +1,7 @@
 /**
  * The state that only a leader has. It is discarded when leadership ends, because none of it holds in another term.
  */
+import { LazyMap } from '../base/lazy-collections.ts';
 import { raftTimes } from './rules.ts';
 import type { PeerId } from './words.ts';
 
@@ -88,7 +89,7 @@ export class Leadership {
   /** The last round that has begun. */
   round = 0;
   readonly progress = new Map<PeerId, Progress>();
-  readonly catchUps = new Map<PeerId, PeerCatchUp>();
+  readonly catchUps = new LazyMap<PeerId, PeerCatchUp>();
   /** It has offered its members to sleep, and has sent no append entry since. */
   hasOffered = false;
   heartbeatMs: number;

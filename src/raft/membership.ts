@@ -31,7 +31,7 @@ export function changedPeers(
 
 export class Membership {
   /** Oldest first; the last one holds. */
-  private readonly known: Members[];
+  private known: Members[];
   /** An operator has lowered the quorum; see rescue.ts. */
   rescue: { readonly quorum: number; readonly untilMs: number } | undefined;
 
@@ -121,7 +121,7 @@ export class Membership {
   forgetBefore(index: number): void {
     let first = this.known.length - 1;
     while (first > 0 && this.known[first]!.index > index) first--;
-    this.known.splice(0, first);
+    if (first > 0) this.known = this.known.slice(first);
   }
 
   restart(state: PeerState, index: number): void {

@@ -4,6 +4,7 @@
  */
 
 import { invariant } from '../base/invariant.ts';
+import { LazyMap, LazySet } from '../base/lazy-collections.ts';
 import type { AppendEntry } from './append-entry.ts';
 import { Effects, type Outgoing } from './effects.ts';
 import type { Leadership, StandIn } from './leadership.ts';
@@ -76,9 +77,9 @@ export class RaftState {
   /** When to campaign, unless a leader is heard. */
   electionMs = 0;
   /** Votes in this term, and whether they come with an empty log. */
-  readonly votes = new Map<PeerId, boolean>();
+  readonly votes = new LazyMap<PeerId, boolean>();
   /** The servers that do not object to its election in this term, but are not members according to its log or their own. */
-  readonly outsiders = new Set<PeerId>();
+  readonly outsiders = new LazySet<PeerId>();
   /** Who has consented to its pre-vote. Undefined: none is under way. */
   preVotes: Set<PeerId> | undefined;
   /** Until then a follower takes its leader for alive, and does not help to elect another. */
@@ -121,7 +122,7 @@ export class RaftState {
   /** Too much is not applied; see `raftLimits`. */
   isResting = false;
   /** Who was taken out of an open group, and when. */
-  readonly removed = new Map<PeerId, number>();
+  readonly removed = new LazyMap<PeerId, number>();
 
   constructor(self: PeerId, restored: RestoredGroup, rules: RaftRules, random: Randomness) {
     this.self = self;

@@ -5,8 +5,8 @@
  */
 export class TermRuns {
   /** First index of each run, and its term. The first run begins with the base. */
-  private readonly starts: number[] = [0];
-  private readonly terms: number[] = [0];
+  private starts: number[] = [0];
+  private terms: number[] = [0];
   lastIndex = 0;
 
   get baseIndex(): number {
@@ -21,8 +21,9 @@ export class TermRuns {
   append(term: number): void {
     this.lastIndex++;
     if (term === this.lastTerm) return;
-    this.starts.push(this.lastIndex);
-    this.terms.push(term);
+    // `push` would reserve room for sixteen more terms in each of thousands of groups.
+    this.starts = this.starts.concat(this.lastIndex);
+    this.terms = this.terms.concat(term);
   }
 
   /** -1 outside of what is known. */

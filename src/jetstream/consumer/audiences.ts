@@ -59,7 +59,9 @@ export class Audiences {
     this.collecting.notifyAll();
     const audience = this.of(consumer.settings.filters);
     atOnce(this.fill(audience));
-    audience.consumers.push(consumer);
+    // Most have one consumer, and `push` would reserve room for sixteen more.
+    if (audience.consumers.length === 0) audience.consumers = [consumer];
+    else audience.consumers.push(consumer);
     this.byConsumer.set(consumer, audience);
   }
 

@@ -254,8 +254,9 @@ export class Consumer implements ConsumerContext {
     noteCopierStart(this);
   }
 
+  /** In a group, the state is written when the change is applied. */
   changed(): void {
-    this.store?.markDirty();
+    if (this.state === this.committed) this.store?.markDirty();
   }
 
   /** A view of the state that is to be written. */

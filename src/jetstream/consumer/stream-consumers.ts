@@ -10,7 +10,10 @@ import { nameHash } from '../../base/name-hash.ts';
 import { runAll } from '../../base/run-all.ts';
 import { timersOfKind } from '../../platform/timer-kinds.ts';
 import { eachInPieces, inTurns, type Pieces, turnsOfAccount } from '../../platform/work-turns.ts';
-import { openConsumerStore } from '../../store/consumer/file-consumer-store.ts';
+import {
+  type ConsumerStoreParts,
+  openConsumerStore,
+} from '../../store/consumer/file-consumer-store.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
@@ -70,6 +73,8 @@ export class StreamConsumers implements StreamPart {
   /** Those whose files are being removed. */
   private readonly ending = new Map<string, Promise<void>>();
   readonly retention: Retention;
+  /** All consumers share them. */
+  private storeParts: ConsumerStoreParts | undefined;
   private readonly cuts = new FrontCuts();
   private readonly purgeNotices: PurgeNotices;
   /** Why consumers that are on disk do nothing, by name; see recover-consumers.ts. */
@@ -236,14 +241,13 @@ export class StreamConsumers implements StreamPart {
     }
     const parts = account.storeParts(stream.name);
     // The store's only timer puts off writing the state.
-    return openConsumerStore(
-      { ...parts, timers: timersOfKind(parts.timers, 'deferred') },
-      {
-        consumer: name,
-        definition: recovering === true ? undefined : definitionJson(name, createdNs, config),
-        onDamage: (report) => this.stream.onDamage(report),
-      },
-    );
+    if (this.storeParts?.path !== parts.path)
+      this.storeParts = { ...parts, timers: timersOfKind(parts.timers, 'deferred') };
+    return openConsumerStore(this.storeParts, {
+      consumer: name,
+      definition: recovering === true ? undefined : definitionJson(name, createdNs, config),
+      onDamage: (report) => this.stream.onDamage(report),
+    });
   }
 
   private async prepare(consumer: Consumer, options: ConsumerOptions): Promise<void> {

@@ -7,6 +7,7 @@
  *
  * Doubt and joining are not reasons here, because they are durable, and Raft's own rules begin and end them.
  */
+import { LazySet } from '../../base/lazy-collections.ts';
 
 interface Rights {
   readonly votes: boolean;
@@ -43,7 +44,7 @@ export class Standing {
   mayLead = true;
   mayBeCaretaker = true;
   mayServe = true;
-  private readonly reasons = new Set<Reason>();
+  private readonly reasons = new LazySet<Reason>();
 
   has(reason: Reason): boolean {
     return this.reasons.has(reason);

@@ -41,10 +41,17 @@ interface Report {
   readonly lastContactMs: number;
 }
 
+interface Loss {
+  readonly name: string;
+  readonly lostMs: number;
+  /** The groups that it led, and that have not begun to elect. */
+  readonly groups: Set<RaftGroup>;
+}
+
 export class CrashWatch {
   private readonly parts: CrashWatchParts;
   /** The servers whose crash this server has witnessed. */
-  private readonly gone = new Map<PeerId, { readonly name: string; readonly lostMs: number }>();
+  private readonly gone = new Map<PeerId, Loss>();
   /** By their payload, the oldest first. */
   private readonly reports = new Map<string, Report>();
 
@@ -62,8 +69,8 @@ export class CrashWatch {
   async onRoutesLost(name: string, isGone: () => Promise<boolean>): Promise<void> {
     const { self, system, clock, logger, delays } = this.parts;
     const peer = nameHash(name);
-    const loss = { name, lostMs: clock.monotonicMs() };
-    if (this.ledBy(peer).length === 0 || !(await isGone())) return;
+    const loss = { name, lostMs: clock.monotonicMs(), groups: new Set(this.ledBy(peer)) };
+    if (loss.groups.size === 0 || !(await isGone())) return;
     logger.notice(
       `JetStream cluster lost contact with ${JSON.stringify(name)}, which led Raft groups that this server belongs to`,
     );
@@ -104,11 +111,12 @@ export class CrashWatch {
     for (const { witness, gone, lastContactMs } of this.reports.values()) {
       if (gone === peer && clock.monotonicMs() - lastContactMs < validMs) witnesses.add(witness);
     }
-    for (const group of this.ledBy(peer)) {
-      const { members, quorum, hurries } = group.core;
-      if (hurries) continue;
+    for (const group of loss.groups) {
+      const { members, quorum, leader } = group.core;
+      if (leader !== peer) continue;
       const voters = members.peers.filter((one) => one !== peer && witnesses.has(one));
       if (voters.length < quorum || !voters.includes(self)) continue;
+      loss.groups.delete(group);
       group.act((core, nowMs) => core.onLeaderGone(turnOf(self, voters, group.name), nowMs));
     }
   }

@@ -5,6 +5,7 @@
  *
  * A tnatsd leader begins each term with one. So a term without one is that of a server which does not order configurations.
  */
+import { keptBytes } from '../../base/kept-bytes.ts';
 import { ByteReader } from '../../store/format/byte-reader.ts';
 import { ByteWriter } from '../../store/format/byte-writer.ts';
 import { StoreFormatError } from '../../store/format/format-error.ts';
@@ -34,7 +35,7 @@ export function decodeLoggedConfig(bytes: Buffer): LoggedConfig | undefined {
   try {
     const term = from.uvarint();
     const position = { term: from.uvarint(), index: from.uvarint() };
-    return { term, position, json: Buffer.from(bytes.subarray(bytes.length - from.left)) };
+    return { term, position, json: keptBytes(bytes.subarray(bytes.length - from.left)) };
   } catch (error) {
     if (error instanceof StoreFormatError) return undefined;
     throw error;

@@ -34,6 +34,7 @@ export class DiskWatch {
       writeFile: (path, data, permissions) => this.track(disk.writeFile(path, data, permissions)),
       mkdir: (path, options) => this.track(disk.mkdir(path, options)),
       syncDirectory: (path) => this.track(disk.syncDirectory(path)),
+      syncDirectoryInLine: (path) => this.trackIfBegun(disk.syncDirectoryInLine?.(path)),
     };
     if (disk.openDurable !== undefined)
       this.disk.openDurable = async (path) => this.watch(await disk.openDurable!(path), true);
@@ -53,6 +54,10 @@ export class DiskWatch {
     return work;
   }
 
+  private trackIfBegun<T>(work: Promise<T> | undefined): Promise<T> | undefined {
+    return work && this.track(work);
+  }
+
   private watch(handle: FileHandle, isDurable: boolean): FileHandle {
     const trackWrite = (work: Promise<number>): Promise<number> => {
       if (isDurable) this.extendSeries();
@@ -64,6 +69,7 @@ export class DiskWatch {
         trackWrite(handle.write(buffer, offset, length, position)),
       writev: (buffers, position) => trackWrite(handle.writev(buffers, position)),
       datasync: () => this.track(handle.datasync()),
+      datasyncInLine: () => this.trackIfBegun(handle.datasyncInLine?.()),
       sync: () => this.track(handle.sync()),
       truncate: (length) => this.track(handle.truncate(length)),
       size: () => handle.size(),

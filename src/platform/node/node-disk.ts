@@ -59,7 +59,9 @@ const DEFAULT_PERMISSIONS = 0o640;
 const DIRECTORY_PERMISSIONS = 0o750;
 
 export const nodeDisk: Disk = {
-  ...(hasDurableWrites(process.platform) ? { openDurable: (path) => NodeFile.openDurable(path) } : {}),
+  ...(hasDurableWrites(process.platform)
+    ? { openDurable: (path) => NodeFile.openDurable(path) }
+    : {}),
   open: (path, mode, permissions = DEFAULT_PERMISSIONS) => NodeFile.open(path, mode, permissions),
   readFile,
   writeFile: (path, data, permissions = DEFAULT_PERMISSIONS) =>

@@ -69,7 +69,11 @@ export class NodeFile implements FileHandle {
   }
 
   static async openDurable(path: string): Promise<NodeFile> {
-    return new NodeFile(await calls.open(path, fs.constants.O_RDWR | fs.constants.O_DSYNC), path, 1);
+    return new NodeFile(
+      await calls.open(path, fs.constants.O_RDWR | fs.constants.O_DSYNC),
+      path,
+      1,
+    );
   }
 
   private async call<T>(work: (fd: number) => Promise<T>): Promise<T> {
@@ -90,7 +94,9 @@ export class NodeFile implements FileHandle {
       const alone = () => counted((done) => fs.read(fd, buffer, offset, length, position, done));
       try {
         const isSmallFile = position === 0 && length <= smallBytes;
-        const read = await (isSmallFile ? inBatchIfCrowded(alone, 'readStart', fd, length) : alone());
+        const read = await (isSmallFile
+          ? inBatchIfCrowded(alone, 'readStart', fd, length)
+          : alone());
         if (typeof read === 'number') return read;
         return Buffer.from(read, 'latin1').copy(buffer, offset);
       } catch (error) {

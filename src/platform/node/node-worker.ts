@@ -14,7 +14,13 @@ export const nodeWorkers: Workers = {
     const { youngHeapMegabytes: young } = handler;
     const resourceLimits = young === undefined ? {} : { maxYoungGenerationSizeMb: young };
     // The files that the thread for files opens must outlive it.
-    const worker = new Worker(source, { eval: true, execArgv: [], env, resourceLimits, trackUnmanagedFds: false });
+    const worker = new Worker(source, {
+      eval: true,
+      execArgv: [],
+      env,
+      resourceLimits,
+      trackUnmanagedFds: false,
+    });
     let keepsAlive = false;
     let ended = false;
     let failure: Error | undefined;

@@ -245,6 +245,8 @@ export class BatchCommitter implements Committer, CheckpointHost {
   }
 
   async makeDirectory(path: string): Promise<boolean> {
+    const admitted = this.checkpoints.admitFolder();
+    if (admitted !== undefined) await admitted;
     while (this.retirements.owes(path)) await this.settled();
     return this.directories.make(path);
   }

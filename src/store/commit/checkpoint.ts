@@ -24,6 +24,7 @@ const retryDelayMs = 500;
  * only until there are as many as a start after a crash can write again in a few seconds.
  */
 const fileCounts = { perDelay: 100, delaysMax: 4, touchedMax: 8192 } as const;
+const syncsPerFolder = 6;
 
 export interface CheckpointRules {
   readonly journalBytesMax: number;
@@ -64,10 +65,23 @@ export class Checkpoints {
   private turning: Promise<void> | undefined;
   private closed = false;
   private delays = 1;
+  private syncs = 0;
+  private readonly admitted: (() => void)[] = [];
 
   constructor(parts: CheckpointParts) {
     this.parts = parts;
     this.base = parts.journal.base;
+    parts.access.onSynced = () => ++this.syncs % syncsPerFolder === 0 && this.admitted.shift()?.();
+  }
+
+  /**
+   * While checkpoints are behind, new folders are made only as fast as files are synced. Otherwise that work would pile up for
+   * minutes, and a start after a crash would have to do it first.
+   */
+  admitFolder(): Promise<void> | undefined {
+    if (this.running === undefined || this.parts.files.touchedCount < fileCounts.touchedMax / 2)
+      return undefined;
+    return new Promise((resolve) => this.admitted.push(resolve));
   }
 
   /** Something was written. */
@@ -103,6 +117,7 @@ export class Checkpoints {
     if (this.turning !== undefined) return this.turning.then(() => this.run());
     this.running ??= this.runNow().finally(() => {
       this.running = undefined;
+      for (const admit of this.admitted.splice(0)) admit();
       // The timer for these may have run out meanwhile.
       if (this.parts.files.touchedCount > 0) this.later(this.parts.rules.delayMs);
     });

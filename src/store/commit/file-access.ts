@@ -34,6 +34,10 @@ export class FileAccess {
   applied = 0;
   /** For each file that needs a sync, the first batch that it would lose without one. Only assertions read it. */
   readonly unsyncedSince = new Map<JournaledFile, number>();
+  /** Keeps the files that have failed in memory, so that they stay sealed. */
+  readonly sealed = new Set<JournaledFile>();
+  /** Called for each file that a checkpoint has dealt with. */
+  onSynced: () => void = () => {};
   /** The file system cannot sync directories. */
   losesEntries = false;
   /** Called when many bytes will be appended to a new file. */

@@ -29,6 +29,7 @@ export async function syncFiles(
   await mapConcurrently(files, atOnce, async (file) => {
     try {
       await file.sync(isInLine);
+      access.onSynced();
       if (!file.created) return;
       const inside = byDirectory.get(file.directoryPath);
       if (inside === undefined) byDirectory.set(file.directoryPath, [file]);
@@ -40,6 +41,7 @@ export async function syncFiles(
   await mapConcurrently([...byDirectory], atOnce, async ([directory, inside]) => {
     try {
       await syncStaying(access, directory, inside, isInLine);
+      access.onSynced();
     } catch (error) {
       failed = error as Error;
     }

@@ -343,7 +343,12 @@ export class JournaledFile implements CommitFile {
   /** After an error of write or sync: the descriptor is closed, and nobody adds to the file any more. */
   private distrust(error: unknown): void {
     if (isOutOfSpace(error) || !isDiskError(error)) return;
+    this.seal();
+  }
+
+  private seal(): void {
     this.sealed = true;
+    this.access.sealed.add(this);
     this.access.open.forget(this.absolutePath);
   }
 
@@ -373,13 +378,11 @@ export class JournaledFile implements CommitFile {
 
   private async syncNow(since: number | undefined, isOneOfMany: boolean): Promise<void> {
     try {
-      await this.access.open.use(this.absolutePath, undefined, (handle) =>
-        {
+      await this.access.open.use(this.absolutePath, undefined, (handle) => {
         const inLine = isOneOfMany ? handle.datasyncInLine?.() : undefined;
         if (inLine !== undefined) return this.awaitSync(inLine);
         return this.access.gate.run(() => this.awaitSync(handle.datasync()));
-        }
-      );
+      });
     } catch (error) {
       // A file that is gone has nothing to sync.
       if (!this.suspect && (error as NodeJS.ErrnoException).code === 'ENOENT') return;
@@ -394,8 +397,7 @@ export class JournaledFile implements CommitFile {
       await sync;
     } catch (error) {
       this.suspect = true;
-      this.sealed = true;
-      this.access.open.forget(this.absolutePath);
+      this.seal();
       throw error;
     }
   }
@@ -460,6 +462,7 @@ export class JournaledFile implements CommitFile {
   /** The owner puts another file in its place, or removes it. */
   retire(): void {
     this.retired = true;
+    this.access.sealed.delete(this);
     this.fresh = false;
     this.entriesSynced = this.entriesMade;
     this.extentIn = 0;

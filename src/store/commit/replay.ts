@@ -7,11 +7,11 @@
  * says so. The same holds for a file whose directory is missing.
  */
 import { dirname } from 'node:path';
-import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { mapConcurrently } from '../../base/concurrently.ts';
-import { PathMap } from './path-map.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { type FileAccess, manyFiles } from './file-access.ts';
 import { entryKinds, type JournalBatch, type JournalEntry } from './journal-format.ts';
+import { PathMap } from './path-map.ts';
 import { isOutOfSpace, writeAll } from './write-all.ts';
 
 const slash = 47;
@@ -122,7 +122,8 @@ function take(
   else if (kind === entryKinds.replace) files.set(path, [entry]);
   else if (kind === entryKinds.retire) files.delete(path);
   else if (kind === entryKinds.retireTree) {
-    for (const known of seen.inside(path)) for (const map of [files, notes, seen]) map.delete(known);
+    for (const known of seen.inside(path))
+      for (const map of [files, notes, seen]) map.delete(known);
   } else if (kind === entryKinds.note) listOf(notes, path).push(entry.bytes);
   else if (kind === entryKinds.dropNotes) notes.delete(path);
 }

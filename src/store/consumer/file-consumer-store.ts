@@ -90,7 +90,6 @@ export async function openConsumerStore(
 class ConsumerFiles {
   readonly parts: ConsumerStoreParts;
   readonly consumer: string;
-  readonly directory: string;
   /** Also the key of its notes. */
   readonly path: string;
   key: StoreKey | undefined;
@@ -100,8 +99,11 @@ class ConsumerFiles {
   constructor(parts: ConsumerStoreParts, consumer: string) {
     this.parts = parts;
     this.consumer = consumer;
-    this.directory = `${parts.directory}/${storeNames.consumers}/${consumer}`;
     this.path = `${parts.path}/${storeNames.consumers}/${consumer}`;
+  }
+
+  get directory(): string {
+    return `${this.parts.directory}/${storeNames.consumers}/${this.consumer}`;
   }
 
   get keyContext(): string {
@@ -414,6 +416,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     if (this.collectedState) this.hasNotes = false;
     if (this.collectedState && this.sideFile === this.collectedSideFile) this.sideFile = undefined;
     this.collectedState = false;
+    this.collectedSideFile = undefined;
     for (const one of done) one();
   }
 
@@ -433,7 +436,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
 
   async close(): Promise<void> {
     if (this.closed) return;
-    const writes = this.dirty || this.waiting.length > 0 || this.recovered === undefined;
+    const writes = this.dirty || this.waiting.length > 0 || this.knownConsumer < 0;
     try {
       if (writes) await this.flush();
     } finally {

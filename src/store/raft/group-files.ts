@@ -103,7 +103,9 @@ const nothingFound: FoundGroup = {
 export class GroupFiles {
   readonly log: RaftLog | MemoryLog;
   private readonly parts: RaftGroupParts;
-  private readonly key: HighwayKey;
+  private knownKey: HighwayKey | undefined;
+  /** What `peers.idx` has, as latin1 text. */
+  private savedPeers = '';
   private readonly keys: StoreKeys;
   private marks = noMarks;
   private snapshotName = '';
@@ -114,7 +116,6 @@ export class GroupFiles {
   private constructor(parts: RaftGroupParts, keys: StoreKeys) {
     this.parts = parts;
     this.log = parts.inMemory ? new MemoryLog() : new RaftLog(parts, keys);
-    this.key = HighwayKey.from(parts.name);
     this.keys = keys;
   }
 
@@ -132,6 +133,10 @@ export class GroupFiles {
       !isNew && (await parts.disk.stat(`${parts.directory}/${storeNames.meta}`)) !== undefined;
     if (!isDefined) files.define(keys);
     return { files, found: isNew ? nothingFound : await files.read() };
+  }
+
+  private get key(): HighwayKey {
+    return (this.knownKey ??= HighwayKey.from(this.parts.name));
   }
 
   get directory(): string {
@@ -174,6 +179,7 @@ export class GroupFiles {
     const { log, isDamaged } = await this.readLog(snapshot);
     const hardState = decodeVote(voteFile);
     this.marks = marks;
+    this.savedPeers = peersFile?.latin1Slice() ?? '';
     const known = snapshot === 'damaged' ? undefined : snapshot;
     return {
       ...marks,
@@ -269,6 +275,11 @@ export class GroupFiles {
     });
   }
 
+  /** Frees memory while the group sleeps. */
+  rest(): void {
+    if (this.log instanceof RaftLog) this.log.rest();
+  }
+
   saveSmallFile<T>(file: SmallFile<T>, value: T): void {
     this.replace(file.name, file.encode(value));
     this.parts.ledger?.require(this.parts.name, file.name, !file.isDefault(value));
@@ -282,7 +293,10 @@ export class GroupFiles {
   }
 
   savePeers(peers: PeerState): void {
-    this.replace(names.peers, withTrailer(encodePeerState(peers)));
+    const file = withTrailer(encodePeerState(peers));
+    if (file.latin1Slice() === this.savedPeers) return;
+    this.savedPeers = file.latin1Slice();
+    this.replace(names.peers, file);
   }
 
   saveMarks(marks: MemberMarks): void {

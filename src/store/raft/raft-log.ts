@@ -7,10 +7,9 @@
  */
 
 import { invariant } from '../../base/invariant.ts';
-import { giveBackMemory, type Lease } from '../../base/reused-memory.ts';
-import { checkRecord, HighwayKey, subjectLengthAt } from '../../codec/highway-hash.ts';
+import { giveBackMemory } from '../../base/reused-memory.ts';
+import { checkRecord, type HighwayKey, subjectLengthAt } from '../../codec/highway-hash.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
-import type { CommitFile } from '../committer.ts';
 import { keepDamaged } from '../file/quarantine.ts';
 import {
   fillMsg,
@@ -23,24 +22,10 @@ import {
   viewOf,
 } from '../file/record.ts';
 import type { StoreKeys } from '../file/store-keys.ts';
-import type { BlockStream } from '../format/block-stream.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import { blockFileName, blockKeyFileName, blockNumber, storeNames } from '../format/meta-files.ts';
+import { LogBlock } from './log-block.ts';
 import type { RaftGroupParts } from './raft-group-parts.ts';
-
-interface LogBlock {
-  readonly number: number;
-  readonly file: CommitFile;
-  readonly key: HighwayKey;
-  readonly cipher: BlockStream | undefined;
-  /** Index of its first entry. */
-  first: number;
-  /** Where each entry begins, and where the last one ends. */
-  readonly starts: number[];
-  end: number;
-  /** The memory of its entries. It is no longer read once a snapshot covers the block and its file is gone. */
-  readonly memory: Lease;
-}
 
 /** Each piece costs the journal an entry. */
 const joinedBytesMax = 1 << 10;
@@ -118,7 +103,7 @@ export class RaftLog {
       if (!(error instanceof StoreFormatError)) throw error;
     });
     const cipher = key?.blockCipher();
-    const block = this.blockOf(number, cipher);
+    const block = new LogBlock(this.parts, number, cipher);
     // A group that was closed a moment ago may still be removing what its last snapshot covers.
     const buffer = Buffer.allocUnsafeSlow(await block.file.size().catch(notThere));
     const count = await block.file.read(buffer, 0, buffer.length, 0).catch(notThere);
@@ -127,11 +112,8 @@ export class RaftLog {
     return { block, bytes };
   }
 
-  private blockOf(number: number, cipher: BlockStream | undefined): LogBlock {
-    const file = this.parts.writes.committer.file(`${this.path}/${blockFileName(number)}`);
-    file.writeLazily?.();
-    const key = HighwayKey.from(`${this.parts.name}-${number}`);
-    return { number, file, key, cipher, first: 0, starts: [], end: 0, memory: { isOver: false } };
+  rest(): void {
+    for (const block of this.blocks) block.rest();
   }
 
   // ---- changes ----
@@ -169,7 +151,7 @@ export class RaftLog {
       const path = `${this.path}/${blockKeyFileName(number)}`;
       this.parts.writes.add((batch) => batch.replace(path, made.file));
     }
-    const block = this.blockOf(number, made?.key.blockCipher());
+    const block = new LogBlock(this.parts, number, made?.key.blockCipher());
     block.first = first;
     this.blocks.push(block);
     this.isClosed = false;

@@ -2,10 +2,11 @@
  * The sequences that are to be delivered again, in the order in which they became due. Taking one out of
  * the middle costs nothing: its place is skipped later.
  */
+import { LazySet } from '../../../base/lazy-collections.ts';
 export class RedeliveryQueue {
   private order: number[] = [];
   private at = 0;
-  private readonly members = new Set<number>();
+  private readonly members = new LazySet<number>();
 
   get size(): number {
     return this.members.size;

@@ -238,7 +238,12 @@ export class RunningAsset implements LocalAsset {
     return {
       join(name, listener) {
         const link = transport.join(name, listener);
-        return { ...link, send: (outgoing) => isQuiet() || link.send(outgoing) };
+        return {
+          send: (outgoing) => isQuiet() || link.send(outgoing),
+          forward: (op) => link.forward(op),
+          lead: (leads) => link.lead(leads),
+          close: () => link.close(),
+        };
       },
     };
   }

@@ -5,7 +5,7 @@ export const balanceRules = {
   lookMs: 10_000,
   busyLookMs: 1500,
   /** With more streams and consumers than this, the looks are further apart in proportion. */
-  assetsPerLook: 20_000,
+  assetsPerLook: 4000,
   /** The share of its leader's load that a follower has. */
   followerShare: { stream: 0.6, consumer: 0.4 },
   /** A message of this size counts twice. */

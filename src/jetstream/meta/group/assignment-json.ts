@@ -2,6 +2,7 @@
  * Assignments in JSON, as nats-server writes them. A configuration is written as it came, so that a server which does
  * not understand all of it passes it on unharmed.
  */
+
 import { Buffer } from 'node:buffer';
 import { parseObject } from '../../../base/foreign-json.ts';
 import { JsonText } from '../../../base/go-json.ts';
@@ -15,6 +16,7 @@ import {
   type GoType,
   pointerTo,
 } from '../../../base/go-struct-decode.ts';
+import { keptText } from '../../../base/kept-bytes.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
 import { zeroTimeText } from '../../../base/rfc3339.ts';
 import { apiLevel } from '../../../base/version.ts';
@@ -152,14 +154,20 @@ export function consumerAssignmentOf(json: ConsumerJson): ConsumerAssignment {
     kind: 'consumer',
     ...sharedOf(json),
     ...decodeConsumerConfig(json.consumer),
-    stream,
-    name,
+    stream: keptText(stream),
+    name: keptText(name),
     state,
   };
 }
 
 function sharedOf({ client = {}, created = zeroTimeText, group = {}, subject, reply }: SharedJson) {
-  return { client, created, group: orderedGroup(group), subject, reply };
+  return {
+    client,
+    created: keptText(created),
+    group: orderedGroup(group),
+    subject: keptText(subject),
+    reply: keptText(reply),
+  };
 }
 
 interface Decoded<Config> {
@@ -242,8 +250,8 @@ export function assignmentJson(assignment: Assignment): object {
 
 function orderedGroup(group: Partial<AssignedGroup>): AssignedGroup {
   return {
-    name: group.name ?? '',
-    peers: group.peers ?? [],
+    name: keptText(group.name ?? ''),
+    peers: group.peers?.slice() ?? [],
     store: group.store ?? 'file',
     cluster: omitEmpty(group.cluster),
     preferred: omitEmpty(group.preferred),

@@ -3,6 +3,7 @@
  * digest at that very index of the log, so equal replicas give equal digests under any load, and tells the others. Each
  * judges itself (verdict.ts), and believes a difference when the leader's repeat has shown it again.
  */
+import { LazyMap } from '../../../base/lazy-collections.ts';
 import type { Timer, Timers } from '../../../platform/clock.ts';
 import type { Logger } from '../../../platform/logger.ts';
 import type { PeerId } from '../../../raft/words.ts';
@@ -68,7 +69,7 @@ export class ReplicaCheck {
   private readonly parts: ReplicaCheckParts;
   private readonly checked: Checked;
   /** By position. */
-  private readonly rounds = new Map<string, Round>();
+  private readonly rounds = new LazyMap<string, Round>();
   private last: Position = { index: 0, place: 0 };
   /** The last verdict that showed a difference. */
   private suspicion: Verdict | undefined;

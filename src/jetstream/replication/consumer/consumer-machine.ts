@@ -158,10 +158,11 @@ export class ConsumerMachine {
 
   restoreSnapshot(state: ConsumerState): void {
     const { committed, store, retention } = this.consumer;
+    const before = this.encodeState();
     restoreState(committed, state);
     // The state may be from a backup, and older than this member's idea of where the consumer began.
     if (!this.consumer.isLeader) this.consumer.skipList.clear();
-    store?.markDirty();
+    if (!before.equals(this.encodeState())) store?.markDirty();
     this.agree();
     retention.sweeps.ask('acked');
   }

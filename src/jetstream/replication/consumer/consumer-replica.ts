@@ -152,7 +152,9 @@ export class ConsumerReplica implements Replica, StateMachine {
     const count = this.machine.apply(entry, (other) =>
       this.applyOther(other, entry.previousIndex + 1),
     );
-    if (count > 0) this.consumer.store?.markDirty(this.writeDelayMs);
+    // A start applies a short log again, which is cheaper than a file for each of thousands of consumers.
+    if (count > 0 && this.group.snapshots.isWorthTaking)
+      this.consumer.store?.markDirty(this.writeDelayMs);
     this.log?.onApplied(count);
     // Its settings or its members may have changed.
     if (this.log !== undefined && !entry.entries.areNormal)

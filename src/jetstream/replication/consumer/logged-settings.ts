@@ -4,7 +4,9 @@
  * has not heard of other filters yet does not begin to lead with the old ones, which would pass over messages; nor
  * without an order or dead letters that its predecessor had.
  */
+
 import { countOf, parseObject } from '../../../base/foreign-json.ts';
+import { keptBytes } from '../../../base/kept-bytes.ts';
 import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { reportedConfig } from '../../config/consumer-definition.ts';
@@ -81,7 +83,7 @@ export class LoggedSettings {
     const { logged } = this;
     const { pullers, ...settings } = parseObject(logged?.json.toString() ?? '') ?? {};
     if (logged !== undefined && pullers !== undefined)
-      this.logged = { ...logged, json: Buffer.from(JSON.stringify(settings)) };
+      this.logged = { ...logged, json: keptBytes(Buffer.from(JSON.stringify(settings))) };
     return pullers;
   }
 }

@@ -1,5 +1,7 @@
 /** `cluster_traffic`: the groups of an account talk in the system account or in their own, and move when that changes. */
+
 import { InternalClient } from '../../../deliver/internal-client.ts';
+import type { Outgoing } from '../../../raft/effects.ts';
 import type { JetStreamHost } from '../../context/jetstream-host.ts';
 import {
   type GroupLink,
@@ -11,8 +13,8 @@ import {
 class AccountTransport implements RaftTransport {
   /** Undefined: in the system account. */
   client: InternalClient | undefined;
-  private current: RaftTransport;
-  private readonly rejoins = new Set<() => void>();
+  current: RaftTransport;
+  readonly links = new Set<MovableLink>();
 
   constructor(system: RaftTransport) {
     this.current = system;
@@ -20,33 +22,57 @@ class AccountTransport implements RaftTransport {
 
   use(transport: RaftTransport, client: InternalClient | undefined): void {
     this.current = transport;
-    for (const rejoin of this.rejoins) rejoin();
+    for (const link of this.links) link.rejoin();
     this.client?.close();
     this.client = client;
   }
 
   join(group: string, listener: GroupListener): GroupLink {
-    let link = this.current.join(group, listener);
-    let isLeading = false;
-    const rejoin = (): void => {
-      link.close();
-      link = this.current.join(group, listener);
-      link.lead(isLeading);
-    };
-    this.rejoins.add(rejoin);
-    return {
-      send: (outgoing) => link.send(outgoing),
-      forward: (op) => link.forward(op),
-      whenJoined: (members, callback) => link.whenJoined?.(members, callback),
-      lead: (leads) => {
-        isLeading = leads;
-        link.lead(leads);
-      },
-      close: () => {
-        this.rejoins.delete(rejoin);
-        link.close();
-      },
-    };
+    return new MovableLink(this, group, listener);
+  }
+}
+
+class MovableLink implements GroupLink {
+  private readonly transport: Pick<AccountTransport, 'current' | 'links'>;
+  private readonly group: string;
+  private readonly listener: GroupListener;
+  private link: GroupLink;
+  private leads = false;
+
+  constructor(transport: MovableLink['transport'], group: string, listener: GroupListener) {
+    this.transport = transport;
+    this.group = group;
+    this.listener = listener;
+    this.link = transport.current.join(group, listener);
+    transport.links.add(this);
+  }
+
+  rejoin(): void {
+    this.link.close();
+    this.link = this.transport.current.join(this.group, this.listener);
+    this.link.lead(this.leads);
+  }
+
+  send(outgoing: Outgoing): void {
+    this.link.send(outgoing);
+  }
+
+  forward(op: Buffer): void {
+    this.link.forward(op);
+  }
+
+  whenJoined(members: number, callback: () => void): void {
+    this.link.whenJoined?.(members, callback);
+  }
+
+  lead(leads: boolean): void {
+    this.leads = leads;
+    this.link.lead(leads);
+  }
+
+  close(): void {
+    this.transport.links.delete(this);
+    this.link.close();
   }
 }
 

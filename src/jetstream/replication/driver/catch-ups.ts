@@ -1,5 +1,6 @@
 /** Both sides of a group's catch-ups, as far as they need the disk, memory or the log: raft/catch-up.ts has the rules. */
 
+import { LazyMap } from '../../../base/lazy-collections.ts';
 import type { CatchUpWork, Incoming } from '../../../raft/effects.ts';
 import type { SnapshotRequest } from '../../../raft/messages.ts';
 import { snapshotEntry } from '../../../raft/snapshot-file.ts';
@@ -19,7 +20,7 @@ const none: readonly Incoming[] = [];
 
 export class CatchUps {
   private readonly parts: CatchUpsParts;
-  private readonly senders = new Map<PeerId, CatchUpSender>();
+  private readonly senders = new LazyMap<PeerId, CatchUpSender>();
   private readonly missed: MissedEntries;
   /** While this follower is behind. */
   private notePosition: ((position: number) => void) | undefined;

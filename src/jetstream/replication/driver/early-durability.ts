@@ -14,6 +14,8 @@ export class EarlyDurability {
   readonly setting: EarlySetting;
   /** How often a group that this server led has gone back to syncing, because a member was late. */
   fallbacks = 0;
+  /** How many members are in an era. */
+  eras = 0;
   /** How many groups it was elected to lead after all their members had lost power, and when that happened last. */
   possibleLosses: { groups: number; atMs: number } | undefined;
   private readonly logger: Logger;

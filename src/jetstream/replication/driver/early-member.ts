@@ -18,6 +18,12 @@ import { earlyRequestIn } from './raft-transport.ts';
 
 /** An era without an early entry in so long a period ends. */
 const idleMs = 5000;
+/**
+ * The first entry of an era waits for a sync all the same, and its beginning and end each write a file. So beyond this many eras on
+ * its server, a leader begins one only when its group is busy.
+ */
+const quietErasMax = 16;
+const busy = { entries: 8, withinMs: 1000 } as const;
 
 export interface EarlyMemberParts {
   readonly shared: EarlyDurability;
@@ -42,6 +48,10 @@ export class EarlyMember {
   private era: Era | undefined;
   private idleTimer: Timer | undefined;
   private wasUsed = false;
+  /** The entries that it has appended as a leader without an era, since that time. */
+  private recentEntries = 0;
+  private recentSinceMs = 0;
+  private isQuiet = false;
   /** This step stages something that the early log will not have, and that later entries rely on. */
   private mustBlock = false;
   /** Counts of staged writes: the last of that kind, and the last entry that nobody waits for. */
@@ -63,7 +73,7 @@ export class EarlyMember {
   /** While it leads, its new entries carry what it asks of the others. */
   withRequest(outgoing: Outgoing): Outgoing {
     const isEntry = outgoing.to === targets.everyone && outgoing.message.kind === 'appendEntry';
-    const early = isEntry && this.isAble ? this.pace.request : undefined;
+    const early = isEntry && !this.isQuiet && this.isAble ? this.pace.request : undefined;
     return early === undefined ? outgoing : { ...outgoing, early };
   }
 
@@ -83,17 +93,28 @@ export class EarlyMember {
       core.isInDoubt
     ) {
       this.endEra();
+      this.isQuiet = false;
       return undefined;
     }
     const heard = onceStored.length === 1 ? earlyRequestIn(onceStored[0]!.to) : undefined;
     if (append.length === 0) return this.era !== undefined && this.hasUnsynced ? heard : undefined;
+    this.isQuiet = core.role === 'leader' && this.era === undefined && !this.isWorthAnEra();
     const asked = core.role === 'leader' ? this.pace.request : heard;
-    const request = asked !== undefined && this.isAble ? asked : undefined;
+    const request = asked !== undefined && !this.isQuiet && this.isAble ? asked : undefined;
     this.mustBlock = request === undefined || this.era === undefined;
     if (request === undefined) return undefined;
     if (this.era === undefined) this.beginEra();
     this.wasUsed = true;
     return request;
+  }
+
+  private isWorthAnEra(): boolean {
+    const { shared, clock } = this.parts;
+    if (clock.monotonicMs() - this.recentSinceMs > busy.withinMs) {
+      this.recentSinceMs = clock.monotonicMs();
+      this.recentEntries = 0;
+    }
+    return ++this.recentEntries >= busy.entries || shared.eras < quietErasMax;
   }
 
   /** An entry of a step that is confirmed early was staged. */
@@ -131,12 +152,13 @@ export class EarlyMember {
 
   /** Call it after each step of the core. */
   onStep(): void {
-    this.pace.onStep();
+    if (!this.isQuiet) this.pace.onStep();
   }
 
   private beginEra(): void {
     const { shared, timers } = this.parts;
     this.era = shared.log.newEra();
+    shared.eras++;
     this.mark = encodeEra(this.era);
     this.idleTimer = timers.every(idleMs, () => {
       // A step of the core stages the marks.
@@ -147,6 +169,7 @@ export class EarlyMember {
 
   /** The marks that say so are staged behind the entries of the era. */
   private endEra(): void {
+    if (this.era !== undefined) this.parts.shared.eras--;
     this.idleTimer?.clear();
     this.idleTimer = undefined;
     this.era = undefined;

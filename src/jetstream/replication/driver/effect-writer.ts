@@ -22,7 +22,7 @@ export class EffectWriter {
   private readonly host: RaftGroupHost;
   private readonly opened: Omit<OpenedGroup, 'found'>;
   private readonly member: Member;
-  private readonly early: EarlyMember | undefined;
+  private early: EarlyMember | undefined;
   private savedMembers: PeerState | undefined;
   /** Calls of `whenStored` that were not answered yet. */
   private unstored = 0;
@@ -35,16 +35,20 @@ export class EffectWriter {
     this.opened = opened;
     this.member = member;
     this.lacksEarlyEntries = found.early !== undefined;
-    const { allowsEarly: isAllowed, inMemory } = opened.rules;
-    const { early: shared, writes, clock, timers, scheduler } = host;
-    if (shared === undefined || isAllowed === undefined || inMemory === true) return;
-    this.early = new EarlyMember({
+  }
+
+  private makeEarlyMember(): EarlyMember | undefined {
+    const { member } = this;
+    const { rules } = this.opened;
+    const { early: shared, writes, clock, timers, scheduler } = this.host;
+    if (!shared?.setting.isOn() || !rules.allowsEarly || rules.inMemory === true) return undefined;
+    return new EarlyMember({
       shared,
       writes,
       clock,
       timers,
       scheduler,
-      isAllowed,
+      isAllowed: () => rules.allowsEarly!(),
       core: member.core,
       act: (run) => member.act(run),
       send: (outgoing) => member.send(outgoing),
@@ -58,6 +62,7 @@ export class EffectWriter {
 
   /** Clears the effects before it sends, because a message to itself makes the core take another step. */
   writeAndSend(link: GroupLink): void {
+    this.early ??= this.makeEarlyMember();
     const { early, member } = this;
     const { effects } = member.core;
     const { atOnce, onceStored } = effects;

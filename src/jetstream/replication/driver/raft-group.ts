@@ -7,6 +7,7 @@ import { InvariantError, invariant } from '../../../base/invariant.ts';
 import type { AppendEntry } from '../../../raft/append-entry.ts';
 import { type Incoming, type Outgoing, targets } from '../../../raft/effects.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
+import type { SnapshotRequest } from '../../../raft/messages.ts';
 import { RaftCore } from '../../../raft/raft-core.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
@@ -79,7 +80,8 @@ export class RaftGroup implements Sleeper {
   private readonly files: GroupFiles;
   readonly machine: StateMachine;
   private link: GroupLink | undefined;
-  private readonly catchUps: CatchUps;
+  /** Most groups never have a catch-up. */
+  private knownCatchUps: CatchUps | undefined;
   private readonly writer: EffectWriter;
   private readonly proposed = new ProposedEntries();
   private isFlushAsked = false;
@@ -134,16 +136,6 @@ export class RaftGroup implements Sleeper {
       turns: host.snapshotTurns,
       groups: host.groups,
     });
-    this.catchUps = new CatchUps({
-      name: rules.name,
-      core: this.core,
-      files,
-      budgets: host.budgets,
-      stalls: host.stalls,
-      send: (outgoing) => this.link?.send(outgoing),
-      // A new snapshot replaces the data that cannot be read.
-      onUnreadable: () => void this.stepDown().then(() => this.snapshots.take()),
-    });
     this.snapshots.index = found.snapshot?.index ?? 0;
     if (found.snapshot !== undefined) this.queue.install(found.snapshot);
     for (const entry of found.log) this.queue.hold(entry);
@@ -151,18 +143,27 @@ export class RaftGroup implements Sleeper {
 
   /** Starts receiving from its peers and calling its state machine. */
   start(): void {
-    const { rules, host, machine } = this;
+    const { rules, host } = this;
     if (this.isClosed) return;
-    this.link = (rules.transport ?? host.transport).join(rules.name, {
-      receive: (incoming) => this.receive(incoming),
-      onSnapshotRequest: (request, reply) => void this.catchUps.sendSnapshot(request, reply),
-      onForwarded: (op) => machine.onForwarded?.(op),
-    });
+    this.link = (rules.transport ?? host.transport).join(rules.name, this);
     // The first step carries out what the core was restored with.
     this.act(() => {});
     campaignIfPreferred(this, rules, this.link, host.scheduler);
     this.onApplied(this.applied);
     this.sleep?.ask(rules.isNew ? 'later' : 'now');
+  }
+
+  private get catchUps(): CatchUps {
+    return (this.knownCatchUps ??= new CatchUps({
+      name: this.name,
+      core: this.core,
+      files: this.files,
+      budgets: this.host.budgets,
+      stalls: this.host.stalls,
+      send: (outgoing) => this.link?.send(outgoing),
+      // A new snapshot replaces the data that cannot be read.
+      onUnreadable: () => void this.stepDown().then(() => this.snapshots.take()),
+    }));
   }
 
   get applied(): number {
@@ -223,6 +224,11 @@ export class RaftGroup implements Sleeper {
     return this.rules.areAll?.(core.members.peers) === true;
   }
 
+  onAsleep(): void {
+    if (!this.leads) this.noteCurrent();
+    this.files.rest();
+  }
+
   /** Makes a sleeping leader send heartbeats again. */
   wake(): void {
     if (this.core.hasOfferedSleep) this.heartbeat();
@@ -266,7 +272,15 @@ export class RaftGroup implements Sleeper {
     this.heardMs = Math.max(this.heardMs, atMs);
   }
 
-  private receive(heard: Incoming): void {
+  onSnapshotRequest(request: SnapshotRequest, reply: string): void {
+    void this.catchUps.sendSnapshot(request, reply);
+  }
+
+  onForwarded(op: Buffer): void {
+    this.machine.onForwarded?.(op);
+  }
+
+  receive(heard: Incoming): void {
     const cannotStore = this.host.writes.isOverrun || this.machine.lacksSpace?.() === true;
     const incoming = cannotStore ? withoutEntries(heard) : heard;
     if (incoming === undefined) return;
@@ -281,10 +295,11 @@ export class RaftGroup implements Sleeper {
     if (!isEntry || !this.standing.mayVote) return;
     if (this.core.conflict !== undefined) this.faults.onConflict();
     this.noteCurrent();
+    if (this.core.isLevel && this.knownCatchUps === undefined) return;
     for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.receive(one);
   }
 
-  noteCurrent(): void {
+  private noteCurrent(): void {
     if (!this.core.isLevel) this.currentSinceMs = Number.POSITIVE_INFINITY;
     else if (this.currentSinceMs === Number.POSITIVE_INFINITY && this.isCurrent) {
       this.currentSinceMs = this.host.clock.monotonicMs();
@@ -406,7 +421,7 @@ export class RaftGroup implements Sleeper {
     this.knownLeader = core.leader;
     this.hadLeader ||= core.leader !== '';
     this.writer.writeAndSend(link);
-    this.catchUps.serve(catchUp);
+    if (catchUp.length > 0 || this.knownCatchUps) this.catchUps.serve(catchUp);
     if (this.turn?.hasSettled(nowMs) === true) this.endTurn();
     if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
     else this.host.alarms.set(this);
@@ -498,7 +513,7 @@ export class RaftGroup implements Sleeper {
     this.sleep?.end('now');
     this.endTurn();
     this.snapshots.close();
-    this.catchUps.close();
+    this.knownCatchUps?.close();
     this.link?.close();
     this.host.alarms.forget(this);
     this.machine.onClosed?.();

@@ -15,7 +15,7 @@
  * of this server. Only the beginning of the last one means something to it.
  */
 import { countOf } from '../../../base/foreign-json.ts';
-import type { InternalClient } from '../../../deliver/internal-client.ts';
+import type { InternalClient, InternalHandler } from '../../../deliver/internal-client.ts';
 import type { Random } from '../../../platform/clock.ts';
 import { decodeAppendEntry, encodeAppendEntry } from '../../../raft/append-entry.ts';
 import {
@@ -98,10 +98,11 @@ function addressOf(subject: string): Address {
 }
 
 export class SubjectTransport implements RaftTransport {
-  private readonly client: InternalClient;
-  private readonly inbox: string;
-  private readonly groups = new Map<string, GroupListener>();
-  private readonly awaited: AwaitedSubscribers;
+  readonly client: InternalClient;
+  readonly inbox: string;
+  /** By their numbers. */
+  readonly groups = new Map<string, GroupListener>();
+  readonly awaited: AwaitedSubscribers;
   private joined = 0;
 
   constructor(client: InternalClient, random: Random) {
@@ -116,79 +117,102 @@ export class SubjectTransport implements RaftTransport {
   private on(subject: string, decode: Decode): void {
     // The responses of a busy group come in a row.
     let last = addressOf('');
-    this.subscribe(subject, decode, (heard) => {
+    const handler: InternalHandler = (heard, reply, _header, bytes) => {
       if (heard !== last.subject) last = addressOf(heard);
-      return { listener: this.groups.get(last.group), inbox: last.inbox, round: last.round };
-    });
-  }
-
-  private subscribe(
-    subject: string,
-    decode: Decode,
-    receiverOf: (
-      heard: string,
-    ) => { listener: GroupListener | undefined } & Pick<Incoming, 'inbox' | 'round'>,
-  ): Subscription {
-    return this.client.subscribe(
-      subject,
-      (heard, reply, _header, bytes) => {
-        const { listener, inbox, round } = receiverOf(heard);
-        const message = listener && decodeIfPossible(bytes, decode);
-        if (message?.kind === 'snapshotRequest') listener?.onSnapshotRequest?.(message, reply);
-        else if (message !== undefined) listener?.receive({ message, reply, inbox, round });
-      },
-      '',
-      scopes.others,
-    );
+      const listener = this.groups.get(last.group);
+      if (listener !== undefined) pass(listener, decodeIfPossible(bytes, decode), reply, last);
+    };
+    this.client.subscribe(subject, handler, '', scopes.others);
   }
 
   join(group: string, listener: GroupListener): GroupLink {
-    const { client, groups } = this;
-    const number = String(++this.joined);
-    groups.set(number, listener);
-    const here = { listener, inbox: 0 };
-    const subs = [
-      this.subscribe(`$NRG.V.${group}`, decodeVoteRequest, () => here),
-      this.subscribe(`$NRG.AE.${group}`, decodeAppendEntry, () => here),
-    ];
-    let forwarded: Subscription | undefined;
-    const lead = (leads: boolean): void => {
-      if (forwarded !== undefined) client.unsubscribe(forwarded);
-      forwarded = leads
-        ? client.subscribe(`$NRG.P.${group}`, (_subject, _reply, _header, op) =>
-            listener.onForwarded(op),
-          )
-        : undefined;
+    return new SubjectLink(this, group, String(++this.joined), listener);
+  }
+}
+
+const toAll = addressOf('');
+
+function pass(
+  listener: GroupListener,
+  message: ReturnType<Decode> | undefined,
+  reply: string,
+  { inbox, round }: Address,
+): void {
+  if (message?.kind === 'snapshotRequest') listener.onSnapshotRequest?.(message, reply);
+  else if (message !== undefined) listener.receive({ message, reply, inbox, round });
+}
+
+class SubjectLink implements GroupLink {
+  private readonly transport: Omit<SubjectTransport, 'join'>;
+  private readonly group: string;
+  private readonly number: string;
+  private readonly listener: GroupListener;
+  private readonly votes: Subscription;
+  private readonly entries: Subscription;
+  private forwarded: Subscription | undefined;
+
+  constructor(
+    transport: SubjectLink['transport'],
+    group: string,
+    number: string,
+    listener: GroupListener,
+  ) {
+    this.transport = transport;
+    this.group = group;
+    this.number = number;
+    this.listener = listener;
+    const handler: InternalHandler = (_subject, reply, _header, bytes, _from, sub) => {
+      const decode = sub === this.votes ? decodeVoteRequest : decodeAppendEntry;
+      pass(this.listener, decodeIfPossible(bytes, decode), reply, toAll);
     };
-    return {
-      lead,
-      forward: (op) => client.publishForRaft(`$NRG.P.${group}`, op),
-      send: (outgoing) => this.send(group, number, outgoing),
-      whenJoined: (members, callback) => this.awaited.add(`$NRG.AE.${group}`, members, callback),
-      close: () => {
-        this.awaited.remove(`$NRG.AE.${group}`);
-        lead(false);
-        groups.delete(number);
-        for (const sub of subs) client.unsubscribe(sub);
-      },
-    };
+    transport.groups.set(number, listener);
+    this.votes = transport.client.subscribe(`$NRG.V.${group}`, handler, '', scopes.others);
+    this.entries = transport.client.subscribe(`$NRG.AE.${group}`, handler, '', scopes.others);
   }
 
-  private send(group: string, number: string, outgoing: Outgoing): void {
+  lead(leads: boolean): void {
+    const { client } = this.transport;
+    if (this.forwarded !== undefined) client.unsubscribe(this.forwarded);
+    this.forwarded = leads
+      ? client.subscribe(`$NRG.P.${this.group}`, (_subject, _reply, _header, op) =>
+          this.listener.onForwarded(op),
+        )
+      : undefined;
+  }
+
+  forward(op: Buffer): void {
+    this.transport.client.publishForRaft(`$NRG.P.${this.group}`, op);
+  }
+
+  whenJoined(members: number, callback: () => void): void {
+    this.transport.awaited.add(this.entries.subject, members, callback);
+  }
+
+  close(): void {
+    const { awaited, groups, client } = this.transport;
+    awaited.remove(this.entries.subject);
+    this.lead(false);
+    groups.delete(this.number);
+    client.unsubscribe(this.votes);
+    client.unsubscribe(this.entries);
+  }
+
+  send(outgoing: Outgoing): void {
+    const { number, transport } = this;
     const { to, message, inbox, round } = outgoing;
-    const kind = message.kind === 'voteRequest' ? 'V' : 'AE';
-    const subject = to === targets.everyone ? `$NRG.${kind}.${group}` : to;
+    const all = message.kind === 'voteRequest' ? this.votes : this.entries;
+    const subject = to === targets.everyone ? all.subject : to;
     const reply = this.replyTo(message, round === undefined ? number : `${number}-${round}`, inbox);
     const suffix = outgoing.early === undefined ? '' : earlySuffixes[outgoing.early];
-    if (subject !== '') this.client.publishForRaft(subject, encode(message), reply + suffix);
+    if (subject !== '') transport.client.publishForRaft(subject, encode(message), reply + suffix);
   }
 
   /** Vote responses, and other messages that expect no response, have no reply subject. */
   private replyTo({ kind }: RaftMessage, number: string, inbox: number): string {
     if (kind === 'voteResponse' || (kind === 'appendEntryResponse' && inbox === 0)) return '';
-    if (inbox === 0) return `$NRG.R.${this.inbox}.${number}`;
+    if (inbox === 0) return `$NRG.R.${this.transport.inbox}.${number}`;
     const what = kind === 'appendEntryResponse' ? 'CR' : 'CP';
-    return `$NRG.${what}.${this.inbox}.${number}.${inbox}`;
+    return `$NRG.${what}.${this.transport.inbox}.${number}.${inbox}`;
   }
 }
 

@@ -28,7 +28,7 @@ export interface SleepingGroup {
   readonly maySleep: boolean;
   act<T>(run: (core: RaftCore, nowMs: number) => T): T | undefined;
   onLeaderContact(atMs: number): void;
-  noteCurrent(): void;
+  onAsleep(): void;
   /** Wakes the leader when it has its turn: for this peer, or because no majority sleeps. */
   wakeInTurn(peer?: PeerId): void;
 }
@@ -64,6 +64,7 @@ export class MemberSleep {
     this.hasOffered = true;
     this.wasRefused = false;
     core.offerSleep();
+    this.group.onAsleep();
     machine.onSleep?.();
     this.sendToAll(this.encodeOffer(), 'now');
     return true;
@@ -132,7 +133,7 @@ export class MemberSleep {
     if (accepts === undefined) return;
     contact.send([accepts ? 'accepts' : 'refuses', group.name, end.term, end.index]);
     if (!accepts) return;
-    group.noteCurrent();
+    group.onAsleep();
     if (digest !== (group.machine.digest?.() ?? '')) group.machine.onOtherDigest?.();
   }
 

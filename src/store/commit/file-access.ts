@@ -12,6 +12,9 @@ import {
 } from './open-files.ts';
 import { writeAll } from './write-all.ts';
 
+/** With more than `from` files, so many are worked on at once, because their calls then share the way to another thread. */
+export const manyFiles = { from: 64, atOnce: 32 } as const;
+
 /**
  * The resources that the files of a store share: the disk, open descriptors, and the limit on concurrent
  * syncs.
@@ -31,6 +34,10 @@ export class FileAccess {
   applied = 0;
   /** For each file that needs a sync, the first batch that it would lose without one. Only assertions read it. */
   readonly unsyncedSince = new Map<JournaledFile, number>();
+  /** Keeps the files that have failed in memory, so that they stay sealed. */
+  readonly sealed = new Set<JournaledFile>();
+  /** Called for each file that a checkpoint has dealt with. */
+  onSynced: () => void = () => {};
   /** The file system cannot sync directories. */
   losesEntries = false;
   /** Called when many bytes will be appended to a new file. */
@@ -77,8 +84,10 @@ export class FileAccess {
     await this.disk.rename(unfinished, path);
   }
 
-  async syncDirectory(path: string): Promise<void> {
-    const isSynced = await this.gate.run(() => this.disk.syncDirectory(path));
+  async syncDirectory(path: string, isOneOfMany = false): Promise<void> {
+    const { disk, gate } = this;
+    const inLine = isOneOfMany ? disk.syncDirectoryInLine?.(path) : undefined;
+    const isSynced = await (inLine ?? gate.run(() => disk.syncDirectory(path)));
     if (!isSynced) this.losesEntries = true;
   }
 

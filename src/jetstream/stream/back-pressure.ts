@@ -3,6 +3,8 @@
  * clients wait. A route, gateway or leaf node connection carries the messages of others too, so it is never paused for one stream.
  * Instead, the other servers are asked to pause their clients that publish there (cluster/holds/brakes.ts).
  */
+
+import { budgeted } from '../../base/memory-budget.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { Brake } from '../../deliver/brake.ts';
 import { type BrakeOrder, brakeMs } from '../../deliver/holds.ts';
@@ -51,7 +53,10 @@ export class BackPressure {
   /** Publishers on other servers take longer to stop, so they begin earlier. */
   isDiskBehind(areDistant: boolean): boolean {
     const { stagedCount, stagedBytes } = this.parts.stream.store;
-    return stagedCount >= this.pausingMsgs || stagedBytes >= this.maxBytes / (areDistant ? 4 : 2);
+    return (
+      stagedCount >= this.pausingMsgs ||
+      stagedBytes >= budgeted(this.maxBytes) / (areDistant ? 4 : 2)
+    );
   }
 
   /** What comes now is refused. `deferredMsgs`, `deferredBytes`: what is not staged yet. */

@@ -15,6 +15,7 @@
  * removal, but never the other way round.
  */
 import { mapConcurrently } from '../../base/concurrently.ts';
+import { budgeted } from '../../base/memory-budget.ts';
 import type { Leave } from '../committer.ts';
 import type { FileAccess } from './file-access.ts';
 import { JournaledFile } from './journaled-file.ts';
@@ -69,7 +70,7 @@ export class FileTable {
       );
       this.touched.add(file);
     }
-    if (file.isLazy && this.access.lazyBytes > lazyBytesMax) file.writeLazily(false);
+    if (file.isLazy && this.access.lazyBytes > budgeted(lazyBytesMax)) file.writeLazily(false);
     if (!file.isLazy) this.waiting.add(file);
   }
 

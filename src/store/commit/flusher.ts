@@ -6,6 +6,7 @@
  * A write that failed is never tried again in the same turn of the event loop.
  */
 import { fileErrorText } from '../../base/error-text.ts';
+import { budgeted } from '../../base/memory-budget.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { manyFiles } from './file-access.ts';
@@ -46,7 +47,7 @@ export class Flusher {
 
   /** Nothing has to wait for the files. */
   get hasCapacity(): boolean {
-    return this.error === undefined && this.files.unwrittenBytes() <= unwrittenMaxBytes;
+    return this.error === undefined && this.files.unwrittenBytes() <= budgeted(unwrittenMaxBytes);
   }
 
   /** Why nothing that takes room should be staged: its batch would fail. */
@@ -62,7 +63,7 @@ export class Flusher {
   }
 
   private maxFor(bytes: number): number {
-    if (this.error === undefined) return unwrittenMaxBytes;
+    if (this.error === undefined) return budgeted(unwrittenMaxBytes);
     return bytes <= smallBatchBytes ? smallBacklogMaxBytes : backlogMaxBytes;
   }
 

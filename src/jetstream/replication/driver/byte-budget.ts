@@ -1,3 +1,5 @@
+import { budgeted } from '../../../base/memory-budget.ts';
+
 /** Bytes that all Raft groups of a server share, so that a thousand of them need no more memory than ten. */
 export class ByteBudget {
   usedBytes = 0;
@@ -9,7 +11,7 @@ export class ByteBudget {
   }
 
   hasCapacity(bytes: number): boolean {
-    return this.usedBytes + bytes <= this.bytesMax;
+    return this.usedBytes + bytes <= budgeted(this.bytesMax);
   }
 
   /** Resolves when the bytes are taken, in the order of the calls. They are far less than the budget. */

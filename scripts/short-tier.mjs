@@ -32,6 +32,8 @@ export const shortTier = [
   'offload/histories.test.ts',
   'sim/replication/histories.test.ts',
   'sim/replication/maintenance.test.ts',
+  'sim/replication/sleep.test.ts',
+  'test/replication/sleep.test.ts',
   'replication/holds.test.ts',
 
   // Models.

@@ -49,6 +49,8 @@ export const slowTests = [
   'offload/histories.test.ts',
   'sim/replication/histories.test.ts',
   'sim/replication/maintenance.test.ts',
+  'sim/replication/sleep.test.ts',
+  'test/replication/sleep.test.ts',
   'offload/lost-cluster.test.ts',
   'sim/replication/offload.test.ts',
   'offload/restoring.test.ts',

@@ -16,9 +16,11 @@ export class Fleet {
   private readonly perStream: number;
   /** None is connected to the last server, which the bench kills. */
   private readonly clients: JsClient[];
+  private readonly request: object;
   private readonly pulling = new Set<number>();
 
-  constructor(cluster: JsCluster, count: number, perStream: number) {
+  constructor(cluster: JsCluster, count: number, perStream: number, pulls: object = {}) {
+    this.request = { batch: 10_000, ...pulls };
     this.cluster = cluster;
     this.devices = upTo(count);
     this.perStream = perStream;
@@ -73,8 +75,9 @@ export class Fleet {
     this.pulling.add(device);
     const client = this.clientOf(device);
     const next = `$JS.API.CONSUMER.MSG.NEXT.${this.streamOf(device)}.D${device}`;
-    const pull = (): void => client.publish(next, { batch: 10_000 }, {}, `pull.${device}`);
+    const pull = (): void => client.publish(next, this.request, {}, `pull.${device}`);
     client.subscribe(`pull.${device}`, (message) => {
+      if (message.header.includes('Idle Heartbeat')) return;
       if (message.reply === '') this.cluster.time.after(/503/.test(message.header) ? 250 : 0, pull);
       else {
         client.publish(message.reply);

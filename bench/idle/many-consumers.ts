@@ -2,11 +2,13 @@
 import type { ProcessJsCluster } from '../../test/replication/harness/process-js-cluster.ts';
 import { coreShareOf, type Figures, memoryOf, secondsOf } from './costs.ts';
 import { Fleet, upTo } from './fleet.ts';
+import { stallsOfOnlookers } from './onlookers.ts';
 
 export interface ManyConsumers {
   readonly count: number;
   readonly perStream: number;
-  readonly hasPulls: boolean;
+  /** If it is set, each consumer has a waiting pull request with these further fields. */
+  readonly pulls: object | undefined;
   /** Multiplies the times for which the cluster is left alone. */
   readonly restScale: number;
 }
@@ -16,10 +18,10 @@ const healthMsMax = 900_000;
 
 export async function measureManyConsumers(
   cluster: ProcessJsCluster,
-  { count, perStream, hasPulls, restScale }: ManyConsumers,
+  { count, perStream, pulls, restScale }: ManyConsumers,
   note: Figures,
 ): Promise<void> {
-  const fleet = new Fleet(cluster, count, perStream);
+  const fleet = new Fleet(cluster, count, perStream, pulls);
   const victim = cluster.nodes[2]!;
   const shareAfter = async (ms: number): Promise<string> => {
     await cluster.sleep(ms * restScale);
@@ -27,10 +29,11 @@ export async function measureManyConsumers(
   };
   const create = (): Promise<void> => fleet.createStreams().then(() => fleet.createConsumers());
   note('creating them', await secondsOf(create));
-  if (hasPulls) for (const device of fleet.devices) fleet.keepPulling(device);
+  if (pulls) for (const device of fleet.devices) fleet.keepPulling(device);
   note('share of a core for each idle server, 30 s later', await shareAfter(30_000));
   note('the same after three minutes', await shareAfter(140_000));
   note('memory of a server', memoryOf(cluster));
+  note('longest wait of another client', await stallsOfOnlookers(cluster));
 
   const some = upTo(sampled).map(() => Math.floor(Math.random() * count));
   const failover = async (): Promise<void> => {

@@ -1,9 +1,11 @@
 /** `npm run bench -- idle`: what streams and consumers cost while they have few messages or none. */
+
 import type { TargetKind } from '../../test/conformance/target.ts';
 import { withCleanup } from '../../test/offload/outside-tests.ts';
 import { ProcessJsCluster } from '../../test/replication/harness/process-js-cluster.ts';
 import type { Figures } from './costs.ts';
 import { measureManyConsumers } from './many-consumers.ts';
+import { measureSessions, withMqtt } from './sessions.ts';
 import { measureThinTraffic } from './thin-traffic.ts';
 
 type Load = (cluster: ProcessJsCluster, count: number, note: Figures) => Promise<void>;
@@ -13,28 +15,33 @@ const restScale = Number(process.argv[3]);
 const only = process.argv[4] ?? '';
 
 const many =
-  (perStream: number, hasPulls: boolean): Load =>
+  (perStream: number, pulls?: object): Load =>
   (cluster, count, note) =>
-    measureManyConsumers(cluster, { count, perStream, hasPulls, restScale }, note);
+    measureManyConsumers(cluster, { count, perStream, pulls, restScale }, note);
 const thin: Load = (cluster, count, note) =>
   measureThinTraffic(cluster, { count, restScale }, note);
+const sessions: Load = (cluster, count, note) =>
+  measureSessions(cluster, { count, restScale }, note);
 
-const rows: readonly [name: string, kind: TargetKind, size: number, load: Load, more?: string][] = [
-  ['consumers', 'tnatsd', 20_000, many(1000, false)],
-  ['pulls', 'tnatsd', 20_000, many(1000, true)],
-  ['streams', 'tnatsd', 1000, many(1, false)],
+const rows: readonly [name: string, kind: TargetKind, size: number, load: Load, more?: object][] = [
+  ['consumers', 'tnatsd', 20_000, many(1000)],
+  ['pulls', 'tnatsd', 20_000, many(1000, {})],
+  // As `consume()` of the official clients pulls.
+  ['renewed', 'tnatsd', 20_000, many(1000, { expires: 30e9, idle_heartbeat: 15e9 })],
+  ['streams', 'tnatsd', 1000, many(1)],
+  ['sessions', 'tnatsd', 5000, sessions, withMqtt],
   ['thin', 'tnatsd', 500, thin],
-  ['thin replicated', 'tnatsd', 500, thin, 'durability: replicated'],
+  ['thin replicated', 'tnatsd', 500, thin, { jetstream: 'durability: replicated' }],
   ['thin', 'nats-server', 500, thin],
-  ['consumers', 'nats-server', 6000, many(1000, false)],
+  ['consumers', 'nats-server', 6000, many(1000)],
 ];
 
-for (const [name, kind, size, load, jetstream = ''] of rows) {
+for (const [name, kind, size, load, options] of rows) {
   if (!`${name} ${kind}`.includes(only)) continue;
   const count = Math.ceil(size * scale);
   console.log(`\n| ${name} ${kind} | ${count} |\n| --- | --- |`);
   await withCleanup(async (t) => {
-    const cluster = await ProcessJsCluster.start(t, [kind, kind, kind], { jetstream });
+    const cluster = await ProcessJsCluster.start(t, [kind, kind, kind], options);
     await load(cluster, count, (title, value) => console.log(`| ${title} | ${value} |`));
   });
 }

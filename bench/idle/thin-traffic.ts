@@ -33,6 +33,10 @@ export async function measureThinTraffic(
   const at = (share: number): string => latencies[Math.floor(latencies.length * share)]!.toFixed(1);
   note(`${threads} threads for a message`, `${eachMs.toFixed(2)} ms`);
   note('from publish to delivery: median; p99', `${at(0.5)} ms; ${at(0.99)} ms`);
+  note(
+    'share of a core for each server afterwards',
+    `${(await coreShareOf(cluster, 5000 * restScale)).toFixed(1)} %`,
+  );
 }
 
 /** Resolves with the sorted times from publish to delivery. */

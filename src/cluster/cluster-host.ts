@@ -48,6 +48,8 @@ export interface ClusterHost extends ConnectionHost {
   readonly otherClusters: readonly string[] | undefined;
   /** Whether this server leads what the key of a hold names (deliver/holds.ts). */
   servesAsset(key: string): boolean;
+  /** Messages wait on some server until this Raft group has a leader. */
+  onGroupNeeded(group: string): void;
   /** One connection to a server has closed. Its subscriptions are removed afterwards; `interest` lists their subjects by account. */
   onRouteClosed(serverName: string, interest: () => Map<string, Set<string>>): void;
   /** The last route to a server has closed. `isGone` finds out whether the server has ended. */

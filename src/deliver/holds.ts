@@ -66,8 +66,6 @@ export interface Holds {
    * result is false if none of them responds.
    */
   flush(): Promise<boolean>;
-  /** It is called with the groups for which messages wait on some server. */
-  onNeeded: ((group: string) => void) | undefined;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
   /** Resolves when no message waits here, or after the time limit of a hold. */

@@ -8,7 +8,7 @@ import { FewAtATime } from '../base/few-at-a-time.ts';
 import { decodeGoStruct, GoDecodeError, GoRecord } from '../base/go-json-decode.ts';
 import type { GoShape } from '../base/go-struct-decode.ts';
 import { jsonBody } from '../base/json-pieces.ts';
-import { workTurns } from '../platform/work-turns.ts';
+import { whenThere, workTurns } from '../platform/work-turns.ts';
 import {
   acceptedEncoding,
   type ContentEncoding,
@@ -55,7 +55,7 @@ export class Responder {
     if (options === undefined) return;
     try {
       const data = build(options);
-      if (data !== noAnswer) this.send(request, { data });
+      if (data !== noAnswer) void whenThere(data, (data) => this.send(request, { data }));
     } catch (error) {
       if (!(error instanceof RefusedDocument)) throw error;
       // Go has a typed null here, which prints.

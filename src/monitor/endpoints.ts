@@ -10,6 +10,7 @@
 import { goJson } from '../base/go-json.ts';
 import { jsonBody } from '../base/json-pieces.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
+import { whenThere } from '../platform/work-turns.ts';
 import type { HttpAnswer } from '../transport/http/http-listener.ts';
 import { buildAccountz } from './accountz.ts';
 import { buildAccstatz } from './accstatz.ts';
@@ -18,7 +19,7 @@ import type { MonitorContext } from './context.ts';
 import { connzOptions, jszOptions, subszOptions } from './document-options.ts';
 import { buildExpvarz } from './expvarz.ts';
 import { buildGatewayz } from './gatewayz.ts';
-import { buildHealthz, type Healthz, healthzOptions } from './healthz.ts';
+import { type Healthz, healthzInTurns, healthzOptions } from './healthz.ts';
 import { indexPage } from './index-page.ts';
 import { buildJsz } from './jsz.ts';
 import { buildLeafz } from './leafz.ts';
@@ -30,7 +31,11 @@ import { buildSubsz } from './subsz.ts';
 import { buildVarz } from './varz.ts';
 
 /** `count` adds the request to http_req_stats. */
-type Handler = (context: MonitorContext, query: Query, count: () => void) => HttpAnswer;
+type Handler = (
+  context: MonitorContext,
+  query: Query,
+  count: () => void,
+) => HttpAnswer | Promise<HttpAnswer>;
 
 export interface Endpoint {
   readonly path: string;
@@ -126,15 +131,20 @@ function subszAnswer(context: MonitorContext, query: Query, count: () => void): 
   return jsonAnswer(buildSubsz(context, subszOptions(query)));
 }
 
-function healthAnswer(context: MonitorContext, query: Query, count: () => void): HttpAnswer {
+function healthAnswer(
+  context: MonitorContext,
+  query: Query,
+  count: () => void,
+): ReturnType<Handler> {
   count();
   const options = healthzOptions(query);
   if (options.jsEnabled) {
     context.logger.warn('Healthcheck: js-enabled deprecated, use js-enabled-only instead');
   }
-  const { status_code, ...document } = buildHealthz(context, options);
-  warnOfFailure(context, document);
-  return { ...documentAnswer(goJson(document)), status: status_code ?? 200 };
+  return whenThere(healthzInTurns(context, options), ({ status_code, ...document }) => {
+    warnOfFailure(context, document);
+    return { ...documentAnswer(goJson(document)), status: status_code ?? 200 };
+  });
 }
 
 function warnOfFailure(context: MonitorContext, { error, errors }: Omit<Healthz, 'status_code'>) {
@@ -183,7 +193,7 @@ export function answerEndpoint(
   { handle, counted: name }: Endpoint,
   context: MonitorContext,
   query: Query,
-): HttpAnswer {
+): ReturnType<Handler> {
   const count = () => {
     context.httpRequests.set(name, (context.httpRequests.get(name) ?? 0) + 1);
   };

@@ -2,6 +2,7 @@
 
 import { type Assignment, accountOf, labelOf } from '../jetstream/meta/group/assignment.ts';
 import type { JetStreamCluster } from '../jetstream/meta/jetstream-cluster.ts';
+import { eachInPieces, type Pieces } from '../platform/work-turns.ts';
 import type { HealthzOptions } from './healthz.ts';
 import {
   accountFindings,
@@ -12,7 +13,12 @@ import {
   serverFindings,
 } from './healthz-jetstream.ts';
 
-export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptions): Finding[] {
+const assetsPerPiece = 256;
+
+export function* clusterFindings(
+  cluster: JetStreamCluster,
+  options: HealthzOptions,
+): Pieces<Finding[]> {
   const { js, meta, peers, self, clockWatch } = cluster;
   const { metaError } = peers.status;
   if (metaError !== undefined) {
@@ -22,20 +28,25 @@ export function clusterFindings(cluster: JetStreamCluster, options: HealthzOptio
   }
   if (options.jsMetaOnly) return [];
   const { account, stream, consumer } = options;
-  const ofAccount = [...meta.applied.all()].filter(
-    (one) => account === '' || accountOf(one) === account,
-  );
-  const here = ofAccount.filter(
-    (one) => one.group.peers.includes(self) && isAskedFor(one, options),
-  );
-  if (account !== '' && ofAccount.length === 0) return [missing('ACCOUNT', options)];
+  const here: Assignment[] = [];
+  let hasAccount = false;
+  yield* eachInPieces(meta.applied.all(), 8 * assetsPerPiece, (one) => {
+    if (account !== '' && accountOf(one) !== account) return;
+    hasAccount = true;
+    if (one.group.peers.includes(self) && isAskedFor(one, options)) here.push(one);
+  });
+  if (account !== '' && !hasAccount) return [missing('ACCOUNT', options)];
   if (stream !== '' && here.length === 0) return [missing('STREAM', options)];
   if (consumer !== '' && here.length === 1) return [missing('CONSUMER', options)];
   if (account !== '' && js.host.account(account)?.expired)
     return [failure(503, 'ACCOUNT', `JetStream account "${account}" is expired`, account)];
   const unadopted = account === '' ? [cluster.assets.adoptionError ?? []].flat() : [];
   const ofServer = [clockWatch.error ?? [], unadopted].flat().map(serverFinding);
-  return [...serverFindings(js), ...ofServer, ...assetFindings(cluster, here)];
+  return [
+    ...serverFindings(js),
+    ...ofServer,
+    ...(yield* assetFindings(cluster, here, options.details)),
+  ];
 }
 
 function isAskedFor(one: Assignment, { stream, consumer }: HealthzOptions): boolean {
@@ -45,11 +56,17 @@ function isAskedFor(one: Assignment, { stream, consumer }: HealthzOptions): bool
 
 /** Each stream stands before its consumers, which are not told of if it is unwell itself. */
 function* assetFindings(
-  { js, peers, assets }: JetStreamCluster,
+  { js, peers, assets, meta }: JetStreamCluster,
   assignments: Assignment[],
-): Generator<Finding> {
+  needsAll: boolean,
+): Pieces<Finding[]> {
+  const findings: Finding[] = [];
   let isStreamWell = true;
-  for (const one of assignments) {
+  for (const [at, listed] of assignments.entries()) {
+    if (findings.length > 0 && !needsAll) break;
+    if ((at + 1) % assetsPerPiece === 0) yield;
+    const one = meta.applied.current(listed);
+    if (one === undefined) continue;
     const account = accountOf(one);
     if (js.host.account(account)?.expired || (one.kind === 'consumer' && !isStreamWell)) continue;
     const problem = peers.status.errorOf(one);
@@ -58,11 +75,14 @@ function* assetFindings(
       const { stream, replica } = assets.of(one) ?? {};
       // Nobody can repair one that is alone.
       if (replica === undefined && stream?.damage.length)
-        yield* accountFindings(stream.account, stream.name);
+        findings.push(...accountFindings(stream.account, stream.name));
     }
     if (problem === undefined) continue;
     const consumer = one.kind === 'consumer' ? one.name : undefined;
     const error = `JetStream ${one.kind} '${labelOf(one)}' is not current: ${problem}`;
-    yield failure(503, consumer ? 'CONSUMER' : 'STREAM', error, account, one.stream, consumer);
+    findings.push(
+      failure(503, consumer ? 'CONSUMER' : 'STREAM', error, account, one.stream, consumer),
+    );
   }
+  return findings;
 }

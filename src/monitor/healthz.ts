@@ -3,6 +3,7 @@
 import { decodeOperatorClaims } from '../auth/jwt/token.ts';
 import { operatorTimeError } from '../auth/jwt/trust.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
+import { atOnce, inTurns, type Pieces, workTurns } from '../platform/work-turns.ts';
 import type { MonitorContext } from './context.ts';
 import { clusterFindings } from './healthz-cluster.ts';
 import { type Finding, failure, jetStreamFindings, serverFinding } from './healthz-jetstream.ts';
@@ -56,9 +57,22 @@ export function healthzOptions(query: Pick<Query, 'bool' | 'text'>): HealthzOpti
 /** The options that check everything, and list every error. */
 export const wholeHealth = healthzOptions(new Query('details=true'));
 
-/** The state of health; `status_code` is always set. */
+/** For a caller that cannot wait. */
 export function buildHealthz(context: MonitorContext, options: HealthzOptions): Healthz {
-  const findings = healthFindings(context, options);
+  return atOnce(healthzPieces(context, options));
+}
+
+/** With many streams and consumers, other work goes on meanwhile. */
+export function healthzInTurns(
+  context: MonitorContext,
+  options: HealthzOptions,
+): Healthz | Promise<Healthz> {
+  return inTurns(workTurns(context.scheduler), healthzPieces(context, options));
+}
+
+/** The state of health; `status_code` is always set. */
+export function* healthzPieces(context: MonitorContext, options: HealthzOptions): Pieces<Healthz> {
+  const findings = yield* healthFindings(context, options);
   const [first] = findings;
   const status_code = first?.code ?? 200;
   if (first === undefined)
@@ -75,7 +89,10 @@ export function buildHealthz(context: MonitorContext, options: HealthzOptions): 
 }
 
 /** The reasons for which /healthz fails. */
-export function healthFindings(context: MonitorContext, options: HealthzOptions): Finding[] {
+export function* healthFindings(
+  context: MonitorContext,
+  options: HealthzOptions,
+): Pieces<Finding[]> {
   if (options.account === '' && options.stream !== '')
     return [failure(400, 'BAD_REQUEST', '"account" must not be empty when checking stream health')];
   if (options.stream === '' && options.consumer !== '')
@@ -93,7 +110,9 @@ export function healthFindings(context: MonitorContext, options: HealthzOptions)
   if (js === undefined) return [serverFinding('JetStream not enabled (10076)')];
   if (options.jsEnabledOnly || options.jsEnabled) return [];
   const cluster = clusterOf(js);
-  const findings = cluster ? clusterFindings(cluster, options) : jetStreamFindings(js, options);
+  const findings = cluster
+    ? yield* clusterFindings(cluster, options)
+    : jetStreamFindings(js, options);
   // The probes for liveness and readiness have returned above, because a restart does not mend a disk.
   if (js.hangError) findings.unshift(serverFinding(js.hangError));
   if (js.declared?.hasTried === false && !options.jsMetaOnly && findings.length === 0)

@@ -13,7 +13,7 @@ import { shortOrPieces } from '../base/json-pieces.ts';
 import { buildAccountStat } from '../events/account-stat.ts';
 import { addConfiguration } from './configuration-metrics.ts';
 import type { MonitorContext } from './context.ts';
-import { buildHealthz, wholeHealth } from './healthz.ts';
+import { healthzPieces, wholeHealth } from './healthz.ts';
 import { addHttpApi } from './http-api-metrics.ts';
 import { addJetStream } from './jetstream-metrics.ts';
 import { addLinks } from './link-metrics.ts';
@@ -51,7 +51,7 @@ function* metricsPieces(context: MonitorContext): Generator<string> {
   const subsz = { subs: false, offset: 0n, limit: 0n, test: '', account: '' };
   addDocument(text, 'subsz', buildSubsz(context, subsz), labels);
   addDocument(text, 'routez', buildRoutez(context), labels);
-  addHealth(text, context, labels);
+  yield* addHealth(text, context, labels);
   yield* addAccounts(text, context, labels);
   yield* addJetStream(text, context);
   addLinks(text, context, labels);
@@ -129,8 +129,11 @@ function addConnections(text: MetricsText, context: MonitorContext, labels: Labe
   for (const [field, value] of Object.entries(sums)) add(field, value);
 }
 
-function addHealth(text: MetricsText, context: MonitorContext, labels: Labels): void {
-  const { status } = buildHealthz(context, { ...wholeHealth, details: false });
+function* addHealth(text: MetricsText, context: MonitorContext, labels: Labels): Generator<string> {
+  const pieces = healthzPieces(context, { ...wholeHealth, details: false });
+  let step = pieces.next();
+  for (; !step.done; step = pieces.next()) yield '';
+  const { status } = step.value;
   const good = status === 'ok';
   // The exporter's `status` is 0 when all is well.
   text.add('gnatsd_healthz_status', 'gauge', 'status', good ? 0 : 1, labels);

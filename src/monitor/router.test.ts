@@ -9,7 +9,11 @@ function router(change: (context: FakeContext) => void = () => {}) {
   const context = new FakeContext();
   change(context);
   const route = createRouter(context);
-  return { context, get: (target: string, method = 'GET') => route({ method, target }) };
+  return {
+    context,
+    get: (target: string, method = 'GET') =>
+      route({ method, target }) as Awaited<ReturnType<typeof route>>,
+  };
 }
 
 test('every endpoint answers, whatever the method', () => {

@@ -2,7 +2,9 @@
  * From a request target to an answer, by the rules of Go's http.ServeMux and of nats-server: exact
  * paths below `http_base_path`, a redirect for paths that are not clean, 404 for the rest.
  */
+
 import { percentEscape, strictlyPercentDecoded } from '../base/escapes.ts';
+import { whenThere } from '../platform/work-turns.ts';
 import type { HttpAnswer, HttpRequest } from '../transport/http/http-listener.ts';
 import type { MonitorContext } from './context.ts';
 import { answerEndpoint, type Endpoint, endpoints, textAnswer } from './endpoints.ts';
@@ -11,7 +13,7 @@ import { withJsonp } from './jsonp.ts';
 import { cleanRequestPath, joinPath } from './paths.ts';
 import { Query } from './query.ts';
 
-export type Router = (request: HttpRequest) => HttpAnswer;
+export type Router = (request: HttpRequest) => HttpAnswer | Promise<HttpAnswer>;
 
 /** Answers the requests of one listener; the base path is fixed when it is made, as in nats-server. */
 export function createRouter(context: MonitorContext): Router {
@@ -31,7 +33,9 @@ export function createRouter(context: MonitorContext): Router {
     if (endpoint === undefined) return notFound;
     const args = new Query(query);
     const answer = answerEndpoint(endpoint, context, args);
-    return context.options.jsonp ? withJsonp(answer, args.text('callback')) : answer;
+    return context.options.jsonp
+      ? whenThere(answer, (one) => withJsonp(one, args.text('callback')))
+      : answer;
   };
 }
 

@@ -142,3 +142,11 @@ export function atOnce<Result>(pieces: Pieces<Result>): Result {
     if (step.done) return step.value;
   }
 }
+
+/** Goes on with a result of `inTurns`, at once if it is there. */
+export function whenThere<Result, Next>(
+  result: Result | Promise<Result>,
+  use: (result: Result) => Next,
+): Next | Promise<Next> {
+  return result instanceof Promise ? result.then(use) : use(result);
+}

@@ -117,7 +117,8 @@ export function processAppendEntryResponse(
     const led = state.role === 'leader';
     state.enterTerm(response.term);
     // The member may have raised the term on its own, and then nobody else leads.
-    if (led) state.campaignSoon();
+    // A stranger belongs to another cluster, whose leader must get the time to make itself heard.
+    if (led && state.members.has(response.peer)) state.campaignSoon();
     return;
   }
   const { leadership, members } = state;

@@ -84,7 +84,7 @@ export class Leadership {
    */
   readonly acks = new Map<number, PeerId[]>();
   ackedMax = 0;
-  /** The commit index in the last append entry that was sent. */
+  /** The commit index in the last append entry that was sent, or a later one that the members need not learn at once. */
   sentCommitIndex = 0;
   /** The last round that has begun. */
   round = 0;

@@ -49,6 +49,7 @@ import {
   offerSleep,
   onMemberAwake,
   onSleepAccepted,
+  putOffCommitNotice,
   wake,
 } from './sleep.ts';
 import type { PeerId } from './words.ts';
@@ -369,6 +370,10 @@ export class RaftCore {
   isAtRest(nowMs: number): boolean {
     this.advance(nowMs);
     return isAtRest(this.state);
+  }
+
+  putOffCommitNotice(): void {
+    putOffCommitNotice(this.state);
   }
 
   /** Call it only at rest. It has no effects. */

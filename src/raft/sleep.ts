@@ -37,6 +37,13 @@ export function isAtRest(state: RaftState): boolean {
   return level >= members.quorum && members.rescue === undefined;
 }
 
+/** Leaves the news of a commit to the next entry, heartbeat or offer. */
+export function putOffCommitNotice({ leadership, commitIndex, nowMs }: RaftState): void {
+  if (leadership === undefined || leadership.sentCommitIndex === commitIndex) return;
+  leadership.sentCommitIndex = commitIndex;
+  leadership.heartbeatMs = nowMs + raftTimes.heartbeat;
+}
+
 /** An offer takes the place of the next heartbeat. It holds until the leader sends an append entry. */
 export function offerSleep(state: RaftState): void {
   const leadership = state.leadership!;

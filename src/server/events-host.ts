@@ -25,7 +25,7 @@ import { buildConnz } from '../monitor/connz.ts';
 import type { MonitorContext } from '../monitor/context.ts';
 import { expvarDocument } from '../monitor/expvarz.ts';
 import { buildGatewayz } from '../monitor/gatewayz.ts';
-import { buildHealthz, healthzOptions } from '../monitor/healthz.ts';
+import { healthzInTurns, healthzOptions } from '../monitor/healthz.ts';
 import { buildJetStreamStatsz } from '../monitor/jetstream-numbers.ts';
 import { buildJsz, isMetaLeader, type JszOptions, jszOfAccount } from '../monitor/jsz.ts';
 import { buildLeafz } from '../monitor/leafz.ts';
@@ -234,7 +234,7 @@ const documents: Record<DocumentName, Build> = {
     if (options.bool('leader_only') && !isMetaLeader(context.jetstream?.())) return noAnswer;
     return buildJsz(context, jszOptionsOf(options));
   },
-  HEALTHZ: (context, options) => buildHealthz(context, healthzOptions(options)),
+  HEALTHZ: (context, options) => healthzInTurns(context, healthzOptions(options)),
   EXPVARZ: (context) => expvarDocument(context.process),
   IPQUEUESZ: () => ({}),
   RAFTZ: (context, options) =>

@@ -456,7 +456,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.events?.onLameDuck();
     this.mqtt?.service.others.ask();
     // Long before the first client is closed; without clients the shutdown waits for it.
-    void clusterOf(this.jetstream?.current)?.groups.transferLeadership('replicated');
+    void clusterOf(this.jetstream?.current)?.handovers.handOverAll('replicated');
     clusterOf(this.jetstream?.current)?.peers.departure.begin();
     const { routes, gateways } = this.links;
     const { httpApi } = this;
@@ -630,6 +630,10 @@ export class Server implements ClusterHost, ClientListenerHost {
 
   hasJetStream(account: Account): boolean {
     return this.jetstream?.current?.account(account.name) !== undefined;
+  }
+
+  onGroupNeeded(group: string): void {
+    clusterOf(this.jetstream?.current)?.groups.all.get(group)?.onNeeded();
   }
 
   servesAsset(key: string): boolean {

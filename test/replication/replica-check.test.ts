@@ -187,7 +187,8 @@ test('groups at rest are checked once, and then write nothing', async () => {
   const { groups, checks } = clusterOf(n1.jetstream)!;
   const ends = (): number[] => [...groups.all.values()].map(({ core }) => core.lastIndex);
   const before = ends();
-  assert.ok(checks.counts.checks >= 2);
+  // The members of the consumer have compared their states as they fell asleep.
+  assert.equal(checks.counts.checks, 1);
   await cluster.sleep(600_000);
   assert.deepEqual(ends(), before);
 });

@@ -12,6 +12,7 @@ import { playRaft } from './raft/play-raft.ts';
 import { simulateHistories } from './replication/history-simulation.ts';
 import { simulateMaintenance } from './replication/maintenance-simulation.ts';
 import { simulateOffload, simulateReplication } from './replication/replication-simulation.ts';
+import { simulateSleep } from './replication/sleep-simulation.ts';
 import { type Arguments, type Kind, parseArguments, usage } from './run-arguments.ts';
 import { simulate } from './simulation.ts';
 
@@ -54,6 +55,7 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
     durability: () => simulateReplication(seed, onLine, 'replicated'),
     balance: () => simulateReplication(seed, onLine, 'balanced'),
     maintenance: () => simulateMaintenance(seed),
+    sleep: () => simulateSleep(seed),
     histories: () => simulateHistories(seed),
     offload: () => simulateOffload(seed, onLine),
   };
@@ -77,6 +79,7 @@ function again(
     offload: '',
     histories: '',
     maintenance: '',
+    sleep: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

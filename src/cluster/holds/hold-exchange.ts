@@ -44,7 +44,6 @@ const keysPerNotice = 2000;
 const confirmedMsMax = 1000;
 
 export class HoldExchange implements Holds {
-  onNeeded: ((group: string) => void) | undefined;
   private readonly host: ClusterHost;
   private readonly links: HoldLinks;
   private readonly table: HoldTable;
@@ -120,7 +119,7 @@ export class HoldExchange implements Holds {
     const brake = decodeBrake(objectOf(notice.brake));
     if (brake !== undefined) this.brakes.apply(brake);
     this.confirmations.get(textOf(notice.confirms))?.();
-    if (isTexts(notice.needs)) for (const group of notice.needs) this.onNeeded?.(group);
+    if (isTexts(notice.needs)) for (const group of notice.needs) this.host.onGroupNeeded(group);
     if (isTexts(notice.asks)) void this.announce(notice.asks, isDistant);
     if (isTexts(notice.serves)) void this.release(notice.serves, textOf(notice.server), isDistant);
   }
@@ -234,7 +233,7 @@ export class HoldExchange implements Holds {
         ({ messages, order }) => (messages.length > 0 && order.group) || [],
       );
       this.send(isWide, { asks: some.map(({ key }) => key), needs });
-      for (const group of needs) this.onNeeded?.(group);
+      for (const group of needs) this.host.onGroupNeeded(group);
     }
     if (waiting.length > 0) return;
     this.timer?.clear();

@@ -37,13 +37,6 @@ export class Handovers implements ClusterPart {
     return this.cluster.js.host.deliverer.holds;
   }
 
-  start(): void {
-    const { holds, cluster } = this;
-    if (holds === null) return;
-    holds.onNeeded = (group) => cluster.groups.all.get(group)?.onNeeded();
-    holds.listen();
-  }
-
   serves(key: string): boolean {
     return this.served.has(key);
   }
@@ -123,10 +116,15 @@ export class Handovers implements ClusterPart {
     await Promise.all(reading.map(({ directGet }) => directGet.finish()));
   }
 
+  handOverAll(which: 'all' | 'replicated'): Promise<void> {
+    const { groups, js } = this.cluster;
+    return groups.transferLeadership(which, Number(js.host.options.lameDuckDurationNs) / 1e6);
+  }
+
   /** Call it before the server stops. Hands over all that it leads, and passes on what it holds. */
   async leave(): Promise<void> {
-    const { groups, assets } = this.cluster;
-    await groups.transferLeadership();
+    const { assets } = this.cluster;
+    await this.handOverAll('all');
     await this.holds?.whenEmpty();
     const replicas = [...assets.all()].filter((one) => one.replica && !one.consumer);
     await this.endReads(replicas.map(({ stream }) => stream));

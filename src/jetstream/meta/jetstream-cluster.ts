@@ -213,7 +213,7 @@ export class JetStreamCluster implements ClusterContext {
     );
     if (extension !== undefined)
       logger.notice('Turning JetStream metadata controller Observer Mode on');
-    this.handovers.start();
+    this.js.host.deliverer.holds?.listen();
     group.drain = () => this.handovers.drainMeta();
     group.start();
     void reportUntilCurrent(this);

@@ -45,7 +45,7 @@ export class FindingsRoutes {
   private async answerMetrics(request: HttpRequest): Promise<HttpAnswer> {
     const { buildFindingsMetrics } = await import('./findings-metrics.ts');
     const findings = await buildFindingsMetrics(await this.inspection());
-    const answer = this.router(request);
+    const answer = await this.router(request);
     return answer.status === 200 ? { ...answer, body: followedBy(answer.body, findings) } : answer;
   }
 }

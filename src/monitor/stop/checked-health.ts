@@ -6,7 +6,7 @@ import { fileErrorText } from '../../base/error-text.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { within } from '../../platform/waits.ts';
 import type { MonitorContext } from '../context.ts';
-import { buildHealthz, wholeHealth } from '../healthz.ts';
+import { healthzInTurns, wholeHealth } from '../healthz.ts';
 
 const writeTimeoutMs = 2000;
 /** The journal has reserved its space, so a small write succeeds even if no stream can grow. */
@@ -15,7 +15,7 @@ const freeBytesMin = 1 << 20;
 /** Responds as to a request for the detailed /healthz, and adds `disk_error`. */
 export async function sendCheckedHealth(context: MonitorContext, reply: string): Promise<void> {
   const disk_error = context.notReady() === undefined ? await diskError(context) : undefined;
-  const healthz = buildHealthz(context, wholeHealth);
+  const healthz = await healthzInTurns(context, wholeHealth);
   context.systemLine?.()?.respond(reply, JSON.stringify({ data: { ...healthz, disk_error } }));
 }
 

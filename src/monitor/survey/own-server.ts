@@ -4,6 +4,7 @@ import { globalAccountName } from '../../account/account.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { accountOf } from '../../jetstream/meta/group/assignment.ts';
+import { inTurns, workTurns } from '../../platform/work-turns.ts';
 import type { MonitorContext } from '../context.ts';
 import { healthFindings, wholeHealth } from '../healthz.ts';
 import { confirmsEarly } from '../jetstream-numbers.ts';
@@ -41,7 +42,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
   const clockWatch = clusterOf(js)?.clockWatch;
   const quarantined = (await unlessDiskHangs(context, () => quarantinedStreams(js))) ?? [];
   const peers = clusterOf(js)?.peers;
-  const errors = healthFindings(context, wholeHealth);
+  const errors = await inTurns(workTurns(context.scheduler), healthFindings(context, wholeHealth));
   return {
     nowMs: context.clock.nowMs(),
     startMs: context.startMs,

@@ -12,9 +12,6 @@ import {
 } from './open-files.ts';
 import { writeAll } from './write-all.ts';
 
-/** With more than `from` files, so many are worked on at once, because their calls then share the way to another thread. */
-export const manyFiles = { from: 64, atOnce: 32 } as const;
-
 /**
  * The resources that the files of a store share: the disk, open descriptors, and the limit on concurrent
  * syncs.

@@ -1,6 +1,6 @@
 /** Syncs files and the directories whose entries changed. */
-import { mapConcurrently } from '../../base/concurrently.ts';
-import { type FileAccess, manyFiles } from './file-access.ts';
+import { eachFile, manyFiles } from './each-file.ts';
+import type { FileAccess } from './file-access.ts';
 import type { JournaledFile } from './journaled-file.ts';
 
 /** Everything of the file so far is durable, its entry in the directory as well. */
@@ -25,28 +25,19 @@ export async function syncFiles(
   const atOnce = areMany ? manyFiles.atOnce : sideBySide;
   const isInLine = areMany && sideBySide === 1;
   const byDirectory = new Map<string, JournaledFile[]>();
-  let failed: Error | undefined;
-  await mapConcurrently(files, atOnce, async (file) => {
-    try {
-      await file.sync(isInLine);
-      access.onSynced();
-      if (!file.created) return;
-      const inside = byDirectory.get(file.directoryPath);
-      if (inside === undefined) byDirectory.set(file.directoryPath, [file]);
-      else inside.push(file);
-    } catch (error) {
-      failed = error as Error;
-    }
+  const failed = await eachFile(files, atOnce, async (file) => {
+    await file.sync(isInLine);
+    access.onSynced();
+    if (!file.created) return;
+    const inside = byDirectory.get(file.directoryPath);
+    if (inside === undefined) byDirectory.set(file.directoryPath, [file]);
+    else inside.push(file);
   });
-  await mapConcurrently([...byDirectory], atOnce, async ([directory, inside]) => {
-    try {
-      await syncStaying(access, directory, inside, isInLine);
-      access.onSynced();
-    } catch (error) {
-      failed = error as Error;
-    }
+  const failedDirectory = await eachFile([...byDirectory], atOnce, async ([directory, inside]) => {
+    await syncStaying(access, directory, inside, isInLine);
+    access.onSynced();
   });
-  return failed;
+  return failedDirectory ?? failed;
 }
 
 /** The entries of those that are not removed; the directory cannot go meanwhile. */

@@ -14,9 +14,10 @@
  * So a removal waits only for the disk and for earlier removals. Batches, the flusher and checkpoints may wait for a
  * removal, but never the other way round.
  */
-import { mapConcurrently } from '../../base/concurrently.ts';
+
 import { budgeted } from '../../base/memory-budget.ts';
 import type { Leave } from '../committer.ts';
+import { eachFile } from './each-file.ts';
 import type { FileAccess } from './file-access.ts';
 import { JournaledFile } from './journaled-file.ts';
 import { PathMap } from './path-map.ts';
@@ -121,14 +122,9 @@ export class FileTable {
 
   /** Writes what these have pending, some at a time. Rejects with the last error when all were tried. */
   async drain(files: readonly JournaledFile[], atOnce: number): Promise<void> {
-    let failed: unknown;
-    await mapConcurrently(files, atOnce, async (file) => {
-      try {
-        await file.drain();
-        if (file.pendingBytes === 0) this.waiting.delete(file);
-      } catch (error) {
-        failed = error;
-      }
+    const failed = await eachFile(files, atOnce, async (file) => {
+      await file.drain();
+      if (file.pendingBytes === 0) this.waiting.delete(file);
     });
     if (failed !== undefined) throw failed;
   }

@@ -9,7 +9,7 @@ import { fileErrorText } from '../../base/error-text.ts';
 import { budgeted } from '../../base/memory-budget.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
-import { manyFiles } from './file-access.ts';
+import { manyFiles } from './each-file.ts';
 import type { FileTable } from './file-table.ts';
 import { smallBatchBytes } from './journal.ts';
 import type { JournaledFile } from './journaled-file.ts';

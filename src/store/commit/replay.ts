@@ -7,9 +7,9 @@
  * says so. The same holds for a file whose directory is missing.
  */
 import { dirname } from 'node:path';
-import { mapConcurrently } from '../../base/concurrently.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
-import { type FileAccess, manyFiles } from './file-access.ts';
+import { eachFile, manyFiles } from './each-file.ts';
+import type { FileAccess } from './file-access.ts';
 import { entryKinds, type JournalBatch, type JournalEntry } from './journal-format.ts';
 import { PathMap } from './path-map.ts';
 import { isOutOfSpace, writeAll } from './write-all.ts';
@@ -42,7 +42,7 @@ export async function replay(
   const refused = new Map<string, readonly JournalEntry[]>();
   // A killed process may not have synced the directories that it made, including that of the journal.
   const directories = new Set([access.directory]);
-  await eachFile([...files], async ([path, entries]) => {
+  await redoAll([...files], async ([path, entries]) => {
     const absolute = `${access.directory}/${path}`;
     const directory = dirname(absolute);
     if (await isRemoved(access, absolute, entries)) {
@@ -64,17 +64,14 @@ export async function replay(
       refused.set(path, entries);
     }
   });
-  await eachFile([...directories], (directory) => access.disk.syncDirectory(directory));
+  await redoAll([...directories], (directory) => access.disk.syncDirectory(directory));
   return { files: files.size - removed, refused, notes, errors };
 }
 
 /** When it rejects, nothing is being written any more. */
-async function eachFile<T>(all: readonly T[], work: (one: T) => Promise<unknown>): Promise<void> {
-  const errors: unknown[] = [];
-  await mapConcurrently(all, all.length > manyFiles.from ? manyFiles.atOnce : 1, async (one) => {
-    if (errors.length === 0) await work(one).catch((error: unknown) => errors.push(error));
-  });
-  if (errors.length > 0) throw errors[0];
+async function redoAll<T>(all: readonly T[], work: (one: T) => Promise<unknown>): Promise<void> {
+  const failed = await eachFile(all, all.length > manyFiles.from ? manyFiles.atOnce : 1, work);
+  if (failed !== undefined) throw failed;
 }
 
 async function isRemoved(

@@ -15,7 +15,12 @@
 
 import { errorText } from '../../base/error-text.ts';
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
-import { readIfThere, removeIfThere, removeTree } from '../../platform/files/read-if-there.ts';
+import {
+  namesIn,
+  readIfThere,
+  removeIfThere,
+  removeTree,
+} from '../../platform/files/read-if-there.ts';
 import { type AppendEntry, decodeAppendEntry } from '../../raft/append-entry.ts';
 import { decodePeerState, encodePeerState, type PeerState } from '../../raft/peer-state.ts';
 import { decodeSnapshot, encodeSnapshot, type Snapshot } from '../../raft/snapshot-file.ts';
@@ -122,15 +127,19 @@ export class GroupFiles {
   /** Opens what is there, or makes the group's directory. Rejects with the error of the disk. */
   static async open(parts: RaftGroupParts): Promise<{ files: GroupFiles; found: FoundGroup }> {
     const { committer } = parts.writes;
-    const isNew = await committer.makeDirectory(parts.path);
-    const folders = [storeNames.messages, names.snapshots];
+    const listed = await namesIn(parts.disk, parts.directory);
+    const isDefined = listed.includes(storeNames.meta);
+    // The folders were durable before the definition was written.
+    const isNew = !isDefined && (await committer.makeDirectory(parts.path));
+    const folders = [storeNames.messages, names.snapshots].filter(
+      (name) => !isDefined || !listed.includes(name),
+    );
     await Promise.all(folders.map((name) => committer.makeDirectory(`${parts.path}/${name}`)));
     const encryption = parts.encryption && { ...parts.encryption, cipher: raftGroupCipher };
-    const keys = new StoreKeys({ ...parts, encryption });
-    if (!isNew || keys.encrypted) await keys.open(true);
+    const keys = new StoreKeys(encryption ? { ...parts, encryption } : parts);
+    if (keys.encrypted || listed.some((name) => name.startsWith(storeNames.key)))
+      await keys.open(true);
     const files = new GroupFiles(parts, keys);
-    const isDefined =
-      !isNew && (await parts.disk.stat(`${parts.directory}/${storeNames.meta}`)) !== undefined;
     if (!isDefined) files.define(keys);
     return { files, found: isNew ? nothingFound : await files.read() };
   }

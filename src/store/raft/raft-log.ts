@@ -77,7 +77,7 @@ export class RaftLog {
     let isDamaged = false;
     let isOver = false;
     for (const number of numbers) {
-      const { block, bytes } = await this.readBlock(number);
+      const { block, bytes } = await this.readBlock(number, names);
       const size = isOver ? 0 : walk(block, bytes, judge);
       // The entries after the damage may still continue the log without a gap.
       if (block.starts.length > 0) isDamaged = false;
@@ -93,15 +93,22 @@ export class RaftLog {
       else this.remove([number]);
     }
     // nats-server's index will no longer describe these blocks.
-    await removeIfThere(disk, `${folder}/${storeNames.index}`);
+    if (names.includes(storeNames.index))
+      await removeIfThere(disk, `${folder}/${storeNames.index}`);
     return isDamaged;
   }
 
-  private async readBlock(number: number): Promise<{ block: LogBlock; bytes: Buffer }> {
+  private async readBlock(
+    number: number,
+    names: readonly string[],
+  ): Promise<{ block: LogBlock; bytes: Buffer }> {
     // Without its key the block is unreadable, like one with damaged bytes.
-    const key = await this.keys.openBlock(number).catch((error: unknown) => {
-      if (!(error instanceof StoreFormatError)) throw error;
-    });
+    const hasKey = names.includes(blockKeyFileName(number));
+    const key = await (hasKey ? this.keys.openBlock(number) : undefined)?.catch(
+      (error: unknown) => {
+        if (!(error instanceof StoreFormatError)) throw error;
+      },
+    );
     const cipher = key?.blockCipher();
     const block = new LogBlock(this.parts, number, cipher);
     // A group that was closed a moment ago may still be removing what its last snapshot covers.

@@ -3,12 +3,15 @@
  * gateway. Whatever they notice fails the seed. Then a server crashes in the middle of a handover, which may cost them errors, but
  * no acknowledged message and not the order.
  */
+
 import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { addConsumer, infoSubject, serversOf } from '../../replication/peers-world.ts';
 import { create, update } from '../../replication/stream-works.ts';
+import { actAsThousands } from './eager-sleep.ts';
+import { Patches } from './patches.ts';
 import { SteadyApplication } from './steady-application.ts';
 
 const changesPerRun = 8;
@@ -175,7 +178,13 @@ async function storedProblems(client: JsClient, { name, confirmed }: SteadyAppli
   ];
 }
 
-export async function simulateMaintenance(seed: number) {
+export function simulateMaintenance(seed: number) {
+  const patches = new Patches();
+  if (seed % 4 === 3) actAsThousands(patches);
+  return playMaintenance(seed).finally(() => patches.undo());
+}
+
+async function playMaintenance(seed: number) {
   const { cluster, members, leaf, far, random } = await clusterWithNeighbours(seed);
   const maintenance = new Maintenance(cluster, members, random);
   const { admin, applications, story } = maintenance;

@@ -4,12 +4,7 @@
  */
 
 import { balanceRules } from '../../../src/jetstream/meta/balance/balance-rules.ts';
-import {
-  shortLog,
-  snapshotLimits,
-} from '../../../src/jetstream/replication/driver/group-snapshots.ts';
-import { sleepRules } from '../../../src/jetstream/replication/driver/sleep/member-sleep.ts';
-import { wakeLimits } from '../../../src/jetstream/replication/driver/sleep/wake-turns.ts';
+import { snapshotLimits } from '../../../src/jetstream/replication/driver/group-snapshots.ts';
 import { storeSizes } from '../../../src/store/sizes.ts';
 import { ClusterBucket, offloadBlock } from '../../offload/cluster-bucket.ts';
 import { working } from '../../offload/sim-s3.ts';
@@ -20,6 +15,7 @@ import {
 import type { Costs, SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { workersOfSeed } from '../sim-workers.ts';
 import { damagedNodes } from './damage.ts';
+import { actAsThousands } from './eager-sleep.ts';
 import { type Checker, Findings } from './findings.ts';
 import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
 import { offloadAilmentOf } from './offloading.ts';
@@ -112,11 +108,7 @@ export class Trial {
     const watch = new RaftWatch(patches, findings);
     const crash = (error: Error): void => cluster.time.fail(error);
     patches.assign(snapshotLimits, { entries: setup.snapshotEntries ?? snapshotLimits.entries });
-    if (setup.sleepsEagerly) {
-      patches.assign(sleepRules, { isEager: true });
-      patches.assign(wakeLimits, { needed: 4, background: 2 });
-      patches.assign(shortLog, { groups: 0 });
-    }
+    if (setup.sleepsEagerly) actAsThousands(patches);
     patches.assign(balanceRules, setup.balanceRules ?? {});
     patches.assign(storeSizes, setup.offloadSizes ?? {});
     process.on('unhandledRejection', crash);

@@ -179,6 +179,11 @@ export class ConsumerReplica implements Replica, StateMachine {
     return true;
   }
 
+  /** The stream's leader removes messages by what its own member of this group has applied. */
+  mayNoticeLate(): boolean {
+    return !this.consumer.retention.active;
+  }
+
   isIdle(): boolean {
     const { committed, count } = this.consumer;
     return (

@@ -2,11 +2,14 @@
  * Hot: tells the group who pulls from its leader (known-pullers.ts). That happens at the end of a turn, so a request that is served
  * at once costs no op, and a client that keeps pulling costs one entry in all.
  */
+import { LazySet } from '../../../base/lazy-collections.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
 import { encodeRequest } from './consumer-ops.ts';
 import { encodePuller, type KnownPullers, type Puller, putBounded } from './known-pullers.ts';
 import { carriedPrefix } from './older-members.ts';
+
+const betweenPullsMax = 64;
 
 export class PullReports {
   /** How many pull requests wait, by reply subject. */
@@ -16,6 +19,8 @@ export class PullReports {
   /** Reply subjects that the group was told of, and those for which that may not be right any more. */
   private readonly reported: Set<string>;
   private readonly changed: Set<string>;
+  /** Clients that keep pulling, and have no request waiting. The next one is about to come, so the group is not woken for that. */
+  private readonly betweenPulls = new LazySet<string>();
   private readonly propose: (op: Buffer, type?: number) => void;
 
   constructor(inherited: KnownPullers, propose: PullReports['propose']) {
@@ -40,8 +45,17 @@ export class PullReports {
     const count = (this.requests.get(reply) ?? 0) + by;
     if (count > 0) this.requests.set(reply, count);
     else this.requests.delete(reply);
+    this.betweenPulls.delete(reply);
     if (count > 0 === this.reported.has(reply)) this.changed.delete(reply);
-    else this.changed.add(reply);
+    else if (count > 0 || !this.sizes.get(reply)?.isSteady) this.changed.add(reply);
+    else this.betweenPulls.add(reply);
+    if (this.betweenPulls.size > betweenPullsMax) this.makeExact();
+  }
+
+  /** Makes the next `flush` report all requests that have ended. */
+  makeExact(): void {
+    for (const reply of this.betweenPulls) this.changed.add(reply);
+    this.betweenPulls.clear();
   }
 
   flush(): void {

@@ -125,6 +125,7 @@ export class Succession {
     }
     // Requests have been charged for these messages, which their clients will not get.
     if (log.held.hasMessages) return;
+    log.pulls.makeExact();
     log.onIdle();
     if (isHeld) proposeNotes(group, takeMemory(consumer, leader));
     else if (this.hasOlderMember()) this.bequeathToOlder(log);

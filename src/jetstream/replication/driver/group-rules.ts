@@ -5,6 +5,9 @@ import type { RaftRules } from '../../../raft/rules.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftTransport } from './raft-transport.ts';
 
+/** From this many groups on, a server saves work that is negligible for a few. Tests lower it. */
+export const manyGroups = { from: 100 };
+
 export interface RaftGroupRules extends RaftRules {
   readonly name: string;
   /**

@@ -1,16 +1,18 @@
 /** When the log of a group is replaced by a snapshot, and how. Every member decides that for itself. */
+
 import type { Timer, Timers } from '../../../platform/clock.ts';
 import { encodePeerState } from '../../../raft/peer-state.ts';
 import type { RaftCore } from '../../../raft/raft-core.ts';
 import type { GroupFiles } from '../../../store/raft/group-files.ts';
 import type { ApplyQueue } from './apply-queue.ts';
+import { manyGroups } from './group-rules.ts';
 import type { SnapshotTurns } from './snapshot-turns.ts';
 import type { StateMachine } from './state-machine.ts';
 
 /** A snapshot is due after so much was applied, or so long after anything was. Tests lower them. */
 export const snapshotLimits = { entries: 16_384, bytes: 16 << 20, delayMs: 120_000 };
-/** On a server with this many groups, a log of up to this size may stay, because a snapshot writes and removes files. */
-export const shortLog = { groups: 100, entries: 32, bytes: 16 << 10 };
+/** On a server with many groups, a log of up to this size may stay, because a snapshot writes and removes files. */
+const shortLog = { entries: 32, bytes: 16 << 10 };
 /** While a peer is served from the log, that may become so many times as long. */
 const catchUpGrace = 4;
 
@@ -48,7 +50,7 @@ export class GroupSnapshots {
 
   get isWorthTaking(): boolean {
     const { core, machine, groups } = this.parts;
-    if (machine.keepsShortLog !== true || groups.size < shortLog.groups) return true;
+    if (machine.keepsShortLog !== true || groups.size < manyGroups.from) return true;
     return core.lastIndex - core.baseIndex > shortLog.entries || core.logBytes > shortLog.bytes;
   }
 

@@ -23,7 +23,7 @@ import { EffectWriter, withoutEntries } from './effect-writer.ts';
 import { campaignIfPreferred } from './first-campaign.ts';
 import { FormerLog } from './former-log.ts';
 import { GroupFaults } from './group-faults.ts';
-import type { RaftGroupRules } from './group-rules.ts';
+import { manyGroups, type RaftGroupRules } from './group-rules.ts';
 import { GroupSnapshots } from './group-snapshots.ts';
 import { ProposedEntries } from './proposed-entries.ts';
 import type { Sleeper } from './raft-alarms.ts';
@@ -65,6 +65,8 @@ export class RaftGroup implements Sleeper {
   /** It may propose, and answers clients. */
   leads = false;
   hadLeader = false;
+  /** Its server stops, and has no time to hand it over. */
+  isLeftAsleep = false;
   /** Undefined for the meta group, which never sleeps. */
   readonly sleep: MemberSleep | undefined;
   private turn: MemberTurn | undefined;
@@ -422,9 +424,12 @@ export class RaftGroup implements Sleeper {
     this.hadLeader ||= core.leader !== '';
     this.writer.writeAndSend(link);
     if (catchUp.length > 0 || this.knownCatchUps) this.catchUps.serve(catchUp);
+    const isQuietCommit = applyThrough > 0 && this.leads && this.mayNoticeLate;
+    if (isQuietCommit) core.putOffCommitNotice();
     if (this.turn?.hasSettled(nowMs) === true) this.endTurn();
     if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
     else this.host.alarms.set(this);
+    if (isQuietCommit) this.askFlush();
     if (leads !== undefined) this.setLeads(leads);
     if (applyThrough > 0) this.onCommitted(applyThrough, append[0]);
     if (isChanged) this.machine.onChange?.();
@@ -432,6 +437,13 @@ export class RaftGroup implements Sleeper {
     this.writer.onStep();
     this.machine.onStep?.();
     this.changes.notify();
+  }
+
+  /** With many quiet groups, the heartbeats that announce commits would be half of all messages. */
+  private get mayNoticeLate(): boolean {
+    const { host, machine, rules, core } = this;
+    if (host.groups.size < manyGroups.from || machine.mayNoticeLate?.() !== true) return false;
+    return rules.areAll?.(core.members.peers) === true;
   }
 
   private onCommitted(index: number, arrived: AppendEntry | undefined): void {
@@ -478,7 +490,7 @@ export class RaftGroup implements Sleeper {
     if (this.isClosed) return;
     this.applyPace.flush();
     this.faults.stopRetries();
-    await this.abstain('closing');
+    if (!(this.isLeftAsleep && this.core.isAsleep)) await this.abstain('closing');
     if (this.snapshots.isWorthTaking) await this.snapshots.take();
     await this.end();
   }

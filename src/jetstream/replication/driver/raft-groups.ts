@@ -60,7 +60,7 @@ export const metaGroupName = storeNames.metaGroup;
 const metaRetryMs = 70;
 
 /** Clients wait during a handover, so a server with thousands of leaders must not begin them all at once. */
-const handoversMax = 128;
+export const handoverLimits = { atOnce: 128 };
 const electedMsMax = 250;
 
 export class RaftGroups {
@@ -74,6 +74,7 @@ export class RaftGroups {
   readonly early: EarlyDurability | undefined;
   /** Only `transferLeadership` sets it. */
   isLeaving = false;
+  private leftByMs: number | undefined;
   private isGivenUp: (group: RaftGroup) => boolean = () => false;
   private diskTrial: Promise<'synced' | Error> | undefined;
 
@@ -181,17 +182,30 @@ export class RaftGroups {
     return openFormerLog(this.parts, name);
   }
 
-  /** Called before the server stops. Transfers leadership of these groups, and never leads them again. */
-  async transferLeadership(which: 'all' | 'replicated' = 'all'): Promise<void> {
+  /**
+   * Called before the server stops. Transfers leadership of these groups, and never leads them again. Idle groups go last, and
+   * those that are left after the time limit of the first call elect when the server has gone.
+   */
+  async transferLeadership(
+    which: 'all' | 'replicated' = 'all',
+    withinMs = Number.POSITIVE_INFINITY,
+  ): Promise<void> {
+    const { clock } = this.parts;
     this.isGivenUp = ({ rules }) => which === 'all' || rules.isSingle?.() !== true;
     const groups = [...this.all.values()].filter(this.isGivenUp);
     this.isLeaving = true;
+    const endMs = (this.leftByMs ??= clock.monotonicMs() + withinMs);
+    const isIdle = ({ core, machine }: RaftGroup): boolean =>
+      core.isAsleep && machine.isIdle?.() === true;
     const leading = groups.filter((group) => group.leads);
+    const inOrder = [...leading.filter((one) => !isIdle(one)), ...leading.filter(isIdle)];
+    const areMany = leading.length > handoverLimits.atOnce;
     for (const group of groups) if (!group.leads) void group.abstain('leaving');
-    await mapConcurrently(leading, handoversMax, async (group) => {
+    await mapConcurrently(inOrder, handoverLimits.atOnce, async (group) => {
+      group.isLeftAsleep = areMany && isIdle(group) && clock.monotonicMs() > endMs;
+      if (group.isLeftAsleep) return;
       await group.abstain('leaving');
-      if (leading.length > handoversMax)
-        await group.changes.until(() => group.core.leader !== '', electedMsMax);
+      if (areMany) await group.changes.until(() => group.core.leader !== '', electedMsMax);
     });
   }
 

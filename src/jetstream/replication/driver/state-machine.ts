@@ -53,6 +53,8 @@ export interface StateMachine {
   onWake?(): void;
   /** Whether nothing is due, so that other groups may elect and catch up first. */
   isIdle?(): boolean;
+  /** Whether its followers may learn of a commit a second late. */
+  mayNoticeLate?(): boolean;
   /** Its log has no data of users, so a short one is not worth a snapshot. */
   readonly keepsShortLog?: boolean;
   /** Called once, when the group has stopped. */

@@ -1,0 +1,170 @@
+/** What does not wake an idle consumer, and who goes first. test/sim/replication/sleep.test.ts has the faults. */
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { Fleet } from '../../bench/idle/fleet.ts';
+import { InternalClient } from '../../src/deliver/internal-client.ts';
+import { handoverLimits } from '../../src/jetstream/replication/driver/raft-groups.ts';
+import { actAsThousands } from '../sim/replication/eager-sleep.ts';
+import { Patches } from '../sim/replication/patches.ts';
+import { streamsOf } from '../sim/replication/replicas.ts';
+import { allSleep, groupsOf } from '../sim/replication/sleep-simulation.ts';
+import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
+import { ailmentOf, untilHealthy } from './healing-steps.ts';
+import { addConsumer } from './meta-steps.ts';
+
+async function scene(t: TestContext, count: number, pulls = {}, options: SimJsClusterOptions = {}) {
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  actAsThousands(patches, false);
+  const cluster = await SimJsCluster.start(options);
+  const fleet = new Fleet(cluster, count, count, pulls);
+  await fleet.createStreams();
+  await fleet.createConsumers();
+  await cluster.sleep(20_000);
+  const client = cluster.client();
+  const victim = cluster.nodes[2]!;
+  /** From now on, it lists the Raft messages of consumers. */
+  const listen = () => {
+    const heard = cluster.client(undefined, 'SYS').collect('$NRG.*.*');
+    return () => heard.map(({ subject }) => subject).filter((one) => one.includes('.C-'));
+  };
+  const ledByVictim = () =>
+    [...streamsOf(victim)[0]!.consumers]
+      .filter(({ leads }) => leads)
+      .map(({ name }) => Number(name.slice(1)));
+  const slowDown = () => cluster.nodes.map(({ disk }) => (disk.costMs = { read: 0, sync: 60 }));
+  return { cluster, fleet, client, victim, patches, listen, ledByVictim, slowDown };
+}
+
+test('renewed pulls, their heartbeats, infos, listings and monitoring wake nobody', async (t) => {
+  const { cluster, fleet, client, listen } = await scene(t, 6, {
+    expires: 30e9,
+    idle_heartbeat: 15e9,
+  });
+  for (const device of fleet.devices) fleet.keepPulling(device);
+  await cluster.sleep(35_000);
+  const [heard, statuses] = [listen(), client.collect('pull.0')];
+  await client.api('CONSUMER.LIST.S0');
+  await client.api('CONSUMER.INFO.S0.D0');
+  for (const name of ['HEALTHZ', 'JSZ'])
+    assert.ok((await cluster.client(undefined, 'SYS').ask(`$SYS.REQ.SERVER.PING.${name}`)).data);
+  await cluster.sleep(150_000);
+  assert.deepEqual(heard(), []);
+  assert.ok(statuses.filter(({ header }) => /Heartbeat/.test(header)).length >= 5);
+  await fleet.reach(fleet.devices, 'one');
+});
+
+test('groups sleep while a server is down, and only those that have changed wake when it returns', async (t) => {
+  const { cluster, fleet, client, victim, listen, ledByVictim } = await scene(t, 12);
+  const changed = new Set([0, ...ledByVictim()]);
+  await victim.kill();
+  await cluster.sleep(1000);
+  await fleet.reach([0], 'one');
+  await cluster.sleep(10_000);
+  assert.ok(allSleep(cluster.running));
+  const { replicas } = (await client.api('CONSUMER.INFO.S0.D1')).cluster;
+  for (const { name, current } of replicas) assert.equal(current, name !== victim.name);
+  const heard = listen();
+  await victim.start();
+  await untilHealthy(cluster, victim);
+  await cluster.sleep(20_000);
+  assert.equal(new Set(heard()).size, changed.size);
+  assert.ok(allSleep(cluster.nodes));
+});
+
+for (const need of ['a pull', 'a message', 'an info']) {
+  test(`after a crash, the consumer that ${need} waits for elects before the others`, async (t) => {
+    const { cluster, fleet, client, victim, ledByVictim, slowDown } = await scene(t, 240);
+    const device = ledByVictim().at(-1)!;
+    if (need === 'a message') fleet.keepPulling(device);
+    else await client.store(`S0.${device}`);
+    await cluster.sleep(3000);
+    slowDown();
+    await victim.kill();
+    await cluster.sleep(4500);
+    if (need === 'a message') await fleet.reach([device], 'one');
+    else if (need === 'a pull')
+      assert.equal((await client.fetch('S0', `D${device}`, 1, 2000)).length, 1);
+    else await client.api(`CONSUMER.INFO.S0.D${device}`);
+    const waiting = groupsOf(cluster.nodes[0]!).filter(({ isCurrent }) => !isCurrent);
+    assert.ok(waiting.length > 10, `${waiting.length} others wait`);
+    assert.match(ailmentOf(cluster.nodes[0]!)!, /unhealthy/);
+    await untilHealthy(cluster, cluster.nodes[0]!);
+  });
+}
+
+test('a message for every consumer wakes a few at a time, and causes no election', async (t) => {
+  const { cluster, fleet, listen, slowDown } = await scene(t, 90);
+  const heard = listen();
+  let most = 0;
+  let isDone = false;
+  slowDown();
+  void fleet.reach(fleet.devices, 'one').then(() => (isDone = true));
+  await cluster.until('all deliveries', () => {
+    const open = groupsOf(cluster.nodes[0]!).filter(
+      ({ leads, core }) => leads && core.commitIndex < core.lastIndex,
+    );
+    most = Math.max(most, open.length);
+    return isDone;
+  });
+  assert.ok(most < 20, `${most} at once`);
+  assert.deepEqual(
+    heard().filter((one) => one.includes('.V.')),
+    [],
+  );
+});
+
+test('a consumer that sleeps is deleted after its inactive threshold', async (t) => {
+  const { cluster, client } = await scene(t, 1);
+  await addConsumer(client, 'S0', 'C', { inactive_threshold: 10e9 });
+  await cluster.sleep(8000);
+  assert.ok(allSleep(cluster.nodes));
+  await cluster.sleep(4000);
+  assert.deepEqual((await client.api('CONSUMER.NAMES.S0')).consumers, ['D0']);
+});
+
+test('followers elect although the pulse that withdraws the offer is lost', async (t) => {
+  const { cluster, patches } = await scene(t, 1);
+  const leader = await cluster.leaderOf('S0', 'D0');
+  const isConsumer = ({ name }: { name: string }) => name.startsWith('C-');
+  patches.around(InternalClient, 'publish', (_, publish, _subject, payload) =>
+    payload.includes('withdraws') ? 1 : publish(),
+  );
+  await cluster.time.drive(groupsOf(leader).find(isConsumer)!.end());
+  const isLed = () => cluster.nodes.flatMap(groupsOf).some((one) => isConsumer(one) && one.leads);
+  await cluster.until('another leader', isLed, 11_000);
+});
+
+for (const how of ['stop', 'powerCut'] as const) {
+  test(`acknowledgements that only a short log has outlast a ${how} of all servers`, async (t) => {
+    const { cluster, client } = await scene(t, 1);
+    for (const text of ['one', 'two']) await client.store('S0.0', text);
+    assert.ok(await client.ack((await client.fetch('S0', 'D0'))[0]!));
+    await cluster.sleep(200_000);
+    await Promise.all(cluster.nodes.map(async (node) => node[how]()));
+    await cluster.startAll();
+    await cluster.leaderOf('S0', 'D0');
+    const fetched = await cluster.client().fetch('S0', 'D0', 2, 40_000);
+    assert.deepEqual(
+      fetched.map(({ payload }) => `${payload}`),
+      ['two', 'two'],
+    );
+  });
+}
+
+test('a server that has no time to hand all idle consumers over stops in time, and the others elect', async (t) => {
+  const own = () => 'lame_duck_duration: 30s';
+  const { cluster, fleet, victim, patches, ledByVictim } = await scene(t, 30, {}, { own });
+  const led = ledByVictim();
+  patches.assign(handoverLimits, { atOnce: 1 });
+  for (const group of groupsOf(victim)) {
+    const drain = group.drain!;
+    group.drain = () => cluster.sleep(8000).then(drain);
+  }
+  const beganMs = cluster.time.nowMs();
+  await victim.stop();
+  assert.ok(led.length > 6 && cluster.time.nowMs() - beganMs < 40_000);
+  await cluster.sleep(1000);
+  await fleet.reach(led, 'one');
+});

@@ -36,6 +36,8 @@ npm run bench -- idle [options]: many consumers, and thin traffic; takes --scale
 
   --rest N         multiplies the times for which the cluster is left alone (1)
 
+npm run bench -- sizing [options]: checks the manual's rule for memory; takes --scale and --only too
+
 npm run bench -- spread [options]: 24 streams on three servers and on twelve; takes --scale too`;
 
 const options = {

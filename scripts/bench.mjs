@@ -10,6 +10,7 @@ import { help, parseCommandLine } from '../bench/options.mjs';
 import { summarizeProfiles } from '../bench/profile.mjs';
 import { rows, selectRows } from '../bench/rows.mjs';
 import { checkStoreParent, scratch } from '../bench/servers.mjs';
+import { checkSizing } from '../bench/sizing.mjs';
 import { compareSpread } from '../bench/spread.mjs';
 import { printStoreCosts } from '../bench/store.mjs';
 import { renderTable, renderThreads, summarize, verdict } from '../bench/table.mjs';
@@ -260,6 +261,11 @@ function idle({ quick, scale, node, reference, server, rest, only = quick ? 'tna
   return runBundled(node, 'bench/idle/run.ts', [`${quick ? 0.01 : scale}`, `${rest}`, only], env);
 }
 
+async function sizing(options) {
+  if (process.platform !== 'linux') throw new SetupError('the check of the sizing rule needs Linux');
+  return checkSizing({ ...(await prepare(options)), scale: options.scale }, options.only);
+}
+
 async function spread(options) {
   if (process.platform !== 'linux') throw new SetupError('the spread rows need Linux');
   const context = await prepare({ ...options, 'no-noise': true });
@@ -278,7 +284,7 @@ async function main() {
     return;
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
-  const ownRun = new Map(Object.entries({ idle, large, maintenance, offload, spread })).get(
+  const ownRun = new Map(Object.entries({ idle, large, maintenance, offload, sizing, spread })).get(
     options.names.join(),
   );
   if (ownRun !== undefined) {

@@ -86,6 +86,8 @@ export interface MonitorContext {
   /** Undefined without an MQTT listener. */
   mqttNumbers?(): MqttNumbers | undefined;
   mqttDrops?(): MqttDropFacts[];
+  /** The smallest of the machine's memory, the container's limit and `GOMEMLIMIT`. */
+  memoryLimitBytes?(): number;
   /** The path of the store, if it is in a temporary folder because `store_dir` is not set. */
   temporaryStore?(): string | undefined;
   /** One entry for each OpenID Connect provider. */

@@ -24,6 +24,7 @@ import { buildRoutez } from './routez.ts';
 import { buildSubsz } from './subsz.ts';
 import { addThreads } from './thread-loads.ts';
 import { buildVarz } from './varz.ts';
+import { addMemory } from './memory-metrics.ts';
 
 const skippedFields = new Set([
   'leaf',
@@ -56,6 +57,7 @@ function* metricsPieces(context: MonitorContext): Generator<string> {
   yield* addJetStream(text, context);
   addLinks(text, context, labels);
   addHttpApi(text, context.httpApiNumbers?.(), labels);
+  addMemory(text, context, labels);
   addMqtt(text, context.mqttNumbers?.(), labels);
   addOidc(text, context.oidcStatus?.() ?? [], labels);
   addConfiguration(text, context, labels);

@@ -5,6 +5,7 @@ import { activity } from './activity.ts';
 import { goMemoryLimit } from './go-environment.ts';
 import { performance } from './node/real-time.ts';
 import { type Stalls, stallsOfProcess } from './stall-watch.ts';
+import { hasNodeHeap, heapUse } from './memory/node-memory.ts';
 
 export interface ProcessStats {
   readonly cores: number;
@@ -17,6 +18,8 @@ export interface ProcessStats {
   /** Resident memory in bytes. */
   residentBytes(): number;
   memory(): MemoryUsage;
+  /** The bytes in V8's heap, and the limit at which it ends the process. Undefined: the runtime does not say. */
+  heap?(): { used: number; max: number } | undefined;
   /** Percent of one core used lately, one decimal, as `ps` shows it; 200 is two busy cores. */
   cpuPercent(): number;
   /** Seconds of CPU since the process started. */
@@ -63,6 +66,10 @@ export class NodeProcessStats implements ProcessStats {
 
   memory(): MemoryUsage {
     return process.memoryUsage();
+  }
+
+  heap(): { used: number; max: number } | undefined {
+    return hasNodeHeap ? heapUse() : undefined;
   }
 
   cpuPercent(): number {

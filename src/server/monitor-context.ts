@@ -31,6 +31,7 @@ import type { LoadedCertificates } from './listeners/loaded-certificates.ts';
 import type { ServerOcsp } from './listeners/server-ocsp.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
 import type { Server } from './server.ts';
+import { memoryLimitOf } from '../platform/memory/memory-limit.ts';
 
 export class ServerMonitorContext implements MonitorContext {
   private readonly server: Server;
@@ -123,6 +124,10 @@ export class ServerMonitorContext implements MonitorContext {
 
   httpApiNumbers(): HttpApiNumbers | undefined {
     return this.server.httpApi?.numbers();
+  }
+
+  memoryLimitBytes(): number {
+    return memoryLimitOf(this.platform);
   }
 
   temporaryStore(): string | undefined {

@@ -8,6 +8,7 @@ import type { Lasting } from './lasting.ts';
 import { streamQuarantined, streamUnknown } from './loss-findings.ts';
 import { mqttDropFindings } from './mqtt-findings.ts';
 import { counted, digits, namesText, spanText } from './wording.ts';
+import { memoryFindings } from './memory-findings.ts';
 
 /** `row` has the streams and consumers that are down with it, if that is known. */
 export function serverOffline(server: string, loss: string, row: ServerRow | undefined): Finding {
@@ -77,6 +78,7 @@ export function* serverFindings(
   if (facts.reloadFailedMs > 0) yield reloadFailed(server, facts.nowMs - facts.reloadFailedMs);
   yield* powerFailure(server, facts);
   if (facts.temporaryStore !== '') yield storeTemporary(server, facts.temporaryStore);
+  yield* memoryFindings(server, facts);
   yield* mqttDropFindings(server, facts);
   for (const { account, stream } of facts.quarantined)
     yield streamQuarantined(server, account, stream);

@@ -189,6 +189,8 @@ export const decodeServer = record<ServerFacts>({
   possibleLosses: optional(record({ groups: amount, atMs: amount })),
   reloadFailedMs: amount,
   temporaryStore: text,
+  memory: optional(record({ used: amount, max: amount })),
+  heap: optional(record({ used: amount, max: amount })),
   mqttDrops: list(record({ account: text, limit: text, count: amount, lastMs: amount, who: text })),
   missingDeclared: list(record({ account: text, stream: text, consumer: text, error: text })),
   quarantined: list(record({ account: text, stream: text }), asideMax),

@@ -239,6 +239,10 @@ export interface ServerFacts {
   reloadFailedMs: number;
   /** The path of its store if that is in a temporary folder by default, or else empty. */
   temporaryStore: string;
+  /** The resident bytes of its process and their limit. */
+  memory: { used: number; max: number } | undefined;
+  /** The same for V8's heap. */
+  heap: { used: number; max: number } | undefined;
   /** The latest first. */
   mqttDrops: MqttDropFacts[];
   /** Streams on this server that the meta leader does not know. */

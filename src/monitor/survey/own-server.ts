@@ -56,6 +56,8 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
     reloadFailedMs: context.reloadFailedMs ?? 0,
     temporaryStore: context.temporaryStore?.() ?? '',
+    memory: { used: context.process.residentBytes(), max: context.memoryLimitBytes?.() ?? 0 },
+    heap: context.process.heap?.(),
     mqttDrops: (context.mqttDrops?.() ?? [])
       .sort((a, b) => b.lastMs - a.lastMs)
       .slice(0, listedMax),

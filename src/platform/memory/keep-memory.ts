@@ -3,7 +3,7 @@ import { afterIfAlive } from '../node/node-timers.ts';
 import type { Platform } from '../platform.ts';
 import { MemoryKeeper } from './memory-keeper.ts';
 import { memoryLimitOf } from './memory-limit.ts';
-import { nodeRuntime } from './node-memory.ts';
+import { hasNodeHeap, nodeRuntime } from './node-memory.ts';
 
 /** By then a usual start is over, and has written its code cache, which depends on V8's flags. */
 const firstCheckMs = 500;
@@ -20,6 +20,5 @@ export function keepMemory(platform: Platform): void {
     clock,
   });
   const check = (): void => void afterIfAlive(keeper.check(), check);
-  // Bun and Deno do not have all of `node:v8`, so the budget stays fixed there.
-  if (!('bun' in process.versions || 'deno' in process.versions)) afterIfAlive(firstCheckMs, check);
+  if (hasNodeHeap) afterIfAlive(firstCheckMs, check);
 }

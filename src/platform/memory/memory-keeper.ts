@@ -16,7 +16,9 @@ const targetShare = 0.6;
 const limitRange = { from: 192 * mib, to: 704 * mib };
 const fractionMin = 1 / 16;
 /** A collection stops the main thread, so it waits for this much new memory, and takes at most this share of the time. */
-const collection = { growthMinBytes: 8 * mib, growthMinShare: 1 / 16, timeShareMax: 0.1 };
+const collection = { growthMinBytes: 8 * mib, growthMinShare: 1 / 16, timeShareMax: 0.25 };
+/** A larger heap is left to V8, which collects in small steps. All at once, that would stall the server. */
+const collectedHeapBytesMax = 128 * mib;
 const raiseEveryMs = 5000;
 /** The next check comes before a load that allocates this fast could reach the target. */
 const pace = { bytesPerMs: mib / 2, msMin: 25, msMax: 1000 };
@@ -24,6 +26,7 @@ const pace = { bytesPerMs: mib / 2, msMin: 25, msMax: 1000 };
 export interface KeptRuntime {
   /** The heap and all buffers, with their garbage. */
   allocatedBytes(): number;
+  heapBytes(): number;
   collectGarbage(): void;
   /** Keeps the space for new objects from growing beyond about this size. */
   limitYoungSpace(bytes: number): void;
@@ -71,7 +74,7 @@ export class MemoryKeeper {
 
   private collect(beganMs: number): void {
     const { runtime, clock } = this.parts;
-    runtime.collectGarbage();
+    if (runtime.heapBytes() <= collectedHeapBytesMax) runtime.collectGarbage();
     this.collectFromMs = beganMs + (clock.monotonicMs() - beganMs) / collection.timeShareMax;
     this.liveBytes = runtime.allocatedBytes();
     if (this.liveBytes > this.targetBytes * 0.9) this.scaleBudget(0.5, beganMs);

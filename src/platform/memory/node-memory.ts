@@ -3,10 +3,14 @@ import type { KeptRuntime } from './memory-keeper.ts';
 
 const v8 = (): typeof import('node:v8') => process.getBuiltinModule('node:v8');
 
+/** Bun and Deno have only a part of `node:v8`. */
+export const hasNodeHeap = !('bun' in process.versions || 'deno' in process.versions);
+
 type Collect = (options?: { type: 'minor' }) => void;
 
 let collect: Collect | undefined;
 let isYoungSpaceFull = false;
+let reservedBytes: number | undefined;
 
 /** The collector is reached through a context that is made while the flag is set, so nobody else sees it. */
 export function collectGarbage(): void {
@@ -27,12 +31,37 @@ function youngSpace(): { space_size: number; space_used_size: number } {
   return found ?? { space_size: 0, space_used_size: 0 };
 }
 
+/** Node 20 counts all memory of WebAssembly as external, although most of it is never touched. */
+function reserved(): number {
+  try {
+    if (reservedBytes === undefined) {
+      const { external, arrayBuffers } = process.memoryUsage();
+      reservedBytes = Math.max(0, external - arrayBuffers);
+    }
+    return reservedBytes;
+  } catch {
+    // It needs a free file descriptor.
+    return 0;
+  }
+}
+
+/** The bytes of the objects that have survived a collection, and the limit at which V8 ends the process. */
+export function heapUse(): { used: number; max: number } {
+  const { used_heap_size, heap_size_limit } = v8().getHeapStatistics();
+  // V8's own figure includes the space for new objects, which can be larger than a limit that was set by hand.
+  const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
+  const setMib = Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec(flags)?.[1]);
+  const max = setMib > 0 ? Math.min(heap_size_limit, setMib * 2 ** 20) : heap_size_limit;
+  return { used: used_heap_size - youngSpace().space_used_size, max };
+}
+
 export const nodeRuntime: KeptRuntime = {
   collectGarbage,
+  heapBytes: () => heapUse().used,
   allocatedBytes(): number {
     const { used_heap_size, external_memory } = v8().getHeapStatistics();
     const { space_size, space_used_size } = youngSpace();
-    return used_heap_size - space_used_size + space_size + external_memory;
+    return used_heap_size - space_used_size + space_size + external_memory - reserved();
   },
   // Its maximum is fixed when Node starts, but the factor by which it grows is not.
   limitYoungSpace(bytes: number): void {

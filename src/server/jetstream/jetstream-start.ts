@@ -69,18 +69,18 @@ function isChosen(value: bigint, isSet: boolean): boolean {
   return value > 0n || (isSet && value === 0n);
 }
 
-/** Logs the environment variable if it decides how much memory JetStream takes. */
+/** Logs the environment variable if it is malformed, or decides how much memory JetStream takes. */
 export function logMemoryLimit(
   logger: Logger,
   { jetstream }: Options,
   { memoryLimit }: Platform['processStats'],
 ): void {
-  if (memoryLimit === undefined || isChosen(jetstream.maxMemory, jetstream.maxMemorySet)) return;
+  if (memoryLimit === undefined) return;
   if (Number.isNaN(memoryLimit)) {
     logger.warn(
       'GOMEMLIMIT is ignored: it must be a number of bytes, or one with KiB, MiB, GiB or TiB',
     );
-  } else logger.debug(`JetStream detected GOMEMLIMIT of ${friendlyBytes(memoryLimit)}`);
+  } else if (!isChosen(jetstream.maxMemory, jetstream.maxMemorySet)) logger.debug(`JetStream detected GOMEMLIMIT of ${friendlyBytes(memoryLimit)}`);
 }
 
 /** Makes the folder. Rejects with JetStreamStartError. */

@@ -31,6 +31,13 @@ const loads = [
     needs: { 'a replicated stream': busy.streams, 'a message that was published': inFlight * 1024 },
   },
   {
+    name: 'subjects',
+    title: 'a stream with 1,000,000 subjects',
+    load: 'js-subjects',
+    flags: { size: 128, subjects: 1_000_000, publishers: 4, count: 60_000 },
+    needs: { 'a key of a bucket': 1_000_000 },
+  },
+  {
     name: 'connections',
     title: '5,000 connections',
     load: 'hold',
@@ -56,19 +63,24 @@ function limitMibFor(needs) {
   const page = readFileSync(new URL('../docs/PRODUCTION.md', import.meta.url), 'utf8');
   let bytes = amountIn(page, /Start from (\d+) (MiB), and add twice the sum/);
   for (const [row, count] of Object.entries(needs))
-    bytes += 2 * count * amountIn(page, new RegExp(`^\\| ${row}[^|]*\\| (?:\\d+ to )?(\\d+) (\\w+)`, 'm'));
+    bytes +=
+      2 * count * amountIn(page, new RegExp(`^\\| ${row}[^|]*\\| (?:\\d+ to )?(\\d+) (\\w+)`, 'm'));
   return Math.ceil(bytes / mib);
 }
 
-const peakMibOf = (pid) => /^VmHWM:\s*(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1] / 1024;
+const peakMibOf = (pid) =>
+  /^VmHWM:\s*(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1] / 1024;
 
 async function measurePeak(context, row, limitMib) {
   const { label, command } = context.arms.find(({ id }) => id === 'tested');
   const arm = { label, command: ['env', `GOMEMLIMIT=${limitMib}MiB`, ...command] };
   const store = freshStore(context.storeParent);
-  const more = (i) => `server_name: n${i}\njetstream { store_dir: ${JSON.stringify(join(store.path, `n${i}`))} }\n`;
+  const more = (i) =>
+    `server_name: n${i}\njetstream { store_dir: ${JSON.stringify(join(store.path, `n${i}`))} }\n`;
   const nodes = row.flags.replicas;
-  const servers = await (nodes ? startCluster(arm, { nodes, more }) : startServer(arm, { config: more(0) }));
+  const servers = await (nodes
+    ? startCluster(arm, { nodes, more })
+    : startServer(arm, { config: more(0) }));
   try {
     if (nodes) await sleep(settleMs);
     const work = nodes ? { count: Math.ceil(row.flags.count * context.scale) } : {};
@@ -83,14 +95,17 @@ async function measurePeak(context, row, limitMib) {
 /** Prints a table, and resolves with the exit code. `only` is the name of one load. */
 export async function checkSizing(context, only) {
   const chosen = loads.filter(({ name }) => only === undefined || name === only);
-  if (chosen.length === 0) throw new RangeError(`--only takes one of: ${loads.map(({ name }) => name).join(', ')}`);
+  if (chosen.length === 0)
+    throw new RangeError(`--only takes one of: ${loads.map(({ name }) => name).join(', ')}`);
   console.log('| load | limit by the rule | highest resident size | |\n| --- | --- | --- | --- |');
   let exitCode = 0;
   for (const row of chosen) {
     const limit = limitMibFor(row.needs);
     const peak = await measurePeak(context, row, limit);
     if (peak > limit) exitCode = 1;
-    console.log(`| ${row.title} | ${limit} MiB | ${peak.toFixed(0)} MiB | ${peak > limit ? 'TOO MUCH' : 'ok'} |`);
+    console.log(
+      `| ${row.title} | ${limit} MiB | ${peak.toFixed(0)} MiB | ${peak > limit ? 'TOO MUCH' : 'ok'} |`,
+    );
   }
   return exitCode;
 }

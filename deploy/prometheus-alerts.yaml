@@ -249,6 +249,13 @@ groups:
         annotations:
           summary: "The disk, the storage or the connections of {{ $labels.server_name }} are near their limit"
           description: "Enlarge the disk, raise the limit, or remove messages."
+      - alert: NatsMemoryNearLimit
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="memory_near_limit"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} is about to run out of memory"
+          description: "Run tnatsd doctor to see which limit is near. Raise it, or reduce the load of that server."
       - alert: NatsAccountNearLimit
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="account_near_limit"})
         for: 1m

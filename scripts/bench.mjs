@@ -262,7 +262,8 @@ function idle({ quick, scale, node, reference, server, rest, only = quick ? 'tna
 }
 
 async function sizing(options) {
-  if (process.platform !== 'linux') throw new SetupError('the check of the sizing rule needs Linux');
+  if (process.platform !== 'linux')
+    throw new SetupError('the check of the sizing rule needs Linux');
   return checkSizing({ ...(await prepare(options)), scale: options.scale }, options.only);
 }
 

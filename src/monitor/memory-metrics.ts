@@ -7,7 +7,15 @@ export function addMemory(text: MetricsText, context: MonitorContext, labels: La
   const gauge = (name: string, help: string, value: number | undefined): void => {
     if (value !== undefined) text.add(name, 'gauge', help, value, labels);
   };
-  gauge('tnatsd_memory_limit_bytes', "The smallest of the machine's memory, the container's limit and GOMEMLIMIT.", context.memoryLimitBytes?.());
+  gauge(
+    'tnatsd_memory_limit_bytes',
+    "The smallest of the machine's memory, the container's limit and GOMEMLIMIT.",
+    context.memoryLimitBytes?.(),
+  );
   gauge('tnatsd_heap_limit_bytes', "The limit of V8's heap.", context.process.heap?.()?.max);
-  gauge('tnatsd_memory_budget_ratio', 'The fraction of their full size that caches and pools may use.', memoryBudget.fraction);
+  gauge(
+    'tnatsd_memory_budget_ratio',
+    'The fraction of their full size that caches and pools may use.',
+    memoryBudget.fraction,
+  );
 }

@@ -17,6 +17,7 @@ import { buildHealthz, wholeHealth } from './healthz.ts';
 import { addHttpApi } from './http-api-metrics.ts';
 import { addJetStream } from './jetstream-metrics.ts';
 import { addLinks } from './link-metrics.ts';
+import { addMemory } from './memory-metrics.ts';
 import { type Labels, MetricsText } from './metrics-text.ts';
 import { addMqtt } from './mqtt-metrics.ts';
 import { addOidc } from './oidc-metrics.ts';
@@ -24,7 +25,6 @@ import { buildRoutez } from './routez.ts';
 import { buildSubsz } from './subsz.ts';
 import { addThreads } from './thread-loads.ts';
 import { buildVarz } from './varz.ts';
-import { addMemory } from './memory-metrics.ts';
 
 const skippedFields = new Set([
   'leaf',

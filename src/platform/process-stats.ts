@@ -3,9 +3,9 @@
 import { availableParallelism } from 'node:os';
 import { activity } from './activity.ts';
 import { goMemoryLimit } from './go-environment.ts';
+import { hasNodeHeap, heapUse } from './memory/node-memory.ts';
 import { performance } from './node/real-time.ts';
 import { type Stalls, stallsOfProcess } from './stall-watch.ts';
-import { hasNodeHeap, heapUse } from './memory/node-memory.ts';
 
 export interface ProcessStats {
   readonly cores: number;

@@ -23,6 +23,7 @@ import type { CertificateTime } from '../options/read/certificate-times.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
+import { memoryLimitOf } from '../platform/memory/memory-limit.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
 import type { CacheStats } from '../transport/ocsp/response-cache.ts';
@@ -31,7 +32,6 @@ import type { LoadedCertificates } from './listeners/loaded-certificates.ts';
 import type { ServerOcsp } from './listeners/server-ocsp.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
 import type { Server } from './server.ts';
-import { memoryLimitOf } from '../platform/memory/memory-limit.ts';
 
 export class ServerMonitorContext implements MonitorContext {
   private readonly server: Server;

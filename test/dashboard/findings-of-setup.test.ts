@@ -71,29 +71,42 @@ test('an MQTT message that is acknowledged and dropped is a finding', async (t) 
 });
 
 test('GOMEMLIMIT sets the budget of the caches, and a finding warns before it is reached', async (t) => {
-  const server = await startServer(t, `jetstream { store_dir: "${temporaryFolder(t)}" }`, { GOMEMLIMIT: '256MiB' });
+  const server = await startServer(t, `jetstream { store_dir: "${temporaryFolder(t)}" }`, {
+    GOMEMLIMIT: '256MiB',
+  });
   const metric = async (name: string): Promise<number> =>
     Number(new RegExp(`^tnatsd_memory_${name}.* (\\S+)$`, 'm').exec(await server.metrics())?.[1]);
   assert.deepEqual([await metric('limit_bytes'), await metric('budget_ratio')], [256 << 20, 1 / 8]);
   assert.equal(await server.causeOf('memory_near_limit'), undefined);
   good(await server.client.stream('S', { storage: 'memory' }));
   for (let i = 0; i < 190; i++) good(await server.client.ask('.s.x', 'x'.repeat(1e6)));
-  assert.match(await eventually('the finding', () => server.causeOf('memory_near_limit')), /% of its memory limit: .* of 256/);
+  assert.match(
+    await eventually('the finding', () => server.causeOf('memory_near_limit')),
+    /% of its memory limit: .* of 256/,
+  );
   await eventually('a smaller budget', async () => (await metric('budget_ratio')) === 1 / 16);
   await server.stop();
 });
 
 test("a finding warns before V8's heap is full", async (t) => {
-  const server = await startServer(t, '', { NODE_OPTIONS: '--max-old-space-size=96 --max-semi-space-size=1' });
-  const heapBytes = async (): Promise<number> => Number(/^nodejs_heap_size_used_bytes.* (\S+)$/m.exec(await server.metrics())![1]);
+  const server = await startServer(t, '', {
+    NODE_OPTIONS: '--max-old-space-size=96 --max-semi-space-size=1',
+  });
+  const heapBytes = async (): Promise<number> =>
+    Number(/^\w+heap_used_bytes.* (\S+)$/m.exec(await server.metrics())![1]);
   assert.equal(await server.causeOf('memory_near_limit'), undefined);
   let count = 0;
-  const cause = await eventually('the finding', async () => {
-    if ((await heapBytes()) > 75 << 20) return server.causeOf('memory_near_limit');
-    for (let i = 0; i < 2000; i++) server.client.raw.subscribe(`device.${count++}.state`, () => {});
-    await server.client.ask('.nobody');
-    return undefined;
-  }, 60_000);
+  const cause = await eventually(
+    'the finding',
+    async () => {
+      if ((await heapBytes()) > 75 << 20) return server.causeOf('memory_near_limit');
+      for (let i = 0; i < 2000; i++)
+        server.client.raw.subscribe(`device.${count++}.state`, () => {});
+      await server.client.ask('.nobody');
+      return undefined;
+    },
+    60_000,
+  );
   assert.match(cause, /uses [78]\d % of the limit of V8's heap: .* of 96/);
   await server.stop();
 });

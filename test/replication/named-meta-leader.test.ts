@@ -9,12 +9,13 @@ test('an elected meta leader names itself after its takeover, and keeps the requ
   const old = await cluster.metaLeader();
   const others = cluster.others(old);
   const clients = [await cluster.connect(others[0]), await cluster.connect(others[1])];
+  cluster.platform.network.link.latencyMs = 5;
   await old.kill();
   const elected = await cluster.until(
     'an election',
     () => others.find((node) => metaOf(node).group.core.role === 'leader'),
     20_000,
-    0.1,
+    1,
   );
   const named = (): unknown =>
     (clusterOf(elected.jetstream)!.peers.status.buildMeta() as { leader?: string }).leader;

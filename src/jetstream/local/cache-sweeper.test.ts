@@ -6,7 +6,10 @@ test('memory is released when a load has ended, and once more after the Raft sna
   const releases: number[] = [];
   let round = 0;
   const sweeper = new CacheSweeper({
-    blocks: { sweep: () => (round <= 3 ? 30 << 20 : 0), unpinnedBytes: () => (round < 3 ? 30 << 20 : 0) },
+    blocks: {
+      sweep: () => (round <= 3 ? 30 << 20 : 0),
+      unpinnedBytes: () => (round < 3 ? 30 << 20 : 0),
+    },
     objects: { sweep: () => 0 },
     releaseMemory: () => void releases.push(round),
   });

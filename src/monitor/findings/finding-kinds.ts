@@ -429,7 +429,8 @@ export const findingKinds = {
     when: "The process uses 90 % of [its memory limit](SERVICE.md#memory), or 75 % of the limit of V8's heap",
     alert: {
       summary: `The server ${server} is about to run out of memory`,
-      description: 'Run tnatsd doctor to see which limit is near. Raise it, or reduce the load of that server.',
+      description:
+        'Run tnatsd doctor to see which limit is near. Raise it, or reduce the load of that server.',
     },
   },
   account_near_limit: {

@@ -8,14 +8,16 @@ const limits = [
     fact: 'memory',
     share: 0.9,
     name: 'its memory limit',
-    remedy: 'Give the container or machine more memory and raise GOMEMLIMIT if it is set, or reduce memory streams, connections and messages in flight.',
+    remedy:
+      'Give the container or machine more memory and raise GOMEMLIMIT if it is set, or reduce memory streams, connections and messages in flight.',
   },
   {
     fact: 'heap',
     // V8 gives up before the limit if collections free too little.
     share: 0.75,
     name: "the limit of V8's heap",
-    remedy: 'Restart the server with a larger limit in NODE_OPTIONS=--max-old-space-size=<MiB>, or reduce subscriptions, subjects and consumers.',
+    remedy:
+      'Restart the server with a larger limit in NODE_OPTIONS=--max-old-space-size=<MiB>, or reduce subscriptions, subjects and consumers.',
   },
 ] as const;
 

@@ -6,9 +6,9 @@ import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
 import { streamQuarantined, streamUnknown } from './loss-findings.ts';
+import { memoryFindings } from './memory-findings.ts';
 import { mqttDropFindings } from './mqtt-findings.ts';
 import { counted, digits, namesText, spanText } from './wording.ts';
-import { memoryFindings } from './memory-findings.ts';
 
 /** `row` has the streams and consumers that are down with it, if that is known. */
 export function serverOffline(server: string, loss: string, row: ServerRow | undefined): Finding {

@@ -66,7 +66,7 @@ export const consumerFields: Field[] = [
   flag('mem_storage', 'Keep the state of the consumer in memory.'),
   textMap(
     'metadata',
-    'Arbitrary names and values, and the keys `tnatsd.order` and `tnatsd.dead_letter`.',
+    'Arbitrary names and values, and the keys `tnatsd.order`, `tnatsd.order.look_ahead`, `tnatsd.dead_letter` and `tnatsd.stalled_after`.',
   ),
   time('pause_until', 'The consumer is paused until this time (RFC 3339).'),
   texts('priority_groups', 'Names of priority groups.'),

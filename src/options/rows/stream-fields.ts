@@ -75,7 +75,7 @@ export const sharedFields = {
   ),
   metadata: textMap(
     'metadata',
-    'Arbitrary names and values, and the keys `tnatsd.read_consistency` and `tnatsd.durability`.',
+    'Arbitrary names and values, and the keys `tnatsd.read_consistency`, `tnatsd.durability`, `tnatsd.offload` and `tnatsd.offload.local_bytes`.',
   ),
 } satisfies Record<string, Field>;
 
@@ -121,6 +121,10 @@ export const streamFields: Field[] = [
   flag('allow_msg_counter', 'The subjects of the stream are counters.'),
   flag('allow_atomic', 'Accept atomic batches.'),
   flag('allow_msg_schedules', 'Accept scheduled messages.'),
-  choice('persist_mode', ['default', 'async'], 'When messages are written.'),
+  choice(
+    'persist_mode',
+    ['default', 'async'],
+    'It is accepted and has no effect, because all streams share one journal.',
+  ),
   flag('allow_batched', 'Accept fast batches.'),
 ];

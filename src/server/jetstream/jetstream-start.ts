@@ -80,7 +80,8 @@ export function logMemoryLimit(
     logger.warn(
       'GOMEMLIMIT is ignored: it must be a number of bytes, or one with KiB, MiB, GiB or TiB',
     );
-  } else if (!isChosen(jetstream.maxMemory, jetstream.maxMemorySet)) logger.debug(`JetStream detected GOMEMLIMIT of ${friendlyBytes(memoryLimit)}`);
+  } else if (!isChosen(jetstream.maxMemory, jetstream.maxMemorySet))
+    logger.debug(`JetStream detected GOMEMLIMIT of ${friendlyBytes(memoryLimit)}`);
 }
 
 /** Makes the folder. Rejects with JetStreamStartError. */

@@ -10,7 +10,7 @@ test('an elected meta leader names itself after its takeover, and keeps the requ
   const others = cluster.others(old);
   const clients = [await cluster.connect(others[0]), await cluster.connect(others[1])];
   cluster.platform.network.link.latencyMs = 5;
-  await old.kill();
+  cluster.partition(old);
   const elected = await cluster.until(
     'an election',
     () => others.find((node) => metaOf(node).group.core.role === 'leader'),

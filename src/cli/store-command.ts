@@ -1,4 +1,4 @@
-import { dirname, resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { errorText } from '../base/error-text.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { goQuote } from '../base/go-quote.ts';
@@ -17,6 +17,7 @@ import { type QuarantineEntry, StoreFolder } from './store-folder.ts';
 const usage = `Usage: tnatsd store fold -sd <dir>
        tnatsd store list -sd <dir>
        tnatsd store restore -sd <dir> [--replace] <entry>
+       tnatsd store restore --context <context> <entry>
        tnatsd store delete -sd <dir> <entry>...
        tnatsd store detach -sd <dir> <account> <stream>
        tnatsd store adopt -sd <dir> [--leave-cluster]
@@ -26,7 +27,7 @@ fold     Applies the journal that a crash left behind to the store files, and re
 list     Lists the quarantine: streams, consumers and Raft logs that their cluster does not know, and copies of
          damaged files. Deleted streams are there for the time of keep_deleted, or for 24 hours if the server was down.
 restore  Moves a stream or consumer from quarantine back into the store. A restored stream is detached.
-         "tnatsd restore" brings a stream back while the servers run, also into a cluster.
+         With --context it is "tnatsd restore --entry", which brings a stream into a running server or cluster.
 delete   Permanently deletes entries from quarantine.
 detach   Detaches a stream from its cluster, so that a standalone server can serve it. If the server starts in a
          cluster, the files are used only if this server has the only replica of the stream with that name.
@@ -34,7 +35,7 @@ detach   Detaches a stream from its cluster, so that a standalone server can ser
 adopt    Marks all streams and consumers for adoption. The next cluster that the server starts in adopts them with
          one replica. A stream is refused if the cluster already has a stream with the same name.
 
-Only list and delete can be used while a server is running on the directory.
+Without --context, only list and delete can be used while a server is running on the directory.
 
   -sd, --store_dir <dir>    The store directory, as configured (the streams are in <dir>/jetstream)
   -c, --config <file>       fold: the configuration file, for the key of the store, and for its directory without -sd
@@ -57,6 +58,7 @@ type Command = keyof typeof commands;
 interface StoreArgs {
   directory: string;
   configFile: string;
+  context?: string;
   words?: string[];
   replaces?: true;
   leavesCluster?: true;
@@ -87,11 +89,15 @@ export function parseStoreArgs(args: readonly string[]): StoreRequest {
     if (!word.startsWith('-')) (given.words ??= []).push(word);
     else if (command === 'restore' && /^--?replace$/.test(word)) given.replaces = true;
     else if (command === 'adopt' && /^--?leave-cluster$/.test(word)) given.leavesCluster = true;
+    else if (command === 'restore' && flag === '-context')
+      given.context = joined === undefined ? (rest[++i] ?? '') : word.slice(word.indexOf('=') + 1);
     else if (field === undefined) return { problem: `flag provided but not defined: ${flag}` };
     else given[field] = joined ?? rest[++i] ?? '';
   }
   const isConfigured = command === 'fold' && given.configFile !== '';
-  if (given.directory === '' && !isConfigured)
+  if (given.context !== undefined && given.replaces)
+    return { problem: '--replace needs a stopped server: with --context, delete the stream first' };
+  if (given.directory === '' && !isConfigured && given.context === undefined)
     return { problem: 'specify the store directory with -sd <dir>' };
   const { least, most, words } = commands[command];
   const count = given.words?.length ?? 0;
@@ -119,6 +125,14 @@ export async function storeCommand(args: readonly string[]): Promise<number> {
     return 2;
   }
   const command = args[0] as Command;
+  if (request.context !== undefined) {
+    const [entry = ''] = request.words ?? [];
+    const { restoreCommand } = await import('./restore/restore-command.ts');
+    return restoreCommand(
+      [basename(entry), '--entry', entry, '--context', request.context],
+      'tnatsd',
+    );
+  }
   try {
     if (command === 'fold') return await fold(request.directory, request.configFile);
     await manage(command, request);

@@ -132,6 +132,9 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
   });
 
   await site.type('nats stream rm ORDERS --force');
+  await site.follow(backupsPage, 'tnatsd restore', n1);
+  await site.type('nats backup validate backups/*Z/SHOP/ORDERS');
+  await site.type('nats stream rm ORDERS --force');
   await site.follow(backupsPage, 'restore stream', n1);
   await site.type('nats stream info ORDERS --json', '"messages": 3');
   for (const { place } of blocksOf(backupsPage, 'sh')) assert.ok(blocksRun.has(place), place);

@@ -99,10 +99,10 @@ describe('the pages for operators', { concurrency: 3 }, () => {
     await n1.stop('SIGTERM');
     await joinAll(site, [n1, await site.addMachine(), await site.addMachine()]);
     await n1.process?.logs('its files are kept in');
-    const list = await site.follow(trouble, 'store list', n1);
-    site.env.ENTRY = /\S+streams\/ORDERS$/m.exec(list)?.[0] ?? '';
-    await site.follow(trouble, 'store restore', n1);
-    await site.follow(trouble, 'stream edit', n1);
+    await site.follow(trouble, 'tnatsd restore', n1);
+    await site.follow(trouble, 'stream info', n1);
+    await site.follow(trouble, 'tnatsd repair', n1);
+    await site.type('nats stream edit ORDERS --replicas 3 --force');
     for (const name of ['n2', 'n3']) await site.type('nats stream info ORDERS --json', `"${name}"`);
   });
 
@@ -188,6 +188,8 @@ describe('the pages for operators', { concurrency: 3 }, () => {
     await site.follow(trouble, 'consumer info', n1);
     await site.follow(trouble, 'consumer edit', n1);
     await site.follow(trouble, 'consumer next', n1);
+    await site.follow(trouble, 'consumer edit', n1, 1);
+    await site.type('nats consumer info ORDERS worker --json', '"max_deliver": -1');
     await hasOrders(site, 3);
     await site.type('nats consumer pause ORDERS worker 1h --force');
     await site.type('nats consumer info ORDERS worker', 'Paused Until Deadline');

@@ -46,7 +46,7 @@ async function filled(rig: Rig): Promise<Rig> {
   return rig;
 }
 
-describe('tnatsd repair', { concurrency: 4 }, () => {
+describe('tnatsd repair', { concurrency: 3 }, () => {
   for (const restarts of [false, true]) {
     test(`the loss of a single copy is accepted for good, ${restarts ? 'after' : 'before'} a restart`, async (t) => {
       const rig = await filled(await Rig.start(t, { servers: 1 }));

@@ -51,7 +51,11 @@ async function receive(
   file: FileHandle,
   onProgress: OnProgress,
 ): Promise<void> {
-  const giveUp = (): void => chunks.unsubscribe();
+  let isSilent = false;
+  const giveUp = (): void => {
+    isSilent = true;
+    chunks.unsubscribe();
+  };
   let silence = nodeTimers.after(login.timeoutMs, giveUp);
   let bytes = 0;
   try {
@@ -65,7 +69,7 @@ async function receive(
       onProgress(sizeText((bytes += chunk.data.length)));
       silence = nodeTimers.after(login.timeoutMs, giveUp);
     }
-    if (connection.isClosed()) throw connectionLost();
+    if (!isSilent) throw connectionLost();
     throw new Error(`the server did not respond for ${spanText(login.timeoutMs)}`);
   } catch (error) {
     // A small backup succeeds without acknowledgements, and the server ends a large one.

@@ -6,10 +6,12 @@ import { readOptions } from '../check-config.ts';
 import { asksForHelp, type CommandLine, parseCommandLine } from '../command-line.ts';
 import { printable } from '../doctor-verdict.ts';
 import { print } from '../print.ts';
+import { restoreCommand } from '../restore/restore-command.ts';
 import { BucketCheck } from './bucket-check.ts';
 import { type CommandHost, withCommandHost } from './command-host.ts';
 import { discardHistory } from './discard-history.ts';
 import { listStreams } from './list-streams.ts';
+import { streamOfHistory } from './restore/find-history.ts';
 import {
   bucketFlags,
   bucketFlagsUsage,
@@ -20,8 +22,12 @@ import {
 import { restoreFromBucket } from './restore/restore-from-bucket.ts';
 import { SourceBucket } from './source-bucket.ts';
 
-/** Resolves with whether it has succeeded. */
-type Job = (host: CommandHost, settings: OffloadOptions, options: Options) => Promise<boolean>;
+/** Resolves with whether it has succeeded, or with the arguments with which `tnatsd restore` goes on. */
+type Job = (
+  host: CommandHost,
+  settings: OffloadOptions,
+  options: Options,
+) => Promise<boolean | string[]>;
 
 const exitCodes = { works: 0, failed: 1, misused: 2 };
 
@@ -39,7 +45,7 @@ list shows each history of each stream in the bucket, with its id and the server
 
 restore copies a stream from the bucket into the store of a stopped server. The copy gets objects of
 its own, and the old ones are only read. Repeat the command to continue an interrupted restore.
-"${program} restore --bucket" does the same while the server runs.
+    --context <context>     Restore into the running server or its cluster, as "${program} restore --bucket"
     --account <name>        Restore into this account instead of the original one
 ${bucketFlagsUsage}
 
@@ -77,7 +83,10 @@ export async function offloadCommand(args: readonly string[], program: string): 
   if (settings === undefined)
     return fail(`${path} has no offload block inside jetstream`, exitCodes.misused);
   return withCommandHost(settings, (host) => job(host, settings, options)).then(
-    (isDone) => (isDone ? exitCodes.works : exitCodes.failed),
+    (result) => {
+      if (Array.isArray(result)) return restoreCommand(result, program);
+      return result ? exitCodes.works : exitCodes.failed;
+    },
     (error: unknown) =>
       fail(errorText(error).split('\n').map(printable).join('\n'), exitCodes.failed),
   );
@@ -101,7 +110,7 @@ const verbs = {
   list: { switches: [], valued: ['timeout'], words: 0, parse: listJob },
   restore: {
     switches: bucketFlags.switches,
-    valued: ['timeout', 'account', ...bucketFlags.valued],
+    valued: ['timeout', 'account', 'context', ...bucketFlags.valued],
     words: 1,
     parse: restoreJob,
   },
@@ -134,6 +143,20 @@ function discardJob(line: CommandLine): Job {
 
 function restoreJob(line: CommandLine): Job {
   const request = restoreRequestOf(line, checkedId(line.words[0]));
+  if (line.flags.has('context')) {
+    if (request.account !== undefined)
+      throw new Error('the context decides the account, so leave --account out');
+    const flags = [...line.flags].map(([name, value]) => `--${name}${value && `=${value}`}`);
+    return async (host, settings) => {
+      const bucket = new SourceBucket(settings, host, request.timeoutMs);
+      return [
+        await streamOfHistory(bucket, request.id),
+        '--bucket',
+        `--id=${request.id}`,
+        ...flags,
+      ];
+    };
+  }
   return async (host, settings, options) => {
     await restoreFromBucket({ host, settings, options, request });
     return true;

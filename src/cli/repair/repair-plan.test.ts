@@ -17,6 +17,7 @@ test('only a stream that cannot repair itself needs a decision', () => {
     'disputed outvoted fetching': 'repairing',
     'disputed disputed outvoted': 'disputed',
     'damaged lacking fetching': 'faulty',
+    'disputed sound sound': 'repairing',
     lost: 'lost',
   };
   for (const [states, expected] of Object.entries(cases))

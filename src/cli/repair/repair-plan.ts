@@ -24,8 +24,10 @@ export const mayLead = (replica: ReplicaReport): boolean =>
 export function diagnose(replicas: readonly ReplicaReport[]): Diagnosis {
   const able = replicas.filter(mayLead);
   if (able.length === 0) return 'faulty';
-  if (able.length > 1 && able.some(({ state }) => state === 'disputed')) return 'disputed';
-  if (able.length < replicas.length) return 'repairing';
+  const disputed = able.filter(({ state }) => state === 'disputed').length;
+  if (disputed > 1) return 'disputed';
+  // The replica that was chosen stays disputed until the next comparison.
+  if (disputed > 0 || able.length < replicas.length) return 'repairing';
   return able.some(({ state }) => state === 'lost') ? 'lost' : 'sound';
 }
 

@@ -1,4 +1,4 @@
-/** Finds the id of a stream in the bucket by its name. */
+/** Finds the id of a stream in the bucket by its name, and the other way round. */
 import { mapConcurrently } from '../../../base/concurrently.ts';
 import { namesIn } from '../../../platform/files/read-if-there.ts';
 import { isOffloadId } from '../../../store/lineage.ts';
@@ -36,4 +36,11 @@ export async function findHistory(context: RestoreContext): Promise<string> {
   throw new Error(
     `the bucket has ${what} of ${account} > ${liveStream}: run "tnatsd offload list", and pass the right one with --id`,
   );
+}
+
+export async function streamOfHistory(bucket: SourceBucket, id: string): Promise<string> {
+  const { objects, record } = await readHistory(bucket, id);
+  const found = await newestDescription(bucket, objects, record, triesMax);
+  if (!(found instanceof Fault)) return found.config.name;
+  throw new Error(`${id} cannot be read: ${found.text}\n"tnatsd offload list" shows the ids.`);
 }

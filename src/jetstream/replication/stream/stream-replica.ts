@@ -560,6 +560,8 @@ export class StreamReplica implements Replica, StateMachine {
   onState(): void {
     const { stream } = this;
     const { reads, leads } = this.rights;
+    // The messages that were disputed are about to be replaced.
+    if (this.state === 'outvoted') this.checks.member.dispute = undefined;
     this.store.holdReads(reads === 'none');
     void this.group.abstain('lacksMessages', !leads);
     this.census?.update();

@@ -1,0 +1,82 @@
+/** Offloaded streams come back into servers that keep running. */
+import assert from 'node:assert/strict';
+import { existsSync, writeFileSync } from 'node:fs';
+import { describe, type TestContext, test } from 'node:test';
+import { MockS3 } from '../offload/mock-s3.ts';
+import { blockOf } from '../offload/offload-processes.ts';
+import { sumOfMetric } from '../offload/offload-server.ts';
+import { Rig } from './recovery-rig.ts';
+
+const metadata = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1MB' };
+const [count, bytes] = [200, 100_000];
+
+async function offloaded(t: TestContext, servers: number, more = '', deleteAfter = '1h') {
+  const mock = await MockS3.start(t);
+  const rig = await Rig.start(t, {
+    servers,
+    jetstream: `${blockOf(mock.url, { deleteAfter })}\n${more}`,
+  });
+  await rig.fill(count, { metadata }, bytes);
+  await rig.run(`backup create b ${rig.nodes[0]!.url}`, /exit 0$/);
+  for (const { ports } of rig.nodes) {
+    const metrics = async () => (await fetch(`http://127.0.0.1:${ports.http}/metrics`)).text();
+    await rig.cluster.until(
+      'stubs',
+      async () => sumOfMetric(await metrics(), 'offloaded_bytes', '') > 0,
+    );
+  }
+  writeFileSync(`${rig.folder}/server.conf`, `server_name: n1\n${rig.nodes[0]!.config}`);
+  const id: string = (await rig.info()).config.metadata['_nats.tnatsd.offload_id'];
+  return { rig, id };
+}
+
+describe('an offloaded stream', { concurrency: 2 }, () => {
+  for (const servers of [1, 3]) {
+    const restored = RegExp(
+      `with ${count} messages, \\d consumers? and ${servers} replicas?\\.\nexit 0$`,
+    );
+
+    test(`comes from the bucket after all stores are lost, in two attempts: ${servers}`, async (t) => {
+      const { rig, id } = await offloaded(t, servers);
+      const work = `${rig.nodes[0]!.storeDir}/jetstream.restore`;
+      await rig.restart('wipe');
+      await rig.client.api('STREAM.CREATE.S', { name: 'S', metadata, num_replicas: servers });
+      await rig.run('restore T --bucket -c server.conf', /no readable history of A > T.*exit 1$/s);
+      await rig.run(`restore T --bucket -c server.conf --id ${id}`, /of the stream S.*exit 1$/s);
+      await rig.run('restore S --bucket -c server.conf -sd x', /no store in .*exit 1$/s);
+      const { child, output } = rig.spawn('restore S --bucket -c server.conf');
+      await rig.cluster.until(
+        'the copy',
+        () => existsSync(`${work}/${id}/A/offloaded.tnatsd/S/msgs/2.blk`),
+        20_000,
+        1,
+      );
+      child.kill('SIGKILL');
+      await output;
+      assert.match(await rig.run('restore S --bucket -c server.conf', restored), /Continuing/);
+      assert.ok(!existsSync(work));
+      await rig.run('restore S --backup b', /Restored the consumers.*exit 0$/s);
+      if (servers > 1) await rig.nodes[0]!.stop();
+      await rig.assertDelivers(2, count, bytes);
+    });
+
+    test(`keeps its objects for keep_deleted, and for good after an undelete: ${servers}`, async (t) => {
+      const { rig } = await offloaded(t, servers, 'keep_deleted: 12s', '1s');
+      await rig.client.api('STREAM.DELETE.S');
+      await rig.cluster.sleep(3000);
+      await rig.run('restore S', restored);
+      await rig.cluster.sleep(12_000);
+      await rig.assertDelivers(2, count, bytes);
+      for (const { log } of rig.nodes) assert.doesNotMatch(log.join('\n'), /new history/);
+    });
+  }
+
+  test('"offload restore --context" takes the same way after a delete', async (t) => {
+    const { rig, id } = await offloaded(t, 3);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run(
+      `offload restore -c server.conf --until 9 --context ${rig.nodes[1]!.url} ${id}`,
+      /with 9 messages, 0 consumers and 3 replicas\.\nexit 0$/,
+    );
+  });
+});

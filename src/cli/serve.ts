@@ -5,12 +5,14 @@ import { goLogSecond } from '../platform/log/log-format.ts';
 import type { LogSink } from '../platform/log/log-sink.ts';
 import { openLog } from '../platform/log/open-log.ts';
 import { type Logger, silentLogger } from '../platform/logger.ts';
+import { keepMemory } from '../platform/memory/keep-memory.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { afterIfAlive } from '../platform/node/node-timers.ts';
 import type { Platform } from '../platform/platform.ts';
 import { startStallWatch } from '../platform/stall-watch.ts';
 import type { Pieces } from '../platform/work-turns.ts';
 import { print } from './print.ts';
+import { reloadAndReport } from './reload/reload-report.ts';
 import { handleSignals, type SignalTarget } from './signals.ts';
 
 /*
@@ -131,6 +133,7 @@ export async function serve(parts: ServeParts): Promise<void> {
   const logger: Logger = log ?? silentLogger;
   process.on('exit', () => log?.flush());
   reportFaults(log);
+  keepMemory(platform);
   let server: ProgramServer;
   try {
     const { options } = parts;
@@ -175,7 +178,7 @@ function watchForStalls({ clock }: Platform, logger: Logger): void {
 function withLog(server: ProgramServer, log: LogSink | undefined): SignalTarget {
   return {
     shutdown: () => server.shutdown(),
-    reload: () => server.reload(),
+    reload: () => reloadAndReport(() => server.reload()),
     lameDuck: () => server.lameDuck(),
     reopenLog: () => reopenLog(log),
     get isLameDuck() {

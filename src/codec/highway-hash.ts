@@ -9,7 +9,9 @@
  * The module hashes one input at a time, from begin to end in one call of ours: nothing is shared between
  * calls but which key was loaded last. `RunningHash` takes its state out of the module after each call.
  */
+
 import { createHash } from 'node:crypto';
+import { keptBytes } from '../base/kept-bytes.ts';
 import { plainHighwayHash } from './highway-hash-plain.ts';
 import {
   flags,
@@ -31,7 +33,7 @@ export class HighwayKey {
   }
 
   static from(text: string | Uint8Array): HighwayKey {
-    return new HighwayKey(createHash('sha256').update(text).digest());
+    return new HighwayKey(keptBytes(createHash('sha256').update(text).digest()));
   }
 }
 

@@ -1,7 +1,9 @@
 /** The resources of the machine, from which limits are derived. */
 import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
+import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
+import { collectGarbage } from './memory/node-memory.ts';
 
 export interface Machine {
   /** Memory in bytes: that of the machine, or what a container allows. */
@@ -14,25 +16,10 @@ export interface Machine {
   bootId?(): string | undefined;
   /** The folder for temporary files. */
   tempDir(): string;
+  /** Where a store without `store_dir` goes, if the machine has a better place than `temporaryStore`. */
+  defaultStore?(temporaryStore: string): string;
   /** Frees unused memory at once. It blocks, so call it only when idle. */
   releaseMemory(): void;
-}
-
-let collect: (() => void) | undefined;
-
-/**
- * A runtime that has nothing to do does not collect garbage, and keeps the buffers of the last load for ever. Its collector is
- * reached through a context that is made while the flag is set; nobody else sees it.
- */
-function collectGarbage(): void {
-  if (collect === undefined) {
-    const { setFlagsFromString } = process.getBuiltinModule('node:v8');
-    const { runInNewContext } = process.getBuiltinModule('node:vm');
-    setFlagsFromString('--expose-gc');
-    collect = runInNewContext('gc') as () => void;
-    setFlagsFromString('--no-expose-gc');
-  }
-  collect();
 }
 
 export const nodeMachine: Machine = {
@@ -54,6 +41,8 @@ export const nodeMachine: Machine = {
     }
   },
   tempDir: () => goTempDir(process.env, process.platform),
+  defaultStore: (temporaryStore) =>
+    chooseDefaultStore(temporaryStore, process.env.TNATSD_STORE_VOLUME),
   releaseMemory: collectGarbage,
 };
 

@@ -19,8 +19,11 @@ export interface ServerIdentity {
   readonly xkeySeed: Uint8Array;
 }
 
-export function createIdentity(random: Random, algorithm?: KeyAlgorithm): ServerIdentity {
-  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), algorithm);
+export function createIdentity(
+  random: Random,
+  algorithm: KeyAlgorithm = 'ed25519-nkey',
+): ServerIdentity {
+  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), { algorithm, random });
   const xkeySeed = random.bytes(32);
   const xkey = KeyPair.fromSeedBytes('curve', xkeySeed).publicKey;
   return { serverId: nkeyId(keyPair.publicKey), xkey, keyPair, xkeySeed };

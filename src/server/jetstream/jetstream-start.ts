@@ -7,6 +7,7 @@ import type { Options } from '../../options/types.ts';
 import { goFileError } from '../../platform/files/go-file-error.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import type { Logger } from '../../platform/logger.ts';
+import { memoryLimitOf } from '../../platform/memory/memory-limit.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Committer } from '../../store/committer.ts';
 import { convertStore } from '../../store/keys/convert-store.ts';
@@ -25,11 +26,23 @@ export interface JetStreamLimits {
   readonly dynamicStore: boolean;
 }
 
-/** `<store_dir>/jetstream`; without a configured folder nats-server's, which depends on the limits. */
-export function storeDirectory({ storeDir, jetstream }: Options, tempDir: string): string {
+/** `<store_dir>/jetstream`; without a configured folder nats-server's, which depends on the limits, or the image's volume. */
+export function storeDirectory(
+  { storeDir, jetstream }: Options,
+  machine: Platform['machine'],
+): string {
   if (storeDir !== '') return `${storeDir.replace(/\/+$/, '')}/jetstream`;
   const bounded = jetstream.maxMemory > 0n && jetstream.maxStore > 0n;
-  return bounded ? `${tempDir}/jetstream` : `${tempDir}/nats/jetstream`;
+  const temporary = `${machine.tempDir()}${bounded ? '' : '/nats'}/jetstream`;
+  return machine.defaultStore?.(temporary) ?? temporary;
+}
+
+/** The folders that Linux, macOS and Windows clean up. `TMPDIR` may name a lasting one, as it does in the systemd unit. */
+const temporaryFolders = /^(?:\/private)?\/(?:var\/folders|dev\/shm|run)\/|[\\/]te?mp[\\/]/i;
+
+/** Whether the store is in a temporary folder although nobody has asked for that. */
+export function isTemporaryByDefault(options: Options, storeDir: string): boolean {
+  return options.storeDir === '' && temporaryFolders.test(storeDir);
 }
 
 /** The configured limits, or three quarters of what there is. */
@@ -39,11 +52,10 @@ export function jetStreamLimits(
   storeDir: string,
 ): JetStreamLimits {
   const { maxMemory, maxMemorySet, maxStore, maxStoreSet } = options.jetstream;
-  const allowed = processStats.memoryLimit ?? Number.NaN;
-  const memory = Math.min(machine.memoryBytes(), allowed >= 0 ? allowed : Number.POSITIVE_INFINITY);
+  const memory = memoryLimitOf({ machine, processStats });
   const above = storeDir.slice(0, storeDir.lastIndexOf('/')) || '/';
   const free = machine.availableBytes(storeDir) ?? machine.availableBytes(above);
-  const isKnown = memory > 0 || allowed === 0;
+  const isKnown = memory > 0 || processStats.memoryLimit === 0;
   const dynamicMemory = isKnown ? Math.floor(memory / 4) * 3 : maxMemoryWhenUnknown;
   const dynamicStore = free === undefined ? maxStoreWhenUnknown : Math.floor(free / 4) * 3;
   return {

@@ -15,12 +15,12 @@
  * removal, but never the other way round.
  */
 import { mapConcurrently } from '../../base/concurrently.ts';
+import { budgeted } from '../../base/memory-budget.ts';
 import type { Leave } from '../committer.ts';
 import type { FileAccess } from './file-access.ts';
 import { JournaledFile } from './journaled-file.ts';
 import { PathMap } from './path-map.ts';
 
-const sweepMin = 1024;
 /** With more, files are written although they may go soon. */
 const lazyBytesMax = 48 << 20;
 
@@ -33,7 +33,9 @@ interface Parting {
 export class FileTable {
   private readonly access: FileAccess;
   private readonly known = new PathMap<WeakRef<JournaledFile>>();
-  private sweepAt = sweepMin;
+  private readonly collected = new FinalizationRegistry<string>((path) => {
+    if (this.known.get(path)?.deref() === undefined) this.known.delete(path);
+  });
   /** Written since the last checkpoint took them. */
   private touched = new Set<JournaledFile>();
   /** May have something pending. */
@@ -54,14 +56,8 @@ export class FileTable {
     this.known.set(path, new WeakRef(file));
     const parting = this.partings.around(path);
     if (parting !== undefined) join(parting, file);
-    if (this.known.size > this.sweepAt) this.sweep();
+    this.collected.register(file, path);
     return file;
-  }
-
-  private sweep(): void {
-    for (const [path, ref] of this.known.entries())
-      if (ref.deref() === undefined) this.known.delete(path);
-    this.sweepAt = Math.max(sweepMin, this.known.size * 2);
   }
 
   touch(file: JournaledFile): void {
@@ -74,18 +70,27 @@ export class FileTable {
       );
       this.touched.add(file);
     }
-    if (file.isLazy && this.access.lazyBytes > lazyBytesMax) file.writeLazily(false);
+    if (file.isLazy && this.access.lazyBytes > budgeted(lazyBytesMax)) file.writeLazily(false);
     if (!file.isLazy) this.waiting.add(file);
   }
 
   takeTouched(): JournaledFile[] {
     const taken = [...this.touched];
     this.touched = new Set();
+    return taken;
+  }
+
+  get touchedCount(): number {
+    return this.touched.size;
+  }
+
+  /** Call it after a checkpoint, so that files which nobody uses take no memory. */
+  forgetWritten(): void {
     for (const [directory, files] of this.byDirectory) {
-      for (const file of files) if (file.pendingBytes === 0) files.delete(file);
+      for (const file of files)
+        if (file.pendingBytes === 0 && !this.touched.has(file)) files.delete(file);
       if (files.size === 0) this.byDirectory.delete(directory);
     }
-    return taken;
   }
 
   unwrittenBytes(): number {

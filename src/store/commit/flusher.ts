@@ -6,8 +6,10 @@
  * A write that failed is never tried again in the same turn of the event loop.
  */
 import { fileErrorText } from '../../base/error-text.ts';
+import { budgeted } from '../../base/memory-budget.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
+import { manyFiles } from './file-access.ts';
 import type { FileTable } from './file-table.ts';
 import { smallBatchBytes } from './journal.ts';
 import type { JournaledFile } from './journaled-file.ts';
@@ -23,6 +25,7 @@ const flushBytes = 256 << 10;
 const flushDelayMs = 20;
 const retryDelayMs = 250;
 const writersMax = 2;
+const smallWrites = { files: 8, bytes: 4 << 10 } as const;
 
 export class Flusher {
   error: NodeJS.ErrnoException | undefined;
@@ -44,7 +47,7 @@ export class Flusher {
 
   /** Nothing has to wait for the files. */
   get hasCapacity(): boolean {
-    return this.error === undefined && this.files.unwrittenBytes() <= unwrittenMaxBytes;
+    return this.error === undefined && this.files.unwrittenBytes() <= budgeted(unwrittenMaxBytes);
   }
 
   /** Why nothing that takes room should be staged: its batch would fail. */
@@ -60,7 +63,7 @@ export class Flusher {
   }
 
   private maxFor(bytes: number): number {
-    if (this.error === undefined) return unwrittenMaxBytes;
+    if (this.error === undefined) return budgeted(unwrittenMaxBytes);
     return bytes <= smallBatchBytes ? smallBacklogMaxBytes : backlogMaxBytes;
   }
 
@@ -104,7 +107,7 @@ export class Flusher {
   /** Writes what these files have pending. Rejects with the error. */
   private async write(files: readonly JournaledFile[]): Promise<void> {
     try {
-      await this.files.drain(files, writersMax);
+      await this.files.drain(files, this.areManySmall(files) ? manyFiles.atOnce : writersMax);
     } catch (error) {
       this.note(error as Error);
       throw error;
@@ -112,6 +115,10 @@ export class Flusher {
     if (this.error === undefined) return;
     this.logger.notice('JetStream store: files can be written again');
     this.error = undefined;
+  }
+
+  private areManySmall({ length }: readonly JournaledFile[]): boolean {
+    return length > smallWrites.files && this.files.unwrittenBytes() < length * smallWrites.bytes;
   }
 
   private note(error: NodeJS.ErrnoException): void {

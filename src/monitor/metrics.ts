@@ -17,6 +17,7 @@ import { healthzPieces, wholeHealth } from './healthz.ts';
 import { addHttpApi } from './http-api-metrics.ts';
 import { addJetStream } from './jetstream-metrics.ts';
 import { addLinks } from './link-metrics.ts';
+import { addMemory } from './memory-metrics.ts';
 import { type Labels, MetricsText } from './metrics-text.ts';
 import { addMqtt } from './mqtt-metrics.ts';
 import { addOidc } from './oidc-metrics.ts';
@@ -56,6 +57,7 @@ function* metricsPieces(context: MonitorContext): Generator<string> {
   yield* addJetStream(text, context);
   addLinks(text, context, labels);
   addHttpApi(text, context.httpApiNumbers?.(), labels);
+  addMemory(text, context, labels);
   addMqtt(text, context.mqttNumbers?.(), labels);
   addOidc(text, context.oidcStatus?.() ?? [], labels);
   addConfiguration(text, context, labels);

@@ -23,6 +23,7 @@ import type { CertificateTime } from '../options/read/certificate-times.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import type { Clock, Scheduler, Timers } from '../platform/clock.ts';
 import type { Logger } from '../platform/logger.ts';
+import { memoryLimitOf } from '../platform/memory/memory-limit.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
 import type { CacheStats } from '../transport/ocsp/response-cache.ts';
@@ -123,6 +124,10 @@ export class ServerMonitorContext implements MonitorContext {
 
   httpApiNumbers(): HttpApiNumbers | undefined {
     return this.server.httpApi?.numbers();
+  }
+
+  memoryLimitBytes(): number {
+    return memoryLimitOf(this.platform);
   }
 
   temporaryStore(): string | undefined {

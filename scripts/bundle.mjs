@@ -130,13 +130,35 @@ const lateLibraryFiles = {
   'index-more.cjs': /./,
 };
 
+/** The executable has a limit of size. Our own code keeps its names for stack traces, and libraries do without their local ones. */
+const smallLibraries = {
+  name: 'small-libraries',
+  setup(build) {
+    build.onLoad({ filter: /[\\/]node_modules[\\/].*\.js$/ }, async ({ path }) => {
+      const { code } = await esbuild.transform(readFileSync(path), { minifyIdentifiers: true });
+      return { contents: code };
+    });
+  },
+};
+
+/** Shared chunks are named thousands of times. The result cuts each name to as much of its hash as tells them apart. */
+function chunkNameCutter(texts) {
+  const name = /"\.\/chunk-(\w{8})\.js"/g;
+  const hashes = [...new Set([...texts.join().matchAll(name)].map(([, hash]) => hash))];
+  let length = 4;
+  while (new Set(hashes.map((hash) => hash.slice(0, length))).size < hashes.length) length++;
+  return (text) => text.replace(name, (_, hash) => `"${hash.slice(0, length)}"`);
+}
+
 async function buildProgram() {
-  const options = { ...common, entryPoints: ['src/cli/main.ts'], minifySyntax: true };
+  const plugins = [...common.plugins, smallLibraries];
+  const options = { ...common, plugins, entryPoints: ['src/cli/main.ts'], minifySyntax: true };
   const { text, more } = await bundleInChunks(options, lateFiles);
+  const cut = chunkNameCutter([text, ...more.values()]);
   for (const [file, chunks] of more) {
-    await writeProgram(file, `(function (require, __load, __later) {${chunks}})`);
+    await writeProgram(file, `(function (require, __load, __later) {${cut(chunks)}})`);
   }
-  await writeProgram('tnatsd.cjs', `(function (require, module) {${text}})`);
+  await writeProgram('tnatsd.cjs', `(function (require, module) {${cut(text)}})`);
 }
 
 /** A function for bin/launch.cjs, which knows it by its hash. */

@@ -202,7 +202,7 @@ test('commands that the documents name exist, with their flags', () => {
     for (const command of [...spans, ...commandsOf(document).map((line) => line.text)]) {
       // Programs with flags of their own.
       if (
-        /^(npm install|npm pack|node --test|curl|go|git|nats|nsc|sudo|skopeo|docker|helm|codesign|micromamba|(\w+=\S+ )*seaweedfs\/bin\/weed)( |$)/.test(
+        /^(npm install|npm pack|node --test|curl|go|git|nats|nsc|sudo|skopeo|docker|helm|kubectl|codesign|micromamba|(\w+=\S+ )*seaweedfs\/bin\/weed)( |$)/.test(
           command,
         )
       )

@@ -30,7 +30,7 @@ test('an import may run downward, and neither upward nor sideways', () => {
   );
   for (const [file, target, error] of [
     ['store/a.ts', 'jetstream/api/b.ts', 'store (3) may not import jetstream (9)'],
-    ['jetstream/consumer/a.ts', 'jetstream/meta/b.ts', 'consumer (4) may not import meta (10)'],
+    ['jetstream/consumer/a.ts', 'jetstream/meta/b.ts', 'consumer (4) may not import meta (11)'],
     [
       'jetstream/sourcing/a.ts',
       'jetstream/consumer/b.ts',

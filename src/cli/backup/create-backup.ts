@@ -157,7 +157,7 @@ async function saveStream(
 async function leftOutAccounts(system: string, logins: readonly Login[]): Promise<string[]> {
   try {
     const admin = await Login.read(system, surveyMs);
-    const accounts = await accountsWithStreams(admin).finally(() => admin.close());
+    const accounts = await admin.closeAfter(accountsWithStreams(admin));
     for (const login of logins) accounts.delete(placeText(login));
     return [...accounts].map(
       (account) => `the account ${account} has streams that were not saved: add a context for it`,

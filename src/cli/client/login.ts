@@ -98,6 +98,14 @@ export class Login implements Place {
     await this.connection?.then((open) => open.close()).catch(() => {});
   }
 
+  async closeAfter<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work;
+    } finally {
+      await this.close();
+    }
+  }
+
   newInbox(): string {
     return createInbox(textOf(this.settings.inbox_prefix));
   }

@@ -43,7 +43,7 @@ export function jobOnStream(
   return async () => {
     const context = line.flags.get('context') ?? (await selectedContext());
     const login = await Login.open(context, timeoutMs);
-    return work({ login, stream }).finally(() => login.close());
+    return login.closeAfter(work({ login, stream }));
   };
 }
 

@@ -83,7 +83,11 @@ test('a cluster takes servers with its password and authority, and no others', a
 });
 
 test('the monitoring port shows names to every origin, and no secret', async (t) => {
-  const server = await start(t, `${example('accounts')}\n${example('http')}`, true);
+  const server = await start(
+    t,
+    `${example('accounts')}\n${example('http').replace(/^monitor_allowed_origins.*/m, '')}`,
+    true,
+  );
   const app = await enter(t, server, as('app'));
   await app.request('$JS.API.STREAM.CREATE.ORDERS', '{"name":"ORDERS"}');
   await app.request('ORDERS', 'the payload');
@@ -104,6 +108,8 @@ test('the monitoring port shows names to every origin, and no secret', async (t)
     assert.ok(all.includes(shown), shown);
   assert.doesNotMatch(all, /change-me|the payload/);
   assert.equal((await load('/ui')).status, 404);
+  const closed = await start(t, example('http'));
+  assert.equal((await load('/varz', closed.server.monitoringUrl)).status, 403);
   const { monitoringUrl } = (await start(t, 'http: "127.0.0.1:-1"')).server;
   for (const path of ['/metrics', '/ui']) {
     const { status, headers } = await load(path, monitoringUrl);

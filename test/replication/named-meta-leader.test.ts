@@ -9,8 +9,8 @@ test('an elected meta leader names itself after its takeover, and keeps the requ
   const old = await cluster.metaLeader();
   const others = cluster.others(old);
   const clients = [await cluster.connect(others[0]), await cluster.connect(others[1])];
-  cluster.platform.network.link.latencyMs = 5;
-  cluster.partition(old);
+  for (const { disk } of others) disk.latencyMs = 20;
+  await old.kill();
   const elected = await cluster.until(
     'an election',
     () => others.find((node) => metaOf(node).group.core.role === 'leader'),

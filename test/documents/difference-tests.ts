@@ -264,7 +264,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['A file stream whose last copy', 'test/replication/peers-change.test.ts', 'a stream whose last copy is on a removed server waits for it'],
   ['A removed peer stays in `desired.removed`', 'test/replication/peers-change.test.ts', 'a group elects without a removed peer that is wanted back at once'],
   ['If a quorum of members has', 'test/replication/failover.test.ts', 'the same when either follower lacks the last entries'],
-  ['Servers with 100 groups or more', 'test/replication/many-groups.test.ts', 'groups at rest send next to no heartbeats of their own, and stay led and current'],
+  ['Idle streams and consumers', 'test/replication/many-groups.test.ts', 'groups at rest send no heartbeats of their own, and stay led and current'],
   ['The meta leader responds to a', 'test/replication/many-groups.test.ts', 'to create again what is there proposes nothing, and is answered like the first time'],
   ['With `balance: auto`, the meta leader', 'test/replication/balance.test.ts', 'by default no data moves and a finding has the plan, and a reload to auto carries it out'],
   ['A server that is named in `drain`', 'test/replication/drain.test.ts', 'a drained server gives all its streams away, gets no new ones, and says when it is empty'],

@@ -30,6 +30,7 @@ export interface KeptRuntime {
   collectGarbage(): void;
   /** Keeps the space for new objects from growing beyond about this size. */
   limitYoungSpace(bytes: number): void;
+  limitHeapGrowth?(): void;
 }
 
 export interface KeeperParts {
@@ -62,6 +63,7 @@ export class MemoryKeeper {
     const { runtime, clock, limitBytes } = this.parts;
     const nowMs = clock.monotonicMs();
     runtime.limitYoungSpace(limitBytes / 16);
+    runtime.limitHeapGrowth?.();
     const allocated = runtime.allocatedBytes();
     this.liveBytes = Math.min(this.liveBytes, allocated);
     const growth = Math.max(collection.growthMinBytes, this.liveBytes * collection.growthMinShare);

@@ -10,6 +10,8 @@ type Collect = (options?: { type: 'minor' }) => void;
 
 let collect: Collect | undefined;
 let isYoungSpaceFull = false;
+let isHeapLarge = false;
+const largeHeap = { bytes: 384 << 20, growthPercent: 30 };
 let reservedBytes: number | undefined;
 
 /** The collector is reached through a context that is made while the flag is set, so nobody else sees it. */
@@ -62,6 +64,12 @@ export const nodeRuntime: KeptRuntime = {
     const { used_heap_size, external_memory } = v8().getHeapStatistics();
     const { space_size, space_used_size } = youngSpace();
     return used_heap_size - space_used_size + space_size + external_memory - reserved();
+  },
+  // V8 lets a heap grow to several times its live size before it collects, which a large one cannot afford.
+  limitHeapGrowth(): void {
+    if (isHeapLarge || v8().getHeapStatistics().used_heap_size < largeHeap.bytes) return;
+    isHeapLarge = true;
+    v8().setFlagsFromString(`--heap-growing-percent=${largeHeap.growthPercent}`);
   },
   // Its maximum is fixed when Node starts, but the factor by which it grows is not.
   limitYoungSpace(bytes: number): void {

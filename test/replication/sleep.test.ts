@@ -168,3 +168,20 @@ test('a server that has no time to hand all idle consumers over stops in time, a
   await cluster.sleep(1000);
   await fleet.reach(led, 'one');
 });
+
+test('the wait for a turn does not count towards ack_wait', async (t) => {
+  const { cluster, fleet, client, slowDown } = await scene(t, 180);
+  for (const device of fleet.devices) {
+    await addConsumer(client, 'S0', `D${device}`, {
+      filter_subject: `S0.${device}`,
+      ack_wait: 1e9,
+    });
+    fleet.keepPulling(device);
+  }
+  await cluster.sleep(3000);
+  const received = client.collect('pull.*');
+  slowDown();
+  await fleet.reach(fleet.devices, 'one');
+  await cluster.sleep(3000);
+  assert.equal(received.length, 180);
+});

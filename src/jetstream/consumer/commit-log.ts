@@ -15,6 +15,8 @@ export interface CommitLog {
   readonly outlet: Outlet;
   /** Too much waits to be committed; the consumer is signalled when that has changed. */
   readonly isFull: boolean;
+  /** Asked before a delivery. Its group sleeps, and too many others are waking up, so the leader gets a signal later. */
+  awaitsTurn?(): boolean;
   /** One message is acknowledged. `reply`, unless empty, is answered when that is committed. */
   ack(sequence: number, reply: string): void;
   /** The same of a message and all before it. */

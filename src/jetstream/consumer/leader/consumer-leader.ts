@@ -231,6 +231,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
       while (left > 0 && this.somebodyWaits()) {
         if (this.log.isFull) return false;
         found = this.finder.next();
+        if (left === messages && found === 'ok' && this.log.awaitsTurn?.()) return false;
         if (this.replay !== null && found === 'ok' && this.awaitsPace(this.replay, steadyMs))
           return false;
         if (found === 'ok' ? !this.deliveries.next(nowMs, steadyMs) : found !== 'held') break;

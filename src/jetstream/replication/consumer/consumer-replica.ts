@@ -204,6 +204,10 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.checks.onSleep();
   }
 
+  onTurn(): void {
+    this.consumer.leader?.signal();
+  }
+
   onWake(): void {
     this.checks.wake();
   }

@@ -79,6 +79,10 @@ export class RaftCommitLog implements CommitLog, Proposer {
     return this.isOverrun || this.held.isFull;
   }
 
+  awaitsTurn(): boolean {
+    return !this.group.mayWake();
+  }
+
   get isIdle(): boolean {
     return this.applied >= this.proposed && this.latest.sequence === 0;
   }

@@ -236,6 +236,11 @@ export class RaftGroup implements Sleeper {
     if (this.core.hasOfferedSleep) this.heartbeat();
   }
 
+  /** Hot. If it returns false, the leader has to wait until its machine gets `onTurn`. */
+  mayWake(): boolean {
+    return !this.core.isAsleep || this.beginTurn().mayPropose();
+  }
+
   wakeInTurn(peer: PeerId = ''): void {
     this.beginTurn().wakeFor(peer);
   }
@@ -371,7 +376,7 @@ export class RaftGroup implements Sleeper {
   }
 
   flush(): void {
-    if (this.core.isAsleep && this.proposed.bytes > 0 && !this.beginTurn().mayPropose()) return;
+    if (this.proposed.bytes > 0 && !this.mayWake()) return;
     if (this.proposed.bytes > 0) this.pace.onSending();
     this.proposed.drain((entries) => this.act((core, nowMs) => core.propose(entries, nowMs)));
     if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {

@@ -51,6 +51,8 @@ export interface StateMachine {
   /** Called on a leader that offers its members to sleep, and when it withdraws that. */
   onSleep?(): void;
   onWake?(): void;
+  /** Called when a leader that had to wait may wake its group. */
+  onTurn?(): void;
   /** Whether nothing is due, so that other groups may elect and catch up first. */
   isIdle?(): boolean;
   /** Whether its followers may learn of a commit a second late. */

@@ -16,7 +16,7 @@ interface Host {
 interface Member {
   readonly name: string;
   readonly core: RaftCore;
-  readonly machine: Pick<StateMachine, 'isIdle'>;
+  readonly machine: Pick<StateMachine, 'isIdle' | 'onTurn'>;
   readonly lastContactMs: number;
   act(run: (core: RaftCore, nowMs: number) => void): void;
   flush(): void;
@@ -34,6 +34,8 @@ export class MemberTurn implements TurnTaker {
   private lateUntilMs = 0;
   private isNeeded = false;
   private hasProposals = false;
+  /** The end of the log when it asked to propose. */
+  private proposesAfter = -1;
   /** The leader is to wake up: for this peer, or if empty because no majority sleeps. */
   private wakesFor: PeerId | undefined;
   private wokeMs: number | undefined;
@@ -59,6 +61,7 @@ export class MemberTurn implements TurnTaker {
   }
 
   mayPropose(): boolean {
+    this.proposesAfter = this.member.core.lastIndex;
     this.hasProposals = !this.host.wakeTurns.enter(this, 'needed');
     return !this.hasProposals;
   }
@@ -91,6 +94,7 @@ export class MemberTurn implements TurnTaker {
     if (this.hasProposals) {
       this.hasProposals = false;
       member.flush();
+      member.machine.onTurn?.();
     }
     member.act((core, nowMs) => {
       if (awaitsElection) core.tick(nowMs);
@@ -110,7 +114,8 @@ export class MemberTurn implements TurnTaker {
         !this.awaitsElection && this.member.lastContactMs >= this.beganMs && core.leader !== ''
       );
     if (this.hasProposals || core.isServingCatchUp) return false;
-    if (this.wakesFor === undefined) return core.isAtRest(nowMs);
+    if (this.wakesFor === undefined)
+      return core.lastIndex > this.proposesAfter && core.isAtRest(nowMs);
     if (this.wokeMs === undefined) return false;
     return core.isAsleep || (core.progressOf(this.wakesFor)?.lastContactMs ?? 0) > this.wokeMs;
   }

@@ -144,7 +144,7 @@ test('TypeScript 5 finds them in every way that it looks for modules', () => {
 });
 
 test('programs that were written against earlier releases compile and run', () => {
-  const releases = ['686b493', 'c15bc64', '06a3ca16', '2c89d6b2', '5d249d12'];
+  const releases = ['686b493', 'c15bc64', '06a3ca16', '2c89d6b2', '5d249d12', 'fc1ec379'];
   for (const release of releases) {
     const path = join(__PROJECT_ROOT__, `test/fixtures/programs/${release}.mts.txt`);
     user.write(`${release}.mts`, readFileSync(path, 'utf8'));

@@ -1,8 +1,10 @@
 /** Stores and buckets of 0.8.0, the first version with offloading. Its objects have no token, and it keeps no record. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { buildRelease, hasHistory } from '../earlier-release.ts';
 import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
+import { addConsumer } from '../replication/meta-steps.ts';
 import { runProgram } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
 import { rangesOf } from './offload-cluster.ts';
@@ -77,6 +79,45 @@ test('clusters of 0.8.0', { skip: !hasHistory }, async (t) => {
       assert.equal(keys()[0], oldest);
       await world.client.api('STREAM.MSG.DELETE.S', request!.replaceAll('\\', ''));
       await cluster.until('the sweep', () => keys().length === 0);
+      assert.deepEqual(world.alarms, []);
+    },
+  );
+
+  await t.test(
+    'an upgrade under load loses nothing, and idle groups sleep only afterwards',
+    async (t) => {
+      const { world, cluster, publish, restart } = await startOld(t, asRelease, {});
+      for (const name of ['idle', 'busy'])
+        await addConsumer(world.client, 'S', name, { ack_wait: 2e9 });
+      const { raft_group } = (await world.client.api('CONSUMER.INFO.S.idle')).cluster;
+      const sleeps = async () => {
+        const heard = cluster.client(undefined, 'SYS').collect(`$NRG.AE.${raft_group}`);
+        await cluster.sleep(4000);
+        return heard.length === 0;
+      };
+      const done = new Set<string>();
+      const work = async () => {
+        for (const { reply } of await world.client.fetch('S', 'busy', 100, 100)) {
+          done.add(reply.split('.').at(-4)!);
+          world.client.publish(reply);
+        }
+        return done.size === world.last;
+      };
+      let isUpgraded = false;
+      const load = async () => {
+        while (!isUpgraded) await Promise.all([world.publish(5), work()]);
+      };
+      const upgrade = async () => {
+        for (const node of cluster.nodes) {
+          assert.equal(await sleeps(), false);
+          await restart(node);
+        }
+      };
+      await Promise.all([load(), upgrade().finally(() => (isUpgraded = true))]);
+      await publish(1);
+      await cluster.until('all deliveries', work);
+      await cluster.until('sleep', sleeps);
+      await world.assertMessages(upTo(world.last));
       assert.deepEqual(world.alarms, []);
     },
   );

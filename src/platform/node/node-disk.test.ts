@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileErrorText } from '../../base/error-text.ts';
@@ -33,4 +34,24 @@ test('the errors of writes and syncs name the file only to operators', {
   await assert.rejects(handle.datasync(), named);
   await assert.rejects(handle.sync(), named);
   await assert.rejects(handle.truncate(0), named);
+});
+
+test('many files at once are written, synced and read by the threads for files', async (t) => {
+  const folder = mkdtempSync(`${tmpdir()}/node-disk-`);
+  t.after(() => rmSync(folder, { recursive: true }));
+  const bytes = Buffer.from([...Array(256).keys()]);
+  let inLine = 0;
+  const use = async (_: unknown, i: number) => {
+    const handle = await nodeDisk.open(`${folder}/${i}`, 'w+');
+    const read = Buffer.alloc(300);
+    assert.equal(await handle.write(bytes, i, 256 - i, 1), 256 - i);
+    assert.equal(await handle.read(read, 3, 290, 0), 257 - i);
+    assert.deepEqual(read.subarray(4, 260 - i), bytes.subarray(i));
+    const synced = handle.datasyncInLine!()?.then(() => inLine++);
+    // The descriptor stays open for the sync.
+    await Promise.all([handle.close(), handle.close(), synced]);
+    await assert.rejects(handle.write(bytes, 0, 1, 0), { code: 'EBADF' });
+    await assert.rejects(nodeDisk.open(`${folder}/missing`, 'r'), { code: 'ENOENT' });
+  };
+  while (inLine < 200) await Promise.all(Array.from({ length: 100 }, use));
 });

@@ -130,17 +130,6 @@ const lateLibraryFiles = {
   'index-more.cjs': /./,
 };
 
-/** The executable has a limit of size. Our own code keeps its names for stack traces, and libraries do without their local ones. */
-const smallLibraries = {
-  name: 'small-libraries',
-  setup(build) {
-    build.onLoad({ filter: /[\\/]node_modules[\\/].*\.js$/ }, async ({ path }) => {
-      const { code } = await esbuild.transform(readFileSync(path), { minifyIdentifiers: true });
-      return { contents: code };
-    });
-  },
-};
-
 /** Shared chunks are named thousands of times. The result cuts each name to as much of its hash as tells them apart. */
 function chunkNameCutter(texts) {
   const name = /"\.\/chunk-(\w{8})\.js"/g;
@@ -151,8 +140,7 @@ function chunkNameCutter(texts) {
 }
 
 async function buildProgram() {
-  const plugins = [...common.plugins, smallLibraries];
-  const options = { ...common, plugins, entryPoints: ['src/cli/main.ts'], minifySyntax: true };
+  const options = { ...common, entryPoints: ['src/cli/main.ts'], minifySyntax: true };
   const { text, more } = await bundleInChunks(options, lateFiles);
   const cut = chunkNameCutter([text, ...more.values()]);
   for (const [file, chunks] of more) {

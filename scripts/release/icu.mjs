@@ -1,8 +1,9 @@
 // A quarter of Node is ICU's data about the languages of the world, which a server that speaks English does not read. The data is
 // one package: a header, a count, for each item the offsets of its name and of its bytes (from the count), the names, the bytes.
 
-/** Unicode's properties, time zones, and English. Node has no API for the rules of line breaking. */
+/** Unicode's properties, time zones, and English. Node has no API for the rules of line breaking, or for transliteration. */
 function isNeeded(name) {
+  if (name.includes('/translit/')) return false;
   const file = name.split('/').at(-1);
   const isLanguage = /^[a-z]{2,3}(_\w*)?\.res$/.test(file);
   return isLanguage

@@ -41,7 +41,7 @@ export interface ReserveParts {
 
 export class DiskReserve {
   isFull = false;
-  /** The space of the first file is nearly used up too, and the second file is still there. */
+  /** Half of the space that was free after the first file went is used up, and the second file is still there. */
   isExhausted = false;
   private readonly parts: ReserveParts;
   private readonly checking: Chore;
@@ -49,6 +49,8 @@ export class DiskReserve {
   private held: string[] | undefined;
   /** The size of one file. It is 0 while no reserve is wanted, and never shrinks. */
   private bytes = 0;
+  /** What was free before the first file went. */
+  private lastFreeBytes = 0;
   private lastFileDueMs: number | undefined;
 
   constructor(parts: ReserveParts) {
@@ -82,23 +84,29 @@ export class DiskReserve {
     const usedBytes = parts.usedBytes();
     const freeBytes = this.bytes > 0 || usedBytes > chunkBytes ? parts.availableBytes() : undefined;
     if (freeBytes === undefined) return checkMs.usual;
-    if (!this.isFull) this.resize(usedBytes, freeBytes);
+    if (!this.isFull) this.resize(held, usedBytes, freeBytes);
     if (this.bytes === 0) return checkMs.usual;
     const isLastDue = parts.host.clock.monotonicMs() >= (this.lastFileDueMs ?? Infinity);
     if (isLastDue) this.lastFileDueMs = undefined;
     const missingBytes = (fileNames.length - held.length) * this.bytes;
-    this.isExhausted = this.isFull && held.length > 0 && freeBytes < this.bytes * 0.75;
+    if (!this.isFull) this.lastFreeBytes = Math.min(freeBytes, this.bytes / 2);
+    const isHalfUsed = freeBytes < (this.lastFreeBytes + this.bytes) / 2;
+    this.isExhausted = this.isFull && held.length > 0 && isHalfUsed;
     if (this.isExhausted || freeBytes < this.bytes / 2 || parts.isOutOfSpace()) {
       if (!this.isFull || isLastDue) await this.release(held);
     } else if (freeBytes >= missingBytes + this.bytes) await this.refill(held);
     return freeBytes < 8 * fileBytes.most ? checkMs.nearlyFull : checkMs.usual;
   }
 
-  private resize(usedBytes: number, freeBytes: number): void {
+  private resize(held: string[], usedBytes: number, freeBytes: number): void {
     if (usedBytes < wantedFromBytes && freeBytes > wantedFromBytes) return;
     const share = Math.floor((usedBytes + freeBytes) / 16 / chunkBytes) * chunkBytes;
-    if (share >= fileBytes.least)
-      this.bytes = Math.max(this.bytes, Math.min(share, fileBytes.most));
+    const bytes = Math.min(share, fileBytes.most);
+    const hasGrown = bytes >= 2 * this.bytes && freeBytes >= 3 * bytes;
+    if (bytes < fileBytes.least || !(this.bytes === 0 || hasGrown)) return;
+    this.bytes = bytes;
+    // Both files are written again.
+    held.length = 0;
   }
 
   /** A server that has stopped with a full disk has only one of the files. */

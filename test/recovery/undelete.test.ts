@@ -100,7 +100,7 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     await node.reload();
     await rig.fill(3);
     await remove(rig);
-    await rig.untilLogged(/because its time is over/);
+    await rig.untilLogged(/from quarantine after 1s/);
     assert.deepEqual(readdirSync(`${node.storeDir}/jetstream.quarantine/strays`), []);
   });
 

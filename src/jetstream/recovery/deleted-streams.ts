@@ -59,6 +59,11 @@ export class DeletedStreams implements StreamKeeper {
     return this.configuredMs || deletedKeptMs;
   }
 
+  private get keptText(): string {
+    const { keptMs } = this;
+    return keptMs === deletedKeptMs ? '24 hours' : formatDuration(BigInt(keptMs) * 1_000_000n);
+  }
+
   get lacksSpace(): boolean {
     const { committer, usedStore, maxStore, measureMaxStore, host, storeDir } = this.js;
     if (committer.isOutOfSpace === true || this.js.fullError !== undefined) return true;
@@ -78,7 +83,7 @@ export class DeletedStreams implements StreamKeeper {
       if (copy !== undefined) await deletedNote.replace(disk, to, copy).catch(() => {});
       if (this.js.isClustered)
         await ownerFile.replace(disk, to, { owner: 'detached' }).catch(() => {});
-      const time = formatDuration(BigInt(this.keptMs) * 1_000_000n);
+      const time = this.keptText;
       const command = `tnatsd restore ${shellWord(path.split('/').at(-1) ?? '')}`;
       const how = `its files are kept in ${to}. To get it back, run: ${command}`;
       if (this.configuredMs > 0)
@@ -139,7 +144,7 @@ export class DeletedStreams implements StreamKeeper {
         return isOptional || clock.nowMs() >= dueMs ? closeCheckMs : deletedCheckMs;
       await this.remove(name);
       const removed = `Removed ${this.directory}/${name} from quarantine`;
-      if (hasExpired) logger.notice(`${removed}, because its time is over`);
+      if (hasExpired) logger.notice(`${removed} after ${this.keptText}`);
       else logger.warn(`${removed} early, because the disk has too little free space`);
     }
     return never;

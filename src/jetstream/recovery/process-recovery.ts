@@ -38,6 +38,9 @@ async function carryOut(
   if (server !== serverName) throw new Error(`the request does not name the server ${serverName}`);
   switch (action) {
     case 'copies':
+      // A stream that was deleted a moment ago is offline on its way into quarantine.
+      if (account.offline.has(name) && !account.restoring.has(name))
+        await account.life.change(name, async () => {});
       return {
         copies: await describeCopies(account, name),
         isArriving: await isArriving(account, name),

@@ -209,6 +209,8 @@ export const slowTests = [
   'test/embed/create.test.ts',
   'src/store/consumer/file-consumer-store.test.ts',
   'test/options/defaults.test.ts',
+  'test/dashboard/findings-of-setup.test.ts',
+  'test/options/reload-command.test.ts',
   'test/http/permissions.test.ts',
   'src/cli/store-command.test.ts',
   'test/options/effects.test.ts',

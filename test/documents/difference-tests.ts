@@ -178,6 +178,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['When the sync of a file', 'src/store/commit/errors.test.ts', 'a checkpoint whose sync fails writes the file again from the journal'],
   ['When a message cannot be written,', 'src/jetstream/stream/ingest.test.ts', 'a failed commit turns acknowledgements into errors and forgets the ids'],
   ['When the disk cannot keep up,', 'src/jetstream/stream/back-pressure.test.ts', 'publishers pause while much waits for the disk'],
+  ['With `keep_deleted`,', 'test/recovery/undelete.test.ts', 'it is gone at once by default, and after its time with the option'],
   ['If an account without JetStream has a leaf node,', 'test/replication/leaf-answers.interop.test.ts', 'a hub leaves the requests of an account without JetStream to its leaf node'],
   ['A backup has the messages that', 'src/jetstream/stream/large-streams.test.ts', '${storage}: a backup has the keys that are ${change} while it runs'],
   ['What limits have removed stays removed', 'src/jetstream/stream/large-streams.test.ts', 'what two kinds of limits have removed stays removed after a purge and a crash'],

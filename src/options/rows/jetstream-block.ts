@@ -415,7 +415,7 @@ export const jetstreamRows: Row[] = [
     keys: ['keep_deleted'],
     shape: 'free duration',
     ...factsOf({
-      shownBy: 'test/options/keep-deleted.test.ts: keep_deleted',
+      shownBy: 'test/recovery/undelete.test.ts: with keep_deleted it comes back',
       doc: 'How long a deleted stream stays in [quarantine](QUARANTINE.md) while the disk has space, so that you can undelete it. With 0, its files are removed at once. Only tnatsd has this option.',
       byDefault: '0',
     }),

@@ -10,7 +10,8 @@ test('an elected meta leader names itself after its takeover, and keeps the requ
   const others = cluster.others(old);
   const clients = [await cluster.connect(others[0]), await cluster.connect(others[1])];
   for (const { disk } of others) disk.latencyMs = 20;
-  await old.kill();
+  // After a crash, the servers would hold requests anyway, because they see the route close.
+  cluster.partition(old);
   const elected = await cluster.until(
     'an election',
     () => others.find((node) => metaOf(node).group.core.role === 'leader'),

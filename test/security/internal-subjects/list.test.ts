@@ -76,7 +76,7 @@ const isChosen = (file: string, subject: string): boolean =>
 
 /** They call methods of these names on other things than an InternalClient. */
 const notInternal =
-  /^src\/(?:dashboard\/|client\/subscriptions|http\/(?:inbox|routes\/subjects)\.ts|mqtt\/session\/(?:session|subscribe-packets)\.ts)/;
+  /^src\/(?:dashboard\/|cli\/|client\/subscriptions|http\/(?:inbox|routes\/subjects)\.ts|mqtt\/session\/(?:session|subscribe-packets)\.ts)/;
 
 function filesThatSubscribe(): string[] {
   return readdirSync(join(__PROJECT_ROOT__, 'src'), { recursive: true, encoding: 'utf8' })

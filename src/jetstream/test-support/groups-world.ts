@@ -95,8 +95,8 @@ export class SimNode {
 
   private transport(): RaftTransport {
     return {
-      join: (_group, { receive }) => {
-        this.receive = receive;
+      join: (_group, listener) => {
+        this.receive = (incoming) => listener.receive(incoming);
         const link: GroupLink = {
           send: (outgoing) => this.isUp && this.world.send(this, outgoing),
           forward: () => {},

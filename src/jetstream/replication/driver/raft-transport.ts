@@ -52,9 +52,9 @@ export interface GroupLink {
 }
 
 export interface GroupListener {
-  readonly receive: (incoming: Incoming) => void;
-  readonly onSnapshotRequest?: (request: SnapshotRequest, reply: string) => void;
-  readonly onForwarded: (op: Buffer) => void;
+  receive(incoming: Incoming): void;
+  onSnapshotRequest?(request: SnapshotRequest, reply: string): void;
+  onForwarded(op: Buffer): void;
 }
 
 export interface RaftTransport {

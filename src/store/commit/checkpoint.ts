@@ -64,6 +64,7 @@ export class Checkpoints {
   /** Of interval mode: the journal is full, and its files are written. */
   private turning: Promise<void> | undefined;
   private closed = false;
+  private timerMs = 0;
   private delays = 1;
   private syncs = 0;
   private readonly admitted: (() => void)[] = [];
@@ -105,7 +106,9 @@ export class Checkpoints {
   }
 
   private later(delayMs: number): void {
-    if (this.timer !== undefined || this.closed) return;
+    if ((this.timer !== undefined && this.timerMs <= delayMs) || this.closed) return;
+    this.timer?.clear();
+    this.timerMs = delayMs;
     this.timer = this.parts.timers.after(delayMs, () => {
       this.timer = undefined;
       void this.run();
@@ -119,7 +122,8 @@ export class Checkpoints {
       this.running = undefined;
       for (const admit of this.admitted.splice(0)) admit();
       // The timer for these may have run out meanwhile.
-      if (this.parts.files.touchedCount > 0) this.later(this.parts.rules.delayMs);
+      if (this.parts.files.touchedCount > 0 && this.timer === undefined)
+        this.later(this.parts.rules.delayMs);
     });
     return this.running;
   }

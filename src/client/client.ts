@@ -62,6 +62,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     this.input = new InputCount(connection);
     this.traceIn = connection.trace;
     connection.stream.handler = this;
+    connection.reader = this;
   }
 
   get closed(): boolean {
@@ -152,6 +153,13 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     this.suspended = true;
     throttle.wait(() => this.login.goOn());
     return false;
+  }
+
+  /** Parsing resumes in a later turn, because the caller may be parsing another connection. */
+  suspend(): (() => void) | undefined {
+    if (this.suspended) return undefined;
+    this.suspended = true;
+    return () => void this.connection.host.timers.after(0, () => this.login.goOn());
   }
 
   // ---- PING, PONG, -ERR ----

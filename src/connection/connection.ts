@@ -56,6 +56,8 @@ export class Connection {
   transport: ConnectionTransport = 'nats';
   /** The server at the other end; null for clients. */
   link: Link | null = null;
+  /** The parser of a NATS client. `suspend` returns the function that resumes it, unless it is suspended already. */
+  reader: { suspend(): (() => void) | undefined } | null = null;
   /** Null for those who speak NATS. */
   dialect: Dialect | null = null;
   account: Account;

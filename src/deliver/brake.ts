@@ -15,15 +15,21 @@ export const overheadBytes = 400;
 const pausedMsMax = 30_000;
 
 export class Brake {
+  /** So much may pass before anybody is paused again. */
+  allowedBytes = 0;
   private readonly clock: Clock;
-  private readonly paused = new Set<Connection>();
+  private readonly stopsAtOnce: boolean;
+  /** With the function that lets each parse again. */
+  private readonly paused = new Map<Connection, (() => void) | undefined>();
   private readonly leaves = new Set<Connection>();
   private readonly light = new Map<Connection, number>();
   private lightBytes = 0;
   private windowEndMs = 0;
   private pausedSinceMs = 0;
 
-  constructor(clock: Clock) {
+  /** With `stopsAtOnce`, a paused client's messages also wait if they have been read already. */
+  constructor(clock: Clock, { stopsAtOnce = false } = {}) {
+    this.stopsAtOnce = stopsAtOnce;
     this.clock = clock;
   }
 
@@ -31,9 +37,10 @@ export class Brake {
   note(from: Connection, size: number): void {
     if (from.link) {
       if (from.link.brake !== null) this.leaves.add(from);
-    } else if (!this.paused.has(from) && !this.isLight(from, size + overheadBytes)) {
+    } else if (this.allowedBytes > 0) this.allowedBytes -= size + overheadBytes;
+    else if (!this.paused.has(from) && !this.isLight(from, size + overheadBytes)) {
       if (this.paused.size === 0) this.pausedSinceMs = this.clock.monotonicMs();
-      this.paused.add(from);
+      this.paused.set(from, this.stopsAtOnce ? from.reader?.suspend() : undefined);
       from.hold();
     }
   }
@@ -66,6 +73,9 @@ export class Brake {
     if (this.paused.size === 0) return;
     const paused = [...this.paused];
     this.paused.clear();
-    for (const connection of paused) connection.release();
+    for (const [connection, resume] of paused) {
+      resume?.();
+      connection.release();
+    }
   }
 }

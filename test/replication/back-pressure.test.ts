@@ -24,12 +24,12 @@ const homes: Record<string, Home> = {
   'a leaf node of another server': (cluster, leader) => leafAt(cluster, cluster.others(leader)[0]!),
 };
 
-async function slowStream(replicas: number) {
+async function slowStream(replicas: number, syncMs = 300) {
   const accounts = `${accountsWith('system')}\n${leafListener}`;
   const cluster = await SimJsCluster.start({ accounts, jetstream: 'max_buffered_msgs: 400' });
   await create(cluster.client(), 'S', { num_replicas: replicas });
   const leader = await cluster.leaderOf('S');
-  for (const { disk } of cluster.nodes) disk.costMs = { read: 0, sync: 300 };
+  for (const { disk } of cluster.nodes) disk.costMs = { read: 0, sync: syncMs };
   return { cluster, leader };
 }
 
@@ -59,6 +59,17 @@ for (const [where, homeOf] of Object.entries(homes))
       await cluster.sleep(30_000);
       assert.equal((await service.api('STREAM.INFO.S')).state.messages, 2010);
     });
+
+test('what a paused publisher has queued does not overrun the stream when the pause ends', async () => {
+  const { cluster, leader } = await slowStream(1, 1500);
+  const publisher = cluster.client(cluster.others(leader)[0]);
+  for (let round = 0; round < 150; round++) {
+    for (let i = 0; i < 10; i++) publisher.publish('S.a', 'x');
+    await cluster.sleep(20);
+  }
+  await cluster.sleep(60_000);
+  assert.equal((await publisher.api('STREAM.INFO.S')).state.messages, 1500);
+});
 
 test('a hub cannot pause the publishers of subjects that it does not receive', async () => {
   const { cluster, leader } = await slowStream(1);

@@ -21,6 +21,8 @@ interface Applied {
   timer: Timer | undefined;
 }
 
+const easing = { stepMs: 5, firstBytes: 64 << 10, lastBytes: 64 << 20, growth: 4 } as const;
+
 export class Brakes {
   private readonly host: HostView;
   private readonly applied = new Map<string, Applied>();
@@ -37,22 +39,37 @@ export class Brakes {
     applied.timer?.clear();
     if (isOn)
       applied.timer = this.host.timers.after(brakeMs, () => this.apply({ ...order, subjects: [] }));
-    else {
-      this.applied.delete(order.key);
-      applied.client.close();
-    }
+    else this.ease(order.key, applied, easing.firstBytes);
+    applied.brake.allowedBytes = 0;
     applied.brake.follow(order);
   }
 
   close(): void {
-    for (const key of this.applied.keys()) this.apply({ key, account: '', subjects: [] });
+    for (const [key, applied] of this.applied) this.end(key, applied);
+  }
+
+  /** What paused clients have queued would arrive all at once, before the next order could stop it. So it passes in growing portions. */
+  private ease(key: string, applied: Applied, bytes: number): void {
+    applied.timer = this.host.timers.after(easing.stepMs, () => {
+      if (bytes > easing.lastBytes) return this.end(key, applied);
+      this.ease(key, applied, easing.growth * bytes);
+      applied.brake.allowedBytes = bytes;
+      applied.brake.release();
+    });
+  }
+
+  private end(key: string, { timer, client, brake }: Applied): void {
+    this.applied.delete(key);
+    timer?.clear();
+    client.close();
+    brake.follow({ key, account: '', subjects: [] });
   }
 
   private begin({ key, account: name, subjects }: BrakeOrder): Applied | undefined {
     const account = this.host.accounts.get(name);
     if (account === undefined) return undefined;
     const client = new InternalClient(this.host.deliverer, account, true);
-    const brake = new Brake(this.host.clock);
+    const brake = new Brake(this.host.clock, { stopsAtOnce: true });
     const sink = (from: Connection | null, { size }: InboundMsg): boolean => {
       if (from !== null) brake.note(from, size);
       return false;

@@ -152,6 +152,7 @@ export class Journal {
     const length = encodedLength(entries);
     if (this.ended) throw new Error('the store is closed');
     if (this.refusal !== undefined && length > smallBatchBytes) throw this.refusal;
+    if (this.refusal !== undefined && base > this.base) await this.leaveOnlySegment();
     const segment = this.segmentWithCapacity(length) ?? (await this.turnSegment());
     const sync = durable !== 'nothing';
     const parts = this.encode(entries, segment, base, sync);
@@ -294,6 +295,15 @@ export class Journal {
   private segmentWithCapacity(length: number): Segment | undefined {
     const { current } = this;
     return current !== undefined && current.end + length <= current.bytes ? current : undefined;
+  }
+
+  /** After a start on a full disk there may never be room for a second segment, and the only one is reused only when it was left. */
+  private async leaveOnlySegment(): Promise<void> {
+    if (this.current === undefined || this.filled.length > 0) return;
+    const tiny = await this.spares.relieve(this.current);
+    if (tiny === undefined) return;
+    if (this.current !== undefined) this.filled.push(this.current);
+    this.current = this.take(tiny);
   }
 
   /** Goes on in the next segment. */

@@ -104,6 +104,12 @@ export class SpareSegments {
     }
   }
 
+  /** A tiny one that frees `only` for reuse. Undefined: the reserve is still there, or there is no room or no gain. */
+  async relieve(only: Segment): Promise<Segment | undefined> {
+    if (this.reserve !== undefined || only.bytes < this.smallBytes) return undefined;
+    return this.make(Math.min(leastBytes, this.segmentBytes)).catch(() => undefined);
+  }
+
   /** There is no room. */
   refuse(error: Error): void {
     this.refusal = error;

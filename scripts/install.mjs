@@ -24,6 +24,7 @@ const buildPackages = [
   'esbuild',
   'jose',
   'preact',
+  'socks',
   'uplot',
 ];
 

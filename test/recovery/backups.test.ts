@@ -1,7 +1,9 @@
 /** Backups on a machine without the `nats` CLI. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { describe, test } from 'node:test';
 import { encodeAccount, encodeOperator, encodeUser, fmtCreds } from '@nats-io/jwt';
 import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
@@ -134,12 +136,39 @@ describe('backups', { concurrency: 3 }, () => {
       /allow the user to subscribe to _INBOX.>\nexit 1$/,
     );
     await logIn(rig, { user: 'a', password: 'env://P' }, /variable P is not set\nexit 1$/);
-    await logIn(rig, { socks_proxy: 'x' }, /"socks_proxy" is not supported/);
+    await logIn(rig, { socks_proxy: 'http://x' }, /"socks_proxy" is invalid/);
+    await logIn(rig, { windows_cert_store: 'x' }, /"windows_cert_store" is not supported/);
     const refused = await rig.run(
       `repair S --context ${url.replace('//', '//a:hidden@')}`,
       /Authorization Violation.*exit 1$/s,
     );
     assert.doesNotMatch(refused, /hidden/);
+  });
+
+  test('a context connects through its SOCKS proxy, which resolves the name', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    let requests = '';
+    const proxy = createServer((client) => {
+      const responses = [
+        [5, 2],
+        [1, 0],
+        [5, 0, 0, 1, 0, 0, 0, 0, 0, 0],
+      ];
+      client.on('error', () => {});
+      client.on('data', (bytes) => {
+        if (responses.length === 0) return;
+        requests += bytes.toString('latin1');
+        client.write(Buffer.from(responses.shift()!));
+        if (responses.length > 0) return;
+        const server = connect(Number(new URL(rig.nodes[0]!.url).port), '127.0.0.1');
+        client.pipe(server.on('error', () => {})).pipe(client);
+      });
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    t.after(() => proxy.close());
+    const socks_proxy = `socks5://me:p%40ss@127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    await logIn(rig, { url: 'nats://a:a@inside.invalid:4222', socks_proxy });
+    assert.match(requests, /me.p@ss.*inside\.invalid/s);
   });
 
   test('a context logs in with a JWT', async (t) => {

@@ -14,23 +14,25 @@ import {
 import { errorText } from '../../base/error-text.ts';
 import { type Json, textOf } from '../../base/foreign-json.ts';
 import { nscProfile, secretFile, secretText } from './context-secrets.ts';
-
-const unsupported = {
-  socks_proxy: 'connect directly, or through a forwarded port',
-  windows_cert_store: 'export the certificate, and set "cert" and "key"',
-};
+import { connectThrough, parseProxy } from './socks-transport.ts';
 
 /** Tries the servers in their order. The connection does not reconnect, because a transfer cannot go on after a gap. */
 export async function connectContext(given: Json, timeoutMs: number): Promise<NatsConnection> {
-  for (const [field, advice] of Object.entries(unsupported))
-    if (given[field]) throw new Error(`"${field}" is not supported: ${advice}`);
+  if (given.windows_cert_store)
+    throw new Error(
+      '"windows_cert_store" is not supported: export the certificate, and set "cert" and "key"',
+    );
+  const proxy = given.socks_proxy ? parseProxy(textOf(given.socks_proxy)) : undefined;
   const profile = given.nsc ? await nscProfile(textOf(given.nsc)) : undefined;
   const settings = { ...given, creds: given.creds || profile?.creds };
   const addresses = textOf(given.url) || profile?.url || '127.0.0.1';
   const failures: string[] = [];
   for (const url of addresses.split(',').map(parseAddress)) {
     const options = await optionsFor(url, settings, timeoutMs);
+    if (proxy && isWebSocket(url))
+      throw new Error('a WebSocket address takes no proxy: use the client port instead');
     try {
+      if (proxy) return await connectThrough(proxy, options);
       return await (isWebSocket(url) ? wsconnect(options) : connect(options));
     } catch (error) {
       failures.push(`${url.host} (${errorText(error)})`);

@@ -293,6 +293,11 @@ export class RaftCore {
     return this.state.leadership?.catchUps.has(peer) === true;
   }
 
+  hurryHeartbeat(nowMs: number): void {
+    this.wake(nowMs);
+    if (this.state.leadership !== undefined) this.state.leadership.heartbeatMs = nowMs;
+  }
+
   /** Stops leading. `preferred` takes over if it was heard lately, else another one. */
   stepDown(preferred: PeerId, nowMs: number, mayLead?: (peer: PeerId) => boolean): void {
     this.advance(nowMs);

@@ -45,6 +45,7 @@ export interface OpenedGroup {
 /** A follower is current if its last contact with the leader was within this time. */
 const currentMs = 2500;
 const successorMsMax = 500;
+const probeMs = 100;
 
 export class RaftGroup implements Sleeper {
   readonly name: string;
@@ -391,9 +392,21 @@ export class RaftGroup implements Sleeper {
     if (!this.leads || this.drain === undefined) return this.transferNow(preferred);
     const { term } = this.core;
     await (this.transfer ??= this.drain().then(async () => {
+      if (preferred !== '') await this.awaitResponse(preferred);
       const successor = await this.awaitSuccessor(preferred);
       if (this.core.term === term) this.transferNow(successor);
     }));
+  }
+
+  /** A member that has just restarted may not hear the group yet, and would miss the transfer. */
+  private async awaitResponse(peer: PeerId): Promise<void> {
+    const sinceMs = this.host.clock.monotonicMs() - probeMs;
+    const hasResponded = (): boolean =>
+      !this.leads || (this.core.progressOf(peer)?.lastContactMs ?? 0) >= sinceMs;
+    for (let ms = 0; ms < successorMsMax && !hasResponded(); ms += probeMs) {
+      this.act((core, nowMs) => core.hurryHeartbeat(nowMs));
+      await this.changes.until(hasResponded, probeMs);
+    }
   }
 
   /** A member that is being caught up misses the transfer, and the group would wait for an ordinary election. */

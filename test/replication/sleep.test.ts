@@ -10,6 +10,7 @@ import { Patches } from '../sim/replication/patches.ts';
 import { streamsOf } from '../sim/replication/replicas.ts';
 import { allSleep, groupsOf } from '../sim/replication/sleep-simulation.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
+import { simStoreDir } from './harness/sim-js-node.ts';
 import { ailmentOf, untilHealthy } from './healing-steps.ts';
 import { addConsumer } from './meta-steps.ts';
 
@@ -184,4 +185,30 @@ test('the wait for a turn does not count towards ack_wait', async (t) => {
   await fleet.reach(fleet.devices, 'one');
   await cluster.sleep(3000);
   assert.equal(received.length, 180);
+});
+
+test('the file of a consumer with a short log is current after a reset, a shutdown or ten minutes', async (t) => {
+  const { cluster, fleet, client, victim } = await scene(t, 1);
+  const path = `${simStoreDir}/jetstream/A/streams/S0/obs/D0/o.dat`;
+  // Two bytes of header and the consumer's sequence come before the stream's sequence of the ack floor.
+  const floorInFile = () => victim.disk.readFileSync(path)[3];
+  const consume = async () => {
+    await client.store(fleet.subjectOf(0), 'x');
+    assert.ok(await client.ack((await client.fetch('S0', 'D0', 1, 5000))[0]!));
+    await cluster.sleep(3000);
+  };
+  for (const floor of [1, 2]) {
+    await consume();
+    await victim.stop();
+    assert.equal(floorInFile(), floor);
+    await victim.start();
+    await cluster.sleep(5000);
+  }
+  await consume();
+  await cluster.sleep(660_000);
+  assert.equal(floorInFile(), 3);
+  await consume();
+  await client.api('CONSUMER.RESET.S0.D0', { seq: 1 });
+  await cluster.sleep(60_000);
+  assert.equal(floorInFile(), 0);
 });

@@ -263,6 +263,8 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   /** How far the state in the journal knows deliveries, by consumer and stream sequence. */
   private knownConsumer = -1;
   private knownStream = -1;
+  /** What the timer was set for. A much shorter time replaces it. */
+  private withinMs = 0;
   private hasNotes: boolean;
   private pendingCount = 0;
   private closed = false;
@@ -289,7 +291,9 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
 
   markDirty(withinMs = 0): void {
     this.dirty = true;
-    if (this.timer !== undefined || this.closed) return;
+    if ((this.timer !== undefined && this.withinMs <= 2 * withinMs) || this.closed) return;
+    this.timer?.clear();
+    this.withinMs = withinMs;
     this.timer = this.files.parts.timers.after(Math.max(withinMs, this.flushMs()), () => {
       this.timer = undefined;
       if (this.dirty) this.wantState();

@@ -136,6 +136,8 @@ export class ConsumerMachine {
   private applyReset(op: ConsumerOp): void {
     const { consumer } = this;
     consumer.committed.start(op.sequence, resetsOf(op));
+    // The file is now ahead of the state, and nats-server would remove messages by it.
+    consumer.store?.markDirty();
     consumer.marks.onReset();
     this.agree();
     if (consumer.stream.config.retention === 'interest') consumer.retention.sweeps.ask('acked');

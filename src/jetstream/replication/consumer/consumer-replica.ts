@@ -46,7 +46,7 @@ export interface ConsumerReplicaParts extends ReplicaParts {
 }
 
 /** The log has every change: o.dat counts only without it (consumer-log.ts). */
-const writeWithinMs = { least: 2000, perGroup: 20, most: 20_000 } as const;
+const writeWithinMs = { ofShortLog: 600_000, least: 2000, perGroup: 20, most: 20_000 } as const;
 const drainMsMax = 500;
 /** A successor could not commit any sooner, because it needs the same disks. */
 const handoverMsMax = 2000;
@@ -152,9 +152,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     const count = this.machine.apply(entry, (other) =>
       this.applyOther(other, entry.previousIndex + 1),
     );
-    // A start applies a short log again, which is cheaper than a file for each of thousands of consumers.
-    if (count > 0 && this.group.snapshots.isWorthTaking)
-      this.consumer.store?.markDirty(this.writeDelayMs);
+    if (count > 0) this.consumer.store?.markDirty(this.writeDelayMs);
     this.log?.onApplied(count);
     // Its settings or its members may have changed.
     if (this.log !== undefined && !entry.entries.areNormal)
@@ -162,6 +160,8 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   private get writeDelayMs(): number {
+    // A start applies a short log again, so only those who read the folder without the log need the file.
+    if (!this.group.snapshots.isWorthTaking) return writeWithinMs.ofShortLog;
     const { least, perGroup, most } = writeWithinMs;
     return Math.min(most, Math.max(least, perGroup * this.parts.groups.all.size));
   }

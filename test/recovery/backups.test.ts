@@ -171,6 +171,36 @@ describe('backups', { concurrency: 3 }, () => {
     assert.match(requests, /me.p@ss.*inside\.invalid/s);
   });
 
+  test('--keep spares the last backup of a stream that has begun again', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    addContext(rig, 'app', { user: 'a', password: 'a' });
+    await rig.fill(3);
+    await rig.run('backup create --keep 1 b app', complete);
+    const [good] = readdirSync(`${rig.folder}/b`);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.client.api('STREAM.CREATE.S', { name: 'S' });
+    for (const count of [0, 5]) {
+      for (let i = 0; i < count; i++) await rig.client.store('S', 'new');
+      await rig.run(
+        'backup create --keep 1 b app',
+        new RegExp(`${good} has its earlier messages.*exit 0$`, 's'),
+      );
+      assert.deepEqual(readdirSync(`${rig.folder}/b`).sort().slice(0, -1), [good]);
+    }
+    await rig.run('restore S --backup b --context app', /name one of these two backups.*exit 1$/s);
+  });
+
+  test('a new work queue that has done more jobs does not pass for the saved one', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    addContext(rig, 'app', { user: 'a', password: 'a' });
+    await rig.fill(3, { retention: 'workqueue' });
+    await rig.run('backup create b app', complete);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.fill(5, { retention: 'workqueue' });
+    for (const job of await rig.client.fetch('S', 'C', 4)) assert.ok(await rig.client.ack(job));
+    await rig.run('restore S --backup b --context app', /has restored nothing.*exit 1$/s);
+  });
+
   test('a context logs in with a JWT', async (t) => {
     const [operator, system, account, user] = [
       createOperator(),

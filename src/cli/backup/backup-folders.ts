@@ -4,8 +4,9 @@
  */
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { streamsLostBetween } from './lost-streams.ts';
 import { manifestName, syncPath } from './manifest.ts';
 
 const incomplete = '-incomplete';
@@ -40,14 +41,30 @@ async function backupsIn(directory: string): Promise<string[]> {
   return names.sort().map((name) => join(directory, name));
 }
 
+/** For each stream that has gone back, the newest complete backup before `latest` that still has its earlier messages. */
+export async function backupsOfLostStreams(latest: string): Promise<Map<string, string>> {
+  const found = new Map<string, string>();
+  for (const path of await backupsIn(dirname(latest))) {
+    if (basename(path) >= basename(latest) || path.endsWith(incomplete)) continue;
+    // A damaged backup must not keep new ones from being made.
+    for (const label of await streamsLostBetween(path, latest).catch(() => []))
+      found.set(label, path);
+  }
+  return found;
+}
+
 /**
  * Keeps `keep` complete backups, and `latest` among them. An incomplete one never displaces a complete one: it displaces
  * only other incomplete ones. Resolves with what was deleted.
  */
-export async function deleteOldBackups(latest: string, keep: number): Promise<string[]> {
+export async function deleteOldBackups(
+  latest: string,
+  keep: number,
+  spared: readonly string[],
+): Promise<string[]> {
   const older = (await backupsIn(dirname(latest))).filter((path) => path < latest);
   const failed = older.filter((path) => path.endsWith(incomplete));
-  const complete = older.filter((path) => !path.endsWith(incomplete));
+  const complete = older.filter((path) => !path.endsWith(incomplete) && !spared.includes(path));
   const surplus = (paths: string[]): string[] =>
     paths.slice(0, Math.max(0, paths.length - (keep - 1)));
   const doomed = latest.endsWith(incomplete) ? surplus(failed) : [...failed, ...surplus(complete)];

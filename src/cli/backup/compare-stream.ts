@@ -11,6 +11,8 @@ import type { SavedConsumer, SavedContents } from './saved-contents.ts';
 export interface Difference {
   readonly isError: boolean;
   readonly text: string;
+  /** No saved message is left to show that it is the same stream. */
+  readonly lacksAll?: boolean;
 }
 
 /** These settings decide which messages a stream or consumer gets and keeps. */
@@ -63,6 +65,7 @@ function* compareMessages(saved: SavedContents, live: LiveStream): Generator<Dif
       ? {
           isError: false,
           text: 'its limits or its retention policy may have removed saved messages',
+          lacksAll: kept === 0,
         }
       : error(`it has ${kept} of the ${saved.messages} saved messages`);
   }

@@ -5,7 +5,12 @@ import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { contextLabel } from '../client/context-file.ts';
 import { Login, placeText } from '../client/login.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
-import { beginBackup, completeBackup, deleteOldBackups } from './backup-folders.ts';
+import {
+  backupsOfLostStreams,
+  beginBackup,
+  completeBackup,
+  deleteOldBackups,
+} from './backup-folders.ts';
 import {
   checksums,
   type OffloadedStream,
@@ -90,7 +95,14 @@ export async function createBackup(
     errors.push('these accounts have no streams to save');
   await writeManifest(folder, { time, streams, offloaded, errors });
   const backup = errors.length === 0 ? await completeBackup(folder) : folder;
-  for (const path of keep === undefined ? [] : await deleteOldBackups(backup, keep))
+  const lost = await backupsOfLostStreams(backup);
+  for (const [label, path] of lost)
+    say(
+      `Warning: ${label} has lost messages or was created again. ${path} has its earlier messages, and is kept. Restore the stream from it, or delete it.`,
+    );
+  for (const path of keep === undefined
+    ? []
+    : await deleteOldBackups(backup, keep, [...lost.values()]))
     say(`Deleted the old backup ${path}`);
   if (errors.length > 0) return [...errors, `the backup ${backup} is incomplete`];
   say(`The backup ${backup} is complete${withoutOffloadedText(offloaded)}.`);

@@ -9,7 +9,7 @@ import { bringStream } from '../restore/bring-stream.ts';
 import { archiveSource } from '../restore/send-archive.ts';
 import { isUnused, removeIfUnused } from '../restore/unused-stream.ts';
 import { say, withProgress } from '../terminal.ts';
-import { findBackup } from './backup-folders.ts';
+import { backupsOfLostStreams, findBackup } from './backup-folders.ts';
 import {
   damageOf,
   type OffloadedStream,
@@ -56,6 +56,13 @@ export async function restoreBackup(
   const isWanted = ({ stream }: SavedStream): boolean => stream === (options.only ?? stream);
   const planned = await planSteps(backup, manifest.streams.filter(isWanted), all, logins);
   const offloaded = await planSteps(backup, manifest.offloaded.filter(isWanted), all, logins);
+  const lost = backup === options.path ? [] : await backupsOfLostStreams(backup);
+  for (const [label, path] of lost) {
+    if (!planned.some((step) => step.label === label)) continue;
+    const text = `${label} had lost messages or was created again before ${backup}, and ${path} has its earlier messages`;
+    if (options.only === undefined) say(`Warning: ${text}`);
+    else errors.push(`${text}: name one of these two backups`);
+  }
   const steps: Step[] = [];
   for (const step of planned)
     steps.push(
@@ -75,7 +82,7 @@ export async function restoreBackup(
     restore(step, options.replicas),
   );
   await forEach(present, 'could not be compared with the backup', errors, async (step) => {
-    errors.push(...(await withProgress(`Comparing ${step.label}`, () => compare(step))));
+    errors.push(...(await withProgress(`Comparing ${step.label}`, () => compare(step, options))));
   });
   await forEach(offloaded, 'was not restored', errors, (step) => complete(step, options));
   const how = options.only === undefined ? 'with --skip-existing' : 'the command';
@@ -147,11 +154,15 @@ async function complete(
 }
 
 /** Resolves with the errors. */
-async function compare(step: Step): Promise<string[]> {
+async function compare(step: Step, { only }: RestoreOptions): Promise<string[]> {
   const head = `stream ${step.label} differs from the backup`;
   const errors: string[] = [];
-  for (const { isError, text } of await differencesOf(step)) {
+  for (const { isError, text, lacksAll } of await differencesOf(step)) {
     if (isError) errors.push(`${head}: ${text}`);
+    else if (lacksAll && step.exists && only !== undefined)
+      errors.push(
+        `${head}: it has none of the saved messages, and this command has restored nothing`,
+      );
     else say(`Warning: ${head}: ${text}`);
   }
   if (errors.length === 0) return [];

@@ -19,6 +19,7 @@ export async function findCopies(named: NamedStream): Promise<FoundCopies> {
     surveyServers(named, await serversOf(named), 'copies'),
   );
   for (const failure of failures) say(`Warning: ${failure}`);
+  if (failures.length > 0) say('A server that was not asked may have a later copy of the stream.');
   return {
     copies: responses.flatMap(({ server, json }) =>
       listOf(json.copies).map((copy) => ({ ...decodeCopy(copy), server })),

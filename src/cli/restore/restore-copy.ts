@@ -24,7 +24,7 @@ export async function restoreCopy(to: Destination, provide: Provider): Promise<v
   const existing = arrivingOn === undefined ? await login.streamInfo(stream) : undefined;
   if (arrivingOn !== undefined || wantedReplicasOf(existing) > 0)
     say(`Continuing the earlier restore of ${label}.`);
-  else if (existing !== undefined && !isUnused(existing)) throw existsError(to);
+  else if (existing !== undefined && !isUnused(existing)) throw existsError(to, chooseCopy(copies));
   else if (!(await bringStream(to, copySource(await provide(copies))))) throw existsError(to);
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
     if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
@@ -37,9 +37,12 @@ export async function restoreCopy(to: Destination, provide: Provider): Promise<v
   );
 }
 
-function existsError(to: Destination): Error {
+function existsError(to: Destination, copy?: FoundCopy): Error {
+  const choice = copy
+    ? ` That may put it in quarantine too, so then add --server ${copy.server} --entry '${copy.entry}' to get the earlier one.`
+    : '';
   return new Error(
-    `stream ${labelOf(to)} exists and has had messages, so nothing was changed\nIf an earlier attempt has restored it, you are done. To replace it, save what you need of it, and delete it first.`,
+    `stream ${labelOf(to)} exists and has had messages, so nothing was changed\nIf an earlier attempt has restored it, you are done. To replace it, save what you need of it, and delete it first.${choice}`,
   );
 }
 

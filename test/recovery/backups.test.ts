@@ -190,6 +190,24 @@ describe('backups', { concurrency: 3 }, () => {
     await rig.run('restore S --backup b --context app', /name one of these two backups.*exit 1$/s);
   });
 
+  test('a stream comes back with more consumers than its limit, which was lowered', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    addContext(rig, 'app', { user: 'a', password: 'a' });
+    await rig.fill(3);
+    const another = (name: string) =>
+      rig.client.tryApi(`CONSUMER.CREATE.S.${name}`, {
+        stream_name: 'S',
+        config: { durable_name: name },
+      });
+    await another('D');
+    await rig.client.api('STREAM.UPDATE.S', { name: 'S', max_consumers: 1 });
+    await rig.run('backup create b app', complete);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run('restore S --backup b --context app', /exit 0$/);
+    assert.equal((await rig.info()).state.consumer_count, 2);
+    assert.equal((await another('E')).error.err_code, 10026);
+  });
+
   test('a new work queue that has done more jobs does not pass for the saved one', async (t) => {
     const rig = await Rig.start(t, { servers: 1 });
     addContext(rig, 'app', { user: 'a', password: 'a' });

@@ -13,14 +13,19 @@ export interface Neighbour {
   readonly config: ConsumerConfig;
 }
 
-/** For a consumer that is new. Throws ApiError. */
+/**
+ * For a consumer that is new. Throws ApiError. The limit of a stream may have been lowered below the number of its consumers, so
+ * only that of the account applies to a backup.
+ */
 export function checkConsumerCapacity(
   config: ConsumerConfig,
   rules: ConsumerRules,
   neighbours: () => readonly Neighbour[],
+  isRestored = false,
 ): void {
   const { stream, hasTiers = false } = rules;
   const most = consumersMax(rules);
+  if (isRestored) most.ofStream = 0;
   const isLimited = most.ofStream > 0 || most.ofTier > 0;
   const isWorkQueue = stream.retention === 'workqueue';
   if (config.direct || config.sourcing || !(isLimited || isWorkQueue)) return;

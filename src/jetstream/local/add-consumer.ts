@@ -71,7 +71,7 @@ export function checkConsumerRequest(
     return complete;
   }
   if (request.action === 'update') throw apiError('JSConsumerDoesNotExist');
-  checkConsumerCapacity(complete, rules, () => around.neighbours());
+  checkConsumerCapacity(complete, rules, () => around.neighbours(), request.restored !== undefined);
   if (byteLength(name) > nameMax) throw apiError('JSConsumerNameTooLong', nameMax);
   return complete;
 }

@@ -35,6 +35,7 @@ export const shortTier = [
   'sim/replication/sleep.test.ts',
   'test/replication/sleep.test.ts',
   'replication/holds.test.ts',
+  'replication/hub-holds.test.ts',
 
   // Models.
   'store/file/file-store-contract.test.ts',

@@ -15,6 +15,8 @@
  * 7. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. A
  *    member that does not know these characters responds to that subject as usual (jetstream/replication/driver/raft-transport.ts).
  * 8. A subscription to `$JSC.TNATSD.IDS.<peer>` says that the peer sends message ids (jetstream/replication/stream/id-transfer.ts).
+ * 9. Leaf nodes and hubs share no STATSZ. `tnatsd_holds` in their handshake says that they tell each other of handovers
+ *    (cluster/holds/leaf-notices.ts). A subscription to `$JSC.TNATSD.LEAFHOLD.<cluster>` says that a server of a hub holds messages.
  */
 
 /** The cluster features that this version has beyond those of nats-server. */

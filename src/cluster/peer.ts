@@ -180,7 +180,8 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     }
   }
 
-  private noteOwnInfo({ tnatsd_sender, max_payload, server_name, jetstream }: PeerInfo): void {
+  private noteOwnInfo(info: PeerInfo): void {
+    const { tnatsd_sender, max_payload, server_name, jetstream, leafnode_urls } = info;
     const { link, kind } = this.connection;
     if (tnatsd_sender === true && kind !== connectionKinds.leaf) link!.checksSenders = true;
     if (
@@ -194,6 +195,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
         jetstream === true,
       );
     if (kind === connectionKinds.route && jetstream === true) this.host.deliverer.holds?.listen();
+    if (kind === connectionKinds.route && leafnode_urls) this.host.deliverer.holds?.listenAsHub();
     if (max_payload > 0) link!.payloadMax = max_payload;
   }
 

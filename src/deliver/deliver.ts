@@ -35,7 +35,7 @@ import { borrowFor, buildMsg, buildMsgIn, withSubject } from './build-msg.ts';
 import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
-import { type Holds, isHeldFor, mayBeMarked, noMarks } from './holds.ts';
+import { type Holds, isHeldFor, leafMarkPrefix, mayBeMarked, noMarks } from './holds.ts';
 import type { InternalClient } from './internal-client.ts';
 import { type ForeignReach, foreignQueue, InternalGate } from './internal-gate.ts';
 import { forLeafNode } from './leaf-request-info.ts';
@@ -87,7 +87,7 @@ export class Deliverer implements Courier {
   services: ServiceBorder | null = null;
   /** Wired when there are gateways. */
   beyond: Beyond | null = null;
-  /** Wired when there are routes or gateways. */
+  /** Wired when there are routes or gateways, and on a hub. */
   holds: Holds | null = null;
   /** The message that is being delivered with marks of holds. */
   private marked: { readonly msg: InboundMsg; readonly marks: readonly string[] } | null = null;
@@ -175,6 +175,11 @@ export class Deliverer implements Courier {
     for (const sub of subs) this.deliverInside(from, account, sub, msg);
     this.depth--;
     if (this.depth === 0 && this.aftermath.due) this.settle();
+  }
+
+  /** Sends to the servers with plain interest and to those of `picks`, and to nobody here. Returns whether any got it. */
+  forwardOnly(passage: Passage, picks: readonly Subscription[]): boolean {
+    return this.forwarder.forward(passage, picks) > 0;
   }
 
   private fanOut(
@@ -338,7 +343,7 @@ export class Deliverer implements Courier {
     if (msg.hasReply) to.link!.requests?.noteRequest(msg);
     sub.delivered++;
     let named = foreign === undefined ? queues : [...queues, foreignQueue];
-    if (marks.length > 0 && to.kind !== leaf) named = [...named, ...marks];
+    if (marks.length > 0 && to.kind !== leaf) named = [...named, ...marksFor(to, marks)];
     const line = { account, queues: named, origin, way };
     appendForwarded(out, sub, msg, line);
     if (to.trace) traceForwarded(sub, msg, line);
@@ -706,6 +711,11 @@ export class Deliverer implements Courier {
 function isSmuggled(imported: ImportedSubject, msg: InboundMsg): boolean {
   const destination = msg.destination();
   return isRenamedToClosed(destination, imported.localSubject(destination));
+}
+
+function marksFor({ kind }: Connection, marks: readonly string[]): readonly string[] {
+  if (kind === connectionKinds.route) return marks;
+  return marks.filter((mark) => !mark.startsWith(leafMarkPrefix));
 }
 
 function isFromCluster({ kind }: Connection): boolean {

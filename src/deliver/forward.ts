@@ -16,6 +16,7 @@ import type { Random } from '../platform/clock.ts';
 import type { MatchResult, Members, QueueMatch } from '../subject/match-result.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
+import { marksAdmit } from './holds.ts';
 import type { ForeignReach } from './internal-gate.ts';
 import { wayPrefix } from './reply-way.ts';
 
@@ -84,7 +85,7 @@ export class Forwarder {
     let weights = 0;
     for (const sub of group.remotes) {
       const { kind } = sub.owner as Connection;
-      if (kind === leafKind && isEcho(passage, sub)) continue;
+      if ((kind === leafKind && isEcho(passage, sub)) || isBarred(passage, sub)) continue;
       const isWanted = passage.matched.remotes.some(({ owner }) => owner === sub.owner);
       if (isWanted && !mayGo(passage, sub)) continue;
       if (pick === null || ((pick.owner as Connection).kind === routeKind && kind === leafKind)) {
@@ -113,7 +114,7 @@ export class Forwarder {
       const sub = remotes[at]!;
       const { kind } = sub.owner as Connection;
       if (kind === routeKind && from?.link?.spoke === true) continue;
-      if (passage.foreign?.goesTo(sub) === false) continue;
+      if (passage.foreign?.goesTo(sub) === false || isBarred(passage, sub)) continue;
       if (kind === routeKind && !sub.leaf) return sub;
       const back = kind === leafKind ? isEcho(passage, sub) : isOf(sub, origin);
       if (pick === null && !back) pick = sub;
@@ -218,6 +219,10 @@ function isOf(sub: Subscription, origin: string): boolean {
   return origin !== '' && sub.origin === origin;
 }
 
+function isBarred({ marks }: Passage, sub: Subscription): boolean {
+  return marks !== undefined && marks.length > 0 && !marksAdmit(marks, sub);
+}
+
 function mayGo(passage: Passage, sub: Subscription): boolean {
   const { from, msg } = passage;
   const to = sub.owner as Connection;
@@ -227,7 +232,7 @@ function mayGo(passage: Passage, sub: Subscription): boolean {
     if (from.kind === routeKind) return from.link.messageReturns || passage.returns === true;
     return from.link.messageReturns || !from.link.spoke;
   }
-  if (isEcho(passage, sub)) return false;
+  if (isEcho(passage, sub) || isBarred(passage, sub)) return false;
   if (from === null || from.kind !== routeKind || !to.link!.spoke) return true;
   // Each server of a cluster has its own way to the hub; but only this one knows where the answer to its request goes.
   return passage.returns === true || isServiceReply(msg);

@@ -6,10 +6,14 @@
  * on to core subscribers at once, with a mark that keeps it out of the stream. Its copy follows later, with a mark that admits it
  * only there. So no receiver has to know when a hold began or ended. Between servers, a mark is the name of a queue group that
  * nobody can subscribe with, and it counts only on routes and gateways.
+ *
+ * A hub holds for a cluster of leaf nodes in the same way. Its marks keep a message from that whole cluster, and admit the copy only there.
  */
 import { nameHash } from '../base/name-hash.ts';
-import { markQueuePrefix } from '../subject/subscription.ts';
+import { type Connection, connectionKinds } from '../connection/connection.ts';
+import { markQueuePrefix, type Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
+import type { PeerInfo } from '../wire/peer-info.ts';
 import type { Passage } from './forward.ts';
 
 /** What is to wait. All subjects are wire subjects. */
@@ -31,6 +35,8 @@ export interface HoldOrder {
   readonly system: readonly string[];
   /** The next leader may be in another cluster, so the servers of all clusters hold. */
   readonly isWide: boolean;
+  /** At a hub: the leader is in this cluster of leaf nodes. All subjects are then in `stored`. */
+  readonly leafCluster?: string;
 }
 
 /** Clients that publish to a stream are to be paused for `brakeMs`. An order without subjects ends that early. */
@@ -57,6 +63,9 @@ export interface Holds {
   intercept(passage: Passage): 'taken' | readonly string[];
   /** Call it when this server, or another one of the cluster, turns out to run JetStream. */
   listen(): void;
+  /** Call it when this server, or another one of the cluster, turns out to accept leaf nodes. */
+  listenAsHub(): void;
+  onLeafNotice(from: Connection, notice: Partial<PeerInfo>): void;
   /** Resolves when the servers hold, or have had their time. `distant` counts those of other clusters that will confirm it. */
   holdEverywhere(order: HoldOrder, distant: number): Promise<void>;
   holdHere(order: HoldOrder): void;
@@ -82,6 +91,26 @@ export const heldMark = (key: string): string => `${markQueuePrefix}HELD.${key}!
 export const releasedMark = (key: string, leader: string): string =>
   `${markQueuePrefix}RELEASED.${key}.${leader}!`;
 export const noMarks: readonly string[] = [];
+
+/** These marks count only on the routes of a hub. */
+export const leafMarkPrefix = `${markQueuePrefix}LEAF.`;
+export const onlyForPrefix = `${leafMarkPrefix}ONLY.`;
+export const notForMark = (cluster: string): string => `${leafMarkPrefix}NOT.${nameHash(cluster)}!`;
+export const onlyForMark = (cluster: string): string => `${onlyForPrefix}${nameHash(cluster)}!`;
+
+/** Whether a message with these marks may go to another server for this subscription. Plain ones are left to the last server. */
+export function marksAdmit(marks: readonly string[], sub: Subscription): boolean {
+  if (!marks.some((mark) => mark.startsWith(leafMarkPrefix))) return true;
+  const { kind, link } = sub.owner as Connection;
+  const isLeaf = kind === connectionKinds.leaf;
+  if (!isLeaf && sub.queue === '') return true;
+  const isOnly = marks[0]!.startsWith(onlyForPrefix);
+  if (isLeaf ? link!.spoke : !sub.leaf) return !isOnly;
+  const cluster = isLeaf ? link!.remoteCluster : sub.origin;
+  // A route does not say which leaf node an imported subscription is from.
+  if (!isLeaf && cluster === '') return isOnly;
+  return isOnly ? marks[0] === onlyForMark(cluster) : !marks.includes(notForMark(cluster));
+}
 
 /** Marks are the last queue groups of a line, and one blank follows them. */
 export function mayBeMarked({ buffer, queuesStart, queuesEnd }: InboundMsg): boolean {

@@ -3,7 +3,8 @@
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
 import type { OwnCluster } from '../cluster/gateway/own-cluster.ts';
-import type { HoldExchange, HoldLinks } from '../cluster/holds/hold-exchange.ts';
+import type { HoldExchange } from '../cluster/holds/hold-exchange.ts';
+import type { HoldLinks } from '../cluster/holds/hold-notices.ts';
 import type { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
 import type { RouteReload } from '../cluster/route/route-reload.ts';
 import type { Routes } from '../cluster/route/routes.ts';

@@ -40,10 +40,13 @@ export class ServerLinks {
     const ports = [cluster.port, gateway.port, leafNode.port];
     if (ports.every((port) => port === 0) && leafNode.remotes.length === 0) return;
     this.leafNodes = await createLeafNodes(this.host);
-    if (cluster.port !== 0 || gateway.port !== 0) {
+    const isHub = leafNode.port !== 0 || leafNode.remotes.some(({ hub }) => hub);
+    if (cluster.port !== 0 || gateway.port !== 0 || isHub) {
       this.holds = await createHolds(this.host, this);
       this.host.deliverer.holds = this.holds;
-      if (this.host.options.jetstream.enabled) this.holds.listen();
+      const isClustered = cluster.port !== 0 || gateway.port !== 0;
+      if (isClustered && this.host.options.jetstream.enabled) this.holds.listen();
+      if (cluster.port !== 0 && isHub) this.holds.listenAsHub();
     }
     if (cluster.port !== 0) this.routes = await createRoutes(this.host);
     if (gateway.port === 0) return;
@@ -116,6 +119,10 @@ export class ServerLinks {
 
   *outboundGateways(): Iterable<Connection> {
     for (const { connection } of this.gateways?.outbound ?? []) yield connection;
+  }
+
+  *leafConnections(): Iterable<Connection> {
+    for (const { connection } of this.allLeafNodes()) yield connection;
   }
 
   /** In both directions. */

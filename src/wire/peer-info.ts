@@ -42,6 +42,12 @@ export interface PeerInfo extends ServerInfo {
   /** The key and the subjects of an order to pause publishers (cluster/holds/brakes.ts). Other servers ignore them. */
   tnatsd_brake?: string | undefined;
   tnatsd_brake_subjects?: string[] | undefined;
+  /** cluster/holds/leaf-notices.ts says what these mean. */
+  tnatsd_holds?: true | undefined;
+  tnatsd_hold?: string | undefined;
+  tnatsd_hold_subjects?: string[] | undefined;
+  tnatsd_held?: string | undefined;
+  tnatsd_serves?: string[] | undefined;
 }
 
 type Kind = 'text' | 'number' | 'flag' | 'texts' | 'rule';
@@ -101,7 +107,18 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['tnatsd_sender', 'flag'],
   ['tnatsd_brake', 'text'],
   ['tnatsd_brake_subjects', 'texts'],
+  ['tnatsd_holds', 'flag'],
+  ['tnatsd_hold', 'text'],
+  ['tnatsd_hold_subjects', 'texts'],
+  ['tnatsd_held', 'text'],
+  ['tnatsd_serves', 'texts'],
 ];
+
+/** The first texts that fit into so many bytes of a line. A line that is too long would close the connection. */
+export function fittingTexts(texts: readonly string[], bytesMax: number): string[] {
+  let left = bytesMax;
+  return texts.filter((text) => (left -= Buffer.byteLength(goJson(text)) + 1) >= 0);
+}
 
 const zero = { text: '', number: 0, flag: false, texts: [], rule: undefined } as const;
 

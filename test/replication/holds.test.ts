@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nameHash } from '../../src/base/name-hash.ts';
 import { HoldTable } from '../../src/cluster/holds/hold-table.ts';
 import { heldMark, holdKey } from '../../src/deliver/holds.ts';
 import type { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
@@ -14,6 +13,7 @@ import type { Received } from './harness/js-client.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addConsumer } from './peers-world.ts';
+import { stallHandover } from './stall-handover.ts';
 import { create, messagesOf, update } from './stream-works.ts';
 import { superCluster } from './super-cluster.ts';
 
@@ -28,21 +28,7 @@ async function scene(config: object = {}, options: SimJsClusterOptions = {}) {
   const leader = await cluster.leaderOf('S');
   const home = cluster.others(leader)[0]!;
   const client = await cluster.connect(home);
-  /** Begins a handover that cannot end before the returned function is called. */
-  const stall = async (successor?: SimJsNode) => {
-    const group = streamsOf(leader).find(({ account }) => account.name === 'A')!.replica!
-      .group as RaftGroup;
-    const drain = group.drain!;
-    const goOn = new Promise<() => void>((stalled) => {
-      group.drain = () => drain().then(() => new Promise(stalled));
-    });
-    void group.stepDown(successor && nameHash(successor.name));
-    const end = await cluster.time.drive(goOn);
-    return async () => {
-      end();
-      await cluster.sleep(500);
-    };
-  };
+  const stall = (successor?: SimJsNode) => stallHandover(cluster, leader, successor);
   const stored = async () => (await messagesOf(client, 'S')).map(({ data }) => atob(data));
   return { cluster, leader, home, client, stall, stored };
 }

@@ -20,6 +20,8 @@ export const heldBytesOf = (msg: InboundMsg): number => msg.size + msg.subjectBy
 export class HeldMessage {
   readonly kind: HeldKind;
   readonly passage: Omit<Passage, 'matched'>;
+  /** In a hold for leaf nodes: the queue groups that have it already. */
+  servedGroups: readonly string[] = [];
   private readonly deliverer: Deliverer;
   private readonly messageReturns: boolean;
 

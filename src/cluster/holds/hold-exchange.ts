@@ -14,40 +14,33 @@ import { isTexts, type Json, objectOf, parseObject, textOf } from '../../base/fo
 import { nameHash } from '../../base/name-hash.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
-import {
-  type BrakeOrder,
-  type HoldCounts,
-  type HoldOrder,
-  type Holds,
-  holdKeyForm,
-} from '../../deliver/holds.ts';
+import type { BrakeOrder, HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { within } from '../../platform/waits.ts';
-import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
-import { isValidSubject } from '../../subject/validate.ts';
+import { scopes } from '../../subject/subscription.ts';
+import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { Brakes, decodeBrake } from './brakes.ts';
 import { holdLimits } from './hold.ts';
+import { confirmedMsMax, decodeOrder, type HoldLinks } from './hold-notices.ts';
 import { HoldTable } from './hold-table.ts';
+import { HubHolds } from './hub-holds.ts';
+import { LeafNotices } from './leaf-notices.ts';
 import { isOverdue, roundTrips } from './round-trips.ts';
-
-export interface HoldLinks {
-  routeConnections(): Iterable<Connection>;
-  outboundGateways(): Iterable<Connection>;
-}
 
 const prefix = '$JSC.TNATSD.HOLD.';
 const everyCluster = `${prefix}ALL`;
 const askEveryMs = 250;
 const keysPerNotice = 2000;
-const confirmedMsMax = 1000;
 
 export class HoldExchange implements Holds {
   private readonly host: ClusterHost;
   private readonly links: HoldLinks;
   private readonly table: HoldTable;
   private readonly brakes: Brakes;
+  private readonly asHub: HubHolds;
+  private readonly leafNotices: LeafNotices;
   private system: InternalClient | undefined;
   private timer: Timer | undefined;
   /** The hashes of the names of the servers at the other ends. */
@@ -66,6 +59,12 @@ export class HoldExchange implements Holds {
     this.links = links;
     this.table = new HoldTable(host, (id) => this.routesTo(id));
     this.brakes = new Brakes(host);
+    this.asHub = new HubHolds(host, links, {
+      begin: (order) => this.begin(order),
+      release: (keys, leader) => void this.release(keys, leader, false),
+      countFor: (leafCluster) => this.table.countFor(leafCluster),
+    });
+    this.leafNotices = new LeafNotices(host, this.asHub);
   }
 
   get isActive(): boolean {
@@ -94,8 +93,17 @@ export class HoldExchange implements Holds {
     }
   }
 
+  listenAsHub(): void {
+    if (!this.isClosed) this.asHub.listen();
+  }
+
+  onLeafNotice(from: Connection, notice: Partial<PeerInfo>): void {
+    this.leafNotices.process(from, notice);
+  }
+
   close(): void {
     this.isClosed = true;
+    this.asHub.close();
     this.system?.close();
     this.timer?.clear();
     this.brakes.close();
@@ -145,6 +153,9 @@ export class HoldExchange implements Holds {
 
   async holdEverywhere(order: HoldOrder, distant: number): Promise<void> {
     const { timers, deliverer } = this.host;
+    // The hubs go first, so that the clients here do not wait for them.
+    const hubs = order.isWide ? [] : this.leafNotices.holdingHubs();
+    if (hubs.length > 0) await this.leafNotices.holdAtHubs(order, hubs);
     let missing = distant;
     const confirmed = new Promise<void>((resolve) => {
       this.confirmations.set(order.key, () => --missing === 0 && resolve());
@@ -164,7 +175,7 @@ export class HoldExchange implements Holds {
 
   async flush(): Promise<boolean> {
     const routes = [...this.links.routeConnections()];
-    await roundTrips(this.host.timers, routes);
+    await roundTrips(this.host.timers, [...routes, ...this.leafNotices.holdingHubs()]);
     return !routes.every(isOverdue);
   }
 
@@ -176,6 +187,7 @@ export class HoldExchange implements Holds {
     host.scheduler.endOfTurn(() => {
       const keys = serving.splice(0).filter((one) => host.servesAsset(one));
       const isWide = keys.some((one) => table.holds.get(one)?.order.isWide);
+      this.leafNotices.announce(keys);
       void this.announce(keys, isWide);
       void this.release(keys, host.serverName, false);
     });
@@ -225,7 +237,7 @@ export class HoldExchange implements Holds {
       if (host.servesAsset(hold.key)) this.onServing(hold.key);
       else if (nowMs >= hold.endMs) table.end(hold);
     }
-    const waiting = [...table.holds.values()];
+    const waiting = [...table.holds.values()].filter(({ order }) => !order.leafCluster);
     const isWide = waiting.some(({ order }) => order.isWide);
     for (let at = 0; at < waiting.length; at += keysPerNotice) {
       const some = waiting.slice(at, at + keysPerNotice);
@@ -235,7 +247,7 @@ export class HoldExchange implements Holds {
       this.send(isWide, { asks: some.map(({ key }) => key), needs });
       for (const group of needs) this.host.onGroupNeeded(group);
     }
-    if (waiting.length > 0) return;
+    if (table.holds.size > 0) return;
     this.timer?.clear();
     this.timer = undefined;
   }
@@ -243,18 +255,4 @@ export class HoldExchange implements Holds {
   whenEmpty(): Promise<void> {
     return this.table.whenEmpty();
   }
-}
-
-function decodeOrder(json: Json): HoldOrder | undefined {
-  const { stored, requests, api, system = [] } = json;
-  const key = textOf(json.key);
-  if (!holdKeyForm.test(key)) return undefined;
-  if (!isTexts(stored) || !isTexts(requests) || !isTexts(api) || !isTexts(system)) return undefined;
-  const isValid = (line: string): boolean => {
-    const [subject = '', queue = ''] = line.split(' ');
-    return isValidSubject(subject) && !/\s/.test(queue) && !queue.startsWith(markQueuePrefix);
-  };
-  if (![...stored, ...requests, ...api, ...system].every(isValid)) return undefined;
-  const [label, account] = [textOf(json.label), textOf(json.account)];
-  return { key, label, account, stored, requests, api, system, isWide: json.isWide === true };
 }

@@ -9,6 +9,9 @@ import {
   heldMark,
   mayBeMarked,
   noMarks,
+  notForMark,
+  onlyForMark,
+  onlyForPrefix,
   releasedMark,
   streamSinks,
 } from '../../deliver/holds.ts';
@@ -18,6 +21,7 @@ import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type HeldKind, HeldMessage, heldBytesOf } from './held-message.ts';
 import { Hold, holdClients, holdLimits } from './hold.ts';
+import { groupsServedElsewhere, toLeafCluster } from './to-leaf-cluster.ts';
 
 const { route, gateway } = connectionKinds;
 const logAfterMs = 100;
@@ -63,17 +67,37 @@ export class HoldTable {
     this.holds.delete(hold.key);
     this.bytes -= hold.bytes;
     hold.close((message) => {
-      const isSent =
-        message.kind !== 'stored'
-          ? message.deliver()
-          : leader !== undefined && message.resume((one) => this.toStream(one, hold.key, leader));
-      if (!isSent) hold.dropped += this.giveUp(message);
+      if (!this.passOn(hold, message, leader)) hold.dropped += this.giveUp(message);
     });
     if (this.bytes === 0) this.emptied.wake();
     if (hold.dropped === 0) return;
     this.host.logger.warn(
       `JetStream ${hold.order.label} had no leader for too long, so ${hold.dropped} messages without a reply subject were dropped`,
     );
+  }
+
+  private passOn({ key, order }: Hold, message: HeldMessage, leader?: Leader): boolean {
+    const { leafCluster } = order;
+    // The subscribers in that cluster get it even if no leader has come.
+    if (leafCluster !== undefined)
+      return this.toLeaves(message, leafCluster) && leader !== undefined;
+    if (message.kind !== 'stored') return message.deliver();
+    return leader !== undefined && message.resume((one) => this.toStream(one, key, leader));
+  }
+
+  private toLeaves(message: HeldMessage, cluster: string): boolean {
+    return message.resume((passage) => {
+      const next = holdsOf(passage).find(({ hold }) => hold.order.leafCluster === cluster);
+      if (next !== undefined) this.take(next.hold, 'stored', passage);
+      const marked = { ...passage, marks: [onlyForMark(cluster)] };
+      return next !== undefined || toLeafCluster(this.host.deliverer, marked, message.servedGroups);
+    });
+  }
+
+  countFor(leafCluster: string): number {
+    let count = 0;
+    for (const { order } of this.holds.values()) if (order.leafCluster === leafCluster) count++;
+    return count;
   }
 
   async whenEmpty(): Promise<void> {
@@ -87,6 +111,10 @@ export class HoldTable {
       this.processReleased(passage, released[1]!, released[2]!);
       return 'taken';
     }
+    if (marks[0]?.startsWith(onlyForPrefix)) {
+      toLeafCluster(this.host.deliverer, { ...passage, marks }, []);
+      return 'taken';
+    }
     if (this.host.deliverer.trace?.only === true) return marks;
     const found = holdsOf(passage);
     const request = found.find(({ kind }) => kind !== 'stored');
@@ -95,9 +123,11 @@ export class HoldTable {
       return 'taken';
     }
     for (const { hold } of found) {
-      if (marks.includes(heldMark(hold.key))) continue;
+      const { leafCluster } = hold.order;
+      const mark = leafCluster === undefined ? heldMark(hold.key) : notForMark(leafCluster);
+      if (marks.includes(mark) || passage.origin === leafCluster) continue;
       this.take(hold, 'stored', passage);
-      marks = [...marks, heldMark(hold.key)];
+      marks = [...marks, mark];
     }
     return marks;
   }
@@ -109,6 +139,9 @@ export class HoldTable {
       deliverer.afterwards(() => (hold.dropped += this.giveUp(message)));
       return;
     }
+    const { leafCluster } = hold.order;
+    if (leafCluster !== undefined)
+      message.servedGroups = groupsServedElsewhere(deliverer, passage, leafCluster);
     this.counts.held++;
     this.bytes += heldBytesOf(message.passage.msg);
     hold.add(message, this.bytes);
@@ -172,8 +205,8 @@ function marksOf({ from, msg }: Passage): readonly string[] {
 }
 
 /**
- * The holds that the message has to wait in. A hub sends to each server of a leaf cluster by itself, so none of those is an
- * entrance. A reply from another cluster enters at the server that takes it in (gateway/gateway-sender.ts).
+ * The holds that the message has to wait in. A hub sends to each server of a leaf cluster by itself, so its own servers are
+ * the entrance. A reply from another cluster enters at the server that takes it in (gateway/gateway-sender.ts).
  */
 function holdsOf({ from, matched, msg, imported }: Passage): { hold: Hold; kind: HeldKind }[] {
   const via = from?.link?.messageReturns === false ? from.kind : undefined;

@@ -29,7 +29,7 @@ import type { TlsOptions } from '../../options/types.ts';
 import { deniedWithHashes } from '../../subject/account-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { ConnectError, decodeConnect } from '../../wire/connect.ts';
-import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
+import { encodePeerInfo, fittingTexts, type PeerInfo } from '../../wire/peer-info.ts';
 import type { PeerOperation } from '../../wire/peer-parser.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
 import { secureLink } from '../secure-link.ts';
@@ -42,7 +42,6 @@ const noCluster = '_';
 /** A CONNECT may carry a JWT. */
 const earlyLineFactor = 4;
 const strangerChunkBytes = 64 * 1024;
-/** A line that is too long would close the connection. */
 const brakeSubjectBytesMax = 2000;
 
 export class AcceptedLeaf extends LeafNode {
@@ -111,13 +110,13 @@ export class AcceptedLeaf extends LeafNode {
     if (agrees) this.awaitsConnect = true;
   }
 
-  /** Only the first INFO matters. It names the compression that the other end offers. */
-  protected processInfo({ compression }: PeerInfo): void {
-    if (!this.mayAgree) return;
+  /** The first INFO names the compression that the other end offers. */
+  protected processInfo(info: PeerInfo): void {
+    if (this.processHoldNotice(info) || !this.mayAgree) return;
     this.mayAgree = false;
     const { connection } = this;
     const { mode } = this.compressionOptions;
-    if (!this.agree(compression)) return;
+    if (!this.agree(info.compression)) return;
     this.beginCompression();
     // Limit how much a peer that has not logged in can make us decompress.
     this.compressed?.limitChunks(strangerChunkBytes);
@@ -261,12 +260,12 @@ export class AcceptedLeaf extends LeafNode {
     }
     this.sendBinding();
     this.begin();
+    if (connect.tnatsd_holds) this.processHoldNotice({ tnatsd_holds: true });
     registry.onOpen(this);
   }
 
   private sendBrake(key: string, subjects: readonly string[]): void {
-    let left = brakeSubjectBytesMax;
-    const fitting = subjects.filter((subject) => (left -= subject.length + 3) >= 0);
+    const fitting = fittingTexts(subjects, brakeSubjectBytesMax);
     const order = { tnatsd_brake: key, tnatsd_brake_subjects: fitting };
     if (!this.connection.closed)
       this.connection.sendUtf8(encodePeerInfo({ ...this.registry.info(), ...order }));
@@ -287,6 +286,7 @@ export class AcceptedLeaf extends LeafNode {
         acc_is_sys: connection.account === host.systemAccount || undefined,
         import: ruleOf(subscribe),
         export: ruleOf(publish),
+        tnatsd_holds: this.wantsHolds || undefined,
       }),
     );
   }

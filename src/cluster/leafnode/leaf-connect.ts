@@ -33,6 +33,8 @@ export interface LeafConnect {
   /** The account at the end that dials. */
   remote_account: string;
   protocol: number;
+  /** It wants the hub to hold messages during its handovers (cluster/holds/leaf-notices.ts). */
+  tnatsd_holds: boolean;
 }
 
 const empty: LeafConnect = {
@@ -56,6 +58,7 @@ const empty: LeafConnect = {
   gateway: '',
   remote_account: '',
   protocol: 0,
+  tnatsd_holds: false,
 };
 
 const isEmpty = (value: unknown): boolean => !value || (Array.isArray(value) && value.length === 0);

@@ -29,6 +29,7 @@ import { roles, Subscription } from '../../subject/subscription.ts';
 import { hasWildcard } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { parseSize } from '../../wire/message-arguments.ts';
+import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { MessageForm } from '../../wire/peer-line.ts';
 import type { MessageOperation, PeerOperation } from '../../wire/peer-parser.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
@@ -113,6 +114,22 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   protected refuseEarly(): void {
     const { text } = protocolErrors.authorizationViolation;
     this.connection.fail(text, closeReasons.protocolViolation);
+  }
+
+  // ---- handovers ----
+
+  /** Leaders change only in a cluster with JetStream. */
+  protected get wantsHolds(): boolean {
+    const { jetstream, cluster } = this.host.options;
+    return this.link.spoke && jetstream.enabled && cluster.port !== 0;
+  }
+
+  /** Returns whether the INFO is a notice about holds, and nothing else. */
+  protected processHoldNotice(info: Partial<PeerInfo>): boolean {
+    const { tnatsd_holds, tnatsd_hold, tnatsd_held, tnatsd_serves, server_id } = info;
+    if (!this.open || !(tnatsd_holds ?? tnatsd_hold ?? tnatsd_held ?? tnatsd_serves)) return false;
+    this.host.deliverer.holds?.onLeafNotice(this.connection, info);
+    return !server_id;
   }
 
   // ---- compression ----

@@ -132,12 +132,14 @@ export class SolicitedLeaf extends LeafNode {
   // ---- INFO ----
 
   protected processInfo(info: PeerInfo): void {
+    if (this.processHoldNotice(info)) return;
     if (this.greeted) {
       this.remote.useInfo(info);
       this.registry.noteRemoteAccount(this.account, info.remote_account);
       this.remoteAccount = info.remote_account ?? this.remoteAccount;
       this.takePermissions(info);
       if (info.connect_info === true) this.finish();
+      if (info.connect_info === true) this.processHoldNotice(info);
       this.followBrake(info);
     } else if (this.connection.tls !== undefined || !this.mustSecure(info)) this.greet(info);
     else this.greetSecured(info);
@@ -259,6 +261,7 @@ export class SolicitedLeaf extends LeafNode {
         compress_mode: this.compression,
         remote_account: connection.account.name,
         protocol: registry.info().proto ?? 0,
+        tnatsd_holds: this.wantsHolds,
       }),
     );
     connection.logDebug('Remote leafnode connect msg sent');

@@ -1,6 +1,6 @@
 /**
- * Planned changes under applications that never repeat anything: on a server of the cluster, behind a leaf node, and behind a
- * gateway. Whatever they notice fails the seed. Then a server crashes in the middle of a handover, which may cost them errors, but
+ * Planned changes under applications that never repeat anything: on a server of the cluster, behind a leaf node, behind a
+ * gateway, and at a hub. Whatever they notice fails the seed. Then a server crashes in the middle of a handover, which may cost them errors, but
  * no acknowledged message and not the order.
  */
 
@@ -8,6 +8,7 @@ import type { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import { formWithHub } from '../../replication/harness/with-hub.ts';
 import { addConsumer, infoSubject, serversOf } from '../../replication/peers-world.ts';
 import { create, update } from '../../replication/stream-works.ts';
 import { actAsThousands } from './eager-sleep.ts';
@@ -16,17 +17,31 @@ import { SteadyApplication } from './steady-application.ts';
 
 const changesPerRun = 8;
 
-/** Four servers with JetStream. The leaf node and the other cluster connect to the first, which stays up. */
-export async function clusterWithNeighbours(seed: number) {
+/** Four servers with JetStream, of which the first stays up. */
+function newCluster(seed: number) {
   const cluster = new SimJsCluster({ seed, servers: 4 });
   const members = [...cluster.nodes];
   const random = cluster.platform.random.fork('maintenance');
   cluster.platform.network.link.jitterMs = random.pick([0.1, 1, 5]);
   for (const node of members) {
     node.costs = { readMs: 0, syncMs: random.pick([0, 2, 10]), turnMs: 0 };
-    node.config += `lame_duck_duration: 30s, lame_duck_grace_period: 1s
-      gateway { name: C, listen: "${node.address}:7222" }\n`;
+    node.config += 'lame_duck_duration: 30s, lame_duck_grace_period: 1s\n';
   }
+  return { cluster, members, random };
+}
+
+async function clusterWithHub(seed: number) {
+  const { cluster, members, random } = newCluster(seed);
+  const [servers, domain] = [random.pick([1, 3, 3]), random.pick(['', 'edge'])];
+  const hub = await formWithHub(cluster, { servers, domain });
+  return { cluster, members, neighbours: hub, random };
+}
+
+/** The leaf node and the other cluster connect to the first server. */
+async function clusterWithNeighbours(seed: number) {
+  const { cluster, members, random } = newCluster(seed);
+  for (const node of members)
+    node.config += `gateway { name: C, listen: "${node.address}:7222" }\n`;
   members[0]!.config += 'leafnodes { listen: "10.0.0.1:7422" }, default_js_domain { A: "" }';
   await cluster.form();
   await cluster.ready();
@@ -38,7 +53,7 @@ export async function clusterWithNeighbours(seed: number) {
     gateway { name: D, listen: "${far.address}:7222", gateways: [{ name: C, url: "nats://10.0.0.1:7222" }] }`;
   await cluster.startAll();
   await cluster.sleep(3000);
-  return { cluster, members, leaf, far, random };
+  return { cluster, members, neighbours: [leaf, far], random };
 }
 
 class Maintenance {
@@ -185,13 +200,14 @@ export function simulateMaintenance(seed: number) {
 }
 
 async function playMaintenance(seed: number) {
-  const { cluster, members, leaf, far, random } = await clusterWithNeighbours(seed);
+  const build = seed % 5 === 3 ? clusterWithHub : clusterWithNeighbours;
+  const { cluster, members, neighbours, random } = await build(seed);
   const maintenance = new Maintenance(cluster, members, random);
   const { admin, applications, story } = maintenance;
   const metadata = random.chance(0.3) ? { 'tnatsd.read_consistency': 'strong' } : {};
   await create(admin, 'S', { allow_direct: true, allow_atomic: true, metadata });
   await admin.store('S.first');
-  const homes = [members[0]!, random.pick([leaf, far])];
+  const homes = [members[0]!, random.pick(neighbours)];
   const start = async (prefix: string): Promise<void> => {
     for (const [at, home] of homes.entries()) {
       applications[at] = new SteadyApplication(cluster, cluster.client(home), prefix + home.name);

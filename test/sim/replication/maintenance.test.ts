@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { HoldTable } from '../../../src/cluster/holds/hold-table.ts';
+import { HubHolds } from '../../../src/cluster/holds/hub-holds.ts';
 import { HandoverNotes } from '../../../src/jetstream/replication/handover-notes.ts';
 import { withSizesOfSeed } from '../../../src/store/test-support/shrink-sizes.ts';
 import { simulateMaintenance } from './maintenance-simulation.ts';
@@ -42,6 +43,13 @@ for (const [when, expected, spoil] of sabotages) {
     assert.ok((await simulateMaintenance(2)).problems.some((problem) => expected.test(problem)));
   });
 }
+
+test('it is noticed when a hub holds nothing', async (t) => {
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  patches.around(HubHolds, 'holdFor', async () => {});
+  assert.match((await simulateMaintenance(8)).problems.join('\n'), /^error:/m);
+});
 
 for (const [seed, name] of [
   [27010310, 'a count ends although publishers are faster than its reads'],

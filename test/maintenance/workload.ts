@@ -37,16 +37,16 @@ export class Workload {
     const workload = new Workload(site);
     for (const name of names) {
       const [kind, place] = name.split('-') as [keyof typeof applications, Place];
-      const tally = new Tally();
+      const [tally, door] = [new Tally(), site.doors[place]!];
       workload.tallies.set(name, tally);
       await applications[kind]({
         name,
         t: site.beforeStop,
-        door: site.doors[place],
+        door,
         tally,
         admin: site.client,
       }).catch((cause: unknown) => {
-        throw new Error(`${name} does not start:\n${site.doors[place].log().slice(-2000)}`, {
+        throw new Error(`${name} does not start:\n${door.log().slice(-2000)}`, {
           cause,
         });
       });

@@ -173,7 +173,8 @@ function load(file, program) {
     known = [...new Set(['', ...known, ...ran])];
     writeCache(name, script, known);
   };
-  setTimeout(renew, WRITE_AFTER_MS).unref();
+  // Writing blocks. A command may be in the middle of a login then, and ends soon anyway.
+  if (!/^[a-z]/.test(process.argv[2] ?? '')) setTimeout(renew, WRITE_AFTER_MS).unref();
   // Once more with what only runs at the end, so that others end sooner.
   process.once('exit', () => renew('end'));
   return script.runInThisContext();

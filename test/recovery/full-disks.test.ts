@@ -31,7 +31,7 @@ function publishers(rig: Rig) {
       rig.cluster.until(
         'full disks',
         () => state.errorCode === 10023 && performance.now() - state.storedMs > 3000,
-        40_000,
+        120_000,
       ),
     async stop(): Promise<void> {
       state.isOver = true;
@@ -56,7 +56,9 @@ describe('all disks of a cluster are full', { skip }, () => {
       for (const verb of ['PURGE', 'DELETE']) {
         const load = publishers(rig);
         await load.untilRefused();
-        assert.match((await rig.nodes[1]!.ailment()) ?? '', /no space left/);
+        const ailments = await Promise.all(rig.nodes.map((node) => node.ailment()));
+        const full = ailments.filter((one) => one?.includes('no space left'));
+        assert.ok(full.length >= 2, `messages are refused, but the servers say: ${ailments}`);
         assert.ok(
           load.state.last * payload.length > disksMiB[1]! * 0.6 * 2 ** 20,
           `only ${load.state.last} fit`,

@@ -140,6 +140,16 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     await rig.assertDelivers(3, 4);
   });
 
+  test('a restore says which server has failed a moment ago, and that the stream is back', async (t) => {
+    const rig = await Rig.start(t, { jetstream });
+    await rig.fill(3);
+    await remove(rig);
+    await rig.nodes[2]!.kill();
+    await rig.cluster.metaLeader();
+    await rig.run('restore S', /the stream is back, but .*Repeat the command when .*exit 1$/s);
+    await rig.assertDelivers(2, 3);
+  });
+
   test('a restore that is killed, with or without its servers, can be repeated', async (t) => {
     const rig = await Rig.start(t, { jetstream });
     await rig.fill(100, {}, 100_000);

@@ -4,13 +4,14 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Fleet } from '../../bench/idle/fleet.ts';
 import { InternalClient } from '../../src/deliver/internal-client.ts';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { handoverLimits } from '../../src/jetstream/replication/driver/raft-groups.ts';
 import { actAsThousands } from '../sim/replication/eager-sleep.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { streamsOf } from '../sim/replication/replicas.ts';
 import { allSleep, groupsOf } from '../sim/replication/sleep-simulation.ts';
 import { SimJsCluster, type SimJsClusterOptions } from './harness/sim-js-cluster.ts';
-import { simStoreDir } from './harness/sim-js-node.ts';
+import { type SimJsNode, simStoreDir } from './harness/sim-js-node.ts';
 import { ailmentOf, untilHealthy } from './healing-steps.ts';
 import { addConsumer } from './meta-steps.ts';
 
@@ -115,6 +116,36 @@ test('a message for every consumer wakes a few at a time, and causes no election
     [],
   );
 });
+
+const badDisks: Record<string, (node: SimJsNode, t: TestContext) => void> = {
+  'refuses writes': ({ disk }) => disk.fail('write', 'ENOSPC', { times: Number.POSITIVE_INFINITY }),
+  hangs: ({ disk }) => (disk.costMs = { read: 0, sync: 600_000 }),
+  'has only its reserve': (node, t) => {
+    const { reserve } = clusterOf(streamsOf(node)[0]!.account.js)!.fullDisks;
+    Object.assign(reserve, { isFull: true, isExhausted: true });
+    t.mock.method(reserve['parts'], 'availableBytes', () => undefined);
+  },
+};
+
+for (const [how, spoil] of Object.entries(badDisks)) {
+  for (const leads of ['leads', 'follows']) {
+    test(`all consumers deliver while the disk of a server ${how}, which ${leads} their stream`, async (t) => {
+      const { cluster, fleet, client, victim, ledByVictim } = await scene(t, 12);
+      const preferred = leads === 'leads' ? victim.name : 'n1';
+      await client.tryApi('STREAM.LEADER.STEPDOWN.S0', { placement: { preferred } });
+      await fleet.reach(fleet.devices, 'before');
+      await cluster.sleep(5000);
+      assert.ok(ledByVictim().length > 0);
+      spoil(victim, t);
+      for (const text of ['first', 'second', 'third']) {
+        const beganMs = cluster.time.nowMs();
+        await fleet.reach(fleet.devices, text);
+        assert.ok(cluster.time.nowMs() - beganMs < 8000, text);
+        await cluster.sleep(3000);
+      }
+    });
+  }
+}
 
 test('a consumer that sleeps is deleted after its inactive threshold', async (t) => {
   const { cluster, client } = await scene(t, 1);

@@ -53,9 +53,15 @@ async function whatIsMissing(to: Destination, replicas: number): Promise<string 
   return undefined;
 }
 
+/** Throws if a server is offline, because waiting for it could take any time. */
 function missingIn(info: Json, wanted: number): string | undefined {
   const { replicas, desired } = objectOf(info.cluster);
   const followers = listOf(replicas).map(objectOf);
+  const offline = followers.find((one) => one.offline === true && one.current !== true);
+  if (offline !== undefined)
+    throw new Error(
+      `the stream is back, but its replica on ${textOf(offline.name)} is offline.\nRepeat the command when that server is running, or with a lower --replicas.`,
+    );
   const behind = followers
     .filter(({ current }) => current !== true)
     .map(({ name, lag }) => `${textOf(name)} is behind by ${countOf(lag)}`);

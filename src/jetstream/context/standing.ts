@@ -21,6 +21,8 @@ const rights = {
   /** The other replicas of its consumer agree on a different state. */
   outvoted: { votes: true, leads: 'as caretaker', serves: true },
   wrongClock: { votes: true, leads: 'as caretaker', serves: true },
+  /** The disk of its server is full, or refuses writes. */
+  badDisk: { votes: true, leads: 'as caretaker', serves: true },
   /** It repeats a disk operation that an entry needs. */
   waitsForDisk: { votes: true, leads: 'as caretaker', serves: false },
   /** Its state machine has thrown, and applies nothing until the next start. */

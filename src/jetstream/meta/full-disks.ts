@@ -1,17 +1,20 @@
 /**
  * Servers tell each other when their disks are full (store/disk-reserve.ts). A stream refuses messages if the disk of its leader is
  * full, or if no majority of its replicas has space. So a majority keeps its reserve, and can still commit a purge or a delete.
+ *
+ * A server that cannot store messages leaves all leading to the others. Its consumers would not even learn of new messages.
  */
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import type { PeerId } from '../../raft/words.ts';
 import { DiskReserve } from '../../store/disk-reserve.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart } from './cluster-part.ts';
+import { UnfitLeadership } from './peers/unfit-leadership.ts';
 import { majorityOf } from './place/choose-peers.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'self' | 'system' | 'meta' | 'peers' | 'groups' | 'delays'
+  'js' | 'self' | 'system' | 'meta' | 'peers' | 'groups' | 'delays' | 'assets' | 'add' | 'isStopped'
 >;
 
 /** The payload is the id of the server, a blank, and `full` or `free`. A full one repeats it. */
@@ -19,6 +22,8 @@ const subject = '$JSC.TNATSD.DISK';
 const repeatMs = 1000;
 const snapshotAfterMs = 1000;
 const validMs = 10_000;
+/** A disk that is only behind for a moment is no reason to hand over. */
+const overrunMsMax = 2000;
 const removal = /^\$JS\.API\.STREAM\.(?:PURGE|DELETE|UPDATE)\.([^.]+)$/;
 const fullError = 'no space left on the disk, except the reserve for purges and deletes';
 
@@ -27,7 +32,10 @@ export class FullDisks implements ClusterPart {
   private readonly cluster: ClusterView;
   /** When each of the other servers has last said that its disk is full. */
   private readonly full = new Map<PeerId, number>();
+  private readonly leadership: UnfitLeadership;
   private reportedMs = 0;
+  /** When the Raft logs were last seen to keep up. */
+  private writableMs = Number.POSITIVE_INFINITY;
   /** The groups whose logs are about to be compacted. */
   private readonly compacting = new Set<string>();
 
@@ -35,6 +43,7 @@ export class FullDisks implements ClusterPart {
     const { js, system } = cluster;
     const { host, storeDir, committer } = js;
     this.cluster = cluster;
+    this.leadership = cluster.add(new UnfitLeadership(cluster, 'badDisk'));
     this.reserve = new DiskReserve({
       host,
       directory: storeDir,
@@ -99,7 +108,15 @@ export class FullDisks implements ClusterPart {
 
   private apply(): void {
     const isAnyFull = this.reserve.isFull || this.full.size > 0;
-    this.cluster.js.lacksDiskSpace = isAnyFull ? this.lacksSpace : undefined;
+    const { js, self, meta, peers, groups } = this.cluster;
+    const nowMs = js.host.clock.monotonicMs();
+    js.lacksDiskSpace = isAnyFull ? this.lacksSpace : undefined;
+    if (!groups.isOverrun || nowMs < this.writableMs) this.writableMs = nowMs;
+    if (this.cluster.isStopped) return;
+    const isUnfit = this.reserve.isFull || nowMs - this.writableMs >= overrunMsMax;
+    const isBetter = (peer: PeerId): boolean =>
+      peer !== self && !this.full.has(peer) && peers.table.isOnline(peer);
+    this.leadership.leaveTo(isUnfit ? meta.group.core.members.peers.filter(isBetter) : []);
   }
 
   private readonly lacksSpace = (account: string, stream: string): boolean => {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { ClusterClock } from '../../../src/jetstream/context/cluster-clock.ts';
-import { ClockLeadership } from '../../../src/jetstream/meta/clock/clock-leadership.ts';
+import { UnfitLeadership } from '../../../src/jetstream/meta/peers/unfit-leadership.ts';
 import { CensusTaker } from '../../../src/jetstream/replication/stream/census-taker.ts';
 import { ReplicaFault } from '../../../src/jetstream/replication/stream/replica-fault.ts';
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
@@ -33,7 +33,7 @@ const sabotages: readonly Sabotage[] = [
     when: 'a server believes its own clock',
     spoil(patches) {
       patches.around(ClusterClock, 'set', (_, set) => set(undefined));
-      patches.around(ClockLeadership, 'leaveTo', () => {});
+      patches.around(UnfitLeadership, 'leaveTo', () => {});
     },
     play: simulateWrongClock,
   },

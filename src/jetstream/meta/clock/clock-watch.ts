@@ -11,9 +11,9 @@ import type { PeerId } from '../../../raft/words.ts';
 import { type ClockSetting, clockToleranceMs } from '../../context/cluster-clock.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart } from '../cluster-part.ts';
+import { UnfitLeadership } from '../peers/unfit-leadership.ts';
 import { without } from '../place/peer-sets.ts';
 import { type Agreement, agreeOnTime, isSameTime } from './agree-on-time.ts';
-import { ClockLeadership } from './clock-leadership.ts';
 import { ClockPoll } from './clock-poll.ts';
 import type { ClockReading } from './clock-reading.ts';
 import { disputedText, rightAgainText, uncheckedText, wrongText } from './clock-texts.ts';
@@ -38,7 +38,7 @@ export class ClockWatch implements ClusterPart {
   allowsStreams = false;
   private readonly cluster: ClusterContext;
   private readonly poll: ClockPoll;
-  private readonly leadership: ClockLeadership;
+  private readonly leadership: UnfitLeadership;
   private state: ClockState = 'unchecked';
   private isConfirmed = false;
   /** The other members whose clocks were wrong at the last check. */
@@ -54,7 +54,7 @@ export class ClockWatch implements ClusterPart {
 
   constructor(cluster: ClusterContext) {
     this.cluster = cluster;
-    this.leadership = cluster.add(new ClockLeadership(cluster));
+    this.leadership = cluster.add(new UnfitLeadership(cluster, 'wrongClock'));
     this.poll = new ClockPoll(cluster, {
       ownReading: () => this.ownReading(),
       onNews: () => this.checkAfter(0),

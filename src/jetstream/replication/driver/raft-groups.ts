@@ -228,6 +228,11 @@ export class RaftGroups {
     return this.metaHost.writes.error ?? this.host.writes.error;
   }
 
+  /** The followers on this server take no entries now. */
+  get isOverrun(): boolean {
+    return this.host.writes.isOverrun;
+  }
+
   /** Resolves when everything that was staged is durable. */
   async close(): Promise<void> {
     await Promise.all([...this.all.values()].map((group) => group.close()));

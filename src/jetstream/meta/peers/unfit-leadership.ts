@@ -1,13 +1,14 @@
 /**
- * A server whose clock is wrong does not lead a group in which a server with a right clock can. It works with the cluster's
- * time, so it is safe for it to lead where the others are down or damaged, and it does when a group stays without a leader.
+ * A server whose clock is wrong, or whose disk takes no more, does not lead a group in which a better server can. It is still safe
+ * for it to lead where the others are down or damaged, and it does when a group stays without a leader.
  */
 import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
+import { handoverLimits } from '../../replication/driver/raft-groups.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
-import { isReadyToLead } from '../peers/step-down.ts';
+import { isReadyToLead } from './step-down.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'assets' | 'meta' | 'self'>;
 
@@ -23,19 +24,25 @@ interface Watch {
   led: number;
 }
 
-export class ClockLeadership implements ClusterPart {
+export class UnfitLeadership implements ClusterPart {
   private readonly cluster: ClusterView;
+  private readonly reason: 'wrongClock' | 'badDisk';
+  /** How many handovers it has begun that have not ended. */
+  private underWay = 0;
+  /** The groups that it leads, and that wait for their handover. */
+  private readonly waiting = new Map<RaftGroup, LocalAsset | undefined>();
   private watches = new WeakMap<RaftGroup, Watch>();
   private better: readonly PeerId[] = [];
   private timer: Timer | undefined;
 
-  constructor(cluster: ClusterView) {
+  constructor(cluster: ClusterView, reason: UnfitLeadership['reason']) {
     this.cluster = cluster;
+    this.reason = reason;
   }
 
-  /** `better` names the servers that lead instead of this one. It is empty while this server's clock is right. */
+  /** `better` names the servers that lead instead of this one. It is empty while this server is fit. */
   leaveTo(better: readonly PeerId[]): void {
-    if (better.length === 0 && this.better.length === 0) return;
+    if (better.join() === this.better.join()) return;
     this.better = better;
     this.eachGroup((group, asset) => this.update(group, asset));
     if (better.length > 0) {
@@ -55,6 +62,7 @@ export class ClockLeadership implements ClusterPart {
   stop(): void {
     this.timer?.clear();
     this.timer = undefined;
+    this.waiting.clear();
   }
 
   private eachGroup(visit: (group: RaftGroup, asset?: LocalAsset) => void): void {
@@ -82,7 +90,21 @@ export class ClockLeadership implements ClusterPart {
     const watch = this.watchOf(group, asset);
     const isNeeded = watch.excused > 0 || asset?.assignment.group.desired !== undefined;
     const holds = !isNeeded && this.better.some((peer) => group.core.members.peers.includes(peer));
-    if (holds !== group.standing.has('wrongClock')) void group.abstain('wrongClock', holds);
+    if (holds === group.standing.has(this.reason)) return;
+    if (!holds || !group.leads) void group.abstain(this.reason, holds);
+    else if (this.underWay >= handoverLimits.atOnce) this.waiting.set(group, asset);
+    else void this.handOver(group);
+  }
+
+  private async handOver(group: RaftGroup): Promise<void> {
+    this.underWay++;
+    await group.abstain(this.reason);
+    this.underWay--;
+    for (const [next, asset] of this.waiting) {
+      if (this.underWay >= handoverLimits.atOnce) return;
+      this.waiting.delete(next);
+      this.update(next, asset);
+    }
   }
 
   private look(group: RaftGroup, asset: LocalAsset | undefined): void {
@@ -90,7 +112,7 @@ export class ClockLeadership implements ClusterPart {
     watch.led = group.hearsLeader || group.leads ? watch.led + 1 : 0;
     if (watch.led >= looks.led) watch.leaderless = 0;
     else if (watch.led === 0) watch.leaderless++;
-    const rescues = group.standing.has('wrongClock') && watch.leaderless >= looks.leaderless;
+    const rescues = group.standing.has(this.reason) && watch.leaderless >= looks.leaderless;
     if (rescues) watch.excused = looks.ofRescue;
     else if (watch.excused > 1 || (watch.excused === 1 && this.mayLeave(group, asset)))
       watch.excused--;
@@ -98,7 +120,7 @@ export class ClockLeadership implements ClusterPart {
     if (rescues) group.act((core, atMs) => core.campaignSoon(atMs));
   }
 
-  /** Another server leads, or one with a right clock is ready to. */
+  /** Another server leads, or a better one is ready to. */
   private mayLeave(group: RaftGroup, asset: LocalAsset | undefined): boolean {
     if (!group.leads) return group.core.leader !== '';
     const nowMs = this.cluster.js.host.clock.monotonicMs();

@@ -48,6 +48,8 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   readonly subscriptions: ClientSubscriptions;
   awaitingAuth = false;
   suspended = false;
+  /** It is suspended for a stream that cannot keep up, which ends when the client leaves. */
+  private isPaused = false;
   traceIn = false;
   private readonly input: InputCount;
   /** The match result of the last subject published to. */
@@ -112,6 +114,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   }
 
   onClose(error: Error | undefined): void {
+    this.endPause();
     if (error === undefined && this.login.leavesLater()) return;
     this.connection.onStreamClosed(error);
   }
@@ -159,7 +162,14 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   suspend(): (() => void) | undefined {
     if (this.suspended) return undefined;
     this.suspended = true;
-    return () => void this.connection.host.timers.after(0, () => this.login.goOn());
+    this.isPaused = true;
+    return () => void this.connection.host.timers.after(0, () => this.endPause());
+  }
+
+  private endPause(): void {
+    if (!this.isPaused) return;
+    this.isPaused = false;
+    this.login.goOn();
   }
 
   // ---- PING, PONG, -ERR ----

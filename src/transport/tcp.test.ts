@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { EventEmitter } from 'node:events';
-import type { Socket } from 'node:net';
+import { EventEmitter, once } from 'node:events';
+import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { jobsInTurnMax } from '../platform/paced-jobs.ts';
-import { SocketStream } from './tcp.ts';
+import { acceptStream, listenTcp, SocketStream } from './tcp.ts';
 
 test('of a thousand peers that leave at once, one turn closes only some', async () => {
   let closed = 0;
@@ -18,3 +18,29 @@ test('of a thousand peers that leave at once, one turn closes only some', async 
   for (let turns = 0; closed < 1000 && turns < 5000; turns++) await new Promise(setImmediate);
   assert.equal(closed, 1000);
 });
+
+for (const size of [10, 100_000]) {
+  test(`what a peer has sent to a paused stream is read although a write of ${size} bytes fails`, {
+    skip: process.platform !== 'linux',
+  }, async (t) => {
+    let accept = (_: SocketStream): void => {};
+    const accepted = new Promise<SocketStream>((resolve) => (accept = resolve));
+    const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, (socket) =>
+      accept(acceptStream(socket)),
+    );
+    t.after(() => listener.close());
+    const peer = connect(listener.port, '127.0.0.1');
+    const stream = await accepted;
+    let read = 0;
+    const closed = new Promise((onClose) => {
+      stream.handler = { onBytes: (count) => (read += count), onDrain() {}, onClose };
+    });
+    stream.pause();
+    await new Promise((resolve) => peer.write(Buffer.alloc(20_000), resolve));
+    await once(peer.destroy(), 'close');
+    const writing = setInterval(() => stream.write(Buffer.alloc(size), 0, size), 5);
+    t.after(() => clearInterval(writing));
+    assert.ok((await closed) instanceof Error);
+    assert.equal(read, 20_000);
+  });
+}

@@ -44,7 +44,9 @@ export class SocketStream implements Stream {
   onFault: ((error: unknown) => void) | undefined = undefined;
   protected readonly socket: net.Socket;
   private waitingForDrain = false;
-  private paused = false;
+  protected paused = false;
+  /** The peer is gone, and what it has sent is read to the end. */
+  protected isBroken = false;
   private resting = false;
   private closedError: Error | undefined;
   private ended = false;
@@ -102,7 +104,15 @@ export class SocketStream implements Stream {
     });
   }
 
+  /** Node would close the socket with all that is unread, which may be much while it is paused. */
+  protected readRest(error: Error): void {
+    this.isBroken = true;
+    this.closedError = error;
+    this.resume();
+  }
+
   pause(): void {
+    if (this.isBroken) return;
     this.paused = true;
     this.socket.pause();
   }
@@ -198,7 +208,8 @@ export class PlainStream extends SocketStream {
   }
 
   override write(buffer: Buffer, start: number, end: number): boolean {
-    if (end - start > directBytesMax) return super.write(buffer, start, end);
+    if (this.isBroken) return true;
+    if (end - start > directBytesMax && !this.paused) return super.write(buffer, start, end);
     const rest = start + this.writeNow(buffer, start, end);
     return (rest === end && end > start) || super.write(buffer, rest, end);
   }
@@ -209,8 +220,11 @@ export class PlainStream extends SocketStream {
     if (fd < 0 || !socket.writable || socket.writableLength > 0) return 0;
     try {
       return writeSync(fd, buffer, start, end - start);
-    } catch {
-      return 0;
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (!this.paused || (code !== 'EPIPE' && code !== 'ECONNRESET')) return 0;
+      this.readRest(error as Error);
+      return end - start;
     }
   }
 }

@@ -140,6 +140,15 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     await rig.assertDelivers(3, 4);
   });
 
+  test('a restore names the durable consumers that were in memory', async (t) => {
+    const rig = await Rig.start(t, { jetstream });
+    await rig.fill(3);
+    const config = { durable_name: 'M', mem_storage: true };
+    await rig.client.api('CONSUMER.CREATE.S.M', { stream_name: 'S', config });
+    await remove(rig);
+    await rig.run('restore S', /in memory, so create them again: M\n.* 1 consumer .*exit 0$/s);
+  });
+
   test('a restore says which server has failed a moment ago, and that the stream is back', async (t) => {
     const rig = await Rig.start(t, { jetstream });
     await rig.fill(3);

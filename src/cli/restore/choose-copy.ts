@@ -44,4 +44,7 @@ export function* doubtsAbout(chosen: FoundCopy, all: readonly FoundCopy[]): Gene
   for (const name of chosen.consumers) elsewhere.delete(name);
   if (chosen.deletedMs > 0 && elsewhere.size > 0)
     yield `these consumers had no replica on ${server}, so create them again: ${[...elsewhere].join(', ')}`;
+  const inMemory = new Set(siblings.flatMap(({ consumersInMemory }) => consumersInMemory));
+  if (inMemory.size > 0)
+    yield `these consumers had their state in memory, so create them again: ${[...inMemory].join(', ')}`;
 }

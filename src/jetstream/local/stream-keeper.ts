@@ -16,8 +16,9 @@ export interface DeletedCopy {
   readonly isFaulty: boolean;
   /** The server has learned of the delete later, so it may lack the last changes. */
   readonly wasAway: boolean;
-  /** The names of its durable consumers. */
+  /** The names of its durable consumers: those that have files, and those that are lost because they had none. */
   readonly consumers: readonly string[];
+  readonly consumersInMemory: readonly string[];
 }
 
 export interface StreamKeeper {
@@ -66,7 +67,10 @@ export function announceDeleted({ consumers }: Stream): void {
 export function describeDeleted({ createdNs, store, consumers, replica }: Stream): DeletedCopy {
   const { msgs: messages, lastSequence } = store.state();
   const durable = [...consumers.listed()].filter(({ config }) => config.durable_name);
-  const names = durable.map(({ name }) => name);
+  const namesOf = (inMemory: boolean): string[] =>
+    durable
+      .flatMap(({ name, config }) => (Boolean(config.mem_storage) === inMemory ? name : []))
+      .sort();
   return {
     created: rfc3339(createdNs),
     messages,
@@ -75,6 +79,7 @@ export function describeDeleted({ createdNs, store, consumers, replica }: Stream
     index: replica?.group.core.lastIndex ?? 0,
     isFaulty: replica?.rights.leads === false,
     wasAway: false,
-    consumers: names,
+    consumers: namesOf(false),
+    consumersInMemory: namesOf(true),
   };
 }

@@ -1,8 +1,8 @@
 /** The name of a deleted stream's folder in quarantine, and the note in it by which the copies of several servers are compared. */
-import { countOf, listOf, textOf } from '../../base/foreign-json.ts';
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { SmallFile } from '../../store/small-file.ts';
 import type { DeletedCopy } from '../local/stream-keeper.ts';
+import { decodeDeleted } from './recovery-protocol.ts';
 
 /** A folder has this name while it is being removed. */
 export const leavingFolder = 'deleted-leaving';
@@ -18,17 +18,5 @@ export const deletedNote = new SmallFile<DeletedCopy | undefined>({
   name: 'deleted.json',
   ifMissing: undefined,
   ifDamaged: undefined,
-  decode: ({ created, messages, lastSequence, term, index, isFaulty, wasAway, consumers }) =>
-    created === undefined
-      ? undefined
-      : {
-          created: textOf(created),
-          messages: countOf(messages),
-          lastSequence: countOf(lastSequence),
-          term: countOf(term),
-          index: countOf(index),
-          isFaulty: isFaulty === true,
-          wasAway: wasAway === true,
-          consumers: listOf(consumers).map(textOf),
-        },
+  decode: (json) => (json.created === undefined ? undefined : decodeDeleted(json)),
 });

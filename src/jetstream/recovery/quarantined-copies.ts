@@ -80,5 +80,6 @@ async function describeCopy(parts: FileStoreParts, entry: string): Promise<Quara
     messages: note?.messages ?? 0,
     lastSequence: note?.lastSequence ?? 0,
     consumers: note?.consumers.slice(0, consumersMax) ?? [],
+    consumersInMemory: note?.consumersInMemory.slice(0, consumersMax) ?? [],
   };
 }

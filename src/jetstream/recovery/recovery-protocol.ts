@@ -53,21 +53,28 @@ export function decodeServer(value: unknown): RecoveryServer {
   return { name: textOf(name), mayRespond: mayRespond === true, hasReplica: hasReplica === true };
 }
 
+export function decodeDeleted(json: Json): DeletedCopy {
+  return {
+    created: textOf(json.created),
+    messages: countOf(json.messages),
+    lastSequence: countOf(json.lastSequence),
+    term: countOf(json.term),
+    index: countOf(json.index),
+    isFaulty: json.isFaulty === true,
+    wasAway: json.wasAway === true,
+    consumers: listOf(json.consumers).map(textOf),
+    consumersInMemory: listOf(json.consumersInMemory).map(textOf),
+  };
+}
+
 export function decodeCopy(value: unknown): QuarantinedCopy {
   const json = objectOf(value);
   return {
+    ...decodeDeleted(json),
     entry: textOf(json.entry),
     error: textOf(json.error),
-    created: textOf(json.created),
     replicas: countOf(json.replicas),
-    isFaulty: json.isFaulty === true,
     deletedMs: countOf(json.deletedMs),
-    term: countOf(json.term),
-    index: countOf(json.index),
-    wasAway: json.wasAway === true,
-    messages: countOf(json.messages),
-    lastSequence: countOf(json.lastSequence),
-    consumers: listOf(json.consumers).map(textOf),
   };
 }
 

@@ -195,7 +195,9 @@ export class AssetInfos {
           await this.askWith(backupQuestion, assignment, forBackup.timeoutMs, false),
         );
         if (info === undefined)
-          throw new Error(`failed to get consumer state for '${stream} > ${name}'`);
+          throw new Error(
+            `failed to get consumer state for '${stream} > ${name}': start the servers of that consumer, or delete it`,
+          );
         const { ack_floor, delivered, num_ack_pending } = info;
         const state = consumerStateOf(
           objectOf(info.backup).state ?? {

@@ -264,7 +264,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const { logName } = this;
     const cleanUp = prepareCleanup(stream);
     const running = describeDeleted(stream);
-    const { term, index, isFaulty } = running;
+    const { term, index, isFaulty, consumersInMemory } = running;
     let copy = logName === undefined ? running : undefined;
     try {
       // A handover would make all servers hold requests for a successor that never comes.
@@ -273,7 +273,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
       await Promise.all(ending);
       if (logName !== undefined)
         await replayLogs(account, { config, createdNs, logName }, (whole) => {
-          copy = { ...describeDeleted(whole), term, index, isFaulty };
+          copy = { ...describeDeleted(whole), term, index, isFaulty, consumersInMemory };
         });
     } catch (error) {
       account.host.logger.warn(

@@ -11,8 +11,8 @@ export class Fifo<Item> {
     return this.items[this.head];
   }
 
-  some(isWanted: (item: Item) => boolean): boolean {
-    return this.items.some((item, at) => at >= this.head && isWanted(item as Item));
+  *[Symbol.iterator](): Iterator<Item> {
+    for (let at = this.head; at < this.items.length; at++) yield this.items[at] as Item;
   }
 
   push(item: Item): void {

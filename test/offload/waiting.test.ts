@@ -1,6 +1,10 @@
 /** Messages that wait for a slow bucket: how long, behind whom, and what a shutdown or a purge does to them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { buildMsg } from '../../src/deliver/build-msg.ts';
+import type { Stream } from '../../src/jetstream/local/stream.ts';
+import { streamOf } from '../replication/reconcile-world.ts';
+import { OffloadCluster } from './offload-cluster.ts';
 import { OffloadWorld, offloaded, payloadOf, slowBucket, upTo } from './offload-world.ts';
 
 const { play } = OffloadWorld;
@@ -39,6 +43,54 @@ for (const request of [{}, { filter: 's.*' }])
       await world.sleep(40_000);
       assert.equal(await messagesOf(world), 0);
     }));
+
+const large = Buffer.alloc(500_000);
+
+/** Twenty megabytes arrive before anybody is paused, as from many publishers at once. The budget has ten. */
+function burst({ ingest }: Stream): void {
+  for (const n of upTo(40))
+    ingest['takeOrRefuse'](null, buildMsg(n % 4 === 0 ? 's.junk' : 's.good', '', large, undefined));
+  assert.ok(ingest.isOverdrawn);
+}
+
+async function overdraw(world: OffloadWorld): Promise<void> {
+  world.js.maxStore = 15_000_000;
+  world.service = slowBucket(world, 2_000_000);
+  await world.configure('CREATE', offloaded);
+  burst(world.account.streams.get('S')!);
+}
+
+test('a change of leader waits for the bucket if they would not fit', () =>
+  OffloadCluster.prepare(
+    async (cluster) => {
+      await cluster.begin();
+      cluster.bucket.service = slowBucket(cluster, 2_000_000);
+      await cluster.configure('CREATE', offloaded);
+      const leader = await cluster.leaderOf('S');
+      burst(streamOf(leader, 'S')!);
+      cluster.client().publish('$JS.API.STREAM.LEADER.STEPDOWN.S', '', {}, 'ignored');
+      await cluster.sleep(25_000);
+      const { state, cluster: group } = await cluster.api('STREAM.INFO.S');
+      assert.deepEqual([state.messages, group.leader === leader.name], [40, false]);
+    },
+    { jetstream: 'max_file_store: 15MB' },
+  ));
+
+test('a shutdown waits for the bucket if they would not fit', () =>
+  play(async (world) => {
+    await overdraw(world);
+    await world.restart();
+    assert.equal(await messagesOf(world), 40);
+  }));
+
+test('a purge of one subject costs none of the others, however many wait', () =>
+  play(async (world) => {
+    await overdraw(world);
+    await world.ask('STREAM.PURGE.S', { filter: 's.junk' });
+    await world.sleep(40_000);
+    const { state } = await world.ask('STREAM.INFO.S', { subjects_filter: '>' });
+    assert.deepEqual(state.subjects, { 's.good': 30 });
+  }));
 
 test('a request behind them is stored after two seconds if the budget has room for all', () =>
   play(async (world) => {

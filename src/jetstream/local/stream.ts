@@ -207,6 +207,7 @@ export class Stream implements StreamContext, StoreListener {
 
   /** Stops the stream. With `deleted`, it also removes its files. */
   async stop(deleted: boolean): Promise<void> {
+    if (!deleted && this.ingest?.isOverdrawn) await this.ingest.whenWaitingFit();
     if (this.closed) return;
     if (!deleted && this.offload !== undefined) this.ingest?.hurry();
     this.closed = true;

@@ -103,7 +103,15 @@ export class DeferredMsgs {
   }
 
   hasMatch(filter: string): boolean {
-    return this.msgs.some(({ msg }) => matchesSubject(filter, msg.subject));
+    return [...this.msgs].some(({ msg }) => matchesSubject(filter, msg.subject));
+  }
+
+  /** Requests stay, because their publishers cannot know yet that they came before a purge. */
+  dropMatches(filter: string): void {
+    for (const waiting of this.msgs) {
+      const { subject, reply, internal } = waiting.msg;
+      if (reply === '' && !internal && matchesSubject(filter, subject)) waiting.isRefused = true;
+    }
   }
 
   /** Processes at once what needs nothing from the disk. Call it while the pace is suspended. */

@@ -69,6 +69,8 @@ const dedupeSweep = 256;
 const outpacedBytes = 1 << 20;
 /** Messages that cannot wait any longer, and an atomic batch, may exceed the budget by this much. */
 const overdraftBytes = 4 << 20;
+/** How long a handover or a stop waits for the bucket, so that the waiting messages fit into that. */
+const fittingMsMax = 20_000;
 
 export class StreamIngest implements StreamPart, IngestContext {
   readonly stream: StreamContext;
@@ -189,10 +191,28 @@ export class StreamIngest implements StreamPart, IngestContext {
     return this.deferred.hold();
   }
 
-  /** Stages the messages that wait for offloading, if one of them matches, before the stream stops or is purged. */
-  hurry(filter = '>'): void {
+  /** So much waits for offloading that a part of it would be refused if it could wait no longer. */
+  get isOverdrawn(): boolean {
+    return this.deferred.bytes > overdraftBytes / 2 && this.pace.isActive;
+  }
+
+  /** Call it before a handover or a stop. Publishers are paused meanwhile, so the messages get fewer. */
+  whenWaitingFit(): Promise<void> {
+    return this.pace.restWhile(() => this.isOverdrawn, fittingMsMax);
+  }
+
+  /** A purge also applies to the messages that wait for offloading, but must not cost those of other subjects. */
+  beforePurge(filter: string, keep: number): void {
+    const { deferred, pace } = this;
+    if (!pace.isActive || !deferred.hasMatch(filter)) return;
+    if (!this.isOverdrawn) this.hurry();
+    else if (keep === 0) deferred.dropMatches(filter);
+  }
+
+  /** Stages the messages that wait for offloading. */
+  hurry(): void {
     const { pace } = this;
-    if (!pace.isActive || !this.deferred.hasMatch(filter)) return;
+    if (!pace.isActive) return;
     const { isSuspended } = pace;
     pace.suspend(true);
     this.deferred.hurry();

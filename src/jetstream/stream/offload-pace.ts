@@ -89,6 +89,11 @@ export class OffloadPace {
     await this.waits.untilWoken(ms);
   }
 
+  async restWhile(isNeeded: () => boolean, msMax: number): Promise<void> {
+    const endMs = this.nowMs + msMax;
+    while (isNeeded() && this.nowMs < endMs) await this.rest(pauseMsMin);
+  }
+
   /** While it is suspended, no message waits. A leader that hands over has to finish them first. */
   suspend(isSuspended: boolean): void {
     this.isSuspended = isSuspended;

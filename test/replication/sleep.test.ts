@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Fleet } from '../../bench/idle/fleet.ts';
+import { Fleet, upTo } from '../../bench/idle/fleet.ts';
 import { InternalClient } from '../../src/deliver/internal-client.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { handoverLimits } from '../../src/jetstream/replication/driver/raft-groups.ts';
@@ -146,6 +146,42 @@ for (const [how, spoil] of Object.entries(badDisks)) {
     });
   }
 }
+
+test('a server that has only its reserve serves no old values, and passes on its watchers', async (t) => {
+  const { cluster, client, victim } = await scene(t, 1);
+  await client.api('STREAM.CREATE.K', { name: 'K', num_replicas: 3, allow_direct: true });
+  await client.store('K', 'old');
+  const watch = async (name: string) => {
+    const seen = client.collect(name);
+    const config = {
+      name,
+      deliver_subject: name,
+      ack_policy: 'none',
+      mem_storage: true,
+      num_replicas: 1,
+    };
+    const info = await client.api(`CONSUMER.CREATE.K.${name}`, { stream_name: 'K', config });
+    return { seen, server: info.cluster.leader };
+  };
+  const watchers = await Promise.all(upTo(12).map((n) => watch(`early${n}`)));
+  assert.ok(watchers.some(({ server }) => server === victim.name));
+  await cluster.sleep(5000);
+  badDisks['has only its reserve']!(victim, t);
+  await cluster.sleep(5000);
+  await client.store('K', 'new');
+  watchers.push(...(await Promise.all(upTo(12).map((n) => watch(`late${n}`)))));
+  await cluster.sleep(1000);
+  for (const { seen } of watchers)
+    assert.deepEqual(
+      seen.map(({ payload }) => `${payload}`),
+      ['old', 'new'],
+    );
+  const atVictim = cluster.client(victim);
+  for (const _ of upTo(20)) {
+    const response = await atVictim.request('$JS.API.DIRECT.GET.K', { last_by_subj: 'K' });
+    assert.equal(`${response?.payload}`, 'new');
+  }
+});
 
 test('a consumer that sleeps is deleted after its inactive threshold', async (t) => {
   const { cluster, client } = await scene(t, 1);

@@ -7,8 +7,10 @@
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import type { PeerId } from '../../raft/words.ts';
 import { DiskReserve } from '../../store/disk-reserve.ts';
+import { StreamReplica } from '../replication/stream/stream-replica.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart } from './cluster-part.ts';
+import { reportBehind, reportEveryMs } from './peers/comeback.ts';
 import { UnfitLeadership } from './peers/unfit-leadership.ts';
 import { majorityOf } from './place/choose-peers.ts';
 
@@ -34,6 +36,7 @@ export class FullDisks implements ClusterPart {
   private readonly full = new Map<PeerId, number>();
   private readonly leadership: UnfitLeadership;
   private reportedMs = 0;
+  private withdrewMs = 0;
   /** When the Raft logs were last seen to keep up. */
   private writableMs = Number.POSITIVE_INFINITY;
   /** The groups whose logs are about to be compacted. */
@@ -113,10 +116,21 @@ export class FullDisks implements ClusterPart {
     js.lacksDiskSpace = isAnyFull ? this.lacksSpace : undefined;
     if (!groups.isOverrun || nowMs < this.writableMs) this.writableMs = nowMs;
     if (this.cluster.isStopped) return;
-    const isUnfit = this.reserve.isFull || nowMs - this.writableMs >= overrunMsMax;
+    const isStalled = this.reserve.isExhausted || nowMs - this.writableMs >= overrunMsMax;
+    const isUnfit = this.reserve.isFull || isStalled;
+    if (isUnfit && nowMs - this.withdrewMs >= reportEveryMs) this.withdraw(isStalled, nowMs);
     const isBetter = (peer: PeerId): boolean =>
       peer !== self && !this.full.has(peer) && peers.table.isOnline(peer);
     this.leadership.leaveTo(isUnfit ? meta.group.core.members.peers.filter(isBetter) : []);
+  }
+
+  /** `isStalled`: its replicas no longer get new messages, so their readers have to go elsewhere. */
+  private withdraw(isStalled: boolean, nowMs: number): void {
+    this.withdrewMs = nowMs;
+    reportBehind(this.cluster, isStalled);
+    if (!isStalled) return;
+    for (const { replica } of this.cluster.assets.all())
+      if (replica instanceof StreamReplica) replica.leaveReadsToOthers();
   }
 
   private readonly lacksSpace = (account: string, stream: string): boolean => {

@@ -182,7 +182,7 @@ export class PeerTable {
     if (this.members.includes(id)) this.behind.set(id, this.js.host.clock.monotonicMs());
   }
 
-  /** It has restarted, and its streams are not current yet. */
+  /** It has restarted and its streams are not current yet, or its disk takes no more. */
   isBehind(id: PeerId): boolean {
     const heardMs = this.behind.get(id);
     return heardMs !== undefined && this.js.host.clock.monotonicMs() - heardMs < behindMs;

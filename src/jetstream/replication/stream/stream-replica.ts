@@ -591,6 +591,13 @@ export class StreamReplica implements Replica, StateMachine {
     this.joinReadsSoon();
   }
 
+  /** Call it again and again while this server cannot store messages. */
+  leaveReadsToOthers(): void {
+    if (this.group.core.role === 'leader' || !this.group.hearsLeader) return;
+    this.stream.directGet.stop();
+    this.joinReadsSoon();
+  }
+
   private joinReadsSoon(): void {
     const { stream, group } = this;
     if (this.isEnding) return;

@@ -190,6 +190,25 @@ describe('backups', { concurrency: 3 }, () => {
     await rig.run('restore S --backup b --context app', /name one of these two backups.*exit 1$/s);
   });
 
+  test('a watcher on a server that is down does not prevent a backup', async (t) => {
+    const rig = await Rig.start(t);
+    await rig.fill(3);
+    const add = async (config: object): Promise<string> =>
+      (
+        await rig.client.api('CONSUMER.CREATE.S', {
+          stream_name: 'S',
+          config: { num_replicas: 1, ...config },
+        })
+      ).cluster.leader;
+    const server = await add({ inactive_threshold: 3600e9 });
+    const { url } = rig.cluster.others(rig.cluster.node(server))[0]!;
+    await rig.cluster.node(server).kill();
+    await rig.cluster.leaderOf('S', 'C');
+    await rig.cluster.leaderOf('S');
+    await rig.cluster.metaLeader();
+    await rig.run(`backup create b ${url}`, complete);
+  });
+
   test('a stream comes back with more consumers than its limit, which was lowered', async (t) => {
     const rig = await Rig.start(t, { servers: 1 });
     addContext(rig, 'app', { user: 'a', password: 'a' });

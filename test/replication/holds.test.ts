@@ -364,3 +364,23 @@ test('a released message that finds its new leader gone is refused, or counted a
   assert.match(responses[0]!.header, /503/);
   assert.ok(successor.log.some((line) => /dropped 1 messages without a reply/.test(line)));
 });
+
+test('deletes and purges take effect at any moment of scaling up from one replica', async () => {
+  const cluster = await SimJsCluster.start();
+  for (const node of cluster.nodes) node.disk.costMs = { read: 0, sync: 3 };
+  const client = cluster.client();
+  await create(client, 'S', { num_replicas: 1 });
+  for (let n = 1; n <= 200; n++) await client.store(`S.${n}`);
+  const scaled = update(client, { num_replicas: 3 });
+  const responses: Promise<unknown>[] = [];
+  for (let n = 1; n <= 200; n += 2) {
+    responses.push(
+      client.tryApi('STREAM.MSG.DELETE.S', { seq: n, no_erase: true }).then((one) => one?.success),
+      client.tryApi('STREAM.PURGE.S', { filter: `S.${n + 1}` }).then((one) => one?.purged === 1),
+    );
+    await cluster.sleep(2);
+  }
+  await scaled;
+  assert.deepEqual(new Set(await Promise.all(responses)), new Set([true]));
+  assert.deepEqual(await messagesOf(client, 'S'), []);
+});

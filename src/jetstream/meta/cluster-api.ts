@@ -19,6 +19,7 @@ import { streamInfoApi } from '../api/stream-info.ts';
 import { SystemApi } from '../api/system-api.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
+import { LeftToSuccessor } from '../errors/leadership-lost.ts';
 import { type ApiRequest, apiPrefix } from '../local/api-listener.ts';
 import { recoveryHandler, recoveryRequestOf } from '../recovery/late-recovery.ts';
 import { metaCatalog } from './assign/meta-catalog.ts';
@@ -226,12 +227,20 @@ export class ClusterApi {
   }
 
   /** A log puts changes into order. They must not hold up their account while they wait for a quorum. */
-  private ordered(handler: ApiHandler, { account, stream }: Addressee): ApiHandler {
+  private ordered(handler: ApiHandler, to: Addressee): ApiHandler {
     if (handler.reads === true) return handler;
+    const { account, stream } = to;
     const local = this.cluster.js.account(account)?.streams.get(stream ?? '');
-    const isAlone = local !== undefined && local.replica === undefined;
-    return isAlone
-      ? { ...handler, alongside: handler === msgDelete ? besideOtherDeletes : () => stream }
-      : { ...handler, reads: true };
+    if (local === undefined || local.replica !== undefined) return { ...handler, reads: true };
+    return {
+      ...handler,
+      alongside: handler === msgDelete ? besideOtherDeletes : () => stream,
+      handle: (call, catalog) => {
+        // The change before it may have given the stream more replicas.
+        const now = dispositionFor(this.cluster, to);
+        if (now === 'unsettled' || now === 'none') throw new LeftToSuccessor();
+        return handler.handle(call, catalog);
+      },
+    };
   }
 }

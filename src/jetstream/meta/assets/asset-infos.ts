@@ -180,11 +180,12 @@ export class AssetInfos {
 
   /**
    * For a backup. The leader of each consumer is asked for its state. If it sends only the info, as nats-server does,
-   * the restored consumer delivers again what is above its floor of acknowledgements. Rejects when one does not answer.
+   * the restored consumer delivers again what is above its floor of acknowledgements. Rejects when a durable one does not
+   * respond. Others are left out then, because a watcher on a crashed server must not prevent the backup.
    */
-  consumersOf({ account, name: stream }: StreamView): Promise<BackedUpConsumer[]> {
+  async consumersOf({ account, name: stream }: StreamView): Promise<BackedUpConsumer[]> {
     const { meta, assets } = this.cluster;
-    return mapConcurrently(
+    const all = await mapConcurrently(
       [...meta.applied.consumers(account.name, stream)],
       forBackup.together,
       async (assignment) => {
@@ -194,6 +195,7 @@ export class AssetInfos {
         const info = parseObject(
           await this.askWith(backupQuestion, assignment, forBackup.timeoutMs, false),
         );
+        if (info === undefined && !config.durable_name && config.inactive_threshold) return [];
         if (info === undefined)
           throw new Error(
             `failed to get consumer state for '${stream} > ${name}': start the servers of that consumer, or delete it`,
@@ -208,6 +210,7 @@ export class AssetInfos {
         return { name, config, encodeState: () => state };
       },
     );
+    return all.flat();
   }
 
   /** Answers for whatever has its name on this server. */

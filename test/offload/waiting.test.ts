@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildMsg } from '../../src/deliver/build-msg.ts';
 import type { Stream } from '../../src/jetstream/local/stream.ts';
+import type { Json } from '../replication/harness/js-client.ts';
 import { streamOf } from '../replication/reconcile-world.ts';
 import { OffloadCluster } from './offload-cluster.ts';
 import { OffloadWorld, offloaded, payloadOf, slowBucket, upTo } from './offload-world.ts';
@@ -88,7 +89,7 @@ test('a purge of one subject costs none of the others, however many wait', () =>
     await overdraw(world);
     await world.ask('STREAM.PURGE.S', { filter: 's.junk' });
     await world.sleep(40_000);
-    const { state } = await world.ask('STREAM.INFO.S', { subjects_filter: '>' });
+    const { state }: Json = await world.ask('STREAM.INFO.S', { subjects_filter: '>' });
     assert.deepEqual(state.subjects, { 's.good': 30 });
   }));
 

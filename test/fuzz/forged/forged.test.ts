@@ -87,6 +87,7 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
   balance: { seeds: 4, reaches: ['$JSC.TNATSD.LOAD.*', '$JSC.TNATSD.LEAD.*', '$JSC.R.*'] },
   moves: { seeds: 4, reaches: ['$JSC.TNATSD.LEAVE', '$JSC.TNATSD.RESTART'] },
   offloading: { seeds: 4, reaches: ['$JSC.TNATSD.OFFLOAD.*', '$JSC.TNATSD.HOLD.ALL'] },
+  hub: { seeds: 4, reaches: ['$JSC.TNATSD.LEAFHOLD.*'] },
   origins: { seeds: 4, reaches: ['$JSC.R.*', '$JS.M.*', '$JS.S.*'] },
   features: { seeds: 10, reaches: ofFeatures },
   replicatedFeatures: { seeds: 3, reaches: [...ofFeatures, ...ofLetters] },

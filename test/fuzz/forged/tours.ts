@@ -10,6 +10,7 @@ import { setOption } from '../../replication/balance-world.ts';
 import type { JsClient, Json } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import { formWithHub } from '../../replication/harness/with-hub.ts';
 import { leafListener, rawLeafAt } from '../../security/internal-subjects/sim-hub.ts';
 import type { Wire } from '../../sim/admin/ground.ts';
 import { simWire } from '../../sim/admin/wires.ts';
@@ -580,6 +581,25 @@ async function offloading(cluster: SimJsCluster): Promise<void> {
   }
 }
 
+async function startBelowHub(seed: number): Promise<SimJsCluster> {
+  const cluster = new SimJsCluster({ seed });
+  await formWithHub(cluster, { servers: 2, domain: 'edge' });
+  return cluster;
+}
+
+async function handoversBelowHub(cluster: SimJsCluster): Promise<void> {
+  const [admin, atHub] = [cluster.client(), cluster.client(cluster.nodes.at(-1))];
+  await admin.tryApi('STREAM.CREATE.S', { name: 'S', num_replicas: 3 });
+  for (let round = 0; round < 6; round++) {
+    admin.publish('$JS.API.STREAM.LEADER.STEPDOWN.S', '', {}, 'ignored');
+    for (let i = 0; i < 10; i++) {
+      atHub.publish('S', 'x');
+      await cluster.sleep(2);
+    }
+    await cluster.sleep(1500);
+  }
+}
+
 export const tours = {
   server: { accounts: ['A', 'SYS'], oneIn: 3, start: alone(accounts), play: jetStream },
   cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
@@ -605,6 +625,13 @@ export const tours = {
     only: /^\$JSC\.TNATSD\.(OFFLOAD|HOLD)/,
     start: startOffloading,
     play: offloading,
+  },
+  hub: {
+    accounts: [],
+    oneIn: 1,
+    only: /^\$JSC\.TNATSD\.LEAFHOLD/,
+    start: startBelowHub,
+    play: handoversBelowHub,
   },
   origins: { accounts: [], oneIn: 1, start: alone(`${accounts}\n${leafListener}`), play: origins },
   features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },

@@ -113,6 +113,7 @@ test('every subscription of a server has a row', async (t) => {
     'callouts',
     'resolvers',
     'offloading',
+    'hub',
   ] as const)
     await tours[name].play(await tours[name].start(1), []);
   // Simulated servers have no monitoring port, which would ask for this.

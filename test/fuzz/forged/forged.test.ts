@@ -81,7 +81,7 @@ const ofLetters = ['$JSC.DL.*', '$JSC.TNATSD.LETTER.*.A.*'];
 /** `reaches`: readers that the tour has to give real messages, or it would show little. */
 const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string[] }> = {
   server: { seeds: 20, reaches: ofEveryServer },
-  cluster: { seeds: 12, reaches: [...ofEveryServer, ...ofClusters] },
+  cluster: { seeds: 18, reaches: [...ofEveryServer, ...ofClusters] },
   raft: { seeds: 3, reaches: ['$NRG.AE.*', '$NRG.V.*', '$NRG.R.*', '$NRG.CR.*'] },
   restores: { seeds: 8, reaches: ['$SYS.JSC.CONSUMER.ASSIGNMENT.CREATE'] },
   balance: { seeds: 4, reaches: ['$JSC.TNATSD.LOAD.*', '$JSC.TNATSD.LEAD.*', '$JSC.R.*'] },

@@ -14,8 +14,8 @@ import { Uploads } from '../../../src/store/offload/uploads.ts';
 import { LocalJobs } from '../../../src/store/offload/worker/local-jobs.ts';
 import { OffloadedReadError } from '../../../src/store/stream-store.ts';
 import { s3Error } from '../../offload/loopback.ts';
-import { isListing } from '../../offload/sim-s3.ts';
-import { unreliable } from './offloading.ts';
+import { isBookkeeping, isListing } from '../../offload/sim-s3.ts';
+import { spoiling, unreliable } from './offloading.ts';
 import { simulateOffload } from './replication-simulation.ts';
 import { assertNoticed, type Sabotage } from './sabotages.ts';
 import { script } from './scripts.ts';
@@ -34,7 +34,11 @@ const setup = { offloadSizes: { blockBytes: 700, objectBytes: 500, objectCacheBy
 
 const withLyingBucket = script(setup, async (trial) => {
   const { cluster, users, bucket } = trial;
-  bucket!.service = unreliable(trial, users.random, 0.5);
+  const [spoil, misbehave] = [spoiling(trial, users.random), unreliable(trial, users.random, 0.2)];
+  bucket!.service = (request, pass) => {
+    const isUpload = request.method === 'PUT' && !isBookkeeping(request.url);
+    return (isUpload && users.random.chance(0.5) ? spoil : misbehave)(request, pass);
+  };
   for (let i = 0; i < 6; i++) {
     await trial.work(4);
     await cluster.sleep(4000);

@@ -37,19 +37,28 @@ function stale(reply: Reply): Reply {
   return { ...reply, body: body.replace(/<Contents>.*?<\/Contents>/, '') };
 }
 
-/** Misbehaves for this share of the requests. */
-export function unreliable({ cluster, bucket }: Trial, random: SimRandom, share: number): Service {
-  const sleep = (ms: number) => new Promise<void>((resolve) => cluster.time.after(ms, resolve));
-  const lie: Service = ({ method, url }, pass) => {
-    if (isListing({ url })) return stale(pass());
-    if (method === 'GET') return s3Error(404, 'NoSuchKey');
-    if (method !== 'PUT' || isBookkeeping(url) || random.chance(0.5)) return { status: 200 };
+/** Confirms an upload, and flips a bit of it. */
+export function spoiling({ bucket }: Trial, random: SimRandom): Service {
+  return ({ url }, pass) => {
     const reply = pass();
     const key = url.replace('/logs/', '');
     const spoiled = Buffer.from(bucket!.s3.objects.get(key) ?? '');
     spoiled[random.below(spoiled.length)]! ^= 1;
     if (reply.status === 200) bucket!.s3.objects.set(key, spoiled);
     return reply;
+  };
+}
+
+/** Misbehaves for this share of the requests. */
+export function unreliable(trial: Trial, random: SimRandom, share: number): Service {
+  const { cluster } = trial;
+  const sleep = (ms: number) => new Promise<void>((resolve) => cluster.time.after(ms, resolve));
+  const lie: Service = (request, pass) => {
+    const { method, url } = request;
+    if (isListing({ url })) return stale(pass());
+    if (method === 'GET') return s3Error(404, 'NoSuchKey');
+    if (method !== 'PUT' || isBookkeeping(url) || random.chance(0.5)) return { status: 200 };
+    return spoiling(trial, random)(request, pass);
   };
   const lose: Service = async (_request, pass) => {
     // The request may arrive after its sender has given up.

@@ -180,8 +180,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     }
   }
 
-  private noteOwnInfo(info: PeerInfo): void {
-    const { tnatsd_sender, max_payload, server_name, jetstream, leafnode_urls } = info;
+  private noteOwnInfo({ tnatsd_sender, max_payload, server_name, jetstream }: PeerInfo): void {
     const { link, kind } = this.connection;
     if (tnatsd_sender === true && kind !== connectionKinds.leaf) link!.checksSenders = true;
     if (
@@ -195,7 +194,6 @@ export abstract class Peer implements StreamHandler, PeerOperations {
         jetstream === true,
       );
     if (kind === connectionKinds.route && jetstream === true) this.host.deliverer.holds?.listen();
-    if (kind === connectionKinds.route && leafnode_urls) this.host.deliverer.holds?.listenAsHub();
     if (max_payload > 0) link!.payloadMax = max_payload;
   }
 

@@ -148,9 +148,9 @@ test('three servers with JetStream', async (t) => {
     'a disk that others fill, until its server is unhealthy',
     { skip: !canMount },
     async () => {
-      // A small disk that only the server sees, and that ends with it.
+      // A small disk that only the server sees, and that ends with it. It has room for the reserve too.
       const disk = `${n3.storeDir}-small`;
-      const mount = `mkdir ${disk} && mount -t tmpfs -o size=140m tmpfs ${disk} && cp -a ${n3.storeDir}/. ${disk} && exec "$@"`;
+      const mount = `mkdir ${disk} && mount -t tmpfs -o size=170m tmpfs ${disk} && cp -a ${n3.storeDir}/. ${disk} && exec "$@"`;
       await n3.stop();
       n3.under = ['unshare', '--mount', 'sh', '-c', mount, 'sh'];
       n3.config = n3.config.replace(n3.storeDir, disk);
@@ -159,11 +159,11 @@ test('three servers with JetStream', async (t) => {
       await a.store('DISK.x', Buffer.alloc(100_000));
       await isWell(tab);
       const other = `/proc/${n3.target!.pid}/root${disk}/other`;
-      writeFileSync(other, Buffer.alloc(40 * 2 ** 20));
+      writeFileSync(other, Buffer.alloc(70 * 2 ** 20));
       await seesAll(tab, [
         /The disk of n3 has \d\d(\.\d)? MiB of free space, and its streams use 97.7 KiB\. Enlarge/,
       ]);
-      assert.throws(() => writeFileSync(other, Buffer.alloc(140 * 2 ** 20)), /ENOSPC/);
+      assert.throws(() => writeFileSync(other, Buffer.alloc(170 * 2 ** 20)), /ENOSPC/);
       const isStored = () => a.store('DISK.x', Buffer.alloc(900_000)).catch(() => false);
       await cluster.until('a full disk', async () => !(await isStored()));
       await tab.sees(/Unhealthy .* The server n3 fails its health check: .*no space/i);

@@ -189,6 +189,7 @@ scenarios('operation', { top: 'trace: true, debug: true, ping_interval: "1s"' },
           retained_messages: 5,
           dropped_messages_total: 0,
           expired_messages_total: 0,
+          oversized_messages_total: 0,
           takeovers_total: 4,
         },
       );

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { raftTimes } from '../../src/raft/rules.ts';
 import { buildRelease, hasHistory } from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { create, lead, messagesOf } from './stream-works.ts';
@@ -50,9 +51,16 @@ test('the stream goes on if the replicas on tnatsd 0.8.0 are damaged', {
     await node.stop();
     writeFileSync(`${node.storeDir}/jetstream/A/streams/S/damaged.tnatsd`, 'to be repaired\n');
   }
-  // Two caretakers of 0.8.0 that start at the same moment split the vote in every round.
-  await cluster.node('n1').start();
-  await cluster.sleep(2000);
+  await cluster.startAll();
+  await cluster.until(
+    'the choice',
+    () => n3.log.some((line) => /no sound replica/.test(line)),
+    150_000,
+  );
+  // The pre-vote of n3 makes both campaign as caretakers at the same moment, and 0.8.0 never repeats a split vote.
+  cluster.node('n2').pause();
+  await cluster.sleep(raftTimes.electionMax + 2 * raftTimes.caretaker);
+  cluster.node('n2').resume();
   const sequences = await sequencesOn(cluster, n3);
   assert.ok(sequences.includes(1) && sequences.includes(4));
 });

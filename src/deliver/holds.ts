@@ -63,8 +63,6 @@ export interface Holds {
   intercept(passage: Passage): 'taken' | readonly string[];
   /** Call it when this server, or another one of the cluster, turns out to run JetStream. */
   listen(): void;
-  /** Call it when this server, or another one of the cluster, turns out to accept leaf nodes. */
-  listenAsHub(): void;
   onLeafNotice(from: Connection, notice: Partial<PeerInfo>): void;
   /** Resolves when the servers hold, or have had their time. `distant` counts those of other clusters that will confirm it. */
   holdEverywhere(order: HoldOrder, distant: number): Promise<void>;

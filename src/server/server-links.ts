@@ -46,7 +46,6 @@ export class ServerLinks {
       this.host.deliverer.holds = this.holds;
       const isClustered = cluster.port !== 0 || gateway.port !== 0;
       if (isClustered && this.host.options.jetstream.enabled) this.holds.listen();
-      if (cluster.port !== 0 && isHub) this.holds.listenAsHub();
     }
     if (cluster.port !== 0) this.routes = await createRoutes(this.host);
     if (gateway.port === 0) return;

@@ -93,10 +93,6 @@ export class HoldExchange implements Holds {
     }
   }
 
-  listenAsHub(): void {
-    if (!this.isClosed) this.asHub.listen();
-  }
-
   onLeafNotice(from: Connection, notice: Partial<PeerInfo>): void {
     this.leafNotices.process(from, notice);
   }

@@ -24,7 +24,7 @@ import { roundTrips } from './round-trips.ts';
 
 type HostView = Pick<
   ClusterHost,
-  'deliverer' | 'systemAccount' | 'timers' | 'clusterName' | 'serverName'
+  'deliverer' | 'systemAccount' | 'timers' | 'scheduler' | 'clusterName' | 'serverName'
 >;
 
 export interface HoldKeeper {
@@ -45,17 +45,24 @@ export class HubHolds {
   /** Called for each confirmation, by the number of the notice. */
   private readonly awaited = new Map<string, () => void>();
   private asked = 0;
+  /** When one server of the hub listens, all others do. */
+  private readonly onSubscription = ({ subject }: Subscription, change: number): void => {
+    if (change > 0 && subject.startsWith(prefix) && subject === this.subject)
+      this.host.scheduler.endOfTurn(() => this.listen());
+  };
 
   constructor(host: HostView, links: HoldLinks, keeper: HoldKeeper) {
     this.host = host;
     this.links = links;
     this.keeper = keeper;
+    host.systemAccount.sublist.watch(this.onSubscription);
   }
 
   private get subject(): string {
     return prefix + nameHash(this.host.clusterName);
   }
 
+  /** Call it when a leaf node has connected that will ask for holds. */
   listen(): void {
     if (this.system !== undefined) return;
     this.system = new InternalClient(this.host.deliverer, this.host.systemAccount);
@@ -68,6 +75,7 @@ export class HubHolds {
   }
 
   close(): void {
+    this.host.systemAccount.sublist.unwatch(this.onSubscription);
     this.system?.close();
   }
 

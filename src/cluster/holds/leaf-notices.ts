@@ -40,8 +40,10 @@ export class LeafNotices {
     if (from.link!.spoke) {
       if (notice.tnatsd_holds && !this.holdingHubs().includes(from)) this.hubs.set(from, new Map());
       this.hubs.get(from)?.get(notice.tnatsd_held ?? '')?.();
-    } else if (notice.tnatsd_holds) tell(from, { tnatsd_holds: true });
-    else if (tnatsd_serves !== undefined) this.asHub.onServing(from, tnatsd_serves);
+    } else if (notice.tnatsd_holds) {
+      this.asHub.listen();
+      tell(from, { tnatsd_holds: true });
+    } else if (tnatsd_serves !== undefined) this.asHub.onServing(from, tnatsd_serves);
     else if (key !== undefined)
       void this.asHub.holdFor(from, key, subjects).then(() => tell(from, { tnatsd_held: key }));
   }

@@ -3,7 +3,8 @@
 import { availableParallelism } from 'node:os';
 import { activity } from './activity.ts';
 import { goMemoryLimit } from './go-environment.ts';
-import { hasNodeHeap, heapUse } from './memory/node-memory.ts';
+import { heapUse } from './memory/node-memory.ts';
+import { isRealNode } from './node/is-node.ts';
 import { performance } from './node/real-time.ts';
 import { type Stalls, stallsOfProcess } from './stall-watch.ts';
 
@@ -69,7 +70,7 @@ export class NodeProcessStats implements ProcessStats {
   }
 
   heap(): { used: number; max: number } | undefined {
-    return hasNodeHeap ? heapUse() : undefined;
+    return isRealNode ? heapUse() : undefined;
   }
 
   cpuPercent(): number {

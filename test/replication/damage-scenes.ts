@@ -31,7 +31,7 @@ export interface Scene {
   readonly stream?: Json;
   /** Runs with 0 before the older copy is taken, and with 1 afterwards, while all three servers run. */
   prepare?(stage: Stage, round: number): Promise<unknown>;
-  /** Files that are put into the stream's folder when n1 is down. */
+  /** Files that are put into the stream's folder when n1 is down. With a slash, they go into that of the store. */
   readonly plants?: readonly string[];
   /** Runs as soon as n1 has opened the damaged files. */
   check?(stage: Stage, damage: Damage): void;
@@ -125,7 +125,10 @@ async function fillTripwire({ n1: { disk } }: Stage): Promise<void> {
 }
 
 export function plant({ disk }: SimJsNode, name: string): void {
-  disk.writeFileSync(`${simStoreDir}/jetstream/A/streams/S/${name}`, 'to be repaired\n');
+  disk.writeFileSync(
+    `${simStoreDir}/jetstream${name.startsWith('/') ? '' : '/A/streams/S/'}${name}`,
+    'to be repaired\n',
+  );
 }
 
 /** A text says why the table does not play this kind. */
@@ -189,7 +192,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   'repair marks': { plants: ['damaged.tnatsd', 'outvoted.tnatsd'] },
   // After a crash, the journal would write the file again.
   'replica state': { end: 'stop', prepare: recordBlocks, check: assertUnverified },
-  'cluster reserve': { plants: ['reserve.1.tnatsd'] },
+  'cluster reserve': { plants: ['/reserve.1.tnatsd'] },
   'loss mark': { plants: ['lost.tnatsd'] },
   'restore mark':
     'It exists only during a restore, move or removal, which have their own crash tests.',

@@ -1,9 +1,10 @@
 import { memoryBudget } from '../../base/memory-budget.ts';
+import { isRealNode } from '../node/is-node.ts';
 import { afterIfAlive } from '../node/node-timers.ts';
 import type { Platform } from '../platform.ts';
 import { MemoryKeeper } from './memory-keeper.ts';
 import { memoryLimitOf } from './memory-limit.ts';
-import { hasNodeHeap, nodeRuntime } from './node-memory.ts';
+import { nodeRuntime } from './node-memory.ts';
 
 /** By then a usual start is over, and has written its code cache, which depends on V8's flags. */
 const firstCheckMs = 500;
@@ -20,5 +21,5 @@ export function keepMemory(platform: Platform): void {
     clock,
   });
   const check = (): void => void afterIfAlive(keeper.check(), check);
-  if (hasNodeHeap) afterIfAlive(firstCheckMs, check);
+  if (isRealNode) afterIfAlive(firstCheckMs, check);
 }

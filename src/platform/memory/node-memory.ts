@@ -3,9 +3,6 @@ import type { KeptRuntime } from './memory-keeper.ts';
 
 const v8 = (): typeof import('node:v8') => process.getBuiltinModule('node:v8');
 
-/** Bun and Deno have only a part of `node:v8`. */
-export const hasNodeHeap = !('bun' in process.versions || 'deno' in process.versions);
-
 type Collect = (options?: { type: 'minor' }) => void;
 
 let collect: Collect | undefined;

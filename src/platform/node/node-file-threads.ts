@@ -1,6 +1,7 @@
 /** The threads of this process for small work on many files (files/file-thread.ts). */
 import type { FileTasks } from '../files/file-tasks.ts';
 import { FileThread } from '../files/file-thread.ts';
+import { isRealNode } from './is-node.ts';
 import { afterIfAlive, nodeScheduler } from './node-timers.ts';
 import { nodeWorkers } from './node-worker.ts';
 import { performance } from './real-time.ts';
@@ -20,13 +21,13 @@ export const syncThread = new FileThread(parts);
 const aloneMax = 2;
 let underWay = 0;
 
-/** Runs the task in the thread for files while other such calls are under way, and otherwise calls `alone`. */
+/** For tasks with a descriptor. Runs the task in the thread for files while other such calls are under way, and otherwise calls `alone`. */
 export async function inBatchIfCrowded<Name extends keyof FileTasks, Result>(
   alone: () => Promise<Result>,
   name: Name,
   ...args: Parameters<FileTasks[Name]>
 ): Promise<Result | ReturnType<FileTasks[Name]>> {
-  const isCrowded = underWay++ >= aloneMax;
+  const isCrowded = underWay++ >= aloneMax && isRealNode;
   try {
     return await ((isCrowded ? fileThread.run(name, ...args) : undefined) ?? alone());
   } finally {

@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { fileErrorText } from '../../base/error-text.ts';
 import { activity } from '../activity.ts';
 import type { FileHandle } from '../disk.ts';
+import { isRealNode } from './is-node.ts';
 import { inBatchIfCrowded, syncThread } from './node-file-threads.ts';
 import { performance } from './real-time.ts';
 
@@ -140,7 +141,7 @@ export class NodeFile implements FileHandle {
   }
 
   datasyncInLine(): Promise<void> | undefined {
-    const task = this.fd < 0 ? undefined : syncThread.run('datasync', this.fd);
+    const task = this.fd < 0 || !isRealNode ? undefined : syncThread.run('datasync', this.fd);
     if (task !== undefined) activity.syncs++;
     return task && this.call(() => task);
   }

@@ -83,9 +83,19 @@ for (const more of [0, 2, 40]) {
   }
 }
 
+/** If both sides have elected in the same term, Raft sees no conflict, and the other side goes on following the log. */
+async function meetUnnoticedByRaft(replicas: number): Promise<SimJsCluster> {
+  for (let seed = 1; seed <= 10; seed++) {
+    const { cluster } = await meet(seed, 0, replicas);
+    if (cluster.nodes.every((node) => metaOf(node).group.core.conflict === undefined))
+      return cluster;
+  }
+  assert.fail('the logs conflict with every seed');
+}
+
 for (const replicas of [1, 3]) {
   test(`R${replicas}: only the leader's history is healthy and serves a shared name, until the others join it`, async () => {
-    const { cluster } = await meet(1, 0, replicas);
+    const cluster = await meetUnnoticedByRaft(replicas);
     const sideOf = (node: SimJsNode): number => Math.floor(cluster.nodes.indexOf(node) / 3);
     const unhealthy = (): SimJsNode[] =>
       cluster.nodes.filter((node) => clusterOf(node.jetstream!)!.peers.status.metaError);

@@ -120,7 +120,10 @@ export class FullDisks implements ClusterPart {
     const isUnfit = this.reserve.isFull || isStalled;
     if (isUnfit && nowMs - this.withdrewMs >= reportEveryMs) this.withdraw(isStalled, nowMs);
     const isBetter = (peer: PeerId): boolean =>
-      peer !== self && !this.full.has(peer) && peers.table.isOnline(peer);
+      peer !== self &&
+      !this.full.has(peer) &&
+      peers.table.isOnline(peer) &&
+      !peers.table.isBehind(peer);
     this.leadership.leaveTo(isUnfit ? meta.group.core.members.peers.filter(isBetter) : []);
   }
 

@@ -46,6 +46,10 @@ export class MemberTurn implements TurnTaker {
     this.beganMs = host.clock.monotonicMs();
   }
 
+  get leads(): boolean {
+    return this.member.core.role === 'leader';
+  }
+
   get isLate(): boolean {
     return this.awaitsElection || this.host.clock.monotonicMs() < this.lateUntilMs;
   }

@@ -11,7 +11,11 @@ export const wakeLimits = { needed: 256, background: 32, placeMs: 500 };
 /** `early` is in the background too, but goes first there. */
 export type Urgency = 'needed' | 'early' | 'background';
 
+/** On a busy server, places take longer to settle. If they expired all the same, ever more groups would be admitted. */
+const patientTimes = 10;
+
 export interface TurnTaker {
+  readonly leads: boolean;
   takeTurn(): void;
 }
 
@@ -20,13 +24,15 @@ interface Lane {
   /** With the times at which they were taken, the oldest first. */
   readonly places: Map<TurnTaker, number>;
   readonly queues: readonly Set<TurnTaker>[];
+  /** When a place was last given back. */
+  settledMs: number;
 }
 
 export class WakeTurns {
   private readonly time: { clock: Clock; timers: Timers; scheduler: Scheduler };
   private readonly lanes: readonly [Lane, Lane] = [
-    { name: 'needed', places: new Map(), queues: [new Set()] },
-    { name: 'background', places: new Map(), queues: [new Set(), new Set()] },
+    { name: 'needed', places: new Map(), queues: [new Set()], settledMs: 0 },
+    { name: 'background', places: new Map(), queues: [new Set(), new Set()], settledMs: 0 },
   ];
   private timer: Timer | undefined;
   private isRunDue = false;
@@ -53,7 +59,9 @@ export class WakeTurns {
   leave(taker: TurnTaker): void {
     for (const lane of this.lanes) {
       for (const queue of lane.queues) queue.delete(taker);
-      if (!lane.places.delete(taker) || this.isRunDue || !hasWaiting(lane)) continue;
+      if (!lane.places.delete(taker)) continue;
+      lane.settledMs = this.time.clock.monotonicMs();
+      if (this.isRunDue || !hasWaiting(lane)) continue;
       this.isRunDue = true;
       this.time.scheduler.yieldThen(() => this.run());
     }
@@ -92,8 +100,10 @@ export class WakeTurns {
 const hasWaiting = ({ queues }: Lane): boolean => queues.some(({ size }) => size > 0);
 
 /** A group without a majority never settles, so a place is kept only for a while. */
-function hasPlace({ name, places }: Lane, nowMs: number): boolean {
+function hasPlace({ name, places, settledMs }: Lane, nowMs: number): boolean {
   if (places.size < wakeLimits[name]) return true;
   const [oldest, sinceMs] = places.entries().next().value!;
-  return nowMs - sinceMs >= wakeLimits.placeMs && places.delete(oldest);
+  const { placeMs } = wakeLimits;
+  const maySettle = oldest.leads || nowMs - settledMs < placeMs;
+  return nowMs - sinceMs >= placeMs * (maySettle ? patientTimes : 1) && places.delete(oldest);
 }

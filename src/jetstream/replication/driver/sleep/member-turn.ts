@@ -46,8 +46,9 @@ export class MemberTurn implements TurnTaker {
     this.beganMs = host.clock.monotonicMs();
   }
 
-  get leads(): boolean {
-    return this.member.core.role === 'leader';
+  get awaitsCommit(): boolean {
+    const { role, commitIndex, lastIndex } = this.member.core;
+    return role === 'leader' && commitIndex < lastIndex;
   }
 
   get isLate(): boolean {

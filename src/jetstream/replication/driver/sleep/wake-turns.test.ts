@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { WakeTurns, wakeLimits } from './wake-turns.ts';
 
 /** All places are taken, and one more group has asked for a turn after `waitedMs`. */
-function isAdmitted(leads: boolean, waitedMs: number, settlesAtMs?: number): boolean {
+function isAdmitted(awaitsCommit: boolean, waitedMs: number, settlesAtMs?: number): boolean {
   let nowMs = 10_000;
   const time = {
     clock: { monotonicMs: () => nowMs },
@@ -11,7 +11,7 @@ function isAdmitted(leads: boolean, waitedMs: number, settlesAtMs?: number): boo
     scheduler: { yieldThen() {} },
   };
   const turns = new WakeTurns(time as never);
-  const taker = () => ({ leads, takeTurn() {} });
+  const taker = () => ({ awaitsCommit, takeTurn() {} });
   const takers = Array.from({ length: wakeLimits.needed }, taker);
   for (const one of takers) assert.ok(turns.enter(one, 'needed'));
   if (settlesAtMs !== undefined) {

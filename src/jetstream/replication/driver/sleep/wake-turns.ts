@@ -15,7 +15,8 @@ export type Urgency = 'needed' | 'early' | 'background';
 const patientTimes = 10;
 
 export interface TurnTaker {
-  readonly leads: boolean;
+  /** It leads, and a majority has not stored its last entry yet. One slow member alone must not hold up other groups. */
+  readonly awaitsCommit: boolean;
   takeTurn(): void;
 }
 
@@ -104,6 +105,6 @@ function hasPlace({ name, places, settledMs }: Lane, nowMs: number): boolean {
   if (places.size < wakeLimits[name]) return true;
   const [oldest, sinceMs] = places.entries().next().value!;
   const { placeMs } = wakeLimits;
-  const maySettle = oldest.leads || nowMs - settledMs < placeMs;
+  const maySettle = oldest.awaitsCommit || nowMs - settledMs < placeMs;
   return nowMs - sinceMs >= placeMs * (maySettle ? patientTimes : 1) && places.delete(oldest);
 }

@@ -51,7 +51,7 @@ const large = Buffer.alloc(500_000);
 function burst({ ingest }: Stream): void {
   for (const n of upTo(40))
     ingest['takeOrRefuse'](null, buildMsg(n % 4 === 0 ? 's.junk' : 's.good', '', large, undefined));
-  assert.ok(ingest.isOverdrawn);
+  assert.ok(ingest.budget.isOverdrawn);
 }
 
 async function overdraw(world: OffloadWorld): Promise<void> {

@@ -30,7 +30,7 @@ export const streamPurge: ApiHandler = {
       throw apiError('JSStreamPurgeFailed', 'sequence is too large');
     }
     const whole = (filter === '' || filter === '>') && below === 0 && keep === 0;
-    if (below === 0) stream.ingest.beforePurge(filter || '>', keep);
+    if (below === 0) stream.ingest.budget.beforePurge(filter || '>', keep);
     const purged = await stream.purge({ filter, below, keep });
     if (whole) stream.onEmptied();
     return { success: true, purged };

@@ -207,9 +207,9 @@ export class Stream implements StreamContext, StoreListener {
 
   /** Stops the stream. With `deleted`, it also removes its files. */
   async stop(deleted: boolean): Promise<void> {
-    if (!deleted && this.ingest?.isOverdrawn) await this.ingest.whenWaitingFit();
+    if (!deleted && this.ingest?.budget.isOverdrawn) await this.ingest.budget.whenWaitingFit();
     if (this.closed) return;
-    if (!deleted && this.offload !== undefined) this.ingest?.hurry();
+    if (!deleted && this.offload !== undefined) this.ingest?.budget.stageWaiting();
     this.closed = true;
     await runAll([
       ...(this.offload === undefined ? [] : [() => this.offload?.stop(true)]),

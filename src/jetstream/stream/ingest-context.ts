@@ -22,6 +22,7 @@ export interface IngestContext extends Tail {
   readonly responses: PublishResponses;
   readonly refusals: RefusalStreak;
   readonly clock: IngestClock;
+  readonly budget: { errorFor(bytes: number): ApiError | undefined };
   readonly stager: Stager;
   readonly deliverer: Deliverer;
   lastMsgId: string;
@@ -29,8 +30,6 @@ export interface IngestContext extends Tail {
   isWanted(subject: string): boolean;
   refusal(subject: string, header: number, payload: number, rollup: boolean): ApiError | undefined;
   accountError(c: Candidate): ApiError | undefined;
-  /** Why an offloaded stream cannot take so many bytes at once. */
-  budgetError(bytes: number): ApiError | undefined;
   checkLast(c: Candidate): ApiError | undefined;
   admitChecked(c: Candidate): number;
   batchCapacity(): BatchCapacity | undefined;

@@ -37,22 +37,17 @@ import { DedupeWindow } from './dedupe-window.ts';
 import { DeferredMsgs } from './deferred-msgs.ts';
 import { withHeaderSet } from './header-edit.ts';
 import { HeaderScan, headers } from './header-scan.ts';
+import { IngestBudget } from './ingest-budget.ts';
 import { IngestClock, nextPlace } from './ingest-clock.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
 import { markerOf } from './marker-msg.ts';
-import { type OffloadBudget, OffloadPace } from './offload-pace.ts';
+import { OffloadPace } from './offload-pace.ts';
 import { PacedInflows } from './paced-inflows.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
-import {
-  commitFailed,
-  overBudget,
-  publishErrors,
-  refusalTexts,
-  storeFailed,
-} from './publish-errors.ts';
+import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { PublishResponses } from './publish-responses.ts';
 import { headerOf, PublishValidator } from './publish-validator.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
@@ -65,12 +60,6 @@ import { StreamTimers } from './stream-timers.ts';
 const msgIdOnly = 1 << headers.msgId;
 /** The number of old message ids that are forgotten per commit. */
 const dedupeSweep = 256;
-/** With so much that waits for offloading, the connections of publishers wait too. */
-const outpacedBytes = 1 << 20;
-/** Messages that cannot wait any longer, and an atomic batch, may exceed the budget by this much. */
-const overdraftBytes = 4 << 20;
-/** How long a handover or a stop waits for the bucket, so that the waiting messages fit into that. */
-const fittingMsMax = 20_000;
 
 export class StreamIngest implements StreamPart, IngestContext {
   readonly stream: StreamContext;
@@ -79,6 +68,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   readonly responses: PublishResponses;
   readonly refusals: RefusalStreak;
   readonly clock: IngestClock;
+  readonly budget: IngestBudget;
   /** The id of the last message, staged ones included; '' if it had none. */
   lastMsgId = '';
   /** The open batches of the last leader, until this server begins to lead. */
@@ -112,12 +102,13 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.validator = new PublishValidator(this);
     this.pace = new OffloadPace(stream);
     this.deferred = new DeferredMsgs(this.validator, this.pace);
+    this.budget = new IngestBudget(stream, this.pace, this.deferred);
     this.inflows = new PacedInflows(stream, (msg) => this.deferred.add(msg));
     this.pressure = new BackPressure(host.options, {
       clock: host.clock,
       timers: host.timers,
       stream,
-      isOutpaced: () => this.isOutpaced,
+      isOutpaced: () => this.budget.isOutpaced,
       orderOf: (isOn) => this.brakeOrderOf(isOn),
       sendToCluster: (order) => this.deliverer.holds?.brakeElsewhere(order),
     });
@@ -189,34 +180,6 @@ export class StreamIngest implements StreamPart, IngestContext {
   /** Messages wait until the function returned is called. */
   hold(): () => void {
     return this.deferred.hold();
-  }
-
-  /** So much waits for offloading that a part of it would be refused if it could wait no longer. */
-  get isOverdrawn(): boolean {
-    return this.deferred.bytes > overdraftBytes / 2 && this.pace.isActive;
-  }
-
-  /** Call it before a handover or a stop. Publishers are paused meanwhile, so the messages get fewer. */
-  whenWaitingFit(): Promise<void> {
-    return this.pace.restWhile(() => this.isOverdrawn, fittingMsMax);
-  }
-
-  /** A purge also applies to the messages that wait for offloading, but must not cost those of other subjects. */
-  beforePurge(filter: string, keep: number): void {
-    const { deferred, pace } = this;
-    if (!pace.isActive || !deferred.hasMatch(filter)) return;
-    if (!this.isOverdrawn) this.hurry();
-    else if (keep === 0) deferred.dropMatches(filter);
-  }
-
-  /** Stages the messages that wait for offloading. */
-  hurry(): void {
-    const { pace } = this;
-    if (!pace.isActive) return;
-    const { isSuspended } = pace;
-    pace.suspend(true);
-    this.deferred.hurry();
-    pace.suspend(isSuspended);
   }
 
   /** Resolves when all messages that have arrived are staged or refused. */
@@ -301,7 +264,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   private take(from: Connection | null, msg: InboundMsg): boolean {
     const { stream, rules, scan } = this;
     if (stream.closed) return false;
-    if (from !== null && (this.pressure.isDiskBehind(Boolean(from.link)) || this.isOutpaced))
+    if (from !== null && (this.pressure.isDiskBehind(Boolean(from.link)) || this.budget.isOutpaced))
       this.pressure.slowDown(from, msg.size);
     const { headerSize } = msg;
     const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;
@@ -323,11 +286,6 @@ export class StreamIngest implements StreamPart, IngestContext {
     const { account, name } = this.stream;
     const key = holdKey(account.js.domain, account.name, name);
     return { key, account: account.name, subjects: isOn ? this.rules.subjects : [] };
-  }
-
-  /** Publishers that wait for their acknowledgements seldom get this far, so their other messages are not held up. */
-  private get isOutpaced(): boolean {
-    return this.deferred.bytes >= outpacedBytes && this.pace.isActive;
   }
 
   private takePlain(msg: InboundMsg, subject: string, msgId: string): void {
@@ -394,29 +352,9 @@ export class StreamIngest implements StreamPart, IngestContext {
     const { stream } = this;
     const error = stream.account.mayStore(stream, bytes);
     if (error === undefined)
-      return stream.offload && this.takeFromBudget(stream.offload, bytes, isPaced);
+      return stream.offload && this.budget.take(stream.offload, bytes, isPaced);
     stream.replica?.onRefused(error);
     return error;
-  }
-
-  private takeFromBudget(
-    budget: OffloadBudget,
-    bytes: number,
-    isPaced: boolean,
-  ): ApiError | undefined {
-    const { pace } = this;
-    const left = budget.capacityBytes;
-    if (left <= (pace.isSuspended ? -overdraftBytes : 0))
-      return overBudget(budget.explainShortage());
-    if (isPaced) pace.onTaken(bytes, budget, left);
-    this.stream.replica?.others.onTaken(bytes);
-    return undefined;
-  }
-
-  budgetError(bytes: number): ApiError | undefined {
-    const { offload } = this.stream;
-    const fits = offload === undefined || bytes <= offload.capacityBytes + overdraftBytes;
-    return fits ? undefined : overBudget(offload.explainShortage());
   }
 
   /** Removals that wait, or staged messages that push out others of their subject, may make more room than the store says. */

@@ -159,7 +159,7 @@ export class PublishValidator implements LateHost {
 
   onOverdue({ reply }: DeferredMsg): void {
     const error =
-      this.ingest.budgetError(Number.POSITIVE_INFINITY) ?? publishErrors.tooManyRequests;
+      this.ingest.budget.errorFor(Number.POSITIVE_INFINITY) ?? publishErrors.tooManyRequests;
     this.ingest.refusals.note(error);
     this.ingest.responses.error(reply, error);
   }

@@ -22,7 +22,7 @@ export async function drainStream(stream: Stream, handover: Handover): Promise<J
   const isSameTerm = (): boolean => group?.core.term === term;
   if (stream.leads && stream.store.isLagging)
     await within(host.timers, longChangeMsMax, afterLongChanges(stream)).catch(() => {});
-  if (stream.leads && ingest.isOverdrawn) await ingest.whenWaitingFit();
+  if (stream.leads && ingest.budget.isOverdrawn) await ingest.budget.whenWaitingFit();
   if (stream.leads && isSameTerm()) await handover.hold();
   if (stream.leads && isSameTerm()) {
     ingest.withdraw();

@@ -179,7 +179,7 @@ export class AtomicBatches {
   private commit(batch: Batch, c: Candidate): ApiError | undefined {
     if (this.ingest.mayMakeRoom) throw new ColdRead(0);
     const { reply } = c;
-    const candidates = this.ingest.budgetError(batch.bytes) ?? this.validate(batch);
+    const candidates = this.ingest.budget.errorFor(batch.bytes) ?? this.validate(batch);
     if (!Array.isArray(candidates)) return this.end(batch, candidates);
     for (const candidate of candidates) this.ingest.stager.prepare(candidate);
     const last = candidates.at(-1)!;

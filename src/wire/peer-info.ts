@@ -117,8 +117,27 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
 /** The first texts that fit into so many bytes of a line. A line that is too long would close the connection. */
 export function fittingTexts(texts: readonly string[], bytesMax: number): string[] {
   let left = bytesMax;
-  return texts.filter((text) => (left -= Buffer.byteLength(goJson(text)) + 1) >= 0);
+  return texts.filter((text) => (left -= listedBytesOf(text)) >= 0);
 }
+
+/** All texts in their order, in parts that each fit. A text that does not fit by itself is left out. */
+export function textsInParts(texts: readonly string[], bytesMax: number): string[][] {
+  const parts: string[][] = [];
+  let left = 0;
+  for (const text of texts) {
+    const bytes = listedBytesOf(text);
+    if (bytes > bytesMax) continue;
+    if (bytes > left) {
+      parts.push([]);
+      left = bytesMax;
+    }
+    parts.at(-1)!.push(text);
+    left -= bytes;
+  }
+  return parts;
+}
+
+const listedBytesOf = (text: string): number => Buffer.byteLength(goJson(text)) + 1;
 
 const zero = { text: '', number: 0, flag: false, texts: [], rule: undefined } as const;
 

@@ -15,12 +15,12 @@ import { create, messagesOf } from './stream-works.ts';
 const countsOf = (node: SimJsNode) => node.program!.server.deliverer.holds!.counts;
 const shown = (all: Received[]) => all.map(({ payload }) => `${payload}`);
 
-async function scene(options: Partial<HubOptions> = {}) {
+async function scene(options: Partial<HubOptions> = {}, more: string[] = []) {
   const cluster = new SimJsCluster();
   const members = [...cluster.nodes];
   const hub = await formWithHub(cluster, { servers: 3, domain: 'edge', ...options });
   const admin = cluster.client(members[0]);
-  const { cluster: group } = await create(admin, 'S', { subjects: ['S.>', '$KV.S.>'] });
+  const { cluster: group } = await create(admin, 'S', { subjects: ['S.>', '$KV.S.>', ...more] });
   const leader = cluster.node(group.leader);
   const client = await cluster.connect(hub.at(-1));
   await cluster.sleep(100);
@@ -105,6 +105,41 @@ test('nothing is held if one server of the hub would not know the marks', async 
   client.publish('S.a', '1');
   await cluster.sleep(100);
   assert.equal(countsOf(hub[2]!).held, 0);
+  const log = hub.flatMap((node) => node.log).join('\n');
+  assert.match(
+    log,
+    /do not wait for a change of leader .* "C", because the server "n4" cannot hold/,
+  );
+});
+
+test('the hub holds all subjects of a stream that has more than fit into one line', async () => {
+  const more = Array.from({ length: 1000 }, (_, i) => `${'long'.repeat(20)}.${i}`);
+  const { cluster, hub, client, stall, stored } = await scene({}, more);
+  const goOn = await stall();
+  for (const i of [0, 500, 999]) client.publish(more[i]!, `${i}`);
+  const info = client.api('STREAM.INFO.S');
+  await cluster.sleep(100);
+  assert.equal(countsOf(hub[2]!).held, 4);
+  await goOn();
+  await info;
+  assert.deepEqual(await stored(), ['0', '500', '999']);
+});
+
+test('past its limit of subjects the hub warns once, and holds again afterwards', async () => {
+  const { cluster, hub, leader, client } = await scene({ servers: 1 });
+  const [link] = leader.program!.server.links.leafConnections();
+  const tell = (notice: object) => link!.sendUtf8(encodePeerInfo(notice));
+  const heldAfter = async (key: string, lines: number) => {
+    for (let i = 0; i < lines; i++) tell({ tnatsd_hold_subjects: Array(2000).fill('S.a') });
+    tell({ tnatsd_hold: key });
+    await cluster.sleep(500);
+    client.publish('S.a', '1');
+    await cluster.sleep(100);
+    return countsOf(hub[0]!).held;
+  };
+  assert.deepEqual([await heldAfter('a', 40), await heldAfter('b', 40)], [0, 0]);
+  assert.equal(hub[0]!.log.filter((line) => /too many subjects/.test(line)).length, 1);
+  assert.equal(await heldAfter('c', 1), 1);
 });
 
 test('a hub that has fallen silent delays only the first handover', async () => {

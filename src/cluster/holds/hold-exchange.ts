@@ -62,7 +62,7 @@ export class HoldExchange implements Holds {
     this.asHub = new HubHolds(host, links, {
       begin: (order) => this.begin(order),
       release: (keys, leader) => void this.release(keys, leader, false),
-      countFor: (leafCluster) => this.table.countFor(leafCluster),
+      subjectBytesFor: (leafCluster) => this.table.subjectBytesFor(leafCluster),
     });
     this.leafNotices = new LeafNotices(host, this.asHub);
   }

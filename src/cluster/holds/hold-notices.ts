@@ -14,6 +14,10 @@ export interface HoldLinks {
 /** How long a leader waits for servers outside its cluster to hold. */
 export const confirmedMsMax = 1000;
 
+/** Each subject takes a subscription too. */
+export const subjectBytesOf = (lines: readonly string[]): number =>
+  lines.reduce((sum, line) => sum + line.length + 128, 0);
+
 export function decodeOrder(json: Json): HoldOrder | undefined {
   const { stored, requests, api, system = [] } = json;
   const key = textOf(json.key);

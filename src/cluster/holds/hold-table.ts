@@ -94,10 +94,11 @@ export class HoldTable {
     });
   }
 
-  countFor(leafCluster: string): number {
-    let count = 0;
-    for (const { order } of this.holds.values()) if (order.leafCluster === leafCluster) count++;
-    return count;
+  subjectBytesFor(leafCluster: string): number {
+    let bytes = 0;
+    for (const hold of this.holds.values())
+      if (hold.order.leafCluster === leafCluster) bytes += hold.subjectBytes;
+    return bytes;
   }
 
   async whenEmpty(): Promise<void> {

@@ -6,6 +6,7 @@ import { InternalClient } from '../../deliver/internal-client.ts';
 import { scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type HeldKind, type HeldMessage, heldBytesOf } from './held-message.ts';
+import { subjectBytesOf } from './hold-notices.ts';
 
 export const holdLimits = {
   /** Most clients wait five seconds for a response. */
@@ -27,6 +28,7 @@ export class Hold {
   order: HoldOrder;
   readonly messages: HeldMessage[] = [];
   bytes = 0;
+  subjectBytes = 0;
   /** By the monotonic clock. */
   endMs = 0;
   /** Messages without a reply subject that it has given up. */
@@ -47,6 +49,7 @@ export class Hold {
     const account = accounts.get(order.account);
     const before = this.clients;
     this.order = order;
+    this.subjectBytes = subjectBytesOf(order.stored);
     this.endMs = (this.firstMessageMs ?? clock.monotonicMs()) + holdLimits.ms;
     this.clients = [this.subscribe(systemAccount, 'api'), this.subscribe(systemAccount, 'system')];
     if (account !== undefined)

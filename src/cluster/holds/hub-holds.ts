@@ -19,23 +19,32 @@ import { InternalClient } from '../../deliver/internal-client.ts';
 import { within } from '../../platform/waits.ts';
 import { type Subscription, scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
-import { confirmedMsMax, decodeOrder, type HoldLinks } from './hold-notices.ts';
+import { confirmedMsMax, decodeOrder, type HoldLinks, subjectBytesOf } from './hold-notices.ts';
 import { roundTrips } from './round-trips.ts';
 
 type HostView = Pick<
   ClusterHost,
-  'deliverer' | 'systemAccount' | 'timers' | 'scheduler' | 'clusterName' | 'serverName'
+  | 'deliverer'
+  | 'systemAccount'
+  | 'clock'
+  | 'timers'
+  | 'scheduler'
+  | 'clusterName'
+  | 'serverName'
+  | 'logger'
 >;
 
 export interface HoldKeeper {
   begin(order: HoldOrder): void;
   release(keys: readonly string[], leader: string): void;
-  countFor(leafCluster: string): number;
+  /** The size of all that is to wait for that cluster, by `subjectBytesOf`. */
+  subjectBytesFor(leafCluster: string): number;
 }
 
 const prefix = '$JSC.TNATSD.LEAFHOLD.';
-/** A server hands over 128 groups at a time. */
-const holdsPerClusterMax = 1024;
+/** That is enough for some thousand groups at once. A server hands over 128 at a time. */
+const subjectBytesPerClusterMax = 8 << 20;
+const warnEveryMs = 60_000;
 
 export class HubHolds {
   private readonly host: HostView;
@@ -45,6 +54,9 @@ export class HubHolds {
   /** Called for each confirmation, by the number of the notice. */
   private readonly awaited = new Map<string, () => void>();
   private asked = 0;
+  /** The subjects of the hold that a leaf node is asking for. */
+  private readonly noted = new WeakMap<Connection, { lines: string[]; bytes: number }>();
+  private warnedMs = Number.NEGATIVE_INFINITY;
   /** When one server of the hub listens, all others do. */
   private readonly onSubscription = ({ subject }: Subscription, change: number): void => {
     if (change > 0 && subject.startsWith(prefix) && subject === this.subject)
@@ -79,26 +91,53 @@ export class HubHolds {
     this.system?.close();
   }
 
-  /** Resolves when nothing more is on its way to that cluster, or at once if the hub cannot hold. */
-  async holdFor(leaf: Connection, key: string, subjects: readonly string[]): Promise<void> {
+  noteSubjects(leaf: Connection, subjects: readonly string[]): void {
+    const noted = this.noted.get(leaf) ?? { lines: [], bytes: 0 };
+    const lines = subjects.filter((line) => receives(leaf, line));
+    this.noted.set(leaf, noted);
+    noted.bytes += subjectBytesOf(lines);
+    if (noted.bytes <= subjectBytesPerClusterMax) for (const line of lines) noted.lines.push(line);
+  }
+
+  /** Holds the noted subjects. Resolves when nothing more is on its way to that cluster, or at once if the hub cannot hold. */
+  async holdFor(leaf: Connection, key: string): Promise<void> {
+    const { lines = [], bytes = 0 } = this.noted.get(leaf) ?? {};
+    this.noted.delete(leaf);
     const leafCluster = leaf.link!.remoteCluster;
     const order = decodeOrder({
       key: keyAtHub(leaf, key),
       label: `in the leaf node cluster ${JSON.stringify(leafCluster)}`,
       account: leaf.account.name,
-      stored: subjects.filter((line) => receives(leaf, line)),
+      stored: lines,
       requests: [],
       api: [],
       leafCluster,
     });
-    if (!order?.stored.length || order.leafCluster === undefined || !this.doAllListen()) return;
-    if (this.keeper.countFor(leafCluster) >= holdsPerClusterMax) return;
+    if (!order?.stored.length || order.leafCluster === undefined) return;
+    const obstacle = this.obstacleTo(this.keeper.subjectBytesFor(leafCluster) + bytes);
+    if (obstacle !== undefined) return this.warn(order.label, obstacle);
     await this.askAll({ hold: order });
     await this.askAll({ drains: leafCluster });
   }
 
+  private obstacleTo(subjectBytes: number): string | undefined {
+    if (subjectBytes > subjectBytesPerClusterMax)
+      return 'too many subjects would wait at once. Change fewer leaders at a time';
+    const [deaf] = this.serversThatDoNotListen();
+    return deaf && `the server ${JSON.stringify(deaf)} cannot hold. Upgrade it`;
+  }
+
+  private warn(label: string, obstacle: string): void {
+    const nowMs = this.host.clock.monotonicMs();
+    if (nowMs - this.warnedMs < warnEveryMs) return;
+    this.warnedMs = nowMs;
+    this.host.logger.warn(
+      `Messages do not wait for a change of leader ${label}, because ${obstacle}`,
+    );
+  }
+
   onServing(leaf: Connection, keys: readonly string[]): void {
-    if (this.keeper.countFor(leaf.link!.remoteCluster) === 0) return;
+    if (this.keeper.subjectBytesFor(leaf.link!.remoteCluster) === 0) return;
     const notice = { server: this.host.serverName, serves: keys.map((key) => keyAtHub(leaf, key)) };
     this.send(notice);
     this.process(notice);
@@ -109,12 +148,12 @@ export class HubHolds {
   }
 
   /** Another kind of server would pass a held message on to the leaf nodes, which would then get it twice. */
-  private doAllListen(): boolean {
+  private serversThatDoNotListen(): Set<string> {
     const missing = this.routedServers();
     for (const { owner, subject } of this.host.systemAccount.sublist.matchString(this.subject)
       .remotes)
       if (subject === this.subject) missing.delete((owner as Connection).link!.remoteName);
-    return missing.size === 0;
+    return missing;
   }
 
   private async askAll(notice: Json): Promise<void> {

@@ -4,7 +4,8 @@
  * | Field | From | Says |
  * | --- | --- | --- |
  * | `tnatsd_holds` | the leaf node in its handshake, and then the hub | that it knows these notices |
- * | `tnatsd_hold`, `tnatsd_hold_subjects` | a leader that is about to hand over | its key, and what is to wait |
+ * | `tnatsd_hold_subjects` | a leader that is about to hand over | what is to wait, in as many lines as that takes |
+ * | `tnatsd_hold` | that leader, in the last of these lines | its key |
  * | `tnatsd_held` | the hub | the key for which nothing more is on its way |
  * | `tnatsd_serves` | a new leader | the keys that it serves |
  */
@@ -12,7 +13,7 @@ import type { Connection } from '../../connection/connection.ts';
 import type { HoldOrder } from '../../deliver/holds.ts';
 import { within } from '../../platform/waits.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
-import { encodePeerInfo, fittingTexts, type PeerInfo } from '../../wire/peer-info.ts';
+import { encodePeerInfo, type PeerInfo, textsInParts } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { confirmedMsMax } from './hold-notices.ts';
 import type { HubHolds } from './hub-holds.ts';
@@ -22,7 +23,7 @@ type HostView = Pick<ClusterHost, 'options' | 'systemAccount' | 'timers'>;
 
 const keysPerNotice = 500;
 /** A quarter of the line that a hub accepts by default. */
-const subjectBytesMax = 16_000;
+const subjectBytesPerNotice = 16_000;
 
 export class LeafNotices {
   private readonly host: HostView;
@@ -36,7 +37,7 @@ export class LeafNotices {
   }
 
   process(from: Connection, notice: Partial<PeerInfo>): void {
-    const { tnatsd_hold: key, tnatsd_hold_subjects: subjects = [], tnatsd_serves } = notice;
+    const { tnatsd_hold: key, tnatsd_hold_subjects: subjects, tnatsd_serves } = notice;
     if (from.link!.spoke) {
       if (notice.tnatsd_holds && !this.holdingHubs().includes(from)) this.hubs.set(from, new Map());
       this.hubs.get(from)?.get(notice.tnatsd_held ?? '')?.();
@@ -44,8 +45,11 @@ export class LeafNotices {
       this.asHub.listen();
       tell(from, { tnatsd_holds: true });
     } else if (tnatsd_serves !== undefined) this.asHub.onServing(from, tnatsd_serves);
-    else if (key !== undefined)
-      void this.asHub.holdFor(from, key, subjects).then(() => tell(from, { tnatsd_held: key }));
+    else {
+      this.asHub.noteSubjects(from, subjects ?? []);
+      if (key !== undefined)
+        void this.asHub.holdFor(from, key).then(() => tell(from, { tnatsd_held: key }));
+    }
   }
 
   holdingHubs(): Connection[] {
@@ -57,10 +61,12 @@ export class LeafNotices {
   async holdAtHubs(order: HoldOrder, hubs: readonly Connection[]): Promise<void> {
     const { timers } = this.host;
     const ask = async (hub: Connection): Promise<void> => {
-      const subjects = fittingTexts(this.subjectsAt(hub, order), subjectBytesMax);
-      if (subjects.length === 0 || isOverdue(hub)) return;
+      const parts = textsInParts(this.subjectsAt(hub, order), subjectBytesPerNotice);
+      const subjects = parts.pop();
+      if (subjects === undefined || isOverdue(hub)) return;
       const awaited = this.hubs.get(hub)!;
       const held = new Promise<void>((resolve) => awaited.set(order.key, resolve));
+      for (const part of parts) tell(hub, { tnatsd_hold_subjects: part });
       tell(hub, { tnatsd_hold: order.key, tnatsd_hold_subjects: subjects });
       const heard = roundTrips(timers, [hub]);
       await Promise.all([within(timers, confirmedMsMax, held), heard]);

@@ -127,7 +127,8 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** Returns whether the INFO is a notice about holds, and nothing else. */
   protected processHoldNotice(info: Partial<PeerInfo>): boolean {
     const { tnatsd_holds, tnatsd_hold, tnatsd_held, tnatsd_serves, server_id } = info;
-    if (!this.open || !(tnatsd_holds ?? tnatsd_hold ?? tnatsd_held ?? tnatsd_serves)) return false;
+    const list = tnatsd_serves ?? info.tnatsd_hold_subjects;
+    if (!this.open || !(tnatsd_holds ?? tnatsd_hold ?? tnatsd_held ?? list)) return false;
     this.host.deliverer.holds?.onLeafNotice(this.connection, info);
     return !server_id;
   }

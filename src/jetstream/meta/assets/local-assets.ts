@@ -166,6 +166,11 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
     this.mark(assignment)?.note(op, before, origin);
     if (before !== undefined) this.groupFolders.askForSweep();
     if (origin.age === 'replayed') return;
+    if (op.op === 'remove' && assignment.kind === 'stream') {
+      const reconciler = this.reconcilers.get(keyOf(accountOf(assignment), assignment.stream));
+      for (const { responses, running } of reconciler?.records() ?? [])
+        responses.onRemoved(assignment, running);
+    }
     if (op.op === 'remove' && assignment.kind === 'consumer')
       this.of(assignment)?.stream.consumers.retention.sweeps.onConsumerUnassigned();
     if (op.op === 'remove' && cluster.meta.leads && isOffline(cluster, assignment))

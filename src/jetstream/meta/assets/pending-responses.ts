@@ -56,10 +56,10 @@ export class PendingResponses {
     asset: LocalAsset | undefined,
   ): void {
     const { self, peers } = this.cluster;
-    const leader = asset?.replica?.group.core.leader ?? '';
+    const leader = leaderOf(asset);
     if (op === 'remove') {
-      this.waiting = this.waiting.filter((one) => one.op === 'remove');
-      if (leader !== '' && leader !== self && peers.table.isOnline(leader)) return;
+      this.onRemoved(assignment, asset);
+      if (this.isLedElsewhere(asset)) return;
     } else if (!isAsked(assignment, before)) return;
     const first = assignment.group.peers.find((peer) => peers.table.isOnline(peer));
     const advises = asset !== undefined && (leader === self || first === self);
@@ -72,6 +72,23 @@ export class PendingResponses {
       advises,
       isFollowed: false,
     });
+  }
+
+  /** The stream or consumer is deleted, or the stream of the consumer. So the changes that wait will never be made. */
+  onRemoved({ kind }: Assignment, asset: LocalAsset | undefined): void {
+    const overtaken = this.take((one) => one.op !== 'remove');
+    if (overtaken.length === 0 || this.isLedElsewhere(asset)) return;
+    const error = apiError(kind === 'stream' ? 'JSStreamNotFound' : 'JSConsumerNotFound').body();
+    for (const { op, assignment } of overtaken) {
+      const change = assignment.kind === 'stream' && op === 'update' ? 'update' : 'create';
+      this.cluster.responses.send(assignment, `${assignment.kind}_${change}_response`, { error });
+    }
+  }
+
+  private isLedElsewhere(asset: LocalAsset | undefined): boolean {
+    const { self, peers } = this.cluster;
+    const leader = leaderOf(asset);
+    return leader !== '' && leader !== self && peers.table.isOnline(leader);
   }
 
   pending(): readonly PendingResponse[] {
@@ -174,6 +191,8 @@ export class PendingResponses {
     else responses.send(assignment, 'consumer_create_response', info);
   }
 }
+
+const leaderOf = (asset: LocalAsset | undefined): string => asset?.replica?.group.core.leader ?? '';
 
 /** nats-server leaves the last request in copies that it makes for itself. A restore has answers of its own. */
 function isAsked(assignment: Assignment, before: Assignment | undefined): boolean {

@@ -20,6 +20,8 @@ export interface LameDuckHost {
   readonly logger: Logger;
   /** Clients and leaf nodes. */
   readonly connections: readonly Connection[];
+  /** Those of them that stay until the shutdown, because clients behind them take part in its handovers. */
+  readonly lasting?: ReadonlySet<Connection>;
   readonly httpApi?: { isBusy(): boolean; close(): void } | undefined;
   sendLameDuckInfo(): void;
   shutdown(): void;
@@ -81,7 +83,7 @@ export class LameDuck {
 
   private closeNext(): void {
     for (const connection of this.queue.splice(0, this.batch)) {
-      connection.close(closeReasons.serverShutdown);
+      if (!this.host.lasting?.has(connection)) connection.close(closeReasons.serverShutdown);
     }
     if (this.queue.length === 0) {
       this.host.shutdown();

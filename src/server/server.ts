@@ -464,13 +464,14 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.listeners.close([...staying, httpApi?.listener]);
     this.websocketListener?.close();
     httpApi?.enterLameDuck();
-    const leafs = [...this.links.allLeafNodes()].map(({ connection }) => connection);
+    const leafs = [...this.links.allLeafNodes()];
     this.duck = new LameDuck({
       options: this.options,
       timers: this.timers,
       random: this.random,
       logger: this.logger,
-      connections: [...this.clients.values(), ...leafs],
+      connections: [...this.clients.values(), ...leafs.map(({ connection }) => connection)],
+      lasting: new Set(leafs.flatMap((leaf) => (leaf.wantsHolds ? [leaf.connection] : []))),
       httpApi: httpApi && {
         isBusy: () => httpApi.isBusy,
         close: () => {

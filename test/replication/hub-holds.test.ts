@@ -155,3 +155,22 @@ test('a hub that has fallen silent delays only the first handover', async () => 
   }
   assert.ok(tookMs.filter((ms) => ms > 400).length <= members.length, `${tookMs}`);
 });
+
+test('a server in lame duck mode keeps its connection to the hub until its watchers have moved', async () => {
+  const { cluster, members, hub, client } = await scene();
+  const config = { name: 'W', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
+  const created = await client.api('CONSUMER.CREATE.S.W', { stream_name: 'S', config });
+  const home = cluster.node(created.cluster.leader);
+  const watcher = cluster.client(hub[members.indexOf(home)]);
+  const got = watcher.collect('inbox');
+  watcher.publish('$JS.API.CONSUMER.MSG.NEXT.S.W', { batch: 10, expires: 60e9 }, {}, 'inbox');
+  await cluster.sleep(100);
+  Object.assign(home.program!.server.options, { lameDuckGracePeriodNs: 1_000_000n });
+  home.program!.lameDuck();
+  await cluster.sleep(5000);
+  await watcher.store('S.a', '1');
+  await cluster.sleep(200);
+  assert.deepEqual(shown(got), ['1']);
+  const steps = home.log.flatMap((line) => /is moving|Leafnode connection closed/.exec(line) ?? []);
+  assert.deepEqual(steps, ['is moving', 'Leafnode connection closed']);
+});

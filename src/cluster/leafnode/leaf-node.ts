@@ -119,7 +119,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   // ---- handovers ----
 
   /** Leaders change only in a cluster with JetStream. */
-  protected get wantsHolds(): boolean {
+  get wantsHolds(): boolean {
     const { jetstream, cluster } = this.host.options;
     return this.link.spoke && jetstream.enabled && cluster.port !== 0;
   }

@@ -45,7 +45,7 @@ export class Link {
   remoteAccounts: ReadonlyMap<string, string> | null = null;
   /** Of a leaf node: it hears of each message with a reply subject that is sent there. */
   requests: { noteRequest(msg: InboundMsg): void } | null = null;
-  /** Of a leaf node that has connected to this server: asks it to pause its clients that publish to a slow stream. */
+  /** Of a leaf node connection whose other end follows this server: asks it to pause its clients that publish to a slow stream. */
   brake: ((order: { readonly key: string; readonly subjects: readonly string[] }) => void) | null =
     null;
   /** The last fan-out that reached this link: each message goes over it once. */

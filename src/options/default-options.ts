@@ -128,6 +128,7 @@ export function emptyLeafNode(): LeafNodeOptions {
     remotes: [],
     minVersion: '',
     isolateLeafnodeInterest: false,
+    allowBackPressure: false,
     dialTimeoutNs: 0n,
   };
 }

@@ -191,6 +191,8 @@ export interface LeafNodeOptions {
   remotes: RemoteLeafOptions[];
   minVersion: string;
   isolateLeafnodeInterest: boolean;
+  /** Leaf nodes that have dialled this server may pause its publishers. */
+  allowBackPressure?: boolean;
   dialTimeoutNs: bigint;
 }
 

@@ -45,7 +45,8 @@ export class ServerLinks {
       this.holds = await createHolds(this.host, this);
       this.host.deliverer.holds = this.holds;
       const isClustered = cluster.port !== 0 || gateway.port !== 0;
-      if (isClustered && this.host.options.jetstream.enabled) this.holds.listen();
+      const hasOrders = this.host.options.jetstream.enabled || leafNode.allowBackPressure === true;
+      if (isClustered && hasOrders) this.holds.listen();
     }
     if (cluster.port !== 0) this.routes = await createRoutes(this.host);
     if (gateway.port === 0) return;

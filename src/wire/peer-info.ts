@@ -42,6 +42,8 @@ export interface PeerInfo extends ServerInfo {
   /** The key and the subjects of an order to pause publishers (cluster/holds/brakes.ts). Other servers ignore them. */
   tnatsd_brake?: string | undefined;
   tnatsd_brake_subjects?: string[] | undefined;
+  /** The server that was dialled follows such orders too. */
+  tnatsd_brakes?: true | undefined;
   /** cluster/holds/leaf-notices.ts says what these mean. */
   tnatsd_holds?: true | undefined;
   tnatsd_hold?: string | undefined;
@@ -107,6 +109,7 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['tnatsd_sender', 'flag'],
   ['tnatsd_brake', 'text'],
   ['tnatsd_brake_subjects', 'texts'],
+  ['tnatsd_brakes', 'flag'],
   ['tnatsd_holds', 'flag'],
   ['tnatsd_hold', 'text'],
   ['tnatsd_hold_subjects', 'texts'],

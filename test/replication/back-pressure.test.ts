@@ -1,10 +1,14 @@
 /** A stream that cannot keep up pauses its own publishers on any server, and never a connection between servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Brakes } from '../../src/cluster/holds/brakes.ts';
+import { brakeFieldsOf } from '../../src/cluster/leafnode/leaf-brakes.ts';
 import type { Connection } from '../../src/connection/connection.ts';
+import { encodePeerInfo } from '../../src/wire/peer-info.ts';
 import { accountsWith, leafListener, ports } from '../security/internal-subjects/sim-hub.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
+import { formWithHub } from './harness/with-hub.ts';
 import { create } from './stream-works.ts';
 
 async function leafAt(cluster: SimJsCluster, { address }: SimJsNode) {
@@ -89,4 +93,51 @@ test('a hub cannot pause the publishers of subjects that it does not receive', a
     return cluster.platform.clock.monotonicMs() - beganMs > 100;
   };
   assert.deepEqual([await isPausedBy('local'), await isPausedBy('S.>')], [false, true]);
+});
+
+/** The stream is in a cluster of leaf nodes. Only the first three servers of the hub have a connection to one. */
+async function slowStreamBelowHub(leafnodes: string) {
+  const cluster = new SimJsCluster({ jetstream: 'max_buffered_msgs: 400' });
+  const members = [...cluster.nodes];
+  const hub = await formWithHub(cluster, { servers: 4, domain: 'edge', leafnodes });
+  const admin = cluster.client(members[0]);
+  await create(admin, 'S');
+  for (const { disk } of members) disk.costMs = { read: 0, sync: 700 };
+  const flood = async (...homes: SimJsNode[]): Promise<number> => {
+    const publishers = homes.map((home) => cluster.client(home));
+    await cluster.sleep(100);
+    for (let round = 0; round < 200; round++) {
+      for (let i = 0; i < 10; i++) publishers[i % homes.length]!.publish('S.a', 'x'.repeat(1000));
+      await cluster.sleep(20);
+    }
+    await cluster.sleep(30_000);
+    return (await admin.api('STREAM.INFO.S')).state.messages;
+  };
+  return { cluster, members, hub, flood };
+}
+
+for (const at of [0, 3])
+  test(`with allow_back_pressure, a flood from server ${at} of a hub loses nothing`, async () => {
+    const { hub, flood } = await slowStreamBelowHub('allow_back_pressure: true');
+    assert.equal(await flood(hub[at]!), 2000);
+  });
+
+test('without it, a leaf node cannot pause the clients of its hub, even if it asks', async () => {
+  const { members, hub, flood } = await slowStreamBelowHub('');
+  for (const node of members)
+    for (const connection of node.program!.server.links.leafConnections())
+      connection.link!.brake = (order) => connection.sendUtf8(encodePeerInfo(brakeFieldsOf(order)));
+  assert.ok((await flood(hub[0]!)) < 2000);
+  assert.match(members.flatMap(({ log }) => log).join('\n'), /refuses messages/);
+});
+
+test('the orders end with the flood, also if both sides publish and subscribe', async (t) => {
+  const { cluster, members, hub, flood } = await slowStreamBelowHub('allow_back_pressure: true');
+  const clients = [...members, ...hub].map((node) => cluster.client(node));
+  for (const client of clients) client.subscribe('S.>', () => {});
+  assert.equal(await flood(hub[0]!, members[1]!), 2000);
+  const applied = t.mock.method(Brakes.prototype, 'apply');
+  for (const client of clients) client.publish('S.a', 'x');
+  await cluster.sleep(2000);
+  assert.equal(applied.mock.callCount(), 0);
 });

@@ -13,7 +13,7 @@ import { isValidSubject } from '../../subject/validate.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 
-type HostView = Pick<ClusterHost, 'accounts' | 'deliverer' | 'clock' | 'timers'>;
+export type BrakesHost = Pick<ClusterHost, 'accounts' | 'deliverer' | 'clock' | 'timers'>;
 
 interface Applied {
   readonly client: InternalClient;
@@ -24,11 +24,14 @@ interface Applied {
 const easing = { stepMs: 5, firstBytes: 64 << 10, lastBytes: 64 << 20, growth: 4 } as const;
 
 export class Brakes {
-  private readonly host: HostView;
+  private readonly host: BrakesHost;
+  private readonly source: Connection | null;
   private readonly applied = new Map<string, Applied>();
 
-  constructor(host: HostView) {
+  /** Orders never go back to their `source`, where they would keep themselves alive. */
+  constructor(host: BrakesHost, source: Connection | null = null) {
     this.host = host;
+    this.source = source;
   }
 
   /** It ends after `brakeMs`, unless the order is repeated. */
@@ -71,7 +74,7 @@ export class Brakes {
     const client = new InternalClient(this.host.deliverer, account, true);
     const brake = new Brake(this.host.clock, { stopsAtOnce: true });
     const sink = (from: Connection | null, { size }: InboundMsg): boolean => {
-      if (from !== null) brake.note(from, size);
+      if (from !== null && from !== this.source) brake.note(from, size);
       return false;
     };
     for (const subject of subjects)

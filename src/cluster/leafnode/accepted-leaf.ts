@@ -29,10 +29,11 @@ import type { TlsOptions } from '../../options/types.ts';
 import { deniedWithHashes } from '../../subject/account-hash.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { ConnectError, decodeConnect } from '../../wire/connect.ts';
-import { encodePeerInfo, fittingTexts, type PeerInfo } from '../../wire/peer-info.ts';
+import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { PeerOperation } from '../../wire/peer-parser.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
 import { secureLink } from '../secure-link.ts';
+import { brakeFieldsOf } from './leaf-brakes.ts';
 import { decodeLeafConnect, type LeafConnect } from './leaf-connect.ts';
 import { hasControls, LeafNode } from './leaf-node.ts';
 import { type BorderRule, LeafPermissions } from './leaf-permissions.ts';
@@ -42,7 +43,6 @@ const noCluster = '_';
 /** A CONNECT may carry a JWT. */
 const earlyLineFactor = 4;
 const strangerChunkBytes = 64 * 1024;
-const brakeSubjectBytesMax = 2000;
 
 export class AcceptedLeaf extends LeafNode {
   protected override awaitsConnect = true;
@@ -112,6 +112,7 @@ export class AcceptedLeaf extends LeafNode {
 
   /** The first INFO names the compression that the other end offers. */
   protected processInfo(info: PeerInfo): void {
+    if (this.host.options.leafNode.allowBackPressure) this.followBrake(info);
     if (this.processHoldNotice(info) || !this.mayAgree) return;
     this.mayAgree = false;
     const { connection } = this;
@@ -243,7 +244,7 @@ export class AcceptedLeaf extends LeafNode {
     link.remoteId = connect.server_id;
     link.remoteCluster = wireSubject(connect.cluster);
     link.spoke = connect.is_hub;
-    link.brake = ({ key, subjects }) => this.sendBrake(key, subjects);
+    link.brake = (order) => this.tell({ ...registry.info(), ...brakeFieldsOf(order) });
     this.remoteAccount = connect.remote_account;
     this.remoteDomain = connect.domain;
     this.isolated ||= connect.isolate;
@@ -264,13 +265,6 @@ export class AcceptedLeaf extends LeafNode {
     registry.onOpen(this);
   }
 
-  private sendBrake(key: string, subjects: readonly string[]): void {
-    const fitting = fittingTexts(subjects, brakeSubjectBytesMax);
-    const order = { tnatsd_brake: key, tnatsd_brake_subjects: fitting };
-    if (!this.connection.closed)
-      this.connection.sendUtf8(encodePeerInfo({ ...this.registry.info(), ...order }));
-  }
-
   /** Tells which account the other end is bound to, and what it may do there. */
   private sendBinding(): void {
     const { connection, host, registry } = this;
@@ -287,6 +281,7 @@ export class AcceptedLeaf extends LeafNode {
         import: ruleOf(subscribe),
         export: ruleOf(publish),
         tnatsd_holds: this.wantsHolds || undefined,
+        tnatsd_brakes: host.options.leafNode.allowBackPressure || undefined,
       }),
     );
   }

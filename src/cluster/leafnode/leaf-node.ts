@@ -29,13 +29,14 @@ import { roles, Subscription } from '../../subject/subscription.ts';
 import { hasWildcard } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { parseSize } from '../../wire/message-arguments.ts';
-import type { PeerInfo } from '../../wire/peer-info.ts';
+import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { MessageForm } from '../../wire/peer-line.ts';
 import type { MessageOperation, PeerOperation } from '../../wire/peer-parser.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { agreeOnCompression, compressionModes, levelOf, mayCompress } from '../compression.ts';
 import { Peer } from '../peer.ts';
+import { LeafBrakes } from './leaf-brakes.ts';
 import { type InterestedLeaf, LeafInterest, loopPrefix } from './leaf-interest.ts';
 import { LeafPermissions } from './leaf-permissions.ts';
 import type { LeafRegistry } from './leaf-registry.ts';
@@ -71,6 +72,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** The account at the other end. */
   remoteAccount = '';
   protected interest: LeafInterest | undefined;
+  private brakes: LeafBrakes | undefined;
   /** Restores the permissions that are held back. */
   release: (() => void) | undefined;
 
@@ -116,7 +118,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     this.connection.fail(text, closeReasons.protocolViolation);
   }
 
-  // ---- handovers ----
+  // ---- handovers and slow streams ----
 
   /** Leaders change only in a cluster with JetStream. */
   get wantsHolds(): boolean {
@@ -131,6 +133,15 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     if (!this.open || !(tnatsd_holds ?? tnatsd_hold ?? tnatsd_held ?? list)) return false;
     this.host.deliverer.holds?.onLeafNotice(this.connection, info);
     return !server_id;
+  }
+
+  protected tell(info: Partial<PeerInfo>): void {
+    if (!this.connection.closed) this.connection.sendUtf8(encodePeerInfo(info));
+  }
+
+  protected followBrake(info: PeerInfo): void {
+    if (info.tnatsd_brake === undefined || !this.open) return;
+    (this.brakes ??= new LeafBrakes(this.host, this.connection)).follow(info);
   }
 
   // ---- compression ----
@@ -280,6 +291,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** Drops all interest that came over this connection, which has closed. */
   dropInterest(): void {
     this.interest?.stop();
+    this.brakes?.close();
     const { host, subs } = this.connection;
     void leaveInTurns(host.flushQueue.scheduler, subs.takeAll(), (sub) => this.withdraw(sub));
   }

@@ -26,8 +26,8 @@ import { WebSocketStream } from '../../transport/websocket/websocket-stream.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
-import { Brakes, decodeBrake } from '../holds/brakes.ts';
 import { secureLink } from '../secure-link.ts';
+import { brakeFieldsOf } from './leaf-brakes.ts';
 import { encodeLeafConnect } from './leaf-connect.ts';
 import { hasControls, LeafNode, troubleDelayMs } from './leaf-node.ts';
 import { LeafPermissions } from './leaf-permissions.ts';
@@ -49,7 +49,6 @@ export class SolicitedLeaf extends LeafNode {
   private greeted = false;
   private webSocketCompresses = false;
   private timer: Timer | undefined;
-  private brakes: Brakes | undefined;
 
   constructor(
     host: ClusterHost,
@@ -140,17 +139,10 @@ export class SolicitedLeaf extends LeafNode {
       this.takePermissions(info);
       if (info.connect_info === true) this.finish();
       if (info.connect_info === true) this.processHoldNotice(info);
+      if (info.tnatsd_brakes) this.link.brake = (order) => this.tell(brakeFieldsOf(order));
       this.followBrake(info);
     } else if (this.connection.tls !== undefined || !this.mustSecure(info)) this.greet(info);
     else this.greetSecured(info);
-  }
-
-  /** The other end may slow down only the publishers of subjects that it receives. */
-  private followBrake({ tnatsd_brake: key, tnatsd_brake_subjects: named = [] }: PeerInfo): void {
-    if (key === undefined || !this.open) return;
-    const subjects = named.filter((subject) => this.connection.subs.has(subject));
-    const order = decodeBrake({ key, account: this.account.name, subjects });
-    if (order !== undefined) (this.brakes ??= new Brakes(this.host)).apply(order);
   }
 
   /** A remote with TLS says nothing in the clear, whatever a hub, or somebody in between, says of itself. */
@@ -348,7 +340,6 @@ export class SolicitedLeaf extends LeafNode {
   }
 
   stop(): void {
-    this.brakes?.close();
     this.timer?.clear();
   }
 }

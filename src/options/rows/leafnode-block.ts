@@ -217,6 +217,16 @@ export const leafNodeRows: OptionRow<Options>[] = [
       leafNode.isolateLeafnodeInterest = value;
     },
   ),
+  boolRow(
+    ['allow_back_pressure'],
+    {
+      doc: 'Lets a leaf node [pause the publishers](CLUSTERS.md#slow-streams-on-a-leaf-node) of its slow streams on this server. Only tnatsd has this option.',
+      byDefault: 'false',
+    },
+    ({ leafNode }, value) => {
+      leafNode.allowBackPressure = value;
+    },
+  ),
   ...pingRows(ofLeafNode, 'leaf nodes and hubs'),
   ...writeRows(ofLeafNode),
 ];

@@ -8,12 +8,14 @@ export interface HubOptions {
   readonly domain: string;
   /** The hub dials the leaf nodes. */
   readonly isDialling?: boolean;
+  /** More for the `leafnodes` block of the hub. */
+  readonly leafnodes?: string;
 }
 
 /** Call it before the cluster is formed. It resolves with the servers of the hub when all are connected. */
 export async function formWithHub(
   cluster: SimJsCluster,
-  { servers, domain, isDialling = false }: HubOptions,
+  { servers, domain, isDialling = false, leafnodes = '' }: HubOptions,
 ): Promise<SimJsNode[]> {
   const members = [...cluster.nodes];
   const urlOf = (host: string): string => `url: "nats://a:a@${host}:7422"`;
@@ -37,7 +39,7 @@ export async function formWithHub(
     const link = isDialling ? `remotes: [${remotes}]` : `listen: "${node.address}:7422"`;
     node.config = `accounts { A { users: [{ user: a, password: a }] } }
       default_js_domain { A: "${domain}" }
-      leafnodes { ${link}, no_advertise: true }\n`;
+      leafnodes { ${link}, no_advertise: true, ${leafnodes} }\n`;
     if (servers > 1)
       node.config += `cluster { name: HUB, listen: "${node.address}:6222", routes: ${routes} }\n`;
   }

@@ -1,0 +1,44 @@
+/** Orders to pause the publishers of a slow stream (cluster/holds/brakes.ts), as they cross one leaf node connection. */
+import { nameHash } from '../../base/name-hash.ts';
+import type { Connection } from '../../connection/connection.ts';
+import type { BrakeOrder } from '../../deliver/holds.ts';
+import { fittingTexts, type PeerInfo } from '../../wire/peer-info.ts';
+import { Brakes, type BrakesHost, decodeBrake } from '../holds/brakes.ts';
+
+type BrakeFields = Pick<PeerInfo, 'tnatsd_brake' | 'tnatsd_brake_subjects'>;
+
+/** The line has to fit into the default `max_control_line` of a nats-server. */
+const subjectBytesMax = 2000;
+
+export function brakeFieldsOf({ key, subjects }: Omit<BrakeOrder, 'account'>): BrakeFields {
+  return { tnatsd_brake: key, tnatsd_brake_subjects: fittingTexts(subjects, subjectBytesMax) };
+}
+
+export class LeafBrakes {
+  private readonly host: BrakesHost;
+  private readonly connection: Connection;
+  private readonly brakes: Brakes;
+
+  constructor(host: BrakesHost, connection: Connection) {
+    this.host = host;
+    this.connection = connection;
+    this.brakes = new Brakes(host, connection);
+  }
+
+  /** The other end may slow down only the publishers of subjects that it receives. */
+  follow({ tnatsd_brake: key, tnatsd_brake_subjects: named = [] }: BrakeFields): void {
+    const { account, subs, link } = this.connection;
+    const subjects = named.filter((subject) => subs.has(subject));
+    const order = decodeBrake({ key, account: account.name, subjects });
+    if (order === undefined) return;
+    this.brakes.apply(order);
+    if (link!.spoke) return;
+    // The other servers of a hub send through this one. A leaf node cannot name the orders of others.
+    const keyAtHub = `L${nameHash(JSON.stringify([account.name, link!.remoteId, order.key]))}`;
+    this.host.deliverer.holds?.brakeElsewhere({ ...order, key: keyAtHub });
+  }
+
+  close(): void {
+    this.brakes.close();
+  }
+}

@@ -117,18 +117,12 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['tnatsd_serves', 'texts'],
 ];
 
-/** The first texts that fit into so many bytes of a line. A line that is too long would close the connection. */
-export function fittingTexts(texts: readonly string[], bytesMax: number): string[] {
-  let left = bytesMax;
-  return texts.filter((text) => (left -= listedBytesOf(text)) >= 0);
-}
-
-/** All texts in their order, in parts that each fit. A text that does not fit by itself is left out. */
+/** A line that is too long would close the connection. So this splits the texts, and leaves out one that does not fit by itself. */
 export function textsInParts(texts: readonly string[], bytesMax: number): string[][] {
   const parts: string[][] = [];
   let left = 0;
   for (const text of texts) {
-    const bytes = listedBytesOf(text);
+    const bytes = Buffer.byteLength(goJson(text)) + 1;
     if (bytes > bytesMax) continue;
     if (bytes > left) {
       parts.push([]);
@@ -139,8 +133,6 @@ export function textsInParts(texts: readonly string[], bytesMax: number): string
   }
   return parts;
 }
-
-const listedBytesOf = (text: string): number => Buffer.byteLength(goJson(text)) + 1;
 
 const zero = { text: '', number: 0, flag: false, texts: [], rule: undefined } as const;
 

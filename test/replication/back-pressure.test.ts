@@ -2,9 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Brakes } from '../../src/cluster/holds/brakes.ts';
-import { brakeFieldsOf } from '../../src/cluster/leafnode/leaf-brakes.ts';
 import type { Connection } from '../../src/connection/connection.ts';
-import { encodePeerInfo } from '../../src/wire/peer-info.ts';
 import { accountsWith, leafListener, ports } from '../security/internal-subjects/sim-hub.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -101,7 +99,9 @@ async function slowStreamBelowHub(leafnodes: string) {
   const members = [...cluster.nodes];
   const hub = await formWithHub(cluster, { servers: 4, domain: 'edge', leafnodes });
   const admin = cluster.client(members[0]);
-  await create(admin, 'S');
+  // The last subject does not fit into the first line of an order.
+  const unused = Array.from({ length: 30 }, (_, i) => `${'long'.repeat(20)}.${i}`);
+  await create(admin, 'S', { subjects: [...unused, 'S.>'] });
   for (const { disk } of members) disk.costMs = { read: 0, sync: 700 };
   const flood = async (...homes: SimJsNode[]): Promise<number> => {
     const publishers = homes.map((home) => cluster.client(home));
@@ -125,8 +125,7 @@ for (const at of [0, 3])
 test('without it, a leaf node cannot pause the clients of its hub, even if it asks', async () => {
   const { members, hub, flood } = await slowStreamBelowHub('');
   for (const node of members)
-    for (const connection of node.program!.server.links.leafConnections())
-      connection.link!.brake = (order) => connection.sendUtf8(encodePeerInfo(brakeFieldsOf(order)));
+    for (const leaf of node.program!.server.links.allLeafNodes()) leaf['sendBrakes']();
   assert.ok((await flood(hub[0]!)) < 2000);
   assert.match(members.flatMap(({ log }) => log).join('\n'), /refuses messages/);
 });

@@ -33,7 +33,6 @@ import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { PeerOperation } from '../../wire/peer-parser.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
 import { secureLink } from '../secure-link.ts';
-import { brakeFieldsOf } from './leaf-brakes.ts';
 import { decodeLeafConnect, type LeafConnect } from './leaf-connect.ts';
 import { hasControls, LeafNode } from './leaf-node.ts';
 import { type BorderRule, LeafPermissions } from './leaf-permissions.ts';
@@ -244,7 +243,7 @@ export class AcceptedLeaf extends LeafNode {
     link.remoteId = connect.server_id;
     link.remoteCluster = wireSubject(connect.cluster);
     link.spoke = connect.is_hub;
-    link.brake = (order) => this.tell({ ...registry.info(), ...brakeFieldsOf(order) });
+    this.sendBrakes(() => registry.info());
     this.remoteAccount = connect.remote_account;
     this.remoteDomain = connect.domain;
     this.isolated ||= connect.isolate;

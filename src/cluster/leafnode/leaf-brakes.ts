@@ -2,7 +2,7 @@
 import { nameHash } from '../../base/name-hash.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { BrakeOrder } from '../../deliver/holds.ts';
-import { fittingTexts, type PeerInfo } from '../../wire/peer-info.ts';
+import { type PeerInfo, textsInParts } from '../../wire/peer-info.ts';
 import { Brakes, type BrakesHost, decodeBrake } from '../holds/brakes.ts';
 
 type BrakeFields = Pick<PeerInfo, 'tnatsd_brake' | 'tnatsd_brake_subjects'>;
@@ -10,8 +10,13 @@ type BrakeFields = Pick<PeerInfo, 'tnatsd_brake' | 'tnatsd_brake_subjects'>;
 /** The line has to fit into the default `max_control_line` of a nats-server. */
 const subjectBytesMax = 2000;
 
-export function brakeFieldsOf({ key, subjects }: Omit<BrakeOrder, 'account'>): BrakeFields {
-  return { tnatsd_brake: key, tnatsd_brake_subjects: fittingTexts(subjects, subjectBytesMax) };
+/** An order with many subjects takes several lines. Those after the first have keys of their own, and end when their time is up. */
+export function brakeLinesOf({ key, subjects }: Omit<BrakeOrder, 'account'>): BrakeFields[] {
+  const [first = [], ...rest] = textsInParts(subjects, subjectBytesMax);
+  return [first, ...rest].map((part, i) => ({
+    tnatsd_brake: i === 0 ? key : `${key}_${i}`,
+    tnatsd_brake_subjects: part,
+  }));
 }
 
 export class LeafBrakes {

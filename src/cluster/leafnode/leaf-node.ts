@@ -36,7 +36,7 @@ import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { agreeOnCompression, compressionModes, levelOf, mayCompress } from '../compression.ts';
 import { Peer } from '../peer.ts';
-import { LeafBrakes } from './leaf-brakes.ts';
+import { brakeLinesOf, LeafBrakes } from './leaf-brakes.ts';
 import { type InterestedLeaf, LeafInterest, loopPrefix } from './leaf-interest.ts';
 import { LeafPermissions } from './leaf-permissions.ts';
 import type { LeafRegistry } from './leaf-registry.ts';
@@ -135,8 +135,12 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     return !server_id;
   }
 
-  protected tell(info: Partial<PeerInfo>): void {
-    if (!this.connection.closed) this.connection.sendUtf8(encodePeerInfo(info));
+  /** A nats-server takes each INFO for a whole one, so `info` gives the other fields. */
+  protected sendBrakes(info: () => Partial<PeerInfo> = () => ({})): void {
+    this.link.brake = (order) => {
+      for (const line of this.connection.closed ? [] : brakeLinesOf(order))
+        this.connection.sendUtf8(encodePeerInfo({ ...info(), ...line }));
+    };
   }
 
   protected followBrake(info: PeerInfo): void {

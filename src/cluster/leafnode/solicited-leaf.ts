@@ -27,7 +27,6 @@ import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
 import { secureLink } from '../secure-link.ts';
-import { brakeFieldsOf } from './leaf-brakes.ts';
 import { encodeLeafConnect } from './leaf-connect.ts';
 import { hasControls, LeafNode, troubleDelayMs } from './leaf-node.ts';
 import { LeafPermissions } from './leaf-permissions.ts';
@@ -139,7 +138,7 @@ export class SolicitedLeaf extends LeafNode {
       this.takePermissions(info);
       if (info.connect_info === true) this.finish();
       if (info.connect_info === true) this.processHoldNotice(info);
-      if (info.tnatsd_brakes) this.link.brake = (order) => this.tell(brakeFieldsOf(order));
+      if (info.tnatsd_brakes) this.sendBrakes();
       this.followBrake(info);
     } else if (this.connection.tls !== undefined || !this.mustSecure(info)) this.greet(info);
     else this.greetSecured(info);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SimRandom } from '../../../platform/sim/sim-random.ts';
 import { SimTime } from '../../../platform/sim/sim-time.ts';
 import { SimTrace } from '../../../platform/sim/sim-trace.ts';
+import { Condition } from '../../context/condition.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { ReadBarrier } from './read-barrier.ts';
 
@@ -15,8 +16,9 @@ function withOneRead() {
     beginRound: (): number => ++rounds.begun,
     isRoundConfirmed: (number: number): boolean => number <= rounds.confirmed,
   };
-  const group = { core, applied: 5, act: (work: (on: typeof core) => number) => work(core) };
   const host = { clock: time, timers: time, scheduler: time };
+  const act = (work: (on: typeof core) => number) => work(core);
+  const group = { core, applied: 5, act, changes: new Condition(host) };
   const barrier = new ReadBarrier(host, group as unknown as RaftGroup);
   const results: boolean[] = [];
   barrier.pass((isCurrent) => results.push(isCurrent));
@@ -46,4 +48,17 @@ test('a read fails if the majority answers but the store stays behind', () => {
   rounds.confirmed = Number.POSITIVE_INFINITY;
   time.runSync(3000);
   assert.deepEqual(results, [false]);
+});
+
+test('a handover learns that the last read has passed, although the group takes no further step', async () => {
+  const { time, rounds, group, results, step } = withOneRead();
+  let isTold = false;
+  void group.changes.until(() => results.length > 0, 2000).then(() => (isTold = true));
+  // An earlier step in the same turn has the waiters checked before the read passes.
+  group.changes.notify();
+  rounds.confirmed = rounds.begun;
+  group.applied = 7;
+  step();
+  await time.run(1);
+  assert.deepEqual([results, isTold], [[true], true]);
 });

@@ -11,7 +11,7 @@ import type { Timer } from '../../../platform/clock.ts';
 import type { JetStreamHost } from '../../context/jetstream-host.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 
-type GroupView = Pick<RaftGroup, 'core' | 'applied' | 'act'>;
+type GroupView = Pick<RaftGroup, 'core' | 'applied' | 'act' | 'changes'>;
 type Read = (isCurrent: boolean) => void;
 
 interface Round {
@@ -100,6 +100,8 @@ export class ReadBarrier {
   private end(reads: readonly Read[], isCurrent: boolean): void {
     this.waiting -= reads.length;
     for (const read of reads) read(isCurrent);
+    // A handover waits for the reads, and the group may take no further step.
+    this.group.changes.notify();
   }
 
   private stopTimer(): void {

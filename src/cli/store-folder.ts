@@ -3,7 +3,7 @@
 import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { ownerFile } from '../jetstream/context/owner-file.ts';
-import { findStreamPath, foldersIn, storedStreams } from '../jetstream/context/stored-streams.ts';
+import { findStreamPath, storedStreams } from '../jetstream/context/stored-streams.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import {
   orphanPlace,
@@ -11,7 +11,7 @@ import {
   removeEmptyParents,
 } from '../jetstream/replication/quarantine.ts';
 import type { Disk } from '../platform/disk.ts';
-import { namesIn, removeTree } from '../platform/files/read-if-there.ts';
+import { namesIn, removeTree, visibleFoldersIn } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { lockStoreOf } from '../server/jetstream/jetstream-start.ts';
@@ -174,9 +174,9 @@ export class StoreFolder {
   private async raftGroups(leavesCluster: boolean): Promise<string[]> {
     const { disk, directory } = this;
     const homes: string[] = [];
-    for (const account of await foldersIn(disk, directory)) {
+    for (const account of await visibleFoldersIn(disk, directory)) {
       const folder = `${account}/${storeNames.groups}`;
-      for (const name of await foldersIn(disk, `${directory}/${folder}`))
+      for (const name of await visibleFoldersIn(disk, `${directory}/${folder}`))
         homes.push(`${folder}/${name}`);
     }
     if (homes.length > 0 && !leavesCluster)

@@ -289,6 +289,26 @@ for (const jetstream of ['', 'key: hidden']) {
   });
 }
 
+test('a start does not recover a group whose removal the crash has interrupted', async () => {
+  const world = await World.start();
+  const node = world.followers[0]!;
+  const { disk } = node;
+  const folder = `${store}/SYS/_js_`;
+  const { name } = groupOf(node);
+  const { time } = world.cluster;
+  const marks = await time.drive(
+    node.jetstream!.host.disk.readFile(`${folder}/${name}/tnatsd.idx`),
+  );
+  await node.kill();
+  await time.drive(disk.mkdir(`${folder}/.S-R3F-leaving`));
+  disk.writeFileSync(`${folder}/.S-R3F-leaving/tnatsd.idx`, marks);
+  // Files that the start makes there would race with the removal of the folder.
+  disk.fail('mkdir', 'EIO', { path: 'leaving' });
+  assert.deepEqual(await world.start([node]), [false]);
+  assert.deepEqual(disk.namesSync(folder).sort(), [name, '_meta_']);
+  assert.deepEqual(await world.lost(), []);
+});
+
 test('what a start has recovered survives a power failure right after it', async () => {
   const world = await World.start();
   const { nodes } = world.cluster;

@@ -1,6 +1,6 @@
 /** The folders of all streams of a store, without opening any. */
 import type { Disk } from '../../platform/disk.ts';
-import { foldersIn as allFoldersIn, namesIn } from '../../platform/files/read-if-there.ts';
+import { namesIn, visibleFoldersIn } from '../../platform/files/read-if-there.ts';
 import { streamFolders } from '../../store/format/meta-files.ts';
 
 export interface StoredStream {
@@ -13,10 +13,10 @@ export interface StoredStream {
 /** Rejects with the error of the disk. */
 export async function storedStreams(disk: Disk, storeDir: string): Promise<StoredStream[]> {
   const found: StoredStream[] = [];
-  for (const account of await foldersIn(disk, storeDir)) {
+  for (const account of await visibleFoldersIn(disk, storeDir)) {
     for (const folder of streamFolders) {
       const streams = `${storeDir}/${account}/${folder}`;
-      for (const stream of await foldersIn(disk, streams))
+      for (const stream of await visibleFoldersIn(disk, streams))
         found.push({ account, stream, path: `${streams}/${stream}` });
     }
   }
@@ -41,9 +41,4 @@ export async function findStreamPath(
 export async function streamNamesOf(disk: Disk, directory: string): Promise<string[]> {
   const names = streamFolders.map((folder) => namesIn(disk, `${directory}/${folder}`));
   return (await Promise.all(names)).flat();
-}
-
-/** A leading dot is kept for what is neither an account nor a stream. */
-export async function foldersIn(disk: Disk, path: string): Promise<string[]> {
-  return (await allFoldersIn(disk, path)).filter((name) => !name.startsWith('.'));
 }

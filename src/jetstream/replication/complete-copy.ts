@@ -3,9 +3,9 @@
  * have. The logs stay where they are, and the owner file no longer names them afterwards.
  */
 
+import { visibleFoldersIn } from '../../platform/files/read-if-there.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { ownerFile } from '../context/owner-file.ts';
-import { foldersIn } from '../context/stored-streams.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { recoverConsumers } from '../local/recover-consumers.ts';
@@ -92,7 +92,7 @@ async function findLog(js: JetStream, name: string): Promise<FormerLog | undefin
   const { committer, storeDir, encryption } = js;
   const { disk, clock, timers, random, logger } = js.host;
   const store = { disk, clock, timers, random, logger, committer, storeDir, encryption };
-  for (const accountName of await foldersIn(disk, storeDir)) {
+  for (const accountName of await visibleFoldersIn(disk, storeDir)) {
     const log = await openFormerLog({ ...store, accountName }, name);
     if (log !== undefined) return log;
   }

@@ -53,3 +53,8 @@ export async function foldersIn(disk: Disk, path: string): Promise<string[]> {
   }
   return folders;
 }
+
+/** Without those whose names begin with a dot. In a store, these are being removed or are no account, stream or Raft group. */
+export async function visibleFoldersIn(disk: Disk, path: string): Promise<string[]> {
+  return (await foldersIn(disk, path)).filter((name) => !name.startsWith('.'));
+}

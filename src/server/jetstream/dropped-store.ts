@@ -1,8 +1,10 @@
 /** A second `jetstream` block, often in an included file, replaces the first one together with its `store_dir` and its key. */
+
 import { resolve } from 'node:path';
-import { foldersIn, storedStreams } from '../../jetstream/context/stored-streams.ts';
+import { storedStreams } from '../../jetstream/context/stored-streams.ts';
 import type { Options } from '../../options/types.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { visibleFoldersIn } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../../store/format/meta-files.ts';
 import { isStoreLocked } from '../../store/keys/check-keys.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
@@ -35,7 +37,7 @@ function refusal(place: string, what: string): JetStreamStartError {
 }
 
 async function holdsStore(disk: Disk, directory: string): Promise<boolean> {
-  for (const account of await foldersIn(disk, directory)) {
+  for (const account of await visibleFoldersIn(disk, directory)) {
     if ((await disk.stat(`${directory}/${account}/${storeNames.groups}`)) !== undefined)
       return true;
   }

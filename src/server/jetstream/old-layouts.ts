@@ -1,8 +1,8 @@
 /** What nats-server before 2.10 has stored, and only a nats-server brings up to date. Nothing is changed before this look. */
 import { mapConcurrently } from '../../base/concurrently.ts';
-import { foldersIn, storedStreams } from '../../jetstream/context/stored-streams.ts';
+import { storedStreams } from '../../jetstream/context/stored-streams.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { namesIn } from '../../platform/files/read-if-there.ts';
+import { namesIn, visibleFoldersIn } from '../../platform/files/read-if-there.ts';
 import { JetStreamStartError } from './jetstream-start-error.ts';
 import { describeMisplacedAccounts } from './misplaced-accounts.ts';
 
@@ -19,7 +19,7 @@ export async function refuseOldLayouts(
   // Before 2.2.3 the accounts lay directly in `store_dir`. Clients would fill an empty store, and two stores cannot be merged.
   if (
     streams.length === 0 &&
-    (await foldersIn(disk, storeDir)).every((name) => name === 'jetstream')
+    (await visibleFoldersIn(disk, storeDir)).every((name) => name === 'jetstream')
   ) {
     const misplaced = await describeMisplacedAccounts(disk, storeDir);
     if (misplaced !== undefined) throw new JetStreamStartError(misplaced);

@@ -4,7 +4,7 @@
  */
 
 import type { Disk } from '../../platform/disk.ts';
-import { foldersIn } from '../../platform/files/read-if-there.ts';
+import { visibleFoldersIn } from '../../platform/files/read-if-there.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { lostEra } from './early-format.ts';
 import { marksFile } from './group-files.ts';
@@ -12,9 +12,9 @@ import { marksFile } from './group-files.ts';
 /** Before any group is opened. Resolves with how many there are, once their marks are durable. */
 export async function doubtAllGroups(disk: Disk, storeDir: string): Promise<number> {
   let count = 0;
-  for (const account of await foldersIn(disk, storeDir)) {
+  for (const account of await visibleFoldersIn(disk, storeDir)) {
     const groups = `${storeDir}/${account}/${storeNames.groups}`;
-    for (const group of await foldersIn(disk, groups)) {
+    for (const group of await visibleFoldersIn(disk, groups)) {
       const { isJoining, early } = await marksFile.read(disk, `${groups}/${group}`);
       const marks = { isJoining, isInDoubt: true, early: early && lostEra };
       await marksFile.replace(disk, `${groups}/${group}`, marks);

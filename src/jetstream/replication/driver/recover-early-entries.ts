@@ -5,7 +5,7 @@
  * taken all the same: some containers get a new boot id at each start, and then the files have everything.
  */
 import { errorText } from '../../../base/error-text.ts';
-import { foldersIn, readIfThere } from '../../../platform/files/read-if-there.ts';
+import { readIfThere, visibleFoldersIn } from '../../../platform/files/read-if-there.ts';
 import { decodeAppendEntry } from '../../../raft/append-entry.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
@@ -56,7 +56,7 @@ async function recoverGroups(
   for (const name of earlyFileNames) files.push(await readIfThere(disk, `${directory}/${name}`));
   const byRun = new Map<string, EarlyEntries>();
   const folder = `${directory}/${storeNames.groups}`;
-  for (const name of await foldersIn(disk, folder)) {
+  for (const name of await visibleFoldersIn(disk, folder)) {
     const { early } = await marksFile.read(disk, `${folder}/${name}`);
     const era = early === undefined ? undefined : decodeEra(early);
     if (era === undefined) continue;

@@ -10,9 +10,9 @@ import { logIn, startServer } from '../oidc/issuer.ts';
 import { collect } from './api.ts';
 import { exampleCommands, exampleConfig, runCommands, shell } from './manual.ts';
 
-async function startExample(t: TestContext) {
+async function startExample(t: TestContext, env = {}) {
   const port = await freePort();
-  const server = await startServer(t, exampleConfig(port), '-sd', '@DIR@/store');
+  const server = await startServer(t, { text: exampleConfig(port), env }, '-sd', '@DIR@/store');
   return { port, server, nc: await logIn(t, server, { user: 'alice', pass: 'secret' }) };
 }
 
@@ -38,7 +38,8 @@ print(u.build_opener(u.HTTPBasicAuthHandler(passwords)).open("${url}").read().de
 });
 
 test('a large object goes up and down in little memory, and the nats CLI reads the same bytes', async (t) => {
-  const { port, server } = await startExample(t);
+  // Without a limit, the cache takes 32 MiB, and V8 keeps 50 to 80 MiB of garbage for as long as it likes.
+  const { port, server } = await startExample(t, { GOMEMLIMIT: '256MiB' });
   const kibOf = (name: string): number =>
     Number(
       new RegExp(`${name}:\\s+(\\d+)`).exec(readFileSync(`/proc/${server.pid}/status`, 'utf8'))![1],
@@ -54,7 +55,7 @@ test('a large object goes up and down in little memory, and the nats CLI reads t
   assert.equal(await slowly(`curl ${url} | cksum`), sum);
   const grownMib = (kibOf('VmHWM') - before) / 1024;
   t.diagnostic(`grown by ${grownMib} MiB`);
-  assert.ok(grownMib < 100, `${grownMib} MiB`);
+  assert.ok(grownMib < 85, `${grownMib} MiB`);
   const cli = `HOME=${server.dir} nats -s alice:secret@127.0.0.1:${server.clientPort} --timeout 300s`;
   const copy = `${server.dir}/copy`;
   assert.equal(

@@ -9,7 +9,7 @@ import type { TestContext } from 'node:test';
 import { type ConnectionOptions, connect, type NatsConnection } from '@nats-io/transport-node';
 import { SigningKey } from '../../src/auth/oidc/test-support/signing-key.ts';
 import type { Json } from '../../src/base/foreign-json.ts';
-import { certsDir, startTarget, type Target } from '../conformance/target.ts';
+import { certsDir, startTarget, type Target, type TargetConfig } from '../conformance/target.ts';
 import { eventually, patienceMs } from '../patience.ts';
 
 export const refused = 'Authorization Violation';
@@ -55,11 +55,13 @@ export class Issuer {
 /** A process with a monitoring port. */
 export async function startServer(
   t: TestContext,
-  text: string,
+  config: string | Pick<TargetConfig, 'text' | 'env'>,
   ...flags: string[]
 ): Promise<Target> {
+  const { text, env = {} } = typeof config === 'string' ? { text: config } : config;
   const server = await startTarget('tnatsd', {
     text,
+    env,
     flags: ['-a', '127.0.0.1', '-p', '-1', '-m', '-1', ...flags],
   });
   t.after(() => server.stop());

@@ -71,6 +71,15 @@ test('a client of ours uses streams of a real cluster', { timeout: 80_000 }, asy
     },
     30_000,
   );
+  // The meta leader of nats-server places nothing on a peer that has not reported its statistics yet.
+  await eventually(
+    'three peers for a stream',
+    async () => {
+      const probe = JSON.stringify({ name: 'PROBE', num_replicas: 3 });
+      return !(await js.ask('$JS.API.STREAM.CREATE.PROBE', probe)).includes('no suitable peers');
+    },
+    30_000,
+  );
   const created = await js.api('STREAM.CREATE.S', {
     name: 'S',
     subjects: ['s.>'],

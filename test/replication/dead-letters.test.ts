@@ -620,3 +620,23 @@ test('letters wait for the next leader of their target, in order and without a w
   }
   for (const { log } of jobs.cluster.nodes) assert.doesNotMatch(log.join('\n'), /dead letter/);
 });
+
+test('a consumer that hands over leaves no letter to be stored twice by a target without a duplicate window', async (t) => {
+  const jobs = await Jobs.start(3);
+  await prepare(jobs, withLetters(), {
+    ...target,
+    sources: [{ name: 'JOBS', filter_subject: 'none' }],
+  });
+  assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).config.duplicate_window, undefined);
+  await jobs.publish(['a']);
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  patches.around(StreamIngest, 'writeOwn', (_ingest, write, letter, onResponse) =>
+    write(letter, (body: Buffer) => jobs.cluster.time.after(500, () => onResponse(body))),
+  );
+  jobs.say((await jobs.fetch())[0], '+TERM');
+  await jobs.cluster.sleep(50);
+  await jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
+  assert.deepEqual(reasonsOf(await lettersOf(jobs, 5000)), ['1 term']);
+  assert.deepEqual(await jobs.counts(), [0, 0]);
+});

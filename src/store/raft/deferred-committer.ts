@@ -8,14 +8,22 @@
  */
 
 import { budgeted } from '../../base/memory-budget.ts';
-import type { Scheduler, Timer, Timers } from '../../platform/clock.ts';
+import type { Clock, Scheduler, Timer, Timers } from '../../platform/clock.ts';
 import type { CommitBatch, CommitFile, CommitParticipant, Committer, Leave } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
 import { type StagedWrite, StagedWrites } from './staged-writes.ts';
 
 const deferredMsMax = 250;
+/** Streams whose time ends within the same slot hand over together, and so share a sync of the journal. */
+const slotMs = 100;
 /** The owner waits when this many bytes are not durable. */
 const backPressureBytes = 32 << 20;
+
+interface Time {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly scheduler: Scheduler;
+}
 
 interface DeferredWrite {
   readonly file: CommitFile;
@@ -29,7 +37,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
   /** May add to what is handed over next. Files are removed or replaced only after it has been called. */
   beforeFlush: (() => void) | undefined;
   private readonly real: Committer;
-  private readonly time: { readonly timers: Timers; readonly scheduler: Scheduler };
+  private readonly time: Time;
   private readonly writes: StagedWrites;
   private state: 'passing' | 'deferring' | 'discarding' = 'passing';
   private readonly enlisted = new Set<CommitParticipant>();
@@ -44,7 +52,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
   private handedBytes = 0;
   private timer: Timer | undefined;
 
-  constructor(real: Committer, time: { readonly timers: Timers; readonly scheduler: Scheduler }) {
+  constructor(real: Committer, time: Time) {
     this.real = real;
     this.mode = real.mode;
     this.afterCrash = real.afterCrash;
@@ -156,7 +164,10 @@ export class DeferredCommitter implements Committer, CommitBatch {
     if (this.state === 'discarding') return;
     this.deferred.push(write);
     this.lastWrite = undefined;
-    this.timer ??= this.time.timers.after(deferredMsMax, () => this.flush());
+    if (this.timer !== undefined) return;
+    const { clock, timers } = this.time;
+    const earlierMs = Math.floor(clock.monotonicMs() + deferredMsMax) % slotMs;
+    this.timer = timers.after(deferredMsMax - earlierMs, () => this.flush());
   }
 
   private flush(): void {

@@ -39,9 +39,8 @@ export class LogBlock {
     return (this.knownKey ??= HighwayKey.from(`${this.parts.name}-${this.number}`));
   }
 
-  /** Lets go of what can be derived again. The committer keeps a file for as long as it has something to do with it. */
+  /** Lets go of the file, which the committer keeps for as long as it has something to do with it. The key is small, and slow to derive. */
   rest(): void {
     this.knownFile = undefined;
-    this.knownKey = undefined;
   }
 }

@@ -621,22 +621,38 @@ test('letters wait for the next leader of their target, in order and without a w
   for (const { log } of jobs.cluster.nodes) assert.doesNotMatch(log.join('\n'), /dead letter/);
 });
 
-test('a consumer that hands over leaves no letter to be stored twice by a target without a duplicate window', async (t) => {
-  const jobs = await Jobs.start(3);
-  await prepare(jobs, withLetters(), {
-    ...target,
-    sources: [{ name: 'JOBS', filter_subject: 'none' }],
+const withoutWindow = { ...target, sources: [{ name: 'JOBS', filter_subject: 'none' }] };
+const leaderChanges = {
+  'a handover': (jobs: Jobs) => jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work'),
+  'a crash': async (jobs: Jobs) => (await jobs.leader()).node.kill(),
+};
+
+for (const [name, changeLeader] of Object.entries(leaderChanges)) {
+  test(`a target without a duplicate window stores a letter once after ${name} of its consumer`, async (t) => {
+    const jobs = await Jobs.start(3);
+    await prepare(jobs, withLetters(), withoutWindow);
+    assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).config.duplicate_window, undefined);
+    await jobs.publish(['a']);
+    const patches = new Patches();
+    t.after(() => patches.undo());
+    let writes = 0;
+    // The response to the first copy is lost.
+    patches.around(StreamIngest, 'writeOwn', (_ingest, write, letter, onResponse) =>
+      write(letter, ++writes === 1 ? () => {} : onResponse),
+    );
+    jobs.say((await jobs.fetch())[0], '+TERM');
+    await jobs.cluster.sleep(50);
+    await changeLeader(jobs);
+    assert.deepEqual(reasonsOf(await lettersOf(jobs, 15_000)), ['1 term']);
+    assert.ok(writes > 1);
+    assert.deepEqual(await jobs.counts(), [0, 0]);
   });
-  assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).config.duplicate_window, undefined);
-  await jobs.publish(['a']);
-  const patches = new Patches();
-  t.after(() => patches.undo());
-  patches.around(StreamIngest, 'writeOwn', (_ingest, write, letter, onResponse) =>
-    write(letter, (body: Buffer) => jobs.cluster.time.after(500, () => onResponse(body))),
-  );
-  jobs.say((await jobs.fetch())[0], '+TERM');
-  await jobs.cluster.sleep(50);
-  await jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
-  assert.deepEqual(reasonsOf(await lettersOf(jobs, 5000)), ['1 term']);
-  assert.deepEqual(await jobs.counts(), [0, 0]);
+}
+
+test('a target without a duplicate window stores other messages with the same id twice', async () => {
+  const jobs = await Jobs.start(3);
+  await jobs.stream('DLQ', { ...withoutWindow, subjects: ['_DLQ.>', 'other'] });
+  const headers = { 'Nats-Msg-Id': 'same' };
+  for (const subject of ['other', 'other']) await jobs.client.store(subject, '', { headers });
+  assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).state.messages, 2);
 });

@@ -2,6 +2,8 @@
 import type { Random } from '../../platform/clock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
+import { storesDeadLetters } from '../config/check-feature-keys.ts';
+import { deadLetterRoot } from '../config/feature-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 
 /** A record above this is refused by the file store, as by nats-server. */
@@ -9,6 +11,8 @@ export const recordMax = 32 * 1024 * 1024;
 export const headerMax = 65_535;
 /** Of a record in a file: sizes, sequence, time, checksum. */
 const recordOverhead = 30;
+/** A consumer's next leader sends unconfirmed dead letters again, so their target needs a window even if it has none configured. */
+const lettersWindowMs = 120_000;
 
 export class IngestRules {
   /** Bytes of the name as latin1. */
@@ -35,7 +39,9 @@ export class IngestRules {
   readonly allowSchedules: boolean;
   readonly allowAtomic: boolean;
   readonly allowFast: boolean;
+  /** How long message ids are remembered. */
   readonly windowMs: number;
+  private readonly hasWindow: boolean;
   /** Messages without special headers need none of the rare steps. */
   readonly simple: boolean;
 
@@ -64,7 +70,9 @@ export class IngestRules {
     this.allowSchedules = config.allow_msg_schedules === true;
     this.allowAtomic = config.allow_atomic === true;
     this.allowFast = config.allow_batched === true;
-    this.windowMs = Number(config.duplicate_window ?? 0n) / 1e6;
+    const windowMs = Number(config.duplicate_window ?? 0n) / 1e6;
+    this.hasWindow = windowMs > 0;
+    this.windowMs = this.hasWindow || !storesDeadLetters(config) ? windowMs : lettersWindowMs;
     this.simple =
       !this.sealed &&
       !this.mirror &&
@@ -72,6 +80,11 @@ export class IngestRules {
       !this.allowSchedules &&
       this.transform === undefined &&
       this.republish === undefined;
+  }
+
+  /** Whether a message that was sent to `subject` is dropped if its id is known. */
+  dropsDuplicates(subject: string, isSourced: boolean): boolean {
+    return this.hasWindow || (!isSourced && subject.startsWith(deadLetterRoot));
   }
 }
 

@@ -293,7 +293,8 @@ export class StreamIngest implements StreamPart, IngestContext {
     const { size } = msg;
     const headerSize = Math.max(msg.headerSize, 0);
     clock.read();
-    const first = msgId === '' ? 0 : this.dedupe.find(msgId, clock.nowMs);
+    const isChecked = msgId !== '' && this.rules.dropsDuplicates(subject, false);
+    const first = isChecked ? this.dedupe.find(msgId, clock.nowMs) : 0;
     const error =
       this.plainError(subject.length, headerSize, size) ??
       (first > 0 ? undefined : this.capacityError(subject, headerSize, size - headerSize));

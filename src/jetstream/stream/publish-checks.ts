@@ -292,9 +292,10 @@ export function checkSource(c: Candidate): ApiError | undefined {
 }
 
 /** No error: the publisher gets the sequence of the first copy. */
-function findDuplicate(c: Candidate, { mirror }: IngestRules, tail: Tail): undefined {
+function findDuplicate(c: Candidate, rules: IngestRules, tail: Tail): undefined {
   c.msgId = c.scan.text(headers.msgId);
-  if (c.msgId !== '' && !mirror) c.duplicateOf = tail.duplicateOf(c.msgId);
+  if (c.msgId !== '' && !rules.mirror && rules.dropsDuplicates(c.sentAs, c.sourced))
+    c.duplicateOf = tail.duplicateOf(c.msgId);
 }
 
 function checkLastMsgId(c: Candidate, { lastMsgId }: Tail): ApiError | undefined {

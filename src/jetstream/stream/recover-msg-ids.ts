@@ -34,7 +34,7 @@ export async function recoverMsgIds(ingest: IngestView): Promise<void> {
   dedupe.keepLast(ingest.lastMsgId, lastSequence);
   if (dedupe.windowMs <= 0) return;
   const since = { hi: 0, lo: 0 };
-  const windowNs = stream.config.duplicate_window ?? 0n;
+  const windowNs = BigInt(Math.ceil(dedupe.windowMs)) * 1_000_000n;
   setNanosFromBigInt(since, account.host.clock.nowNs() - windowNs);
   const known = Math.max(await readSaved(ingest, lastSequence), store.msgIdsFrom ?? 0);
   ingest.lastMsgId = dedupe.idOf(lastSequence);

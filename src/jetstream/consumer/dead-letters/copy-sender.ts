@@ -66,11 +66,6 @@ export class CopySender {
     this.link = new TargetLink(consumer, (sequence, body) => this.processResponse(sequence, body));
   }
 
-  /** Some copy is queued or in flight. Those that wait for a retry do not count. */
-  get isSending(): boolean {
-    return this.waiting.size + this.inFlight.count > 0;
-  }
-
   add(sequence: number, facts: LetterFacts, { isNew } = { isNew: false }): void {
     const copy: Copy = {
       sequence,

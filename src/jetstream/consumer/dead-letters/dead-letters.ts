@@ -69,10 +69,6 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
     return this.letters.size;
   }
 
-  get isSending(): boolean {
-    return this.sender.isSending;
-  }
-
   /** The sequence of the one that has waited longest; 0: none waits. */
   get firstWaiting(): number {
     return this.letters.keys().next().value ?? 0;

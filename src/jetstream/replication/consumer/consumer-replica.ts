@@ -300,9 +300,6 @@ export class ConsumerReplica implements Replica, StateMachine {
     if (await settle(isHeld ? handoverMsMax : drainMsMax)) {
       leader.pull?.withdraw();
       await handover.flush();
-      // The successor would send these dead letters again, and a target without a duplicate window would store them twice.
-      const hasSent = (): boolean => leader.features.deadLetters?.isSending !== true;
-      await group.changes.until(hasSent, isHeld ? handoverMsMax : drainMsMax);
       await settle(isHeld ? handoverMsMax : drainMsMax);
     }
     if (this.log === log) succession.bequeath(log, group, isHeld);

@@ -153,16 +153,16 @@ function checkFirst(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError
     checkIncrement(c, rules) ??
     checkExpectedStream(c, rules) ??
     checkTtlGiven(c, rules) ??
-    checkMsgId(c, tail) ??
+    checkMsgId(c, rules, tail) ??
     checkSource(c)
   );
 }
 
-function checkMsgId(c: Candidate, tail: BatchTail): ApiError | undefined {
+function checkMsgId(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError | undefined {
   c.msgId = c.scan.text(headers.msgId);
   if (c.msgId === '') return undefined;
   if (tail.msgIds.has(c.msgId)) return publishErrors.atomicDuplicate;
-  c.duplicateOf = tail.duplicateOf(c.msgId);
+  if (rules.dropsDuplicates(c.sentAs, c.sourced)) c.duplicateOf = tail.duplicateOf(c.msgId);
   if (c.duplicateOf > 0) return publishErrors.atomicDuplicate;
   tail.msgIds.add(c.msgId);
   return undefined;

@@ -1,6 +1,6 @@
 /** `keep_deleted` and `tnatsd restore`, on server processes. */
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { payloadOf, Rig } from './recovery-rig.ts';
 
@@ -176,6 +176,34 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     }
     await rig.assertDelivers(2, 100, 100_000);
   });
+
+  for (const replicas of [1, 3]) {
+    test(`it takes the place of a stream that was created again before its adoption: ${replicas}`, async (t) => {
+      const rig = await Rig.start(t, { jetstream });
+      await rig.fill(3);
+      await remove(rig);
+      await rig.client.api('STREAM.CREATE.S', { name: 'S', num_replicas: replicas });
+      const { leader } = (await rig.info()).cluster;
+      const node = rig.nodes.find(({ name }) => name === leader)!;
+      const strays = `${node.storeDir}/jetstream.quarantine/strays`;
+      const folder = `${node.storeDir}/jetstream/A/streams/S`;
+      // This is what the server has on disk when it has taken the copy.
+      await rig.restart('stop', () => {
+        rmSync(folder, { recursive: true });
+        renameSync(`${strays}/${readdirSync(strays)[0]}/A/streams/S`, folder);
+        for (const name of ['replica.tnatsd', 'deleted.json'])
+          rmSync(`${folder}/${name}`, { force: true });
+        writeFileSync(`${folder}/owner.tnatsd`, '{"detached":true,"offered":true}');
+      });
+      await rig.untilLogged(/already has a different stream/, [node]);
+      if (replicas === 1) {
+        await rig.run('restore S --timeout 2s', /Delete that stream.*exit 1$/s);
+        await rig.client.api('STREAM.DELETE.S');
+      } else await rig.run('restore S', restored(3, 1));
+      await rig.untilHealthy();
+      await rig.assertDelivers(2, 3);
+    });
+  }
 
   test('its folder from a copy of the store is restored through the quarantine', async (t) => {
     const rig = await Rig.start(t);

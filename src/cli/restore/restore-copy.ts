@@ -4,7 +4,7 @@
  */
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { counted } from '../../monitor/findings/wording.ts';
-import { SilenceError } from '../client/client-errors.ts';
+import { isApiError, SilenceError } from '../client/client-errors.ts';
 import { askServer, labelOf } from '../client/named-stream.ts';
 import { waitFor } from '../client/wait-for.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
@@ -12,7 +12,7 @@ import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
 import { bringStream, type Destination, type Source } from './bring-stream.ts';
 import { chooseCopy, doubtsAbout, type FoundCopy } from './choose-copy.ts';
 import { findCopies, printCopies } from './find-copies.ts';
-import { isUnused } from './unused-stream.ts';
+import { isUnused, removeIfUnused } from './unused-stream.ts';
 
 /** Chooses or makes the copy to restore. It gets those that the quarantines have. */
 export type Provider = (copies: readonly FoundCopy[]) => FoundCopy | Promise<FoundCopy>;
@@ -85,7 +85,21 @@ function awaitArrival(to: Destination, server: string, onProgress: OnProgress): 
     const { isArriving, adoptionError } = await to.login.whenAvailable(() =>
       askServer(to, { action: 'copies', server }),
     );
-    return isArriving ? textOf(adoptionError) || `${server} opens the files` : undefined;
+    if (!isArriving) return undefined;
+    const error = textOf(adoptionError);
+    if (error.includes(`'${labelOf(to)}' has not been adopted: the cluster already has`))
+      await freeNameAgain(to);
+    return error || `${server} opens the files`;
   };
   return waitFor(ask, 2 * to.login.timeoutMs, onProgress);
+}
+
+/**
+ * A declaration or an application has created the stream again while the server took the copy. That stream counts as offline
+ * until it has a leader, and without one nobody can tell whether it has had messages.
+ */
+async function freeNameAgain({ login, stream }: Destination): Promise<void> {
+  await removeIfUnused(login, stream).catch((error: unknown) => {
+    if (!isApiError(error, 'JSStreamOfflineReason')) throw error;
+  });
 }

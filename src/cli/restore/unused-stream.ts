@@ -1,27 +1,31 @@
 /** A stream that never had a message, as a declaration or a client creates it, may give way to a restored one. */
 import { randomUUID } from 'node:crypto';
-import { countOf, type Json, listOf, objectOf } from '../../base/foreign-json.ts';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { isApiError } from '../client/client-errors.ts';
 import type { Login } from '../client/login.ts';
+import { wantedReplicasOf } from './add-replicas.ts';
+
+const appliedWithinMs = 1000;
 
 /** It takes the info of a stream, or the description in its backup. */
 export function isUnused({ config, state }: Json): boolean {
   return countOf(objectOf(state).last_seq) < Math.max(1, countOf(objectOf(config).first_seq));
 }
 
-/** Resolves with whether the name is free now. A stream that has had a message stays as it is. */
+/** Resolves with whether the name is free now. A stream that has had a message stays as it is, and so does one that is being restored. */
 export async function removeIfUnused(login: Login, stream: string): Promise<boolean> {
   const info = await login.streamInfo(stream);
   if (info === undefined) return true;
-  if (!isUnused(info)) return false;
+  if (!isUnused(info) || wantedReplicasOf(info) > 0) return false;
   const config = objectOf(info.config);
   if (listOf(config.subjects).length > 0 && config.sealed !== true) {
     // It loses its subjects first. Otherwise a message could be acknowledged between the check and the delete.
     const subjects = [`_REPLACED_BY_RESTORE.${randomUUID()}`];
     const closed = { ...config, subjects, republish: undefined, subject_transform: undefined };
-    await login.updateStream(closed);
-    if (!isUnused((await login.streamInfo(stream)) ?? {})) {
-      await login.updateStream(config);
+    if (!isUnused(await setSubjects(login, closed))) {
+      await setSubjects(login, config);
       return false;
     }
   }
@@ -29,4 +33,21 @@ export async function removeIfUnused(login: Login, stream: string): Promise<bool
     if (!isApiError(error, 'JSStreamNotFound')) throw error;
   });
   return true;
+}
+
+/**
+ * Resolves with an info that shows the update. A server on which a restored copy waits for the name responds with an error,
+ * although the leader of the stream applies the update.
+ */
+async function setSubjects(login: Login, config: Json): Promise<Json> {
+  const infoNow = async (): Promise<Json> => (await login.streamInfo(textOf(config.name))) ?? {};
+  try {
+    await login.updateStream(config);
+  } catch (error) {
+    await pause(appliedWithinMs);
+    const info = await infoNow();
+    if (!isDeepStrictEqual(objectOf(info.config).subjects, config.subjects)) throw error;
+    return info;
+  }
+  return infoNow();
 }

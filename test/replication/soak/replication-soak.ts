@@ -239,7 +239,11 @@ async function keepEvidence({ nodes }: ProcessJsCluster): Promise<void> {
 
 async function soak(t: Cleanup, references: number, jetstream: string): Promise<number> {
   const kinds = [0, 1, 2].map((index) => (index < references ? 'nats-server' : kind));
-  const cluster = await ProcessJsCluster.prepare(t, kinds, { jetstream });
+  // The JavaScript client leaves the consumer of each object read to expire after five minutes, so 1,000 are too few.
+  const limits = 'limits { default_max_consumers: 20000 }';
+  const cluster = await ProcessJsCluster.prepare(t, kinds, {
+    jetstream: `${jetstream}\n${limits}`,
+  });
   const partitions = await (isInOwnNamespace() ? namespacePartitions : proxyPartitions)(
     t,
     cluster.nodes,

@@ -239,17 +239,16 @@ async function keepEvidence({ nodes }: ProcessJsCluster): Promise<void> {
 
 async function soak(t: Cleanup, references: number, jetstream: string): Promise<number> {
   const kinds = [0, 1, 2].map((index) => (index < references ? 'nats-server' : kind));
-  // The JavaScript client leaves the consumer of each object read to expire after five minutes, so 1,000 are too few.
-  const limits = 'limits { default_max_consumers: 20000 }';
-  const cluster = await ProcessJsCluster.prepare(t, kinds, {
-    jetstream: `${jetstream}\n${limits}`,
-  });
+  const cluster = await ProcessJsCluster.prepare(t, kinds);
   const partitions = await (isInOwnNamespace() ? namespacePartitions : proxyPartitions)(
     t,
     cluster.nodes,
   );
+  // The JavaScript client leaves the consumer of each object read to expire after five minutes, so 1,000 are too few.
+  const settings = `sync_interval: always\nlimits { default_max_consumers: 20000 }\n${jetstream}`;
+  // The partitions have written each configuration anew.
   for (const node of cluster.nodes) {
-    const durable = node.config.replace(/^jetstream \{/m, '$&\nsync_interval: always');
+    const durable = node.config.replace(/^jetstream \{/m, `$&\n${settings}`);
     node.config = `${durable}server_tags: [${node.name}]\n`;
   }
   const doubles = kinds.includes('nats-server')

@@ -40,7 +40,7 @@ export interface StreamCheckContext {
 }
 
 const replicasMax = 5;
-const duplicatesDefaultNs = 2n * minute;
+export const duplicatesDefaultNs = 2n * minute;
 const shortestNs = 100_000_000n;
 
 export const invalidConfig = (text: string): ApiError => apiError('JSStreamInvalidConfig', text);

@@ -3,6 +3,7 @@ import type { Random } from '../../platform/clock.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { storesDeadLetters } from '../config/check-feature-keys.ts';
+import { duplicatesDefaultNs } from '../config/check-stream-config.ts';
 import { deadLetterRoot } from '../config/feature-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 
@@ -12,7 +13,7 @@ export const headerMax = 65_535;
 /** Of a record in a file: sizes, sequence, time, checksum. */
 const recordOverhead = 30;
 /** A consumer's next leader sends unconfirmed dead letters again, so their target needs a window even if it has none configured. */
-const lettersWindowMs = 120_000;
+const lettersWindowMs = Number(duplicatesDefaultNs) / 1e6;
 
 export class IngestRules {
   /** Bytes of the name as latin1. */

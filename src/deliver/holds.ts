@@ -67,6 +67,8 @@ export interface Holds {
   /** Resolves when the servers hold, or have had their time. `distant` counts those of other clusters that will confirm it. */
   holdEverywhere(order: HoldOrder, distant: number): Promise<void>;
   holdHere(order: HoldOrder): void;
+  /** Calls `withdraw` while the hubs hold, and resolves when no other server sends here what it has withdrawn. */
+  withdrawInterest(orders: readonly HoldOrder[], withdraw: () => void): Promise<void>;
   brakeElsewhere(order: BrakeOrder): void;
   /**
    * Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. The

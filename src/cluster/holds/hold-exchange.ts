@@ -163,6 +163,16 @@ export class HoldExchange implements Holds {
     this.confirmations.delete(order.key);
   }
 
+  /** A server of a hub cannot pass on a request that another one has sent it for a leaf node which has just withdrawn. */
+  async withdrawInterest(orders: readonly HoldOrder[], withdraw: () => void): Promise<void> {
+    const { leafNotices } = this;
+    const hubs = leafNotices.holdingHubs();
+    if (hubs.length > 0) await Promise.all(orders.map((one) => leafNotices.holdAtHubs(one, hubs)));
+    withdraw();
+    await this.flush();
+    leafNotices.announce(orders.map(({ key }) => key));
+  }
+
   /** What this server has sent before its hold began is in the leader's cluster by then. */
   private async confirm(key: string): Promise<void> {
     await roundTrips(this.host.timers, this.links.outboundGateways());

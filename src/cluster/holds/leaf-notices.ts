@@ -7,7 +7,7 @@
  * | `tnatsd_hold_subjects` | a leader that is about to hand over | what is to wait, in as many lines as that takes |
  * | `tnatsd_hold` | that leader, in the last of these lines | its key |
  * | `tnatsd_held` | the hub | the key for which nothing more is on its way |
- * | `tnatsd_serves` | a new leader | the keys that it serves |
+ * | `tnatsd_serves` | a new leader, or a replica that has withdrawn from direct gets | the keys whose holds can end |
  */
 import type { Connection } from '../../connection/connection.ts';
 import type { HoldOrder } from '../../deliver/holds.ts';

@@ -122,7 +122,8 @@ export class LeafInterest {
     const { connection, isolated, permissions } = this.leaf;
     const { remoteCluster, spoke } = connection.link!;
     const owner = sub.owner as Connection;
-    if (owner === connection || !isTellable(sub, connection.host.options)) return false;
+    if (owner === connection || sub.scope === scopes.here) return false;
+    if (!isTellable(sub, connection.host.options)) return false;
     if (sub.origin !== '' && sub.origin === remoteCluster) return false;
     const ofLeaf = sub.role === roles.remote && (sub.leaf || owner.kind === connectionKinds.leaf);
     if (isolated && ofLeaf) return false;

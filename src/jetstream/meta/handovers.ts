@@ -13,7 +13,7 @@ import type { Handover } from '../replication/replica.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import { type Assignment, accountOf } from './group/assignment.ts';
-import { keyOf, metaOrder, orderFor } from './hold-orders.ts';
+import { keyOf, metaOrder, orderFor, readOrders } from './hold-orders.ts';
 import { majorityOf } from './place/choose-peers.ts';
 
 type ClusterView = Pick<
@@ -110,9 +110,14 @@ export class Handovers implements ClusterPart {
 
   /** Lets the other replicas take over the direct gets of these streams, and responds to those that are on their way. */
   async endReads(streams: readonly Stream[]): Promise<void> {
-    const reading = streams.filter(({ directGet }) => directGet.withdraw());
-    if (reading.length === 0) return;
-    await this.holds?.flush();
+    const { js, self } = this.cluster;
+    const withdraw = (): void => {
+      for (const { directGet } of streams) directGet.withdraw();
+    };
+    const orders = readOrders(js.domain, self, streams);
+    if (orders.length === 0 || this.holds === null) withdraw();
+    else await this.holds.withdrawInterest(orders, withdraw);
+    const reading = streams.filter(({ directGet }) => directGet.requests.length > 0);
     await Promise.all(reading.map(({ directGet }) => directGet.finish()));
   }
 

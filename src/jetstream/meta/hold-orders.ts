@@ -5,6 +5,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { storesDeadLetters } from '../config/check-feature-keys.ts';
 import { letterSubject } from '../consumer/dead-letters/letter-target.ts';
 import { newNames, oldNames } from '../consumer/leader/subject-names.ts';
+import type { Stream } from '../local/stream.ts';
 import { directGroup } from '../stream/direct/direct-get.ts';
 import {
   type Assignment,
@@ -33,6 +34,33 @@ export function orderFor(domain: string, assignment: Assignment, isWide: boolean
 export function metaOrder(domain: string, isWide: boolean): HoldOrder {
   const subjects = { stored: [], requests: [], api: ['$JS.API.>'], system: [] };
   return { key: holdKey(domain), label: 'cluster', account: '', isWide, ...subjects };
+}
+
+/** The direct gets that `server` responds to for these streams, with one order for each account. */
+export function readOrders(
+  domain: string,
+  server: string,
+  streams: readonly Stream[],
+): HoldOrder[] {
+  const orders = new Map<string, HoldOrder & { requests: string[] }>();
+  for (const { account, name, directGet } of streams) {
+    const { requests } = directGet;
+    if (requests.length === 0) continue;
+    const order = orders.get(account.name) ?? {
+      // No consumer has a blank in its name.
+      key: holdKey(domain, account.name, name, `reads ${server}`),
+      label: `direct gets in '${account.name}'`,
+      account: account.name,
+      stored: [],
+      requests: [],
+      api: [],
+      system: [],
+      isWide: false,
+    };
+    order.requests.push(...requests);
+    orders.set(account.name, order);
+  }
+  return [...orders.values()];
 }
 
 function ofStream(domain: string, assignment: StreamAssignment): Subjects {

@@ -57,6 +57,7 @@ for (const [seed, name] of [
   [27010607, 'a replica that is leaving does not take direct gets again'],
   [27010964, 'a member that is added again has to catch up before it takes over'],
   [27010235, 'an acknowledgement from another cluster does not depend on a server that stops'],
+  [27046193, 'a hub sends no more direct gets to a replica that has withdrawn'],
 ] as const) {
   test(name, async () => {
     const { problems } = await withSizesOfSeed(seed, () => simulateMaintenance(seed));

@@ -114,14 +114,18 @@ export class DirectGet implements StreamPart {
     this.onConfig();
   }
 
-  /** Other servers send no more requests, but those on their way are still taken. Returns false if it does not listen. */
-  withdraw(): boolean {
+  /** What it listens to, as `subject queue`. */
+  get requests(): string[] {
+    return this.subs.map(({ subject, queue }) => `${subject} ${queue}`);
+  }
+
+  /** Other servers send no more requests, but those on their way are still taken. */
+  withdraw(): void {
     this.isWithdrawn = true;
-    if (this.subs.length === 0) return false;
+    if (this.subs.length === 0) return;
     this.scope = scopes.here;
     this.listening = '';
     this.onConfig();
-    return true;
   }
 
   /** Stops, and resolves when the reads under way have ended, or after a short time. */

@@ -656,3 +656,43 @@ test('a target without a duplicate window stores other messages with the same id
   for (const subject of ['other', 'other']) await jobs.client.store(subject, '', { headers });
   assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).state.messages, 2);
 });
+
+test('a target that removes its letters gets each once while the consumer hands over', async () => {
+  const jobs = await Jobs.start(3);
+  await prepare(
+    jobs,
+    { ...withLetters(), max_deliver: 1, ack_wait: 200e9 },
+    { ...target, retention: 'workqueue' },
+  );
+  const { client, cluster } = jobs;
+  const config = { durable_name: 'repair', ack_policy: 'explicit', deliver_subject: 'repair' };
+  await client.api('CONSUMER.CREATE.DLQ.repair', { stream_name: 'DLQ', config });
+  client.subscribe('repair', ({ reply }) => client.publish(reply));
+  const [rounds, perRound] = [6, 60];
+  for (let round = 0; round < rounds; round++) {
+    await jobs.publish(Array(perRound).fill('bad'));
+    const failing = await jobs.fetch(perRound);
+    for (const job of failing.splice(0, perRound / 2)) jobs.say(job, '-NAK');
+    const steppedDown = client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
+    for (const job of failing) {
+      jobs.say(job, '-NAK');
+      await cluster.sleep(0.5);
+    }
+    await steppedDown;
+    await cluster.sleep(1000);
+    assert.deepEqual(await jobs.counts(), [0, 0]);
+  }
+  assert.equal((await client.api('STREAM.INFO.DLQ')).state.last_seq, rounds * perRound);
+});
+
+test('a successor stores a waiting letter at once, and not after ack_wait', async () => {
+  const jobs = await Jobs.start(3);
+  await prepare(jobs, { ...withLetters(), max_deliver: 1, ack_wait: 200e9 }, isFull);
+  await jobs.publish(['a']);
+  jobs.say((await jobs.fetch())[0], '-NAK');
+  await jobs.cluster.sleep(100);
+  await jobs.client.api('CONSUMER.LEADER.STEPDOWN.JOBS.work');
+  await jobs.client.api('STREAM.PURGE.DLQ');
+  assert.deepEqual(reasonsOf(await lettersOf(jobs, 2000)), ['1 max_deliver']);
+  assert.deepEqual(await jobs.counts(), [0, 0]);
+});

@@ -69,6 +69,14 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
     return this.letters.size;
   }
 
+  get waitingSequences(): Iterable<number> {
+    return this.letters.keys();
+  }
+
+  whenSent(ms: number): Promise<void> {
+    return this.sender.whenSent(ms);
+  }
+
   /** The sequence of the one that has waited longest; 0: none waits. */
   get firstWaiting(): number {
     return this.letters.keys().next().value ?? 0;

@@ -11,12 +11,12 @@ type ConsumerView = Pick<
   ConsumerContext,
   'settings' | 'state' | 'marks' | 'skipList' | 'count' | 'nowMs' | 'steadyMs'
 >;
-type LeaderView = Pick<ConsumerLeader, 'pull' | 'push' | 'signal'>;
+type LeaderView = Pick<ConsumerLeader, 'pull' | 'push' | 'features' | 'signal'>;
 
 const duePerNote = 10_000;
 
 /** The leader no longer has the pull requests and the due redeliveries afterwards. */
-export function takeMemory(consumer: ConsumerView, { pull, push }: LeaderView): Json[] {
+export function takeMemory(consumer: ConsumerView, { pull, push, features }: LeaderView): Json[] {
   const { marks, steadyMs } = consumer;
   const { queue } = consumer.state;
   const atMs = Math.floor(consumer.nowMs);
@@ -25,6 +25,7 @@ export function takeMemory(consumer: ConsumerView, { pull, push }: LeaderView): 
   const notes: Json[] = [{ atMs, deliveredMs, ackedMs, pin: pull?.pin.note(), push: push?.note() }];
   notes.push({ listThrough: consumer.skipList.through, pending: consumer.count.reported });
   notes.push({ filters: consumer.settings.filters.join(' '), count: consumer.count.known });
+  for (const sequence of features.deadLetters?.waitingSequences ?? []) queue.add(sequence);
   while (queue.size > 0) {
     const due: number[] = [];
     for (let next = queue.first(); next > 0 && due.length < duePerNote; next = queue.first()) {
@@ -46,7 +47,7 @@ export function resumeMemory(
   notes: readonly Json[],
 ): void {
   const { state, marks, nowMs, steadyMs } = consumer;
-  const { pull, push } = leader;
+  const { pull, push, features } = leader;
   for (const note of notes) {
     const notedMs = steadyMs - Math.max(0, nowMs - countOf(note.atMs));
     marks.lastDeliveredMs = countOf(note.deliveredMs) || marks.lastDeliveredMs;
@@ -54,8 +55,9 @@ export function resumeMemory(
     if (note.pin !== undefined) pull?.pin.resume(objectOf(note.pin));
     if (note.push !== undefined) push?.resume(objectOf(note.push), notedMs);
     if (note.pull !== undefined) pull?.add(decodePull(objectOf(note.pull), notedMs), steadyMs);
-    for (const due of listOf(note.due))
-      if (state.isSent(countOf(due))) state.queue.add(countOf(due));
+    for (const due of listOf(note.due).map(countOf))
+      if (state.isSent(due) && features.deadLetters?.takesFailed(due) !== true)
+        state.queue.add(due);
   }
   leader.signal();
 }

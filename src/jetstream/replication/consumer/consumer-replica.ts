@@ -297,10 +297,13 @@ export class ConsumerReplica implements Replica, StateMachine {
     this.resumeDeliveries = consumer.hold();
     succession.onLeaving();
     const isHeld = !consumer.closed && (await handover.hold());
-    if (await settle(isHeld ? handoverMsMax : drainMsMax)) {
+    const stepMs = isHeld ? handoverMsMax : drainMsMax;
+    if (await settle(stepMs)) {
       leader.pull?.withdraw();
       await handover.flush();
-      await settle(isHeld ? handoverMsMax : drainMsMax);
+      // The successor would send them again, and a target that has removed the first copy would store a second one.
+      await leader.features.deadLetters?.whenSent(stepMs);
+      await settle(stepMs);
     }
     if (this.log === log) succession.bequeath(log, group, isHeld);
   }

@@ -13,6 +13,9 @@ export interface Destination extends NamedStream {
 /** Has the servers create the stream, with all its messages or not at all. */
 export type Source = (to: Destination, onProgress: OnProgress) => Promise<void>;
 
+export const stopCreatorAdvice =
+  'If an application keeps creating the stream, stop it until the restore has ended.';
+
 /** The servers free the name of an interrupted restore within this time. */
 const nameFreeMs = 45_000;
 
@@ -26,7 +29,8 @@ export function bringStream(to: Destination, source: Source): Promise<boolean> {
         return true;
       } catch (error) {
         const isTaken = errorText(error).includes('name already in use');
-        if (!isTaken || performance.now() > endMs) throw error;
+        if (!isTaken) throw error;
+        if (performance.now() > endMs) throw new Error(`${errorText(error)}\n${stopCreatorAdvice}`);
         onProgress('waiting until the name is free');
         await pause(1000);
       }

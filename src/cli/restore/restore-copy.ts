@@ -9,7 +9,7 @@ import { askServer, labelOf } from '../client/named-stream.ts';
 import { waitFor } from '../client/wait-for.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
-import { bringStream, type Destination, type Source } from './bring-stream.ts';
+import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
 import { chooseCopy, doubtsAbout, type FoundCopy } from './choose-copy.ts';
 import { findCopies, printCopies } from './find-copies.ts';
 import { isUnused, removeIfUnused } from './unused-stream.ts';
@@ -87,9 +87,10 @@ function awaitArrival(to: Destination, server: string, onProgress: OnProgress): 
     );
     if (!isArriving) return undefined;
     const error = textOf(adoptionError);
-    if (error.includes(`'${labelOf(to)}' has not been adopted: the cluster already has`))
-      await freeNameAgain(to);
-    return error || `${server} opens the files`;
+    if (!error.includes(`'${labelOf(to)}' has not been adopted: the cluster already has`))
+      return error || `${server} opens the files`;
+    await freeNameAgain(to);
+    return `${error}. ${stopCreatorAdvice}`;
   };
   return waitFor(ask, 2 * to.login.timeoutMs, onProgress);
 }

@@ -17,8 +17,8 @@ import { addConsumer, filled, settled } from './peers-world.ts';
 const single = { num_replicas: 1, inactive_threshold: 300e9 };
 
 /** `node` has the watcher W. `client` is connected to another server. */
-async function watched(isMetaLeader = false) {
-  const cluster = await SimJsCluster.start({ seed });
+async function watched(isMetaLeader = false, servers = 3) {
+  const cluster = await SimJsCluster.start({ seed, servers });
   const first = cluster.client();
   await filled(first, { name: 'S', num_replicas: 3 });
   const config = {
@@ -212,3 +212,20 @@ test('a watcher that cannot move does not hold up the other consumers', async (t
   await cluster.sleep(20_000);
   assert.ok(node.log.some((line) => /until this server is back: 1$/m.test(line)));
 });
+
+for (const from of ['its stream', 'the cluster']) {
+  test(`a watcher goes on when its running server is removed from ${from}`, async () => {
+    const { cluster, node, client, got } = await watched(false, 4);
+    const peer = node.name;
+    if (from === 'its stream') await client.api('STREAM.PEER.REMOVE.S', { peer });
+    else await cluster.client(cluster.others(node)[0], 'SYS').api('SERVER.REMOVE', { peer });
+    await cluster.sleep(5000);
+    await client.store('S', 'm10');
+    await cluster.sleep(200);
+    assert.deepEqual(
+      got.map(({ payload }) => `${payload}`),
+      Array.from({ length: 11 }, (_, i) => `m${i}`),
+    );
+    assert.notEqual((await client.api('CONSUMER.INFO.S.W')).cluster.leader, peer);
+  });
+}

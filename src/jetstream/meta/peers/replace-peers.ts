@@ -49,10 +49,9 @@ function isNeededBy(topology: Topology, { kind, group }: Assignment, peer: PeerI
   return mayLackConfirmed(group, others.filter((id) => isPresent(topology, id)).length);
 }
 
-/** By the stream, or by one of its durable consumers. */
+/** By the stream, or by one of its consumers. */
 export function isNeeded(planner: Planner, stream: StreamAssignment, peer: PeerId): boolean {
-  const durables = planner.consumersOf(stream).filter(({ config }) => config.durable_name);
-  return [stream, ...durables].some((one) => isNeededBy(planner, one, peer));
+  return [stream, ...planner.consumersOf(stream)].some((one) => isNeededBy(planner, one, peer));
 }
 
 /** As many as it should have, or as can be found. */

@@ -4,6 +4,7 @@ import type { JsClient, Received } from '../../test/replication/harness/js-clien
 import type { JsCluster } from '../../test/replication/harness/js-cluster.ts';
 
 const clientCount = 16;
+const limitMsPerDevice = 10;
 export const patiently = { timeoutMs: 120_000 };
 
 export const upTo = (count: number): number[] => [...Array(count).keys()];
@@ -91,11 +92,12 @@ export class Fleet {
   async reach(devices: readonly number[], text: string): Promise<void> {
     const { cluster } = this;
     const missing = new Set(devices);
+    const limitMs = Math.max(patiently.timeoutMs, devices.length * limitMsPerDevice);
     this.onDelivery = (device, { payload }) => `${payload}` === text && missing.delete(device);
     for (const device of devices) this.keepPulling(device);
     const publish = async (device: number): Promise<unknown> =>
       (await this.clientOf(device).ask(this.subjectOf(device), text, patiently))?.seq;
-    await Promise.all(devices.map((device) => cluster.until('a publish', () => publish(device))));
-    await cluster.until('all deliveries', () => missing.size === 0, patiently.timeoutMs);
+    await Promise.all(devices.map((device) => cluster.until('a publish', () => publish(device), limitMs)));
+    await cluster.until('all deliveries', () => missing.size === 0, limitMs);
   }
 }

@@ -11,6 +11,7 @@ import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { FormerIndexes } from './block-index/former-indexes.ts';
 import type { Compaction, Conversion } from './compaction.ts';
+import { type IndexWrites, indexWrites } from './index-writes.ts';
 import type { Loader } from './loader.ts';
 import { changesBetweenSaves, gainsFromSavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
@@ -34,6 +35,8 @@ export class Maintenance {
   private readonly loader: Loader;
   private readonly compaction: Compaction;
   private readonly host: MaintenanceHost;
+  private readonly writes: IndexWrites;
+  private readonly retry = (): void => this.start();
   private timer: Timer | undefined = undefined;
   private running: Promise<void> | undefined = undefined;
   private stopped = false;
@@ -58,6 +61,7 @@ export class Maintenance {
     this.loader = loader;
     this.host = host;
     this.compaction = compaction;
+    this.writes = indexWrites(core.parts.scheduler);
     this.indexMs = core.parts.clock.monotonicMs();
     this.isOutdated = core.rebuilt;
   }
@@ -152,14 +156,17 @@ export class Maintenance {
       if (!(await this.compaction.run(block))) failures++;
     }
     if (this.stopped) return;
-    if (this.isIndexDue()) await this.index();
-    // A block is deleted a moment after the change that emptied it, which index.db may show already.
-    else if (this.core.changes === this.indexed) await this.host.formerIndexes.release();
+    if (!this.isIndexDue()) {
+      // A block is deleted a moment after the change that emptied it, which index.db may show already.
+      if (this.core.changes === this.indexed) await this.host.formerIndexes.release();
+    } else if (this.writes.isFull && !this.isFarBehind()) this.writes.ask(this.retry);
+    else await this.writes.run(() => this.index());
   }
 
   private async index(): Promise<void> {
     const { core, host } = this;
     this.indexMs = core.parts.clock.monotonicMs();
+    this.writes.withdraw(this.retry);
     this.tried = core.changes;
     this.isOutdated = false;
     const mark = host.formerIndexes.mark;
@@ -195,6 +202,7 @@ export class Maintenance {
 
   async stop(): Promise<void> {
     this.stopped = true;
+    this.writes.withdraw(this.retry);
     this.timer?.clear();
     this.timer = undefined;
     await this.idle();

@@ -2,6 +2,9 @@ import { invariant } from '../../base/invariant.ts';
 
 /** Runs up to this are copied byte by byte. */
 const shortBytes = 64;
+/** Most files are small, and V8 collects its whole heap when many large buffers are allocated. */
+const firstChunkBytesMax = 4096;
+const chunkGrowth = 4;
 
 /**
  * Builds a store file from its fields, in chunks, so that a large one is never copied to grow. The chunks
@@ -15,7 +18,7 @@ export class ByteWriter {
 
   constructor(chunkBytes = 4096) {
     this.chunkBytes = chunkBytes;
-    this.buffer = Buffer.allocUnsafeSlow(chunkBytes);
+    this.buffer = Buffer.allocUnsafeSlow(Math.min(chunkBytes, firstChunkBytesMax));
   }
 
   /** What was written, in order; nothing may be written afterwards. */
@@ -40,7 +43,8 @@ export class ByteWriter {
   private reserve(size: number): number {
     if (this.at + size > this.buffer.length) {
       this.done.push(this.buffer.subarray(0, this.at));
-      this.buffer = Buffer.allocUnsafeSlow(Math.max(this.chunkBytes, size));
+      const bytes = Math.min(this.chunkBytes, chunkGrowth * this.buffer.length);
+      this.buffer = Buffer.allocUnsafeSlow(Math.max(bytes, size));
       this.at = 0;
     }
     const at = this.at;

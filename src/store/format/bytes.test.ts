@@ -69,3 +69,14 @@ test('numbers above 2^53, varints that do not end or are too long, and what is c
   assert.throws(() => reader(Buffer.alloc(8, 255)).u64(), StoreFormatError);
   assert.throws(() => reader(Buffer.alloc(3)).bytes(4), StoreFormatError);
 });
+
+test('a writer for large files takes little memory for a small one, and grows to its chunk size', () => {
+  const to = new ByteWriter(256 << 10);
+  to.u32(0);
+  assert.equal(to.finish().buffer.byteLength, 4096);
+  for (let i = 1; i < 200_000; i++) to.u32(i);
+  const sizes = to.chunks().map(({ buffer }) => buffer.byteLength >> 10);
+  assert.deepEqual(sizes, [4, 16, 64, 256, 256, 256]);
+  const all = to.finish();
+  for (let i = 0; i < 200_000; i++) assert.equal(all.readUInt32LE(4 * i), i);
+});

@@ -38,7 +38,7 @@ const empty = Buffer.alloc(0);
 
 export class SnapshotWriter {
   private readonly output: Uint8Array[] = [s2StreamIdentifier];
-  private pending = new ByteWriter(chunkBytes * 2);
+  private readonly pending = new ByteWriter(chunkBytes * 2);
   private pendingBytes = magic.length;
 
   constructor() {
@@ -68,12 +68,9 @@ export class SnapshotWriter {
   }
 
   private compress(): void {
-    for (const bytes of this.pending.chunks()) {
-      for (let at = 0; at < bytes.length; at += chunkBytes) {
-        this.output.push(...encodeS2Chunk(bytes.subarray(at, at + chunkBytes)));
-      }
-    }
-    this.pending = new ByteWriter(chunkBytes * 2);
+    const bytes = this.pending.take();
+    for (let at = 0; at < bytes.length; at += chunkBytes)
+      this.output.push(...encodeS2Chunk(bytes.subarray(at, at + chunkBytes)));
     this.pendingBytes = 0;
   }
 

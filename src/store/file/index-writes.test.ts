@@ -11,7 +11,10 @@ test('only a few are written at a time, and all within seconds', async (t) => {
   const one = bench(1);
   const { platform } = one;
   const sleep = (ms: number) =>
-    runUntil(platform, new Promise<void>((resolve) => platform.timers.after(ms, resolve)));
+    platform.time.runUntil(
+      new Promise<void>((resolve) => platform.timers.after(ms, resolve)),
+      2 * ms,
+    );
   const open = (name: string) => {
     const path = `$G/streams/${name}`;
     return openBench({ ...one, parts: { ...one.parts, name, path, directory: `/js/${path}` } });

@@ -263,6 +263,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['Each change has one response and', 'test/replication/meta-api.test.ts', 'each change is answered and advised once in the cluster'],
   ['A larger `max_bytes` is checked against', 'test/replication/meta-api.test.ts', 'a stream does not grow beyond the room of its servers'],
   ['Before a peer or a running', 'test/replication/peers-change.test.ts', 'removing a peer or a running server moves its last copies away first'],
+  ['Removing a running server from', 'test/replication/departure.test.ts', 'a watcher goes on when its running server is removed from ${from}'],
   ['A file stream whose last copy', 'test/replication/peers-change.test.ts', 'a stream whose last copy is on a removed server waits for it'],
   ['A removed peer stays in `desired.removed`', 'test/replication/peers-change.test.ts', 'a group elects without a removed peer that is wanted back at once'],
   ['If a quorum of members has', 'test/replication/failover.test.ts', 'the same when either follower lacks the last entries'],
@@ -295,6 +296,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   // Added to JetStream
   ['A consumer with `tnatsd.order` in its', 'test/replication/feature-keys.interop.test.ts', 'nats-server opens a store with held messages and dead letters, and loses none of them'],
   ['A consumer with `tnatsd.dead_letter` stores [dead letters](DEAD-LETTERS.md)', 'test/replication/dead-letters.test.ts', 'a power cut at any moment loses no dead letter, and makes no second copy'],
+  ['A stream without a duplicate window that', 'test/replication/dead-letters.test.ts', 'a target without a duplicate window stores a letter once after ${name} of its consumer'],
   ['A stream with `tnatsd.read_consistency` has [strong reads](STRONG-READS.md)', 'test/replication/strong-reads.test.ts', 'a leader that is cut off answers with an old value only without the key'],
   ['No mirror of a stream with', 'test/replication/feature-keys.test.ts', 'no mirror answers for a stream with strong reads, and a bad key of a stream is refused'],
   ['Metadata under `tnatsd.` with an unknown', 'test/replication/feature-keys.test.ts', 'a key or value that a consumer cannot have is refused with its name and what it takes'],

@@ -97,7 +97,9 @@ export class Fleet {
     for (const device of devices) this.keepPulling(device);
     const publish = async (device: number): Promise<unknown> =>
       (await this.clientOf(device).ask(this.subjectOf(device), text, patiently))?.seq;
-    await Promise.all(devices.map((device) => cluster.until('a publish', () => publish(device), limitMs)));
+    await Promise.all(
+      devices.map((device) => cluster.until('a publish', () => publish(device), limitMs)),
+    );
     await cluster.until('all deliveries', () => missing.size === 0, limitMs);
   }
 }

@@ -100,7 +100,7 @@ test('a cluster whose servers are all healthy places a stream on all of them', a
   }
 });
 
-test('an ephemeral consumer with one replica ends when its server leaves the stream', async () => {
+test('an ephemeral consumer with one replica ends when its server is down and leaves the stream', async () => {
   for (const seed of seeds) {
     const cluster = await started(slowCluster({ seed, servers: 4 }));
     const client = cluster.client();
@@ -110,9 +110,13 @@ test('an ephemeral consumer with one replica ends when its server leaves the str
       stream_name: 'S',
       config,
     });
-    await client.api('STREAM.PEER.REMOVE.S', { peer: group.leader });
+    const node = cluster.node(group.leader);
+    const admin = cluster.client(cluster.others(node)[0]);
+    await node.kill();
+    await cluster.sleep(15_000);
+    await admin.api('STREAM.PEER.REMOVE.S', { peer: node.name });
     await cluster.sleep(10_000);
-    assert.equal((await client.tryApi(`CONSUMER.INFO.S.${name}`))?.error?.err_code, 10_014);
+    assert.equal((await admin.tryApi(`CONSUMER.INFO.S.${name}`))?.error?.err_code, 10_014);
   }
 });
 

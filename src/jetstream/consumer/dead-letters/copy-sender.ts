@@ -8,9 +8,9 @@ import { errorText } from '../../../base/error-text.ts';
 import { nextBackoffMs } from '../../../platform/backoff.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import { afterDuration } from '../../../platform/timer-kinds.ts';
-import { Waits } from '../../../platform/waits.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import { deadLetterPrefix } from '../../config/feature-keys.ts';
+import { Condition } from '../../context/condition.ts';
 import type { LetterCopy } from '../../context/letter-targets.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
@@ -58,7 +58,7 @@ export class CopySender {
   private readonly inFlight = { count: 0, bytes: 0 };
   private readonly link: TargetLink;
   private readonly msg = new StoredMsg();
-  private readonly progress: Waits;
+  private readonly progress: Condition;
   /** Set until the end of the turn, or until a message has been loaded from disk. */
   private isBusy = false;
 
@@ -66,15 +66,12 @@ export class CopySender {
     this.consumer = consumer;
     this.listener = listener;
     this.link = new TargetLink(consumer, (sequence, body) => this.processResponse(sequence, body));
-    this.progress = new Waits(consumer.host.timers);
+    this.progress = new Condition(consumer.host);
   }
 
   /** Resolves when no copy is queued or in flight, or after `ms`. Those that wait for a retry do not count. */
   async whenSent(ms: number): Promise<void> {
-    const { clock } = this.consumer.host;
-    const endMs = clock.monotonicMs() + ms;
-    while (this.waiting.size + this.inFlight.count > 0 && clock.monotonicMs() < endMs)
-      await this.progress.wait(endMs - clock.monotonicMs());
+    await this.progress.until(() => this.waiting.size + this.inFlight.count === 0, ms);
   }
 
   add(sequence: number, facts: LetterFacts, { isNew } = { isNew: false }): void {
@@ -113,7 +110,7 @@ export class CopySender {
   private withdraw(copy: Copy): void {
     this.waiting.delete(copy);
     copy.timer?.clear();
-    this.progress.wake();
+    this.progress.notify();
     if (copy.bytes === 0) return;
     this.inFlight.count--;
     this.inFlight.bytes -= copy.bytes;

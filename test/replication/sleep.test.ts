@@ -6,6 +6,7 @@ import { Fleet, upTo } from '../../bench/idle/fleet.ts';
 import { InternalClient } from '../../src/deliver/internal-client.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { handoverLimits } from '../../src/jetstream/replication/driver/raft-groups.ts';
+import { silenceLimits } from '../../src/jetstream/replication/driver/sleep/pulses.ts';
 import { actAsThousands } from '../sim/replication/eager-sleep.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { streamsOf } from '../sim/replication/replicas.ts';
@@ -73,6 +74,41 @@ test('groups sleep while a server is down, and only those that have changed wake
   await cluster.sleep(20_000);
   assert.equal(new Set(heard()).size, changed.size);
   assert.ok(allSleep(cluster.nodes));
+});
+
+test('a server that stands still for a while costs idle consumers no election, and delays no message', async (t) => {
+  const { cluster, fleet, victim, patches, listen, ledByVictim } = await scene(t, 24);
+  patches.assign(silenceLimits, { pulsesMax: 20 });
+  const [early, late, ...idle] = ledByVictim() as [number, number, ...number[]];
+  for (const device of fleet.devices) fleet.keepPulling(device);
+  const placement = { preferred: 'n1' };
+  if ((await cluster.leaderOf('S0')) === victim)
+    await cluster.client().api('STREAM.LEADER.STEPDOWN.S0', { placement });
+  await cluster.sleep(5000);
+  const heard = listen();
+  const leads = (device: number) =>
+    cluster.running.some((node) =>
+      [...streamsOf(node)[0]!.consumers].some((one) => one.name === `D${device}` && one.leads),
+    );
+  victim.pause();
+  for (const device of [early, late]) {
+    await cluster.client().store(`S0.${device}`);
+    await cluster.until(`a leader of D${device}`, () => leads(device), 10_000);
+  }
+  victim.resume();
+  await cluster.sleep(20_000);
+  assert.equal(new Set(heard().map((subject) => subject.split('.')[2])).size, 2);
+  assert.ok(idle.length > 0);
+  assert.deepEqual(ledByVictim(), idle);
+  assert.ok(allSleep(cluster.nodes));
+});
+
+test('idle consumers elect when a server stays silent', async (t) => {
+  const { cluster, victim } = await scene(t, 24);
+  victim.pause();
+  await cluster.sleep(30_000);
+  const leaders = cluster.running.flatMap(groupsOf).filter(({ leads }) => leads);
+  assert.equal(leaders.length, groupsOf(victim).length);
 });
 
 for (const need of ['a pull', 'a message', 'an info']) {

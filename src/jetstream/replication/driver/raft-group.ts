@@ -248,9 +248,10 @@ export class RaftGroup implements Sleeper {
 
   /** Hot. A client waits for this group, so its election does not wait for those of others. */
   onNeeded(): void {
-    const { core } = this;
-    if (this.turn === undefined && core.leader !== '' && !core.hurries) return;
-    if (core.role === 'leader' || this.sleep === undefined) return;
+    const { core, sleep } = this;
+    const hasWoken = sleep?.wakeIfSilent() === true;
+    if (!hasWoken && this.turn === undefined && core.leader !== '' && !core.hurries) return;
+    if (core.role === 'leader' || sleep === undefined) return;
     this.beginTurn().onNeeded();
   }
 

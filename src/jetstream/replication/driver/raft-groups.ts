@@ -118,7 +118,7 @@ export class RaftGroups {
     const { parts, all } = this;
     if (parts.pulsing === undefined) return undefined;
     return new Pulses(
-      { ...parts, ...parts.pulsing },
+      { ...parts, ...parts.pulsing, groups: all },
       {
         onNote: (contact, note) => all.get(note[1])?.sleep?.onNote(contact, note),
         onPeerChange(peer) {

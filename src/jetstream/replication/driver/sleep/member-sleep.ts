@@ -23,7 +23,10 @@ export const sleepRules = { isEager: false };
 export interface SleepingGroup {
   readonly name: string;
   readonly core: RaftCore;
-  readonly machine: Pick<StateMachine, 'digest' | 'onSleep' | 'onOtherDigest' | 'onWake'>;
+  readonly machine: Pick<
+    StateMachine,
+    'digest' | 'isIdle' | 'onSleep' | 'onOtherDigest' | 'onWake'
+  >;
   /** It has stored and applied all that it knows to be committed, and no learner has to hear its leader. */
   readonly maySleep: boolean;
   act<T>(run: (core: RaftCore, nowMs: number) => T): T | undefined;
@@ -141,11 +144,28 @@ export class MemberSleep {
     this.group.act((core, nowMs) => core.wake(nowMs, nowMs - lastContactMs));
   }
 
+  /** Hot. Wakes a follower whose leader's server is silent, and returns whether it did. */
+  wakeIfSilent(): boolean {
+    if (this.contact?.isSilent !== true) return false;
+    this.wakeFollower(this.contact);
+    return true;
+  }
+
+  private onSilence(peer: PeerId): void {
+    const { group, pulses } = this;
+    const { core, machine } = group;
+    if (!core.isAsleep || machine.isIdle?.() === true) return;
+    const heard = core.members.peers.filter((one) => pulses.contactWith(one)?.isSilent === false);
+    if (!this.hasOffered) this.wakeIfSilent();
+    else if (heard.length + 1 < core.quorum) group.wakeInTurn(peer);
+  }
+
   onPeerChange(peer: PeerId): void {
     const { group, contact, pulses } = this;
     const { core, name } = group;
     if (!core.members.peers.includes(peer)) return;
     if (contact?.isOpen === false) this.wakeFollower(contact);
+    else if (pulses.contactWith(peer)?.isSilent === true) this.onSilence(peer);
     else if (!core.isAsleep) pulses.contactWith(peer)?.send(['asks', name]);
     else if (!this.hasOffered) return;
     else if (!pulses.sendsPulses(peer)) group.act((_, nowMs) => core.wake(nowMs));

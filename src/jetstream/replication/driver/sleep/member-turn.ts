@@ -88,7 +88,9 @@ export class MemberTurn implements TurnTaker {
     host.wakeTurns.leave(this);
     const { members, leader } = member.core;
     const voters = members.peers.filter(
-      (peer) => peer === host.self || (peer !== leader && host.pulses?.contactWith(peer)),
+      (peer) =>
+        peer === host.self ||
+        (peer !== leader && host.pulses?.contactWith(peer)?.isSilent === false),
     );
     member.act((core, nowMs) => core.campaignInTurn(turnOf(host.self, voters, member.name), nowMs));
   }

@@ -5,6 +5,9 @@
  * and all that they have said is void when it ends. Each side has a random epoch, which the other one repeats. A server that starts,
  * misses a pulse or hears none for a while takes a new epoch, and that ends the contact on both sides.
  *
+ * To wake all groups and put them to sleep again takes longer the more there are, and can stall a server for long enough to end its
+ * other contacts. So with many groups a contact is first only _silent_, which wakes those that have work, and can go on afterwards.
+ *
  *     JSON { from, epoch, echo, number, notes: [[kind, group, term, index, digest], …] }
  */
 import { countOf, type Json, listOf, parseObject, textOf } from '../../../../base/foreign-json.ts';
@@ -20,6 +23,9 @@ const subject = '$JSC.TNATSD.PULSE';
 const silentPulsesMax = 4;
 const notesPerPulse = 500;
 
+/** A silent contact lasts for one more pulse with each so many groups, up to a limit. Tests lower the first. */
+export const silenceLimits = { groupsPerPulse: 4000, pulsesMax: 30 };
+
 /** member-sleep.ts says what they mean. */
 export type NoteKind = 'offers' | 'accepts' | 'refuses' | 'withdraws' | 'asks';
 export type Note = readonly [
@@ -31,13 +37,15 @@ export type Note = readonly [
 ];
 
 export interface Contact extends StandIn {
+  /** The peer has not been heard for an election timeout. */
+  readonly isSilent: boolean;
   /** The note leaves at the end of the turn, or with the next pulse. */
   send(note: Note, when?: 'now' | 'later'): void;
 }
 
 export interface PulseListener {
   onNote(contact: Contact, note: Required<Note>): void;
-  /** The contact with the peer has begun or ended, or the peer no longer sends pulses. */
+  /** The contact with the peer has begun, fallen silent or ended, or the peer no longer sends pulses. */
   onPeerChange(peer: PeerId): void;
 }
 
@@ -50,6 +58,7 @@ export interface PulseParts {
   readonly random: Random;
   /** Whether a peer is a member of the meta group that is known to have the feature. */
   readonly sendsPulses: (peer: PeerId) => boolean;
+  readonly groups: { readonly size: number };
 }
 
 export class Pulses {
@@ -108,7 +117,7 @@ export class Pulses {
 
 /** The pulses to and from one peer. */
 class PulseLine {
-  contact: (Contact & { lastContactMs: number; isOpen: boolean }) | undefined;
+  contact: (Contact & { lastContactMs: number; isOpen: boolean; isSilent: boolean }) | undefined;
   private readonly parts: PulseParts;
   private readonly listener: PulseListener;
   private readonly peer: PeerId;
@@ -144,8 +153,16 @@ class PulseLine {
   }
 
   tick(): void {
-    if (this.contact !== undefined && ++this.silentPulses >= silentPulsesMax) this.beginEpoch();
-    else this.sendSoon();
+    const { contact } = this;
+    this.sendSoon();
+    if (contact === undefined || ++this.silentPulses < silentPulsesMax) return;
+    const { groupsPerPulse, pulsesMax } = silenceLimits;
+    const further = Math.min(pulsesMax, Math.floor(this.parts.groups.size / groupsPerPulse));
+    if (this.silentPulses >= silentPulsesMax + further) this.beginEpoch();
+    else if (!contact.isSilent) {
+      contact.isSilent = true;
+      this.listener.onPeerChange(this.peer);
+    }
   }
 
   process(pulse: Json): void {
@@ -158,6 +175,7 @@ class PulseLine {
     if (pulse.echo !== this.epoch) return;
     const contact = this.contact ?? this.beginContact();
     contact.lastContactMs = this.parts.clock.monotonicMs();
+    contact.isSilent = false;
     this.silentPulses = 0;
     for (const note of listOf(pulse.notes)) {
       const [kind, group, term, index, digest] = listOf(note);
@@ -176,6 +194,7 @@ class PulseLine {
       peer: this.peer,
       lastContactMs: this.parts.clock.monotonicMs(),
       isOpen: true,
+      isSilent: false,
       send: (note: Note, when = 'now'): void => {
         if (!contact.isOpen) return;
         if (this.notes.push(note) >= notesPerPulse || when === 'now') this.sendSoon();

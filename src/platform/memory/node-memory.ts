@@ -54,6 +54,15 @@ export function heapUse(): { used: number; max: number } {
   return { used: used_heap_size - youngSpace().space_used_size, max };
 }
 
+/**
+ * By default, V8 marks the whole heap for every 64 MiB of new buffers, and until that is done, each further buffer costs milliseconds.
+ * With a heap of gigabytes, a burst then stalls the server for seconds. A V8 that does not know the flag would print an error.
+ */
+function countBuffersWithHeap(): void {
+  if (/^(13|14)\./.test(process.versions.v8))
+    v8().setFlagsFromString('--external-memory-accounted-in-global-limit');
+}
+
 export const nodeRuntime: KeptRuntime = {
   collectGarbage,
   heapBytes: () => heapUse().used,
@@ -67,6 +76,7 @@ export const nodeRuntime: KeptRuntime = {
     if (isHeapLarge || v8().getHeapStatistics().used_heap_size < largeHeap.bytes) return;
     isHeapLarge = true;
     v8().setFlagsFromString(`--heap-growing-percent=${largeHeap.growthPercent}`);
+    countBuffersWithHeap();
   },
   // Its maximum is fixed when Node starts, but the factor by which it grows is not.
   limitYoungSpace(bytes: number): void {

@@ -79,8 +79,9 @@ export class CatchUps {
 
   private describe(): string {
     const { name, core } = this.parts;
+    const leader = core.leader === '' ? 'its last leader' : `its leader ${core.leader}`;
     return (
-      `Raft group ${name} is behind its leader ${core.leader}, and has received nothing after entry ${core.lastIndex} ` +
+      `Raft group ${name} is behind ${leader}, and has received nothing after entry ${core.lastIndex} ` +
       `for ${stalledMs / 1000} s: check the disks of both servers and the route between them`
     );
   }

@@ -20,3 +20,12 @@ export async function eachFile<Item>(
   );
   return crowdedOut.length === 0 ? failed : ((await eachFile(crowdedOut, 1, work)) ?? failed);
 }
+
+/** Works on one at a time, or on several if they are many. When it rejects, no work is under way any more. */
+export async function allFiles<Item>(
+  all: readonly Item[],
+  work: (one: Item) => Promise<unknown>,
+): Promise<void> {
+  const failed = await eachFile(all, all.length > manyFiles.from ? manyFiles.atOnce : 1, work);
+  if (failed !== undefined) throw failed;
+}

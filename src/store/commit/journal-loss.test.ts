@@ -4,7 +4,9 @@ import { test } from 'node:test';
 import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';
 import { batchAlignment, encodeBatch, journalIdBytes } from './journal-format.ts';
 import { scanWitnessedJournal } from './journal-loss.ts';
+import { scanJournal } from './journal-scan.ts';
 import { JournalWitness, readWitness, witnessFileName } from './journal-witness.ts';
+import { journalDirectoryName } from './open-committer.ts';
 
 type Batch = readonly [sequence: number, base: number];
 
@@ -108,4 +110,24 @@ test('a witness with any flipped bit, or of any shorter length, says nothing', (
       disk.writeFileSync(witnessPath, whole.subarray(0, bit >> 3));
       assert.equal(await readWitness(disk, storeDirectory), undefined, `${bit >> 3} bytes`);
     }
+  }));
+
+test('a segment that grows keeps an aligned size, so a crash does not make it look cut off', () =>
+  new CommitWorld(1).run(async (world) => {
+    const { disk } = world.platform;
+    const writer = world.writer(await world.open('always', { segmentBytes: 16_384 }));
+    const directory = `${storeDirectory}/${journalDirectoryName}`;
+    const sizes = new Set<number>();
+    for (let i = 0; i < 30; i++) {
+      writer.replace('a/state', 'x'.repeat(i % 5 === 0 ? 20_001 : 5000));
+      await writer.committed();
+      const { segments } = await scanJournal(disk, directory);
+      for (const { bytes } of segments) sizes.add(bytes);
+      await world.sleep(2000);
+    }
+    assert.ok([...sizes].some((bytes) => bytes > 20_001));
+    assert.deepEqual(
+      [...sizes].filter((bytes) => bytes % batchAlignment !== 0),
+      [],
+    );
   }));

@@ -240,6 +240,8 @@ export class Journal {
       return;
     }
     try {
+      // After a crash, a size that is not aligned would look like a file that was cut off.
+      if (end + length > segment.bytes) await handle.truncate(end + alignBatch(length));
       await writeParts(handle, parts, end);
     } catch (error) {
       // Without room the batch is cut off, and the next one takes its place.

@@ -8,7 +8,7 @@
  */
 import { dirname } from 'node:path';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
-import { eachFile, manyFiles } from './each-file.ts';
+import { allFiles } from './each-file.ts';
 import type { FileAccess } from './file-access.ts';
 import { entryKinds, type JournalBatch, type JournalEntry } from './journal-format.ts';
 import { PathMap } from './path-map.ts';
@@ -42,7 +42,7 @@ export async function replay(
   const refused = new Map<string, readonly JournalEntry[]>();
   // A killed process may not have synced the directories that it made, including that of the journal.
   const directories = new Set([access.directory]);
-  await redoAll([...files], async ([path, entries]) => {
+  await allFiles([...files], async ([path, entries]) => {
     const absolute = `${access.directory}/${path}`;
     const directory = dirname(absolute);
     if (await isRemoved(access, absolute, entries)) {
@@ -64,14 +64,8 @@ export async function replay(
       refused.set(path, entries);
     }
   });
-  await redoAll([...directories], (directory) => access.disk.syncDirectory(directory));
+  await allFiles([...directories], (directory) => access.disk.syncDirectory(directory));
   return { files: files.size - removed, refused, notes, errors };
-}
-
-/** When it rejects, nothing is being written any more. */
-async function redoAll<T>(all: readonly T[], work: (one: T) => Promise<unknown>): Promise<void> {
-  const failed = await eachFile(all, all.length > manyFiles.from ? manyFiles.atOnce : 1, work);
-  if (failed !== undefined) throw failed;
 }
 
 async function isRemoved(

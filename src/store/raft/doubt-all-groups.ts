@@ -5,6 +5,7 @@
 
 import type { Disk } from '../../platform/disk.ts';
 import { visibleFoldersIn } from '../../platform/files/read-if-there.ts';
+import { allFiles } from '../commit/each-file.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { lostEra } from './early-format.ts';
 import { marksFile } from './group-files.ts';
@@ -14,12 +15,12 @@ export async function doubtAllGroups(disk: Disk, storeDir: string): Promise<numb
   let count = 0;
   for (const account of await visibleFoldersIn(disk, storeDir)) {
     const groups = `${storeDir}/${account}/${storeNames.groups}`;
-    for (const group of await visibleFoldersIn(disk, groups)) {
+    await allFiles(await visibleFoldersIn(disk, groups), async (group) => {
       const { isJoining, early } = await marksFile.read(disk, `${groups}/${group}`);
       const marks = { isJoining, isInDoubt: true, early: early && lostEra };
       await marksFile.replace(disk, `${groups}/${group}`, marks);
       count++;
-    }
+    });
   }
   return count;
 }

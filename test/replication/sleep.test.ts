@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { Fleet, upTo } from '../../bench/idle/fleet.ts';
 import { InternalClient } from '../../src/deliver/internal-client.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
-import { handoverLimits } from '../../src/jetstream/replication/driver/raft-groups.ts';
+import { handoverLimits, RaftGroups } from '../../src/jetstream/replication/driver/raft-groups.ts';
 import { silenceLimits } from '../../src/jetstream/replication/driver/sleep/pulses.ts';
 import { actAsThousands } from '../sim/replication/eager-sleep.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -314,4 +314,26 @@ test('the file of a consumer with a short log is current after a reset, a shutdo
   await client.api('CONSUMER.RESET.S0.D0', { seq: 1 });
   await cluster.sleep(60_000);
   assert.equal(floorInFile(), 0);
+});
+
+test('a server that starts opens a bounded number of consumers at a time', async (t) => {
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  const cluster = await SimJsCluster.start();
+  const fleet = new Fleet(cluster, 240, 60);
+  await fleet.createStreams();
+  await fleet.createConsumers();
+  await cluster.sleep(20_000);
+  const victim = cluster.nodes[2]!;
+  await victim.stop();
+  let [underWay, most] = [0, 0];
+  patches.around(RaftGroups, 'open', async (_, open, { name }) => {
+    if (!name.startsWith('C-')) return open();
+    most = Math.max(most, ++underWay);
+    await new Promise<void>((resolve) => cluster.time.after(1000, resolve));
+    return open().finally(() => underWay--);
+  });
+  await victim.start();
+  await untilHealthy(cluster, victim);
+  assert.equal(most, 128);
 });

@@ -5,6 +5,7 @@
  */
 
 import { mapConcurrently } from '../../../base/concurrently.ts';
+import { fewPerOwner } from '../../../base/few-at-a-time.ts';
 import { nextBackoffMs } from '../../../platform/backoff.ts';
 import { pacedJobs } from '../../../platform/paced-jobs.ts';
 import { apiError } from '../../errors/error-table.ts';
@@ -27,6 +28,8 @@ import { StreamSteps } from './stream-steps.ts';
 import { UnservedSteps } from './unserved-steps.ts';
 
 const consumersTogether = 64;
+/** For each account. The reads of all that are being opened can end in one turn, which would stall the server at a start. */
+const openings = fewPerOwner(128);
 const retryMs = { first: 1000, most: 30_000 } as const;
 
 /** The parts that all reconcilers of a server share. */
@@ -209,7 +212,7 @@ export class StreamReconciler {
   /** `isStreamOpen`: their files may be here, though the stream does not run yet. */
   private async reconcileConsumers(names: Iterable<string>, isStreamOpen: boolean): Promise<void> {
     const jobs = pacedJobs(this.parts.cluster.js.host.scheduler);
-    await mapConcurrently([...names], consumersTogether, async (name) => {
+    const reconcileOne = async (name: string): Promise<void> => {
       await new Promise<void>((resolve) => jobs.run(this.accountName, resolve));
       const record = this.consumers.get(name);
       // The assignments may be those of another stream of the name by now.
@@ -218,6 +221,12 @@ export class StreamReconciler {
       if (!(await record.attempt(() => this.reconcileConsumer(name, record, isStreamOpen))))
         this.marked.add(name);
       if (record.isEmpty && !this.marked.has(name)) this.consumers.delete(name);
+    };
+    await mapConcurrently([...names], consumersTogether, (name) => {
+      const account = this.streamRecord.running?.stream.account;
+      const isOpen = this.consumers.get(name)?.running !== undefined;
+      if (isOpen || account === undefined) return reconcileOne(name);
+      return openings(account).run(() => reconcileOne(name));
     });
   }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { GCProfiler } from 'node:v8';
 import { nodeMachine } from './machine.ts';
 
 const bytes = 64 << 20;
@@ -13,4 +14,13 @@ test('memory that nobody uses any more is given back at once, and nobody else ge
   nodeMachine.releaseMemory();
   assert.ok(process.memoryUsage().arrayBuffers - arrayBuffers < bytes / 2);
   assert.equal(globalThis.gc, gc);
+});
+
+test('a large heap is not collected at once, because that would stall the server', () => {
+  const heap = Array.from({ length: 24 }, () => new Array(2 ** 20).fill(0.5));
+  const profiler = new GCProfiler();
+  profiler.start();
+  nodeMachine.releaseMemory();
+  const kinds = profiler.stop().statistics.map(({ gcType }) => gcType);
+  assert.ok(!kinds.includes('MarkSweepCompact'), `with ${heap.length} arrays: ${kinds}`);
 });

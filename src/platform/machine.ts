@@ -3,7 +3,7 @@ import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
-import { collectGarbage } from './memory/node-memory.ts';
+import { collectSmallHeap } from './memory/node-memory.ts';
 
 export interface Machine {
   /** Memory in bytes: that of the machine, or what a container allows. */
@@ -18,7 +18,7 @@ export interface Machine {
   tempDir(): string;
   /** Where a store without `store_dir` goes, if the machine has a better place than `temporaryStore`. */
   defaultStore?(temporaryStore: string): string;
-  /** Frees unused memory at once. It blocks, so call it only when idle. */
+  /** Frees unused memory at once. It blocks, so call it only when idle. A large heap is left to the runtime. */
   releaseMemory(): void;
 }
 
@@ -43,7 +43,7 @@ export const nodeMachine: Machine = {
   tempDir: () => goTempDir(process.env, process.platform),
   defaultStore: (temporaryStore) =>
     chooseDefaultStore(temporaryStore, process.env.TNATSD_STORE_VOLUME),
-  releaseMemory: collectGarbage,
+  releaseMemory: collectSmallHeap,
 };
 
 /** A machine of 1 GiB of memory with 10 GiB to write. */

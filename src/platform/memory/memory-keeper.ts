@@ -18,7 +18,7 @@ const fractionMin = 1 / 16;
 /** A collection stops the main thread, so it waits for this much new memory, and takes at most this share of the time. */
 const collection = { growthMinBytes: 8 * mib, growthMinShare: 1 / 16, timeShareMax: 0.25 };
 /** A larger heap is left to V8, which collects in small steps. All at once, that would stall the server. */
-const collectedHeapBytesMax = 128 * mib;
+export const collectedHeapBytesMax = 128 * mib;
 const raiseEveryMs = 5000;
 /** The next check comes before a load that allocates this fast could reach the target. */
 const pace = { bytesPerMs: mib / 2, msMin: 25, msMax: 1000 };

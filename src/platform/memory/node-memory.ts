@@ -1,5 +1,5 @@
 /** V8's heap and collector. `node:v8` is loaded when it is first needed, because that would slow down the start. */
-import type { KeptRuntime } from './memory-keeper.ts';
+import { collectedHeapBytesMax, type KeptRuntime } from './memory-keeper.ts';
 
 const v8 = (): typeof import('node:v8') => process.getBuiltinModule('node:v8');
 
@@ -21,6 +21,10 @@ export function collectGarbage(): void {
   collect();
   // Buffers are freed on another thread. The next collection waits for that, and a minor one has nothing else to do.
   collect({ type: 'minor' });
+}
+
+export function collectSmallHeap(): void {
+  if (heapUse().used <= collectedHeapBytesMax) collectGarbage();
 }
 
 function youngSpace(): { space_size: number; space_used_size: number } {

@@ -190,6 +190,21 @@ describe('backups', { concurrency: 3 }, () => {
     await rig.run('restore S --backup b --context app', /name one of these two backups.*exit 1$/s);
   });
 
+  test('each backup warns of a deleted stream until its last backup is gone', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    addContext(rig, 'app', { user: 'a', password: 'a' });
+    await rig.fill(3);
+    await rig.client.api('STREAM.CREATE.T', { name: 'T' });
+    const create = (expected: RegExp) => rig.run('backup create --keep 2 b app', expected);
+    await create(complete);
+    const [good] = readdirSync(`${rig.folder}/b`);
+    await rig.client.api('STREAM.DELETE.S');
+    await create(new RegExp(`> S is not in this backup.*${good}, so copy that.*exit 0$`, 's'));
+    await rig.run('restore S --backup b --context app', /if an older backup has it.*exit 1$/s);
+    await create(new RegExp(`${good}, which --keep has deleted.*exit 0$`, 's'));
+    await create(/^(?!.*Warning).*exit 0$/s);
+  });
+
   test('a watcher on a server that is down does not prevent a backup', async (t) => {
     const rig = await Rig.start(t);
     await rig.fill(3);

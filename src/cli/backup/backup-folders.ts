@@ -6,7 +6,6 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { streamsLostBetween } from './lost-streams.ts';
 import { manifestName, syncPath } from './manifest.ts';
 
 const incomplete = '-incomplete';
@@ -41,14 +40,16 @@ async function backupsIn(directory: string): Promise<string[]> {
   return names.sort().map((name) => join(directory, name));
 }
 
-/** For each stream that has gone back, the newest complete backup before `latest` that still has its earlier messages. */
-export async function backupsOfLostStreams(latest: string): Promise<Map<string, string>> {
+/** For each stream that `compare` finds, the newest complete backup before `latest` in which it does. */
+export async function lastBackupsOf(
+  compare: (earlier: string, later: string) => Promise<string[]>,
+  latest: string,
+): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   for (const path of await backupsIn(dirname(latest))) {
     if (basename(path) >= basename(latest) || path.endsWith(incomplete)) continue;
     // A damaged backup must not keep new ones from being made.
-    for (const label of await streamsLostBetween(path, latest).catch(() => []))
-      found.set(label, path);
+    for (const label of await compare(path, latest).catch(() => [])) found.set(label, path);
   }
   return found;
 }

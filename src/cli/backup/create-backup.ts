@@ -5,12 +5,8 @@ import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { contextLabel } from '../client/context-file.ts';
 import { Login, placeText } from '../client/login.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
-import {
-  backupsOfLostStreams,
-  beginBackup,
-  completeBackup,
-  deleteOldBackups,
-} from './backup-folders.ts';
+import { beginBackup, completeBackup, deleteOldBackups, lastBackupsOf } from './backup-folders.ts';
+import { streamsGoneBetween, streamsLostBetween } from './lost-streams.ts';
 import {
   checksums,
   type OffloadedStream,
@@ -95,15 +91,21 @@ export async function createBackup(
     errors.push('these accounts have no streams to save');
   await writeManifest(folder, { time, streams, offloaded, errors });
   const backup = errors.length === 0 ? await completeBackup(folder) : folder;
-  const lost = await backupsOfLostStreams(backup);
+  const lost = await lastBackupsOf(streamsLostBetween, backup);
   for (const [label, path] of lost)
     say(
       `Warning: ${label} has lost messages or was created again. ${path} has its earlier messages, and is kept. Restore the stream from it, or delete it.`,
     );
-  for (const path of keep === undefined
-    ? []
-    : await deleteOldBackups(backup, keep, [...lost.values()]))
-    say(`Deleted the old backup ${path}`);
+  const gone = errors.length === 0 ? await lastBackupsOf(streamsGoneBetween, backup) : [];
+  const deleted =
+    keep === undefined ? [] : await deleteOldBackups(backup, keep, [...lost.values()]);
+  for (const [label, path] of gone) {
+    const fate = deleted.includes(path)
+      ? 'which --keep has deleted'
+      : 'so copy that folder if you still need the stream';
+    say(`Warning: ${label} is not in this backup. Its last backup is ${path}, ${fate}.`);
+  }
+  for (const path of deleted) say(`Deleted the old backup ${path}`);
   if (errors.length > 0) return [...errors, `the backup ${backup} is incomplete`];
   say(`The backup ${backup} is complete${withoutOffloadedText(offloaded)}.`);
   return [];

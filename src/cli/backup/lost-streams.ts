@@ -1,10 +1,11 @@
-/** Finds the streams that have gone back since an earlier backup, as one with a single replica does when its disk is lost. */
+/** Finds the streams that are gone since an earlier backup, or have gone back, as one with a single replica does when its disk is lost. */
 import { countOf, textOf } from '../../base/foreign-json.ts';
 import { placeText } from '../client/login.ts';
-import { readManifest, type SavedStream, streamFolder } from './manifest.ts';
+import { type OffloadedStream, readManifest, type SavedStream, streamFolder } from './manifest.ts';
 import { readDescription } from './saved-contents.ts';
 
-const labelOf = (saved: SavedStream): string => `${placeText(saved)} > ${saved.stream}`;
+const labelOf = (saved: SavedStream | OffloadedStream): string =>
+  `${placeText(saved)} > ${saved.stream}`;
 
 /** Streams in memory are left out, because they begin again with every restart. */
 export async function streamsLostBetween(earlier: string, later: string): Promise<string[]> {
@@ -23,4 +24,13 @@ export async function streamsLostBetween(earlier: string, later: string): Promis
       lost.push(labelOf(saved));
   }
   return lost;
+}
+
+export async function streamsGoneBetween(earlier: string, later: string): Promise<string[]> {
+  const labelsIn = async (backup: string): Promise<string[]> => {
+    const { streams, offloaded } = await readManifest(backup);
+    return [...streams, ...offloaded].map(labelOf);
+  };
+  const now = new Set(await labelsIn(later));
+  return (await labelsIn(earlier)).filter((label) => !now.has(label));
 }

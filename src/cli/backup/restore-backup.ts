@@ -9,7 +9,8 @@ import { bringStream } from '../restore/bring-stream.ts';
 import { archiveSource } from '../restore/send-archive.ts';
 import { isUnused, removeIfUnused } from '../restore/unused-stream.ts';
 import { say, withProgress } from '../terminal.ts';
-import { backupsOfLostStreams, findBackup } from './backup-folders.ts';
+import { findBackup, lastBackupsOf } from './backup-folders.ts';
+import { streamsLostBetween } from './lost-streams.ts';
 import {
   damageOf,
   type OffloadedStream,
@@ -56,7 +57,7 @@ export async function restoreBackup(
   const isWanted = ({ stream }: SavedStream): boolean => stream === (options.only ?? stream);
   const planned = await planSteps(backup, manifest.streams.filter(isWanted), all, logins);
   const offloaded = await planSteps(backup, manifest.offloaded.filter(isWanted), all, logins);
-  const lost = backup === options.path ? [] : await backupsOfLostStreams(backup);
+  const lost = backup === options.path ? [] : await lastBackupsOf(streamsLostBetween, backup);
   for (const [label, path] of lost) {
     if (!planned.some((step) => step.label === label)) continue;
     const text = `${label} had lost messages or was created again before ${backup}, and ${path} has its earlier messages`;
@@ -213,7 +214,7 @@ function* obstacles(
   if (isPartial && steps.length + offloaded.length === 0)
     yield only === undefined
       ? 'the backup has no streams of these accounts'
-      : `the backup has no stream ${only} in the account of this context`;
+      : `the backup has no stream ${only} in the account of this context: if an older backup has it, name that backup's folder`;
   for (const account of isPartial ? [] : leftOut)
     yield `no context is in the account ${account}: add one, or leave the account out with --partial`;
   for (const { label, exists } of skipsExisting ? [] : steps) {

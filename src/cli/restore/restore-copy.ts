@@ -51,7 +51,7 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
   return (all) => {
     if (all.length === 0)
       throw new Error(
-        `no server has a copy of ${labelOf(to)} in its quarantine\nA deleted stream is kept only with the option keep_deleted. Check the name and the context, or use --backup or --bucket.`,
+        `no server has a copy of ${labelOf(to)} in its quarantine\nA deleted stream is kept only with the option keep_deleted, and while the disk has space. Check the name and the context, or use --backup or --bucket.`,
       );
     const named = all.filter(
       (one) => one.entry === (entry ?? one.entry) && one.server === (server ?? one.server),

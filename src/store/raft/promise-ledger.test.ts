@@ -174,6 +174,33 @@ test('a log that a leader has cut is not taken for a loss after a crash right be
     assert.equal(await verify(world, lacksAnEntry), '5, server_1');
   }));
 
+for (const votedFor of ['server_1', '",9]\\\u00e9']) {
+  test(`further cuts change only their own index in the file, after a vote for ${votedFor}`, () =>
+    afterPromise(promised, async (world) => {
+      const { ledger, committer } = await open(world);
+      const rows = async () => {
+        await committer.settled();
+        const file = await (committer.disk ?? world.platform.disk).readFile(ledgerPath);
+        return JSON.parse(file.subarray(0, -8).toString());
+      };
+      const note = (group: string, lastIndex: number) =>
+        ledger.note(group, { ...promised, votedFor, lastIndex });
+      for (const group of ['FG', 'G']) note(group, 1000);
+      ledger.require('G', 'tnatsd.idx', true);
+      await world.sleep(2000);
+      note('FG', 1001);
+      for (const index of [999, 9]) {
+        note('G', index);
+        const G = [5, votedFor, index, 'tnatsd.idx'];
+        assert.deepEqual(await rows(), { FG: [5, votedFor, 1000], G });
+      }
+      world.kill();
+      const files = { ...lacksAnEntry, vote: votedFor };
+      assert.equal(await verify(world, files), `5, ${votedFor}`);
+      assert.match(await verify(world, { ...files, entries: 8 }), /in doubt/);
+    }));
+}
+
 test('a ledger that the disk does not let it read is an error, and is read at the next try', () =>
   afterPromise(promised, (world) =>
     run(world, async (ledger) => {

@@ -28,7 +28,31 @@ const delayMs = { least: 1000, perGroup: 1 } as const;
 
 type Promised = readonly [term: number, vote: PeerId, index: number, ...files: string[]];
 
+/** Enough for a term, a vote and an index. */
+const rowBytesMax = 128;
+/** To search for more groups takes longer than to encode all. */
+const loweredMax = 64;
+
 const nothingPromised: Promised = [0, '', 0];
+
+function encodeAll(promised: ReadonlyMap<string, Promised>): Buffer {
+  const rows = Array.from(
+    promised,
+    ([group, row]) => `${JSON.stringify(group)}:${JSON.stringify(row)}`,
+  );
+  return Buffer.from(`{${rows.join(',')}}`);
+}
+
+/** Changes the JSON in place, and fills the rest of the old number with spaces. */
+function lowerIndex(json: Buffer, group: string, index: number): void {
+  const head = Buffer.from(`${JSON.stringify(group)}:[`);
+  const headAt = json.indexOf(head);
+  if (headAt < 0) return;
+  const at = headAt + head.length;
+  const row = json.toString('latin1', at, at + rowBytesMax);
+  const [, termAndVote = '', old = ''] = /^(\d+,"(?:[^"\\]|\\.)*",)(\d+)/.exec(row) ?? [];
+  if (index < Number(old)) json.write(String(index).padEnd(old.length), at + termAndVote.length);
+}
 
 export interface Promiser {
   readonly term: number;
@@ -52,6 +76,9 @@ export class PromiseLedger {
   private readonly promised = new Map<string, Promised>();
   private loaded: Promise<void> | undefined;
   private timer: Timer | undefined;
+  /** The JSON that was written last, and the groups whose logs were cut since. Undefined: the next write encodes all groups. */
+  private written: Buffer | undefined;
+  private readonly cutGroups = new Set<string>();
   /** A write waits for the next commit batch. */
   private isStaged = false;
   private isClosed = false;
@@ -104,8 +131,10 @@ export class PromiseLedger {
     if (term === known[0] && votedFor === known[1] && index === known[2]) return;
     const [, , , ...files] = known;
     this.promised.set(group, [term, votedFor, index, ...files]);
-    if (index < known[2]) this.write();
-    else this.writeSoon();
+    this.writeSoon();
+    if (index >= known[2]) return;
+    this.cutGroups.add(group);
+    this.stage();
   }
 
   /** To be called after the file's write is staged. */
@@ -133,18 +162,32 @@ export class PromiseLedger {
     });
   }
 
-  /** The content is taken when the batch is collected, so it describes what that batch and the earlier ones have. */
   write(): void {
+    this.written = undefined;
+    this.stage();
+  }
+
+  /** The content is taken when the batch is collected, so it describes what that batch and the earlier ones have. */
+  private stage(): void {
     const { writes, accountName } = this.parts;
     const path = `${accountName}/${ledgerFileName}`;
     if (this.isStaged) return;
     this.isStaged = true;
     writes.add((batch) => {
       this.isStaged = false;
-      const json = Buffer.from(JSON.stringify(Object.fromEntries(this.promised)));
+      const json = this.encode();
       writes.committer.file(path).writeLazily?.();
       batch.replace(path, Buffer.concat(withHash(key, [json])));
     });
+  }
+
+  /** After a crash, hundreds of batches may cut a log. To encode all groups for each of them would stall a server that has many. */
+  private encode(): Buffer {
+    const { promised, cutGroups, written } = this;
+    if (written === undefined || cutGroups.size > loweredMax) this.written = encodeAll(promised);
+    else for (const group of cutGroups) lowerIndex(written, group, promised.get(group)?.[2] ?? 0);
+    cutGroups.clear();
+    return this.written!;
   }
 
   /** Stages what is not written yet. */

@@ -19,7 +19,8 @@ export class FilterSet {
   readonly literal: string | undefined;
   /** The single literal as bytes. */
   readonly literalBytes: Buffer;
-  readonly literals: ReadonlySet<string>;
+  /** Undefined when there is a single literal. */
+  private readonly literals: ReadonlySet<string> | undefined;
   /** Some filter has a wildcard. */
   readonly wild: boolean;
   readonly key: string;
@@ -46,10 +47,11 @@ export class FilterSet {
     this.single = compiled.length === 1 ? compiled[0] : undefined;
     this.all = compiled.some((one) => one.isEverything);
     this.wild = compiled.some((one) => !one.isLiteral);
-    this.literals = new Set(filters.filter((_one, i) => compiled[i]?.isLiteral === true));
-    this.literal = !this.wild && this.literals.size === 1 ? filters[0] : undefined;
+    const literals = new Set(filters.filter((_one, i) => compiled[i]?.isLiteral === true));
+    this.literal = !this.wild && literals.size === 1 ? filters[0] : undefined;
+    this.literals = this.literal === undefined ? literals : undefined;
     this.literalBytes = this.literal === undefined ? Buffer.alloc(0) : compiled[0]!.bytes;
-    this.lookup = this.literals.size > storeSizes.comparedFilters;
+    this.lookup = literals.size > storeSizes.comparedFilters;
     const compared = this.lookup ? compiled.filter((one) => !one.isLiteral) : compiled;
     this.compared =
       compared.length > storeSizes.comparedFilters ? [new FilterIndex(compared)] : compared;
@@ -58,13 +60,17 @@ export class FilterSet {
   matches(buffer: Buffer, start: number, end: number): boolean {
     if (this.all) return true;
     for (const filter of this.compared) if (filter.matches(buffer, start, end)) return true;
-    return this.lookup && this.literals.has(buffer.latin1Slice(start, end));
+    return this.lookup && this.hasLiteral(buffer.latin1Slice(start, end));
   }
 
   matchesText(subject: string): boolean {
-    if (this.all || !this.wild) return this.all || this.literals.has(subject);
+    if (this.all || !this.wild) return this.all || this.hasLiteral(subject);
     if (subject.length > scratch.length) scratch = Buffer.alloc(subject.length);
     return this.matches(scratch, 0, scratch.latin1Write(subject));
+  }
+
+  private hasLiteral(subject: string): boolean {
+    return this.literals?.has(subject) ?? subject === this.literal;
   }
 
   /** Records the last match, and returns it. */

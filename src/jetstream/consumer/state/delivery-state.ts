@@ -17,6 +17,7 @@
  * It has no ack_wait, and does not count against max_ack_pending.
  */
 import { firstAtLeast } from '../../../base/first-at-least.ts';
+import { LazyMap } from '../../../base/lazy-collections.ts';
 import type { Pieces } from '../../../platform/work-turns.ts';
 import type { AckPolicy } from '../../config/consumer-config.ts';
 import { PendingRing, terminatedStampMs, unsentStampMs } from './pending-ring.ts';
@@ -55,10 +56,10 @@ const expiredPerPiece = 4096;
 export class DeliveryState {
   readonly policy: AckPolicy;
   readonly pending = new PendingRing();
-  readonly redeliveries = new Map<number, number>();
+  readonly redeliveries = new LazyMap<number, number>();
   readonly queue = new RedeliveryQueue();
   /** By sequence, the text of a `+TERM` that waits for its dead letter, if it has one. */
-  readonly termTexts = new Map<number, string>();
+  readonly termTexts = new LazyMap<number, string>();
   /** The stream sequence from which the next new message is looked for. */
   nextSequence = 1;
   /** The last message delivered, in both numberings; before the first one, where the consumer started. */

@@ -5,6 +5,7 @@
  */
 
 import { invariant } from '../../../base/invariant.ts';
+import { LazyMap } from '../../../base/lazy-collections.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
 import { turnBudgetsMs } from '../../../platform/turn-budgets.ts';
 import { replication, workTurns } from '../../../platform/work-turns.ts';
@@ -41,7 +42,7 @@ export class ApplyQueue {
   appliedBytes = 0;
   private readonly host: ApplyHost;
   private readonly machine: StateMachine;
-  private readonly held = new Map<number, AppendEntry>();
+  private readonly held = new LazyMap<number, AppendEntry>();
   private bufferedBytes = 0;
   private through = 0;
   /** A snapshot that replaces everything applied so far. */
@@ -91,6 +92,11 @@ export class ApplyQueue {
     if (entry !== undefined) this.count(-sizeOf(entry));
     this.held.delete(index);
     return entry;
+  }
+
+  /** Frees the table of entries while there are none. */
+  rest(): void {
+    if (this.held.size === 0) this.held.clear();
   }
 
   /** The log begins anew. Nothing is under way. */

@@ -4,6 +4,7 @@
  */
 
 import type { Disk } from '../../platform/disk.ts';
+import { allFiles } from '../../store/commit/each-file.ts';
 import type { StoreState } from '../../store/stream-store.ts';
 import { ownerFile } from '../context/owner-file.ts';
 import { storedStreams } from '../context/stored-streams.ts';
@@ -17,12 +18,12 @@ export const unsettledSuffix = ',unsettled';
  * are durable, and rejects with the error of the disk.
  */
 export async function doubtAllReplicas(disk: Disk, storeDir: string): Promise<void> {
-  for (const { path } of await storedStreams(disk, storeDir)) {
+  await allFiles(await storedStreams(disk, storeDir), async ({ path }) => {
     const { owner, logName } = await ownerFile.read(disk, path);
-    if (owner !== undefined && logName === undefined) continue;
+    if (owner !== undefined && logName === undefined) return;
     const { fault = 'unverified', correction, unreadable } = await replicaFile.read(disk, path);
     await replicaFile.replace(disk, path, { fault, correction, unreadable });
-  }
+  });
 }
 
 /**

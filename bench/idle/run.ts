@@ -1,6 +1,6 @@
 /** `npm run bench -- idle`: what streams and consumers cost while they have few messages or none. */
 
-import type { TargetKind } from '../../test/conformance/target.ts';
+import { startLimit, type TargetKind } from '../../test/conformance/target.ts';
 import { withCleanup } from '../../test/offload/outside-tests.ts';
 import { ProcessJsCluster } from '../../test/replication/harness/process-js-cluster.ts';
 import type { Figures } from './costs.ts';
@@ -13,6 +13,8 @@ type Load = (cluster: ProcessJsCluster, count: number, note: Figures) => Promise
 const scale = Number(process.argv[2]);
 const restScale = Number(process.argv[3]);
 const only = process.argv[4] ?? '';
+
+startLimit.ms *= Math.max(1, scale);
 
 const many =
   (perStream: number, pulls?: object): Load =>

@@ -117,11 +117,11 @@ function readPorts(dir: string, pid: number): Ports | undefined {
   }
 }
 
-/** More than a busy machine takes: only a server that does not come up costs it. */
-const startMs = 60_000;
+/** More than a busy machine takes: only a server that does not come up costs it. The bench raises it for large stores. */
+export const startLimit = { ms: 60_000 };
 
 async function waitForPorts(child: ChildProcess, dir: string, log: () => string): Promise<Ports> {
-  const deadline = Date.now() + startMs;
+  const deadline = Date.now() + startLimit.ms;
   for (;;) {
     const ports = readPorts(dir, child.pid ?? 0);
     if (ports?.nats) return ports;

@@ -13,6 +13,8 @@ export const turnBudgetsMs = {
   remoteStreamReads: 4,
   /** Applying the committed entries of one Raft group (`jetstream/replication/driver/apply-queue.ts`). */
   raftApply: 8,
+  /** Heartbeats and election timeouts of all Raft groups (`jetstream/replication/driver/raft-alarms.ts`). They must not fall behind other work. */
+  raftTimers: 50,
   /** The pieces of all long work (`work-turns.ts`). */
   longWork: 4,
   /** Beginning short jobs, such as API requests (`paced-jobs.ts`). */

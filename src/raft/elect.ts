@@ -13,6 +13,7 @@ import { hasCaughtUp, isStalled } from './catch-up.ts';
 import { targets } from './effects.ts';
 import { becomeLeader } from './lead.ts';
 import type { VoteRequest, VoteResponse } from './messages.ts';
+import { awaitsSlowLeader } from './patience.ts';
 import {
   answerPreVote,
   beginPreVote,
@@ -190,6 +191,10 @@ function waitFor(state: RaftState, ms: number): void {
 
 /** No leader was heard for too long. */
 export function onElectionTimeout(state: RaftState): void {
+  if (awaitsSlowLeader(state)) {
+    waitFor(state, raftTimes.heartbeat);
+    return;
+  }
   const { commitIndex, applied, isLogNeeded } = state;
   const isCaretaker = state.isObserver && state.mayBeCaretaker && isLogNeeded;
   state.isLogNeeded = false;

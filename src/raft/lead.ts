@@ -12,6 +12,7 @@ import { EntryList, entryTypes } from './entry-list.ts';
 import { Leadership, Progress } from './leadership.ts';
 import { changedPeers } from './membership.ts';
 import { type AppendEntryResponse, encodePeer } from './messages.ts';
+import { hearsMajority } from './patience.ts';
 import { encodePeerState } from './peer-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
@@ -257,12 +258,8 @@ export function transferLeadership(
  * respond.
  */
 function hasMajority(state: RaftState): boolean {
-  const { leadership, members, self, nowMs } = state;
-  const isYoung = nowMs - leadership!.sinceMs < raftTimes.lostQuorum;
-  const heard = members.current.peers.filter(
-    (peer) => peer === self || leadership!.hadContactWithin(peer, raftTimes.lostQuorum, nowMs),
-  );
-  return isYoung || heard.length >= members.quorum;
+  const isYoung = state.nowMs - state.leadership!.sinceMs < raftTimes.lostQuorum;
+  return isYoung || hearsMajority(state, raftTimes.lostQuorum);
 }
 
 export function tickLeader(state: RaftState): void {

@@ -8,6 +8,7 @@
  */
 import { targets } from './effects.ts';
 import type { VoteRequest, VoteResponse } from './messages.ts';
+import { awaitsSlowLeader, hearsMajority } from './patience.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
 
@@ -15,13 +16,10 @@ export const preVoteTerm = 0;
 
 /** It leads and hears a majority, or follows a leader that it has heard lately and that has not announced its end. */
 export function hasLiveLeader(state: RaftState): boolean {
-  const { leadership, members, self, nowMs } = state;
-  if (leadership === undefined)
-    return state.leader !== '' && nowMs < state.leaderLivesUntilMs && !state.hurries;
-  const heard = members.current.peers.filter(
-    (peer) => peer === self || leadership.hadContactWithin(peer, raftTimes.live, nowMs),
-  );
-  return heard.length >= members.quorum || nowMs - leadership.electedMs < raftTimes.live;
+  const { leadership, leader, leaderLivesUntilMs, nowMs } = state;
+  if (leadership !== undefined)
+    return hearsMajority(state, raftTimes.live) || nowMs - leadership.electedMs < raftTimes.live;
+  return (leader !== '' && nowMs < leaderLivesUntilMs && !state.hurries) || awaitsSlowLeader(state);
 }
 
 /** There is nobody to disturb in a first election, after a handover, or when a majority has seen the leader crash. */

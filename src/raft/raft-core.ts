@@ -35,11 +35,12 @@ import {
   transferLeadership,
 } from './lead.ts';
 import type { Progress, StandIn } from './leadership.ts';
+import { awaitsSlowLeader } from './patience.ts';
 import type { PeerState } from './peer-state.ts';
-import { RaftState, type Randomness, type RestoredGroup, type Role } from './raft-state.ts';
+import { type RaftParts, RaftState, type RestoredGroup, type Role } from './raft-state.ts';
 import { beginRound, isRoundConfirmed, noteRound } from './read-rounds.ts';
 import { type Eviction, endRescue, evictPeers, rescueQuorum } from './rescue.ts';
-import { type RaftRules, raftTimes } from './rules.ts';
+import { raftTimes } from './rules.ts';
 import {
   acceptSleep,
   hasSleepingQuorum,
@@ -60,13 +61,9 @@ export class RaftCore {
   private askAgainMs = Number.POSITIVE_INFINITY;
   private askAgainAfterMs = 0;
 
-  constructor(
-    self: PeerId,
-    restored: RestoredGroup,
-    { rules, random, nowMs }: { rules: RaftRules; random: Randomness; nowMs: number },
-  ) {
-    this.state = new RaftState(self, restored, rules, random);
-    this.state.nowMs = nowMs;
+  constructor(self: PeerId, restored: RestoredGroup, parts: RaftParts & { nowMs: number }) {
+    this.state = new RaftState(self, restored, parts);
+    this.state.nowMs = parts.nowMs;
     this.state.awaitLeader();
   }
 
@@ -208,6 +205,11 @@ export class RaftCore {
     if (state.leadership !== undefined) tickLeader(state);
     else if (state.electionMs <= nowMs) onElectionTimeout(state);
     if (this.askAgainMs <= nowMs) this.askAgain();
+  }
+
+  awaitsSlowLeader(nowMs: number): boolean {
+    this.advance(nowMs);
+    return awaitsSlowLeader(this.state);
   }
 
   private askAgain(): void {

@@ -10,6 +10,7 @@ import { Effects, type Outgoing } from './effects.ts';
 import type { Leadership, StandIn } from './leadership.ts';
 import { Membership } from './membership.ts';
 import type { VoteRequest } from './messages.ts';
+import type { Patience } from './patience.ts';
 import type { PeerState } from './peer-state.ts';
 import { type RaftRules, raftLimits, raftTimes } from './rules.ts';
 import { TermRuns } from './term-runs.ts';
@@ -19,6 +20,12 @@ export type Role = 'follower' | 'candidate' | 'leader';
 
 export interface Randomness {
   below(n: number): number;
+}
+
+export interface RaftParts {
+  readonly rules: RaftRules;
+  readonly random: Randomness;
+  readonly patience?: Patience | undefined;
 }
 
 /** What the disk has. */
@@ -59,6 +66,7 @@ export class RaftState {
   readonly self: PeerId;
   readonly rules: RaftRules;
   readonly random: Randomness;
+  readonly patience: Patience | undefined;
   readonly effects = new Effects();
   readonly log = new TermRuns();
   readonly members: Membership;
@@ -124,10 +132,11 @@ export class RaftState {
   /** Who was taken out of an open group, and when. */
   readonly removed = new LazyMap<PeerId, number>();
 
-  constructor(self: PeerId, restored: RestoredGroup, rules: RaftRules, random: Randomness) {
+  constructor(self: PeerId, restored: RestoredGroup, { rules, random, patience }: RaftParts) {
     this.self = self;
     this.rules = rules;
     this.random = random;
+    this.patience = patience;
     this.term = restored.term;
     this.votedFor = restored.vote;
     this.voteTerm = restored.term;

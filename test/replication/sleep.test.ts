@@ -5,7 +5,9 @@ import { type TestContext, test } from 'node:test';
 import { Fleet, upTo } from '../../bench/idle/fleet.ts';
 import { InternalClient } from '../../src/deliver/internal-client.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
 import { handoverLimits, RaftGroups } from '../../src/jetstream/replication/driver/raft-groups.ts';
+import { MemberSleep } from '../../src/jetstream/replication/driver/sleep/member-sleep.ts';
 import { silenceLimits } from '../../src/jetstream/replication/driver/sleep/pulses.ts';
 import { actAsThousands } from '../sim/replication/eager-sleep.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -101,6 +103,70 @@ test('a server that stands still for a while costs idle consumers no election, a
   assert.ok(idle.length > 0);
   assert.deepEqual(ledByVictim(), idle);
   assert.ok(allSleep(cluster.nodes));
+});
+
+/** All groups stay awake. Those of the victim send and hear nothing until the returned function is called, but its pulses go on. */
+async function overloadedScene(t: TestContext) {
+  const made = await scene(t, 24);
+  const { cluster, victim, patches } = made;
+  patches.assign(silenceLimits, { pulsesMax: 25 });
+  patches.around(MemberSleep, 'offer', () => false);
+  for (const group of cluster.nodes.flatMap(groupsOf)) group.wake();
+  await cluster.sleep(3000);
+  const slow = new Set<object>(groupsOf(victim));
+  for (const method of ['send', 'receive'] as const)
+    patches.around(RaftGroup, method, (group, run) => slow.has(group) || run());
+  patches.around(RaftGroup, 'carryOut' as 'act', (group, run) => {
+    if (slow.has(group)) group.core.effects.atOnce.length = 0;
+    return run();
+  });
+  const terms = () => groupsOf(cluster.nodes[0]!).map(({ core }) => core.term);
+  return { ...made, terms, recover: () => slow.clear() };
+}
+
+test('the groups of an overloaded server keep their leaders while its pulses arrive', async (t) => {
+  const { cluster, fleet, terms, recover, ledByVictim } = await overloadedScene(t);
+  const [before, led] = [terms(), ledByVictim()];
+  await cluster.sleep(22_000);
+  recover();
+  await cluster.sleep(15_000);
+  assert.ok(led.length > 0);
+  assert.deepEqual([terms(), ledByVictim()], [before, led]);
+  await fleet.reach(fleet.devices, 'one');
+});
+
+for (const [how, withinMs] of [
+  ['stays overloaded', 40_000],
+  ['stands still', 11_000],
+] as const) {
+  test(`groups that are awake elect when their leader's server ${how}`, async (t) => {
+    const { cluster, victim } = await overloadedScene(t);
+    if (how === 'stands still') victim.pause();
+    const others = cluster.nodes.slice(0, 2);
+    const leaders = () => others.flatMap(groupsOf).filter(({ leads }) => leads).length;
+    await cluster.until('new leaders', () => leaders() === groupsOf(victim).length, withinMs);
+  });
+}
+
+test('a server whose pulses are late does not count as silent while its Raft messages arrive', async (t) => {
+  const { cluster, victim, patches } = await scene(t, 24);
+  patches.assign(silenceLimits, { pulsesMax: 25 });
+  const { groups } = clusterOf(streamsOf(victim)[0]!.account.js)!;
+  const { pulses } = clusterOf(streamsOf(cluster.nodes[0]!)[0]!.account.js)!.groups['host'];
+  const busy = groupsOf(victim).find(({ leads }) => leads)!;
+  patches.around(InternalClient, 'publish', (_, publish, _subject, payload) =>
+    payload.includes(`"from":"${groups.self}"`) ? 1 : publish(),
+  );
+  for (const _ of upTo(20)) {
+    busy.heartbeat();
+    await cluster.sleep(1000);
+    assert.equal(pulses!.contactWith(groups.self)!.isSilent, false);
+  }
+  for (const _ of upTo(11)) {
+    busy.heartbeat();
+    await cluster.sleep(1000);
+  }
+  assert.equal(pulses!.contactWith(groups.self), undefined);
 });
 
 test('idle consumers elect when a server stays silent', async (t) => {

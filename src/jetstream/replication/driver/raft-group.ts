@@ -105,7 +105,7 @@ export class RaftGroup implements Sleeper {
     this.changes = new Condition(host);
     this.machine = machine;
     this.openedMs = host.clock.monotonicMs();
-    const parts = { rules, random, nowMs: this.openedMs };
+    const parts = { rules, random, patience: host.pulses, nowMs: this.openedMs };
     this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
     this.pace = new CommitPace(host, {
       proposed: this.proposed,
@@ -201,7 +201,8 @@ export class RaftGroup implements Sleeper {
     const { core, sleep } = this;
     const nowMs = this.host.clock.monotonicMs();
     if (sleep?.offer(nowMs) === true) return;
-    const isPaced = sleep && core.role !== 'leader' && !core.isSuccessor && core.term > 0;
+    const elects = core.role !== 'leader' && !core.awaitsSlowLeader(nowMs);
+    const isPaced = sleep && elects && !core.isSuccessor && core.term > 0;
     if (isPaced && !this.beginTurn().mayElect()) return;
     if (isPaced) sleep.ask('later');
     this.act(() => core.tick(nowMs));
@@ -230,6 +231,7 @@ export class RaftGroup implements Sleeper {
   onAsleep(): void {
     if (!this.leads) this.noteCurrent();
     this.files.rest();
+    this.queue.rest();
   }
 
   /** Makes a sleeping leader send heartbeats again. */
@@ -290,6 +292,9 @@ export class RaftGroup implements Sleeper {
   }
 
   receive(heard: Incoming): void {
+    const { message } = heard;
+    if (message.kind === 'appendEntry') this.host.pulses?.onHeard(message.leader);
+    else if (message.kind === 'appendEntryResponse') this.host.pulses?.onHeard(message.peer);
     const cannotStore = this.host.writes.isOverrun || this.machine.lacksSpace?.() === true;
     const incoming = cannotStore ? withoutEntries(heard) : heard;
     if (incoming === undefined) return;

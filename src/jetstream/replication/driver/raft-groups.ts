@@ -2,6 +2,7 @@
 
 import { mapConcurrently } from '../../../base/concurrently.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
+import { eachInPieces, inTurns, replication, workTurns } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
@@ -62,6 +63,8 @@ const metaRetryMs = 70;
 /** Clients wait during a handover, so a server with thousands of leaders must not begin them all at once. */
 export const handoverLimits = { atOnce: 128 };
 const electedMsMax = 250;
+/** How many groups learn at a time that a contact has changed. Tests lower it. */
+export const groupsPerPiece = { max: 512 };
 
 export class RaftGroups {
   private readonly parts: RaftGroupsParts;
@@ -97,7 +100,7 @@ export class RaftGroups {
       early: this.early,
       stalls: this.stalls,
       budgets: new GroupBudgets(),
-      alarms: new RaftAlarms(clock, timers),
+      alarms: new RaftAlarms(parts),
       pulses: this.makePulses(),
       wakeTurns: new WakeTurns(parts),
       groups: this.all,
@@ -122,7 +125,9 @@ export class RaftGroups {
       {
         onNote: (contact, note) => all.get(note[1])?.sleep?.onNote(contact, note),
         onPeerChange(peer) {
-          for (const group of all.values()) group.sleep?.onPeerChange(peer);
+          const turns = workTurns(parts.scheduler).of(replication);
+          const visit = (group: RaftGroup): void => group.sleep?.onPeerChange(peer);
+          void inTurns(turns, eachInPieces(all.values(), groupsPerPiece.max, visit));
         },
       },
     );

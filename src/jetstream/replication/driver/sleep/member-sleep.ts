@@ -146,8 +146,9 @@ export class MemberSleep {
 
   /** Hot. Wakes a follower whose leader's server is silent, and returns whether it did. */
   wakeIfSilent(): boolean {
-    if (this.contact?.isSilent !== true) return false;
-    this.wakeFollower(this.contact);
+    const { contact } = this;
+    if (contact === undefined || (contact.isOpen && !contact.isSilent)) return false;
+    this.wakeFollower(contact);
     return true;
   }
 

@@ -7,6 +7,7 @@
  *
  * To wake all groups and put them to sleep again takes longer the more there are, and can stall a server for long enough to end its
  * other contacts. So with many groups a contact is first only _silent_, which wakes those that have work, and can go on afterwards.
+ * While it is not silent, groups that are awake wait just as much longer for a late message (raft/patience.ts).
  *
  *     JSON { from, epoch, echo, number, notes: [[kind, group, term, index, digest], …] }
  */
@@ -14,6 +15,7 @@ import { countOf, type Json, listOf, parseObject, textOf } from '../../../../bas
 import type { InternalClient } from '../../../../deliver/internal-client.ts';
 import type { Clock, Random, Scheduler, Timer, Timers } from '../../../../platform/clock.ts';
 import type { StandIn } from '../../../../raft/leadership.ts';
+import type { Patience } from '../../../../raft/patience.ts';
 import { raftTimes } from '../../../../raft/rules.ts';
 import type { PeerId } from '../../../../raft/words.ts';
 import { scopes } from '../../../../subject/subscription.ts';
@@ -23,8 +25,11 @@ const subject = '$JSC.TNATSD.PULSE';
 const silentPulsesMax = 4;
 const notesPerPulse = 500;
 
-/** A silent contact lasts for one more pulse with each so many groups, up to a limit. Tests lower the first. */
-export const silenceLimits = { groupsPerPulse: 4000, pulsesMax: 30 };
+/**
+ * A contact lasts for one more missing pulse with each so many groups, up to a limit. Garbage collections take longer with more groups
+ * too, so it falls silent only after a share of these. Tests change them.
+ */
+export const silenceLimits = { groupsPerPulse: 4000, pulsesMax: 30, pauseShare: 1 / 4 };
 
 /** member-sleep.ts says what they mean. */
 export type NoteKind = 'offers' | 'accepts' | 'refuses' | 'withdraws' | 'asks';
@@ -61,7 +66,10 @@ export interface PulseParts {
   readonly groups: { readonly size: number };
 }
 
-export class Pulses {
+const extraPulsesOf = ({ groups }: PulseParts): number =>
+  Math.min(silenceLimits.pulsesMax, Math.floor(groups.size / silenceLimits.groupsPerPulse));
+
+export class Pulses implements Patience {
   readonly sendsPulses: PulseParts['sendsPulses'];
   private readonly parts: PulseParts;
   private readonly listener: PulseListener;
@@ -87,6 +95,17 @@ export class Pulses {
   /** The first call for a peer begins to seek contact with it. */
   contactWith(peer: PeerId): Contact | undefined {
     return this.lineTo(peer)?.contact;
+  }
+
+  /** Hot. A Raft message has come from this peer. Its pulses may wait behind thousands of them. */
+  onHeard(peer: PeerId): void {
+    if (extraPulsesOf(this.parts) > 0) this.lines.get(peer)?.onHeard();
+  }
+
+  extraMsFor(peer: PeerId, lastContactMs: number): number {
+    const line = this.lines.get(peer);
+    const isRunning = line?.contact?.isSilent === false && line.contactBeganMs <= lastContactMs;
+    return isRunning ? extraPulsesOf(this.parts) * raftTimes.heartbeat : 0;
   }
 
   private lineTo(peer: PeerId): PulseLine | undefined {
@@ -118,13 +137,16 @@ export class Pulses {
 /** The pulses to and from one peer. */
 class PulseLine {
   contact: (Contact & { lastContactMs: number; isOpen: boolean; isSilent: boolean }) | undefined;
+  contactBeganMs = 0;
   private readonly parts: PulseParts;
   private readonly listener: PulseListener;
   private readonly peer: PeerId;
   private epoch = '';
   private sent = 0;
   private heard = { epoch: '', number: 0 };
-  private silentPulses = 0;
+  /** The ticks since the peer's last pulse, and since its last message of any kind. */
+  private ticksWithoutPulse = 0;
+  private silentTicks = 0;
   private notes: Note[] = [];
   private isSendDue = false;
 
@@ -155,14 +177,19 @@ class PulseLine {
   tick(): void {
     const { contact } = this;
     this.sendSoon();
-    if (contact === undefined || ++this.silentPulses < silentPulsesMax) return;
-    const { groupsPerPulse, pulsesMax } = silenceLimits;
-    const further = Math.min(pulsesMax, Math.floor(this.parts.groups.size / groupsPerPulse));
-    if (this.silentPulses >= silentPulsesMax + further) this.beginEpoch();
-    else if (!contact.isSilent) {
+    if (contact === undefined) return;
+    const extra = extraPulsesOf(this.parts);
+    const silentFrom = silentPulsesMax + Math.floor(extra * silenceLimits.pauseShare);
+    if (++this.ticksWithoutPulse >= silentPulsesMax + extra) this.beginEpoch();
+    else if (++this.silentTicks >= silentFrom && !contact.isSilent) {
       contact.isSilent = true;
       this.listener.onPeerChange(this.peer);
     }
+  }
+
+  onHeard(): void {
+    this.silentTicks = 0;
+    if (this.contact !== undefined) this.contact.isSilent = false;
   }
 
   process(pulse: Json): void {
@@ -175,8 +202,8 @@ class PulseLine {
     if (pulse.echo !== this.epoch) return;
     const contact = this.contact ?? this.beginContact();
     contact.lastContactMs = this.parts.clock.monotonicMs();
-    contact.isSilent = false;
-    this.silentPulses = 0;
+    this.ticksWithoutPulse = 0;
+    this.onHeard();
     for (const note of listOf(pulse.notes)) {
       const [kind, group, term, index, digest] = listOf(note);
       this.listener.onNote(contact, [
@@ -190,9 +217,10 @@ class PulseLine {
   }
 
   private beginContact(): NonNullable<PulseLine['contact']> {
+    this.contactBeganMs = this.parts.clock.monotonicMs();
     const contact = {
       peer: this.peer,
-      lastContactMs: this.parts.clock.monotonicMs(),
+      lastContactMs: this.contactBeganMs,
       isOpen: true,
       isSilent: false,
       send: (note: Note, when = 'now'): void => {

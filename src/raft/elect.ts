@@ -112,6 +112,7 @@ export function reconsiderVote(state: RaftState): void {
 export function onLeaderGone(state: RaftState, turn: number): void {
   if (state.role !== 'follower' || state.leader === '' || state.hurries) return;
   state.hurriesUntilMs = state.nowMs + raftTimes.electionMin;
+  state.leaderLivesUntilMs = 0;
   state.electionMs = Math.min(state.electionMs, state.nowMs + turn * raftTimes.turn);
   reconsiderVote(state);
 }

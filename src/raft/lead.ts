@@ -12,7 +12,7 @@ import { EntryList, entryTypes } from './entry-list.ts';
 import { Leadership, Progress } from './leadership.ts';
 import { changedPeers } from './membership.ts';
 import { type AppendEntryResponse, encodePeer } from './messages.ts';
-import { hearsMajority } from './patience.ts';
+import { heardMembers, hearsMajority } from './patience.ts';
 import { encodePeerState } from './peer-state.ts';
 import type { RaftState } from './raft-state.ts';
 import { raftTimes } from './rules.ts';
@@ -225,13 +225,13 @@ export function countOwnWrite(state: RaftState, index: number): void {
   commitWritten(state);
 }
 
-/** Members that were heard a moment ago, those with the longest logs first. */
+/** Members that were heard a moment ago, or else those that are only slow. The ones with the longest logs come first. */
 function successors(state: RaftState): PeerId[] {
-  const { leadership, members, self, nowMs } = state;
+  const { leadership, nowMs } = state;
   const indexOf = (peer: PeerId): number => leadership!.progress.get(peer)!.matchIndex;
-  return members.current.peers
-    .filter((peer) => peer !== self && leadership!.hadContactWithin(peer, raftTimes.live, nowMs))
-    .sort((a, b) => indexOf(b) - indexOf(a));
+  const heard = heardMembers(state, raftTimes.live);
+  const prompt = heard.filter((peer) => leadership!.hadContactWithin(peer, raftTimes.live, nowMs));
+  return (prompt.length > 0 ? prompt : heard).sort((a, b) => indexOf(b) - indexOf(a));
 }
 
 /** Transfers to `preferred` if it is reachable. If there is no successor, the group holds an election after a while. */

@@ -20,13 +20,17 @@ export function awaitsSlowLeader(state: RaftState): boolean {
   return extraMs > 0 && nowMs < leaderLivesUntilMs + extraMs;
 }
 
-/** Whether a leader has heard a majority within this time, or within the longer one for servers that are running. */
-export function hearsMajority(state: RaftState, withinMs: number): boolean {
+/** The other members that a leader has heard within this time, or within the longer one if their servers are running. */
+export function heardMembers(state: RaftState, withinMs: number): PeerId[] {
   const { leadership, members, self, patience, nowMs } = state;
-  const isHeard = (peer: PeerId): boolean => {
+  return members.current.peers.filter((peer) => {
     const lastContactMs = leadership!.progress.get(peer)?.lastContactMs;
-    if (peer === self || lastContactMs === undefined) return peer === self;
+    if (peer === self || lastContactMs === undefined) return false;
     return nowMs - lastContactMs <= withinMs + (patience?.extraMsFor(peer, lastContactMs) ?? 0);
-  };
-  return members.current.peers.filter(isHeard).length >= members.quorum;
+  });
+}
+
+export function hearsMajority(state: RaftState, withinMs: number): boolean {
+  const { members, self } = state;
+  return heardMembers(state, withinMs).length + (members.has(self) ? 1 : 0) >= members.quorum;
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Fleet, upTo } from '../../bench/idle/fleet.ts';
+import { nameHash } from '../../src/base/name-hash.ts';
 import { InternalClient } from '../../src/deliver/internal-client.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
@@ -147,6 +148,42 @@ for (const [how, withinMs] of [
     await cluster.until('new leaders', () => leaders() === groupsOf(victim).length, withinMs);
   });
 }
+
+test('an overloaded server hands a group over, although the responses of its members are late', async (t) => {
+  const { cluster, victim, recover } = await overloadedScene(t);
+  const group = groupsOf(victim).find(({ leads }) => leads)!;
+  await cluster.sleep(5000);
+  recover();
+  group.act((core, nowMs) => core.stepDown('', nowMs));
+  const isLed = () =>
+    cluster.nodes.flatMap(groupsOf).some(({ name, leads }) => name === group.name && leads);
+  await cluster.until('a successor', isLed, 1000);
+});
+
+test('after a crash that the others have seen, no group waits for that server as for a slow one', async (t) => {
+  const { cluster, victim, patches, slowDown } = await scene(t, 240);
+  patches.assign(silenceLimits, { pulsesMax: 30 });
+  slowDown();
+  await victim.kill();
+  await cluster.sleep(4800);
+  const groups = groupsOf(cluster.nodes[0]!);
+  const nowMs = groups[0]!['host'].clock.monotonicMs();
+  const waiting = groups.filter(({ core }) => core.leader === nameHash(victim.name));
+  assert.ok(waiting.length > 0);
+  assert.ok(waiting.every(({ core }) => !core.awaitsSlowLeader(nowMs)));
+});
+
+test('an old entry in a catch-up is no sign of life of the server that wrote it', async (t) => {
+  const { cluster, victim, patches } = await scene(t, 24);
+  patches.assign(silenceLimits, { pulsesMax: 30 });
+  const [group] = groupsOf(cluster.nodes[0]!);
+  const leader = nameHash(victim.name);
+  victim.pause();
+  await cluster.sleep(12_000);
+  const message = { kind: 'appendEntry', leader, term: 0, leaderTerm: 0, entries: [] };
+  group!.receive({ message, reply: '', inbox: 99 } as never);
+  assert.equal(group!['host'].pulses!.contactWith(leader)!.isSilent, true);
+});
 
 test('a server whose pulses are late does not count as silent while its Raft messages arrive', async (t) => {
   const { cluster, victim, patches } = await scene(t, 24);

@@ -292,9 +292,14 @@ export class RaftGroup implements Sleeper {
   }
 
   receive(heard: Incoming): void {
-    const { message } = heard;
-    if (message.kind === 'appendEntry') this.host.pulses?.onHeard(message.leader);
+    const { message, inbox } = heard;
+    // An entry of a catch-up names the leader that wrote it, and not the one that sends it.
+    if (message.kind === 'appendEntry' && inbox === 0) this.host.pulses?.onHeard(message.leader);
     else if (message.kind === 'appendEntryResponse') this.host.pulses?.onHeard(message.peer);
+    this.process(heard);
+  }
+
+  private process(heard: Incoming): void {
     const cannotStore = this.host.writes.isOverrun || this.machine.lacksSpace?.() === true;
     const incoming = cannotStore ? withoutEntries(heard) : heard;
     if (incoming === undefined) return;
@@ -310,7 +315,7 @@ export class RaftGroup implements Sleeper {
     if (this.core.conflict !== undefined) this.faults.onConflict();
     this.noteCurrent();
     if (this.core.isLevel && this.knownCatchUps === undefined) return;
-    for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.receive(one);
+    for (const one of this.catchUps.onAppendEntry(incoming, this.applied)) this.process(one);
   }
 
   private noteCurrent(): void {

@@ -206,6 +206,29 @@ test('a server whose pulses are late does not count as silent while its Raft mes
   assert.equal(pulses!.contactWith(groups.self), undefined);
 });
 
+for (const when of ['', ', also after a crash']) {
+  test(`followers know that a consumer is idle again when it has delivered everything${when}`, async (t) => {
+    const { cluster, fleet, client, victim } = await scene(t, 6);
+    const idle = () =>
+      cluster.nodes.flatMap(groupsOf).filter(({ machine }) => machine.isIdle?.() === true).length;
+    for (const text of ['one', 'two']) await fleet.reach(fleet.devices, text);
+    await cluster.sleep(3000);
+    if (when !== '') {
+      await victim.kill();
+      await cluster.sleep(10_000);
+      await victim.start();
+      await untilHealthy(cluster, victim);
+      await cluster.sleep(5000);
+    }
+    assert.equal(idle(), 3 * 6);
+    const pause = { pause_until: '2099-01-01T00:00:00Z' };
+    assert.ok((await client.api('CONSUMER.PAUSE.S0.D0', pause)).paused);
+    await client.store('S0.0');
+    await cluster.sleep(3000);
+    assert.equal(idle(), 3 * 5);
+  });
+}
+
 test('idle consumers elect when a server stays silent', async (t) => {
   const { cluster, victim } = await scene(t, 24);
   victim.pause();

@@ -36,6 +36,9 @@ export class PendingCount {
   value = 0;
   /** Stored messages up to this sequence are counted. */
   private through = 0;
+  /** The last matching message that was stored, and the number of deliveries when the store was last counted. */
+  private lastStored = 0;
+  private deliveriesAtCount = 0;
   /** The value of `stream.removals` when a message that was still to come may have been removed last. */
   private affectedAt = 0;
   /** Oldest first. One that ends makes those before it void, which may be of an earlier term. */
@@ -54,9 +57,18 @@ export class PendingCount {
     return Math.max(0, this.value);
   }
 
+  /** For a follower, whose `value` does not fall with deliveries. It is only a good guess. */
+  get seemsDelivered(): boolean {
+    const { nextSequence, deliveredConsumer } = this.consumer.state;
+    if (this.value <= 0) return true;
+    if (this.lastStored > this.through) return this.lastStored < nextSequence;
+    return this.value <= deliveredConsumer - this.deliveriesAtCount;
+  }
+
   /** As in nats-server what comes before a start in the future is counted, until a look at the end of the stream. */
   onStored(sequence: number): void {
     if (sequence > this.through) this.value++;
+    this.lastStored = sequence;
     if (this.running.length === 0) return;
     for (const run of this.running) if (sequence > run.until) run.later++;
   }
@@ -64,6 +76,7 @@ export class PendingCount {
   /** The sequences ascend. */
   onManyStored(sequences: readonly number[]): void {
     this.value += sequences.length - firstAtLeast(sequences, this.through + 1);
+    this.lastStored = sequences.at(-1) ?? this.lastStored;
     for (const run of this.running)
       run.later += sequences.length - firstAtLeast(sequences, run.until + 1);
   }
@@ -138,6 +151,7 @@ export class PendingCount {
     const last = config.deliver_policy === 'last_per_subject' && !isAfterCut;
     const after = isAfterCut ? skipList.through : basis?.lastSequence;
     const from = Math.max(state.nextSequence, after === undefined ? 0 : after + 1);
+    const { deliveredConsumer } = state;
     let isExact = true;
     run.until = stream.store.state().lastSequence;
     run.later = 0;
@@ -148,6 +162,7 @@ export class PendingCount {
       if (total < this.value) onFewer?.(this.value - total);
       this.value = total;
       this.through = counted.through;
+      this.deliveriesAtCount = deliveredConsumer;
       // A replica of a stream may still get messages that were delivered from another one.
       if (this.consumer.isAssigned && state.deliveredConsumer > 0) {
         this.through = Math.max(this.through, state.deliveredStream);

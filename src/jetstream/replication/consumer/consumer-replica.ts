@@ -185,10 +185,10 @@ export class ConsumerReplica implements Replica, StateMachine {
   }
 
   isIdle(): boolean {
-    const { committed, count } = this.consumer;
+    const { committed, count, isLeader } = this.consumer;
+    const isDelivered = isLeader ? count.value === 0 : count.seemsDelivered;
     return (
-      committed.pending.count === 0 &&
-      (count.value === 0 || this.machine.pullers.waiting.size === 0)
+      committed.pending.count === 0 && (isDelivered || this.machine.pullers.waiting.size === 0)
     );
   }
 

@@ -88,7 +88,7 @@ export const storeFiles = {
   block: { folder: 'stream', names: ['msgs/<n>.blk'], holds: 'the messages', format: 'nats-server', hasChecksum: true,
     effect: 'A replica does not serve until it has fetched the lost messages. A stream with one replica [reports the loss](JETSTREAM.md#damage-and-full-disks).' },
   index: { folder: 'stream', names: ['msgs/index.db'], holds: 'the state of all blocks and subjects', format: 'nats-server', hasChecksum: true, effect: rebuilt },
-  'index companion': { folder: 'stream', names: ['msgs/tnatsd.db'], holds: 'what `index.db` lacks for a fast start', format: 'binary', hasChecksum: true, effect: rebuilt },
+  'index companion': { folder: 'stream', names: ['msgs/tnatsd.db'], holds: 'what `index.db` lacks for a fast start, and checksums of the lengths in records', format: 'binary', hasChecksum: true, effect: rebuilt },
   'block index': { folder: 'stream', names: ['msgs/<n>.index.tnatsd', 'msgs/<n>.sealed.tnatsd'], holds: 'the subjects and positions of the messages in a full block, plain or encrypted', format: 'binary', hasChecksum: true,
     effect: 'It is rebuilt from its block.' },
   'former block index': { folder: 'stream', names: ['msgs/<n>.former.index.tnatsd', 'msgs/<n>.former.sealed.tnatsd'], holds: 'the index of a block that was rewritten or deleted since `index.db` was written', format: 'binary', hasChecksum: true,

@@ -13,7 +13,7 @@ function segments(count: number): Segment[] {
     unwrittenFrom: Infinity,
     isWritten: (_: number, end: number) => end <= file.unwrittenFrom,
   };
-  const block = { segments: [] as unknown[], file };
+  const block = { segments: [] as unknown[], file, learnSums: () => {} };
   for (let i = 0; i < count; i++) {
     const links = { newer: undefined, older: undefined, cachedBytes: 0 };
     const buffer = Buffer.alloc(storeSizes.segmentBytes);

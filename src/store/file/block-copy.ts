@@ -6,6 +6,7 @@ import { isCompressedBlock } from '../format/block-compression.ts';
 import { type BlockSecret, BlockStream } from '../format/block-stream.ts';
 import { storeSizes } from '../sizes.ts';
 import { decodeBlockFile } from './block-file.ts';
+import { hasWrongLength, type Span } from './length-sums.ts';
 import {
   kindAt,
   plausibleAt,
@@ -24,6 +25,8 @@ export interface BlockCopy {
   readonly secret: BlockSecret | undefined;
   /** The key of the records' checksums. Undefined: they were checked, and have none any more. */
   readonly checksumKey: Uint8Array | undefined;
+  /** The sums of the lengths in the file. Undefined: the records were checked against them. */
+  readonly spans?: readonly Span[];
   /** The messages that the stream had when the read began, as pairs of a first and a last sequence. */
   readonly live: Float64Array;
 }
@@ -58,6 +61,8 @@ export async function openCopy(copy: BlockCopy, turns: Turns): Promise<OpenCopy>
     pauseAt = at + storeSizes.offloadPieceBytes;
     await turns.next();
   }
+  if (hasWrongLength(copy.spans ?? [], { view, start: copy.position, used: records.length }))
+    throw new UnreadableBlockError('a length in a block is damaged on disk');
   const open = { records, checksumKey: copy.checksumKey, live: copy.live };
   await eachRecord(open, turns, () => {});
   return open;

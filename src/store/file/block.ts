@@ -17,6 +17,7 @@ import type { Pieces } from '../format/compressed-pieces.ts';
 import { SequenceSet } from '../format/sequence-set.ts';
 import type { BlockCipher } from './block-cipher.ts';
 import type { BlockIndex } from './block-index/block-index.ts';
+import { LengthSums } from './length-sums.ts';
 import type { Segment } from './segment.ts';
 
 /**
@@ -83,6 +84,7 @@ export class Block {
   /** The table was taken from the index. It is given up, and read from the file, before anything is reported as damage. */
   isTableFromIndex = false;
   index: BlockIndex | undefined = undefined;
+  sums = new LengthSums();
   private readonly streamName: string;
   private hashKey: HighwayKey | undefined = undefined;
 
@@ -291,6 +293,12 @@ export class Block {
   /** Where a segment ends, as far as is known. */
   segmentEnd(index: number): number {
     return this.starts[index + 1] ?? this.tableEnd;
+  }
+
+  /** Takes the sums of the lengths in a segment, as far as its records are applied. */
+  learnSums({ view, start, used, bad }: Segment): void {
+    if (bad !== undefined || this.removed) return;
+    this.sums.learn({ view, start, used: Math.min(used, this.appliedSize - start) });
   }
 
   /** Forgets what is cached and where segments begin: the bytes of the file changed. */

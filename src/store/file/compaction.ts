@@ -19,8 +19,18 @@ import type { Block } from './block.ts';
 import { type EncodedBlock, encodeBlockFile } from './block-file.ts';
 import type { Indexer } from './block-index/indexer.ts';
 import type { BlockLife } from './block-life.ts';
+import { LengthSums } from './length-sums.ts';
 import type { Loader } from './loader.ts';
-import { isStubAt, kindAt, recordKinds, sequenceAt, sizeAt, timeHiAt, timeLoAt } from './record.ts';
+import {
+  isStubAt,
+  kindAt,
+  recordKinds,
+  sequenceAt,
+  sizeAt,
+  timeHiAt,
+  timeLoAt,
+  viewOf,
+} from './record.ts';
 import type { Remover } from './remover.ts';
 import { Segment } from './segment.ts';
 import type { StoreCore } from './store-core.ts';
@@ -45,6 +55,7 @@ export interface Conversion {
 /** The new content of a block, in segments. */
 interface Rewritten {
   readonly chunks: Buffer[];
+  readonly sums: LengthSums;
   /** Where each segment begins, and a sequence that all earlier messages are below. */
   readonly starts: number[];
   readonly floors: number[];
@@ -292,6 +303,7 @@ export class Compaction {
     used += segment.buffer.copy(chunk, used, runStart, runEnd);
     this.core.guard.checkCopy(block, segment, floor, chunk.subarray(0, used));
     if (used === 0) return;
+    made.sums.learn({ view: viewOf(chunk), start: made.size, used });
     made.starts.push(made.size);
     made.floors.push(floor);
     made.chunks.push(chunk.subarray(0, used));
@@ -382,6 +394,7 @@ export class Compaction {
   private install(block: Block, made: Rewritten, { file, compressed, pieces }: EncodedBlock): void {
     this.core.cache.dropSegments(block);
     block.forgetTable();
+    block.sums = made.sums;
     for (let i = 0; i < made.starts.length; i++) {
       block.addSegment(made.starts[i] as number, made.floors[i] as number, undefined);
     }
@@ -406,6 +419,7 @@ export class Compaction {
 function nothingRewritten(isOffloaded: boolean): Rewritten {
   return {
     chunks: [],
+    sums: new LengthSums(),
     starts: [],
     floors: [],
     size: 0,

@@ -5,7 +5,10 @@
  * Per block, in the order of index.db: uncompressed length, length of the file if it is compressed, tombstones for
  * older blocks. Per subject, in the order of index.db: if all its messages are known, their number, and for each the
  * distance to the one before and the size of its record; otherwise 0, and the same for the first and the last message.
- * A last byte has `marks`. Version 0.6.0 neither writes nor reads it.
+ * The next byte has `marks`. Version 0.6.0 neither writes nor reads it.
+ *
+ * The sums of length-sums.ts follow, then their size and a magic number, so that they are found from the end. They hold whatever index.db
+ * says. Versions up to 0.9.0 neither write nor read them.
  */
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import type { Pieces } from '../../platform/work-turns.ts';
@@ -14,11 +17,13 @@ import { ByteWriter } from '../format/byte-writer.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 import type { Block } from './block.ts';
 import { checkedContent } from './hashed-file.ts';
+import { LengthSums } from './length-sums.ts';
 import type { StoreCore } from './store-core.ts';
 import type { SubjectTable } from './subject-table.ts';
 
 export const companionName = 'tnatsd.db';
 const magic = 0x32584e54;
+const sumsMagic = 0xd34c_d8ce;
 const hashBytes = 8;
 const marks = {
   /** The writer keeps the indexes of blocks up to date. */
@@ -62,19 +67,44 @@ export function encodeCompanionBlocks(
   to.uvarint(subjects);
 }
 
-export function encodeCompanionEnd(to: ByteWriter, isSynced: boolean): void {
+export function encodeCompanionEnd(
+  to: ByteWriter,
+  blocks: readonly Block[],
+  isSynced: boolean,
+): void {
   to.u8(marks.keepsIndexes | (isSynced ? marks.isSynced : 0));
+  const section = new ByteWriter();
+  for (const { number, sums } of blocks) {
+    section.uvarint(number);
+    sums.encode(section);
+  }
+  const bytes = section.finish();
+  to.bytes(bytes);
+  to.u32(bytes.length);
+  to.u32(sumsMagic);
 }
 
-/** Undefined when the file is damaged or belongs to another index.db. */
-export function* openCompanion(
+/** The sums at the end of the content, by the number of their block. Throws StoreFormatError. */
+export function decodeSums(content: Buffer): Map<number, LengthSums> {
+  const sums = new Map<number, LengthSums>();
+  const end = content.length - 8;
+  if (content.readUInt32LE(end + 4) !== sumsMagic || content.readUInt32LE(end) > end) return sums;
+  const from = new ByteReader(content, companionName, end - content.readUInt32LE(end), end);
+  while (from.left > 0) sums.set(from.uvarint(), LengthSums.decode(from));
+  return sums;
+}
+
+/** Undefined when the file is missing or damaged. */
+export function* companionContent(
   name: string,
   file: Buffer | undefined,
-  indexHash: Buffer,
-): Pieces<ByteReader | undefined> {
+): Pieces<Buffer | undefined> {
   if (file === undefined || file.length < 4 + 2 * hashBytes) return undefined;
-  const content = yield* checkedContent(companionKey(name), file);
-  if (content === undefined) return undefined;
+  return yield* checkedContent(companionKey(name), file);
+}
+
+/** Undefined when the content belongs to another index.db. */
+export function openCompanion(content: Buffer, indexHash: Buffer): ByteReader | undefined {
   const from = new ByteReader(content, companionName);
   if (from.u32() !== magic || !from.bytes(hashBytes).equals(indexHash)) return undefined;
   return from;

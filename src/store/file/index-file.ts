@@ -25,8 +25,10 @@ import type { GoneMessages } from './gone-file.ts';
 import { checkedContent } from './hashed-file.ts';
 import {
   type Companion,
+  companionContent,
   companionName,
   decodeCompanion,
+  decodeSums,
   openCompanion,
 } from './index-companion.ts';
 import type { Loader } from './loader.ts';
@@ -69,6 +71,8 @@ class IndexReader {
   /** The entries of the subjects, in the order of the file. */
   private entries = new Uint32Array(0);
   private count = 0;
+  /** The content of `tnatsd.db`. */
+  private companion: Buffer | undefined = undefined;
   private missing: readonly IndexBlock[] = [];
   private present: readonly IndexBlock[] = [];
   /** Blocks that are on disk but not in the index. */
@@ -83,6 +87,7 @@ class IndexReader {
 
   async read(gone: GoneMessages): Promise<boolean> {
     const { core, keys } = this;
+    await this.loadCompanion();
     const key = HighwayKey.from(core.parts.name);
     const sealed = await inTurns(core.turns, checkedContent(key, this.file));
     if (sealed === undefined || this.file.length < indexDbBytesMin) return false;
@@ -248,11 +253,16 @@ class IndexReader {
     core.lastLo = db.lastTimeLo;
   }
 
-  private async readCompanion(db: IndexDb): Promise<Companion | undefined> {
-    const { core, file } = this;
+  private async loadCompanion(): Promise<void> {
+    const { core } = this;
     const bytes = await readIfThere(core.parts.disk, pathBesideBlocks(core, companionName));
-    const hash = file.subarray(file.length - checksumBytes);
-    const from = await inTurns(core.turns, openCompanion(core.parts.name, bytes, hash));
+    this.companion = await inTurns(core.turns, companionContent(core.parts.name, bytes));
+    core.savedSums = this.companion && decodeSums(this.companion);
+  }
+
+  private async readCompanion(db: IndexDb): Promise<Companion | undefined> {
+    const { core, file, companion } = this;
+    const from = companion && openCompanion(companion, file.subarray(file.length - checksumBytes));
     return from && inTurns(core.turns, decodeCompanion(core, from, db.blocks.length, this.entries));
   }
 

@@ -21,7 +21,7 @@ import type { StoreCore } from './store-core.ts';
 const triesMax = 1000;
 
 export interface LoaderHost {
-  /** Some bytes of the segment are no records. Without a segment, the file ends too early or decodes only in part. */
+  /** Some bytes of the segment are no records, or a length was wrong. Without a segment, the file ends too early or decodes only in part. */
   onDamaged(block: Block, segment?: Segment): void;
   /** Fills the table of a block from its index, if it has a usable one. */
   loadTable?(block: Block): Promise<void>;
@@ -154,10 +154,12 @@ export class Loader {
   }
 
   private put(block: Block, index: number, segment: Segment): void {
+    const hadWrongLength = block.sums.correct(segment);
+    block.learnSums(segment);
     block.segments[index] = segment;
     this.core.cache.add(segment);
     this.core.cache.endTurnLater(this.core.parts.scheduler);
-    if (segment.bad !== undefined) this.host.onDamaged(block, segment);
+    if (segment.bad !== undefined || hadWrongLength) this.host.onDamaged(block, segment);
   }
 
   /** Reads on from where the table ends. */
@@ -169,7 +171,7 @@ export class Loader {
       return this.loadCompressed(block);
     }
     const rest = block.size - start;
-    let bytes = await this.readRecords(block, start, Math.min(rest, storeSizes.segmentBytes));
+    let bytes = await this.readRecords(block, start, Math.min(rest, nextLength(block)));
     const needed = firstRecord(bytes);
     if (needed > bytes.length && needed <= rest) {
       bytes = await this.readRecords(block, start, needed);
@@ -264,7 +266,7 @@ export class Loader {
       const start = block.tableEnd;
       const end = Math.min(
         plain.length,
-        start + Math.max(storeSizes.segmentBytes, firstRecord(plain, start)),
+        start + Math.max(nextLength(block), firstRecord(plain, start)),
       );
       // A copy: the whole block must not live as long as its last segment.
       const bytes = this.core.cache.allocate(end - start);
@@ -319,6 +321,11 @@ async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<
   const done = await readFully(block.file, bytes, position);
   block.cipher?.apply(bytes.subarray(0, done), position);
   return done;
+}
+
+/** A new segment ends with the span that begins there, because only whole spans can be checked. */
+function nextLength({ sums, tableEnd }: Block): number {
+  return sums.lengthFrom(tableEnd) || storeSizes.segmentBytes;
 }
 
 /** The size in the first record's header, or 0 if it is implausible. */

@@ -180,6 +180,7 @@ export class OffloadStore {
       position,
       secret: block.cipher?.secret,
       checksumKey,
+      spans: block.sums.spans,
       live,
     };
   }

@@ -124,8 +124,9 @@ export class Rebuild {
     const { maxMsgs, maxBytes, maxMsgsPerSubject, maxAgeNs } = core.config;
     this.limited = maxMsgs > 0 || maxBytes > 0 || maxMsgsPerSubject > 0 || maxAgeNs > 0n;
     this.loader = new Loader(core, {
-      onDamaged: (_block, segment) => {
+      onDamaged: (block, segment) => {
         if (segment === undefined) this.damage.cut = true;
+        else if (segment.bad === undefined) core.suspects.add(block);
         else this.noteBad(segment);
       },
     });

@@ -200,6 +200,18 @@ export function subjectOf(memory: RecordMemory, at: number): string {
 
 export const subjectOffset = subjectAt;
 
+/** The length that the record's checksum does not protect: that of the header, or without one that of the subject. */
+export function dividerAt(view: DataView, at: number): number {
+  const subjectSize = subjectSizeAt(view, at);
+  if (view.getInt32(at, true) >= 0) return subjectSize;
+  return view.getInt32(at + subjectAt + subjectSize, true);
+}
+
+export function setDividerAt(view: DataView, at: number, length: number): void {
+  if (view.getInt32(at, true) >= 0) view.setUint16(at + 20, length, true);
+  else view.setInt32(at + subjectAt + subjectSizeAt(view, at), length, true);
+}
+
 /** Whether the lengths of the record at `at` make sense and it ends at `end` at the latest. */
 export function plausibleAt(view: DataView, at: number, end: number): boolean {
   if (at + emptyRecordBytes > end) return false;

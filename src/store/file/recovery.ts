@@ -28,6 +28,7 @@ export async function recoverStore(core: StoreCore, keys: StoreKeys): Promise<Go
   const gone = await GoneMessages.read(core.parts);
   const loader = new Loader(core, { onDamaged: (block) => void core.suspects.add(block) });
   await findState(core, keys, gone, loader);
+  core.savedSums = undefined;
   await closeBlockOfStubs(core, loader);
   if (core.rebuilt && !core.openNote.wasLeft) await forgetSavedState(core);
   core.keptIndexes = core.openNote.wasLeft || (core.hasMarkedIndex && !core.rebuilt);

@@ -27,8 +27,9 @@ function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] 
     row++
   ) {
     const sequence = rows.sequenceOf(row);
-    if (block.holds(sequence))
-      places.push({ sequence, position: rows.positions[row]!, size: rows.sizes[row]! });
+    if (!block.holds(sequence)) continue;
+    const subjectSize = rows.subjectSizeOf(row);
+    places.push({ sequence, position: rows.positions[row]!, size: rows.sizes[row]!, subjectSize });
   }
   return places;
 }

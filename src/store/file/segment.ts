@@ -83,7 +83,9 @@ export class Segment implements CacheEntry {
   onEvicted(): void {
     const { segments } = this.block;
     const index = segments.indexOf(this);
-    if (index >= 0) segments[index] = undefined;
+    if (index < 0) return;
+    segments[index] = undefined;
+    this.block.learnSums(this);
   }
 
   /** Makes room for `size` more bytes. Bytes that a batch holds stay where they are: the buffer is replaced. */

@@ -12,13 +12,25 @@
 import { checkRecord } from '../../codec/highway-hash.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
-import { kindAt, plausibleAt, recordKinds, sequenceAt, sizeAt, viewOf } from './record.ts';
+import { hasWrongLength } from './length-sums.ts';
+import {
+  dividerAt,
+  headerOf,
+  kindAt,
+  plausibleAt,
+  recordKinds,
+  sequenceAt,
+  sizeAt,
+  subjectSizeAt,
+  viewOf,
+} from './record.ts';
 import { Segment } from './segment.ts';
 
 export interface RecordPlace {
   readonly sequence: number;
   readonly position: number;
   readonly size: number;
+  readonly subjectSize: number;
 }
 
 export class SingleRecords {
@@ -46,7 +58,10 @@ export class SingleRecords {
     this.reads--;
     this.buffers.push(buffer);
     if (block.generation !== generation || !hasPlainPlace(block, sequence)) return false;
-    return this.take(block, sequence, buffer.subarray(0, count), start);
+    const bytes = buffer.subarray(0, count);
+    block.cipher?.apply(bytes, start);
+    if (hasWrongLength(block.sums.spans, { view: viewOf(bytes), start, used: count })) return false;
+    return this.take(block, sequence, bytes, start);
   }
 
   /** Like `read`, for the first of these places. The others are read with it if few reads are under way. */
@@ -65,14 +80,17 @@ export class SingleRecords {
     return block.singles?.has(first.sequence) === true;
   }
 
-  private async readPlace(block: Block, { sequence, position, size }: RecordPlace): Promise<void> {
+  private async readPlace(block: Block, place: RecordPlace): Promise<void> {
+    const { sequence, position, size } = place;
     const bytes = Buffer.allocUnsafe(size);
     const { generation } = block;
     this.reads++;
     const count = await block.file.read(bytes, 0, size, position).catch(() => 0);
     this.reads--;
     if (block.generation !== generation || !hasPlainPlace(block, sequence)) return;
-    this.take(block, sequence, bytes.subarray(0, count), position);
+    block.cipher?.apply(bytes, position);
+    if (count === size && hasExpectedLengths(bytes, place))
+      this.take(block, sequence, bytes, position);
   }
 
   private isReadInOrder(block: Block, index: number): boolean {
@@ -83,9 +101,8 @@ export class SingleRecords {
     return isRecent;
   }
 
-  /** `bytes` are those of the file from `start` on. */
+  /** `bytes` are the plain ones of the file from `start` on. */
   private take(block: Block, sequence: number, bytes: Buffer, start: number): boolean {
-    block.cipher?.apply(bytes, start);
     const view = viewOf(bytes);
     const at = placeOf(view, sequence);
     if (at < 0 || sizeAt(view, at) > storeSizes.singleBytes) return false;
@@ -133,6 +150,19 @@ function forget(single: Segment): void {
 function hasPlainPlace(block: Block, sequence: number): boolean {
   if (block.removed || block.swapping !== undefined || block.fileSize >= 0) return false;
   return block.covers(sequence) && block.bytes <= block.msgs * storeSizes.singleBytes;
+}
+
+/**
+ * A record by itself cannot be checked against the sums of its span (length-sums.ts). But the index has its subject, and a header ends
+ * with its first empty line.
+ */
+function hasExpectedLengths(buffer: Buffer, { size, subjectSize }: RecordPlace): boolean {
+  const view = viewOf(buffer);
+  if (!plausibleAt(view, 0, size) || subjectSizeAt(view, 0) !== subjectSize) return false;
+  const header = headerOf({ buffer, view }, 0);
+  if (header === undefined) return true;
+  const emptyLineAt = header.indexOf('\r\n\r\n');
+  return emptyLineAt >= 0 && emptyLineAt + 4 === dividerAt(view, 0);
 }
 
 /** Where the record of a message begins, if the lengths before it are right; -1: nowhere. */

@@ -83,7 +83,8 @@ export class StateEncoder implements SubjectWatcher {
 
   /** Returns the rest of the companion after its head. Call it once, after `indexPieces` has ended. */
   companionPieces(): Buffer[] {
-    encodeCompanionEnd(this.companion, this.core.parts.committer.mode === 'always');
+    const { blocks, parts } = this.core;
+    encodeCompanionEnd(this.companion, blocks, parts.committer.mode === 'always');
     return this.companion.chunks();
   }
 

@@ -13,6 +13,7 @@ import type { StoreConfig, StoreListener } from '../stream-store.ts';
 import { Block } from './block.ts';
 import { BlockCache } from './block-cache.ts';
 import { DeletionGuard } from './deletion-guard.ts';
+import type { LengthSums } from './length-sums.ts';
 import { OpenNote } from './open-note.ts';
 import type { SavedState } from './saved-state.ts';
 import type { Segment } from './segment.ts';
@@ -82,6 +83,8 @@ export class StoreCore {
   prior: PriorState | undefined = undefined;
   /** Set while a start goes on from that index.db. The table of subjects has its subjects then. */
   saved: SavedState | undefined = undefined;
+  /** During a start, the sums from `tnatsd.db` by the number of their block. */
+  savedSums: ReadonlyMap<number, LengthSums> | undefined = undefined;
   /** Files of blocks that an index of ours does not know any more: their removal failed. */
   leftovers: Block[] = [];
   /** Blocks in which damage was seen while the index was read. */
@@ -171,7 +174,9 @@ export class StoreCore {
     const { committer, name, path } = this.parts;
     if (number > this.highestBlock) this.highestBlock = number;
     const file = committer.file(`${path}/msgs/${number}.blk`);
-    return new Block(name, number, file, lastSequence);
+    const block = new Block(name, number, file, lastSequence);
+    block.sums = this.savedSums?.get(number) ?? block.sums;
+    return block;
   }
 
   /** The last block, when records may be appended to it. */

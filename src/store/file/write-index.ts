@@ -22,12 +22,16 @@ import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { filePermissions } from './store-parts.ts';
 
+/** These take about a millisecond. */
+const summedPerTurn = 50_000;
+
 /** Resolves with the number of changes that the files show. Undefined: nothing was written, and it may work later. */
 export async function writeIndex(
   core: StoreCore,
   keys: StoreKeys,
   loader: Loader,
 ): Promise<number | undefined> {
+  await learnCachedSums(core);
   for (const block of [...core.blocks]) {
     if (block.removed || core.settleFirstTime(block)) continue;
     await loader.load(block, block.firstSequence).catch(() => {});
@@ -47,6 +51,21 @@ export async function writeIndex(
     return (await writeFiles(core, encoder, index, sides)) ? changes : undefined;
   } finally {
     encoder.close();
+  }
+}
+
+/** The other segments gave their sums when they left the cache. */
+async function learnCachedSums({ blocks, turns }: StoreCore): Promise<void> {
+  let records = 0;
+  for (const block of [...blocks]) {
+    for (const segment of block.segments) {
+      if (segment === undefined) continue;
+      block.learnSums(segment);
+      records += segment.count;
+    }
+    if (records < summedPerTurn) continue;
+    records = 0;
+    await turns.next();
   }
 }
 

@@ -89,6 +89,11 @@ export class IndexRows {
     return this.texts.latin1Slice(this.textStarts[number]!, this.textStarts[number + 1]!);
   }
 
+  subjectSizeOf(row: number): number {
+    const number = this.subjects[row]!;
+    return this.textStarts[number + 1]! - this.textStarts[number]!;
+  }
+
   /** The first row whose sequence is not below the given one; `count` if there is none. */
   rowFrom(sequence: number): number {
     const distance = Math.max(0, sequence - this.first);

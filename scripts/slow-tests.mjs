@@ -10,6 +10,8 @@ export const slowTests = [
   'untrusted/rate-limit.test.ts',
   'sim/many-consumers.test.ts',
   'workers/servers-per-machine.test.ts',
+  'jetstream/memory-limit.test.ts',
+  'file/length-sums.test.ts',
   'recovery/full-disks.test.ts',
   'recovery/repair.test.ts',
   'recovery/from-bucket.test.ts',

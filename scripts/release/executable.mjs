@@ -31,6 +31,9 @@ const v8Flags = {
   ],
 };
 
+/** By default V8 ends the process at a heap of 2 or 4 GiB, however much memory the machine or container has. */
+const heapFlag = '--max-old-space-size-percentage=90';
+
 const systemOf = (platform) => platform.split('-')[0];
 
 /** The same version of Node must write it that will read it. */
@@ -41,7 +44,7 @@ function buildBlob(platform, files) {
     main: 'launch.cjs',
     output: 'blob',
     disableExperimentalSEAWarning: true,
-    execArgv: v8Flags[systemOf(platform)],
+    execArgv: [heapFlag, ...(v8Flags[systemOf(platform)] ?? [])],
     assets,
   };
   // The blob has the path of the main script.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GCProfiler } from 'node:v8';
-import { nodeMachine } from './machine.ts';
+import { availableBytesOf, nodeMachine } from './machine.ts';
 
 const bytes = 64 << 20;
 
@@ -14,6 +14,11 @@ test('memory that nobody uses any more is given back at once, and nobody else ge
   nodeMachine.releaseMemory();
   assert.ok(process.memoryUsage().arrayBuffers - arrayBuffers < bytes / 2);
   assert.equal(globalThis.gc, gc);
+});
+
+test('free blocks are counted in fragments, which are smaller than blocks on the bind mounts of Docker Desktop', () => {
+  assert.equal(availableBytesOf({ bavail: 10, bsize: 1 << 20, frsize: 4096 }), 40_960);
+  assert.equal(availableBytesOf({ bavail: 10, bsize: 4096 }), 40_960);
 });
 
 test('a large heap is not collected at once, because that would stall the server', () => {

@@ -22,12 +22,20 @@ export interface Machine {
   releaseMemory(): void;
 }
 
+/** Blocks are counted in `frsize`. Older versions of Node only report `bsize`, which is the same on most file systems. */
+export function availableBytesOf(stats: {
+  bavail: number;
+  bsize: number;
+  frsize?: number;
+}): number {
+  return stats.bavail * (stats.frsize || stats.bsize);
+}
+
 export const nodeMachine: Machine = {
   memoryBytes: () => Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
   availableBytes: (path) => {
     try {
-      const { bavail, bsize } = statfsSync(path);
-      return bavail * bsize;
+      return availableBytesOf(statfsSync(path));
     } catch {
       return undefined;
     }

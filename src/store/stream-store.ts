@@ -273,6 +273,8 @@ export interface StreamStore extends MessageReads {
   /** Bytes and mutations staged and not yet applied: the owner's back-pressure. */
   readonly stagedBytes: number;
   readonly stagedCount: number;
+  /** Of a store in memory: what its messages and subjects really take. */
+  readonly memoryBytes?: number | undefined;
 
   // ---- staging ----
 

@@ -79,7 +79,9 @@ test('GOMEMLIMIT sets the budget of the caches, and a finding warns before it is
   assert.deepEqual([await metric('limit_bytes'), await metric('budget_ratio')], [256 << 20, 1 / 8]);
   assert.equal(await server.causeOf('memory_near_limit'), undefined);
   good(await server.client.stream('S', { storage: 'memory' }));
-  for (let i = 0; i < 190; i++) good(await server.client.ask('.s.x', 'x'.repeat(1e6)));
+  for (let i = 0; i < 80; i++) good(await server.client.ask('.s.x', 'x'.repeat(1e6)));
+  for (let i = 0; i < 15_000; i++)
+    server.client.raw.subscribe(`${i}.${'x'.repeat(4000)}`, () => {});
   assert.match(
     await eventually('the finding', () => server.causeOf('memory_near_limit')),
     /% of its memory limit: .* of 256/,

@@ -203,6 +203,8 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['A stream whose definition cannot be', 'test/jetstream/monitoring.test.ts', '/healthz tells of a stream that cannot be opened, which stays as it is'],
   ['A consumer whose definition cannot be', 'src/jetstream/local/recover-consumers.test.ts', 'a definition that cannot be read keeps its consumer offline, and is left alone'],
   ['A stream with work-queue or interest', 'src/jetstream/local/recover-consumers.test.ts', 'a stream that keeps what consumers want does not start without one of them'],
+  ["A damaged length of a message's", 'src/store/file/length-sums.test.ts', 'the length of a ${what} is corrected after a clean stop'],
+  ['Memory streams are refused before the', 'test/jetstream/memory-limit.test.ts', '${name} are refused in time, and accepted again after a purge'],
   ['Consumer state, TTLs, schedules,', 'test/stores/damaged-state.test.ts', 'damage anywhere in the small files is reported, and skips or expires nothing'],
   ["When a consumer's saved state is", 'src/store/consumer/file-consumer-store.test.ts', 'a damaged state is put aside and told of'],
   ['On a full disk, messages are', 'test/jetstream/disk-full.test.ts', 'a full disk refuses messages, tells the system account, and recovers when there is room'],

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
+import { nodeMachine } from '../../src/platform/machine.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { unpackImage } from './container.ts';
 import { checkDemo } from './demo-checks.ts';
@@ -42,6 +43,13 @@ describe('the executable', () => {
     writeFileSync(file, 'console.log(process.execArgv.join())');
     const env = { NODE_OPTIONS: `--require ${file}` };
     assert.match(run([executable, '-v'], { env }), /--invocation-count-for-turbofan=30000/);
+  });
+
+  test('lets its heap follow the memory of the machine', (t) => {
+    const file = join(temporaryFolder(t), 'ask.cjs');
+    writeFileSync(file, 'console.log(require("v8").getHeapStatistics().heap_size_limit)');
+    const printed = run([executable, '-v'], { env: { NODE_OPTIONS: `--require ${file}` } });
+    assert.ok(Number.parseInt(printed, 10) > 0.85 * nodeMachine.memoryBytes(), printed);
   });
 
   test('starts the demo, however it is called', checkDemo);

@@ -9,6 +9,9 @@ import { apiError } from '../errors/error-table.ts';
 import { commitFailed, publishErrors } from '../stream/publish-errors.ts';
 import type { JsAccount } from './js-account.ts';
 
+const outOfMemory =
+  'JetStream memory streams refuse messages, because the server would pass its memory limit. Remove messages, or give the server more memory';
+
 /** Bytes and counts of streams and consumers. */
 export interface Usage {
   memory: number;
@@ -47,6 +50,7 @@ export class AccountUsage {
     if (storage === 'memory') {
       this.memory += bytes;
       js.usedMemory += bytes;
+      js.memoryCapacity.onCounted(bytes);
     } else {
       this.store += bytes;
       js.usedStore += localBytes;
@@ -87,6 +91,10 @@ export class AccountUsage {
     if (refusal !== undefined) return commitFailed(refusal);
     if (!inMemory && js.lacksDiskSpace?.(this.account.name, config.name))
       return publishErrors.insufficient;
+    if (inMemory && !js.memoryCapacity.hasRoom(staged + ofServer)) {
+      js.warnOfLimits(outOfMemory, 'error');
+      return apiError('JSInsufficientResources');
+    }
     const ofAll = inMemory ? js.usedMemory : js.usedStore;
     const total = ofAll + staged + ofServer;
     if (total <= (inMemory ? js.maxMemory : js.maxStore)) return undefined;

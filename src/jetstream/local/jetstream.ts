@@ -28,6 +28,7 @@ import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
 import { DiskPool } from './disk-budget.ts';
 import { JsAccount } from './js-account.ts';
+import { MemoryCapacity } from './memory-capacity.ts';
 import type { Reserved } from './server-reservations.ts';
 import { StreamFolders } from './stream-folders.ts';
 import type { StreamKeeper } from './stream-keeper.ts';
@@ -94,6 +95,7 @@ export class JetStream implements JetStreamContext {
   /** Bytes that streams hold. */
   usedMemory = 0;
   usedStore = 0;
+  readonly memoryCapacity: MemoryCapacity;
   readonly diskPool: DiskPool = new DiskPool(this);
   apiTotal = 0;
   apiErrors = 0;
@@ -124,6 +126,8 @@ export class JetStream implements JetStreamContext {
       storeDir: string;
       maxMemory: number;
       maxStore: number;
+      /** The memory limit of the process. */
+      memoryLimit?: number;
       syncsAlways?: boolean;
     },
   ) {
@@ -134,6 +138,7 @@ export class JetStream implements JetStreamContext {
     this.deletionMarks = new DeletionMarks(host, parts.storeDir);
     this.maxMemory = parts.maxMemory;
     this.maxStore = parts.maxStore;
+    this.memoryCapacity = new MemoryCapacity(parts.memoryLimit ?? 0, () => this.memoryOfStreams());
     this.syncsAlways = parts.syncsAlways ?? true;
     this.ids = new Nuid(host.random);
     this.listener = new ApiListener(host.deliverer, {
@@ -231,6 +236,18 @@ export class JetStream implements JetStreamContext {
     if (this.warnings.size >= warningsMax) this.warnings.clear();
     this.warnings.set(text, nowMs);
     logger[level](text);
+  }
+
+  /** The bytes that memory streams really take. */
+  private memoryOfStreams(): number {
+    let bytes = 0;
+    for (const account of this.accounts.values()) {
+      for (const { config, store, ingest } of account.streams.values()) {
+        if (config.storage === 'memory')
+          bytes += (store.memoryBytes ?? 0) + ingest.dedupe.memoryBytes;
+      }
+    }
+    return bytes;
   }
 
   /** API requests come from these accounts; those without JetStream are told so. */

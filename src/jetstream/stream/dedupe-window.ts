@@ -52,6 +52,10 @@ export class DedupeWindow {
     return this.tail - this.head;
   }
 
+  get memoryBytes(): number {
+    return this.pages.reduce((sum, page) => sum + page.memoryBytes, this.table.bytes);
+  }
+
   /** The sequence of the message with this id; 0: none within the window. */
   find(id: string, nowMs: number): number {
     const n = this.search(id, hashOf(id));

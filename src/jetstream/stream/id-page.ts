@@ -18,6 +18,13 @@ export class IdPage {
     this.bytes = Buffer.allocUnsafeSlow(before?.start(idsPerPage) ?? 0);
   }
 
+  /** Approximate, if it has long ids. */
+  get memoryBytes(): number {
+    return (
+      this.numbers.byteLength + this.bytes.length + (this.long?.size ?? 0) * 2 * inlineBytesMax
+    );
+  }
+
   /** Ids are put in order. One that is put at an earlier place replaces all from there on. */
   put(at: number, id: string, sequence: number, timeMs: number, hash: number): void {
     if (at * stride === this.numbers.length) {

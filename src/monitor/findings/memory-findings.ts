@@ -17,7 +17,7 @@ const limits = [
     share: 0.75,
     name: "the limit of V8's heap",
     remedy:
-      'Restart the server with a larger limit in NODE_OPTIONS=--max-old-space-size=<MiB>, or reduce subscriptions, subjects and consumers.',
+      'Reduce subscriptions and consumers, or restart the server with more memory. With the npm package, also raise the limit with NODE_OPTIONS=--max-old-space-size=<MiB>.',
   },
 ] as const;
 

@@ -54,7 +54,8 @@ export function heapUse(): { used: number; max: number } {
   // V8's own figure includes the space for new objects, which can be larger than a limit that was set by hand.
   const flags = `${process.env.NODE_OPTIONS} ${process.execArgv.join(' ')}`;
   const setMib = Number(/.*--max[-_]old[-_]space[-_]size=(\d+)/.exec(flags)?.[1]);
-  const max = setMib > 0 ? Math.min(heap_size_limit, setMib * 2 ** 20) : heap_size_limit;
+  const isSet = setMib > 0 && !flags.includes('--max-old-space-size-percentage');
+  const max = isSet ? Math.min(heap_size_limit, setMib * 2 ** 20) : heap_size_limit;
   return { used: used_heap_size - youngSpace().space_used_size, max };
 }
 

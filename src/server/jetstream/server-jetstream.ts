@@ -31,6 +31,7 @@ import type { Disk } from '../../platform/disk.ts';
 import { DiskWatch } from '../../platform/files/disk-watch.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
+import { memoryLimitOf } from '../../platform/memory/memory-limit.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { inTurns, workTurns } from '../../platform/work-turns.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
@@ -185,6 +186,7 @@ export class ServerJetStream {
       storeDir,
       maxMemory,
       maxStore,
+      memoryLimit: memoryLimitOf(platform),
       syncsAlways: syncsAlways(options),
     });
     if (clusterClock !== undefined) await this.openCluster(jetstream, clusterClock);

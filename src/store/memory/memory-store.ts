@@ -150,6 +150,10 @@ export class MemoryStreamStore implements StreamStore, CommitParticipant, Expiry
     return this.tailTimeLo;
   }
 
+  get memoryBytes(): number {
+    return this.stored.log.bytes + this.stored.index.memoryBytes;
+  }
+
   get stagedCount(): number {
     return this.stream.queue.length + this.changes.length;
   }

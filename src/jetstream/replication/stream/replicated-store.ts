@@ -76,6 +76,10 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     return this.local.stagedBytes + (this.proposals?.bytes ?? 0);
   }
 
+  get memoryBytes(): number | undefined {
+    return this.local.memoryBytes;
+  }
+
   get stagedCount(): number {
     return this.local.stagedCount + (this.proposals?.count ?? 0);
   }

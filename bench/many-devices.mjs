@@ -18,7 +18,7 @@ export function mosquittoArms() {
   return isThere ? [{ id: 'mosquitto', label: 'mosquitto', isMosquitto: true }] : [];
 }
 
-async function startMosquitto(store) {
+export async function startMosquitto(store) {
   const [port, file] = [await freePort(), join(store, 'mosquitto.conf')];
   const lines = [
     `listener ${port} 127.0.0.1`,

@@ -25,6 +25,11 @@ export const help = `npm run bench -- [rows or groups…] [options]
   --profile        where the tested server's time goes, row by row (only it is run)
   --list           the rows
 
+npm run bench -- wide [options]: many short rows of ordinary operations; 2 rounds of 0.4 s each
+
+  --only PATTERN   only the rows that match this regular expression, such as '^three: .*objects'
+  --scale N        multiplies the data that the rows work on (1)
+
 npm run bench -- large [options]: large requests and large data
 
   --scale N        multiplies the sizes; it may be a fraction (1)
@@ -82,11 +87,15 @@ export function parseCommandLine(args) {
     throw new SetupError(`${error.message}\n\n${help}`);
   }
   const { values, positionals: names } = parsed;
+  const usual =
+    names.join() === 'wide'
+      ? { pairs: 2, seconds: values.quick ? 0.001 : 0.4 }
+      : { pairs: 7, seconds: 1 };
   return {
     ...values,
     names,
-    pairs: Math.ceil(positive(values.pairs, values.quick ? 1 : 7, 'pairs')),
-    seconds: positive(values.seconds, 1, 'seconds'),
+    pairs: Math.ceil(positive(values.pairs, values.quick ? 1 : usual.pairs, 'pairs')),
+    seconds: positive(values.seconds, usual.seconds, 'seconds'),
     warmup: positive(values.warmup, undefined, 'warmup'),
     syncDelayMs: positive(values['sync-delay'], undefined, 'sync-delay'),
     rest: positive(values.rest, values.quick ? 0.01 : 1, 'rest'),

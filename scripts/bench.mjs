@@ -21,6 +21,7 @@ import {
   SetupError,
   slowSyncPrefix,
 } from '../bench/toolchain.mjs';
+import { compareWide } from '../bench/wide/run.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
 /** How to run a server program: by Node when it is a script. */
@@ -122,16 +123,15 @@ function describeRun(options) {
   };
 }
 
-function save(options, run, measured, problems) {
+function printRun(run) {
+  for (const [key, value] of Object.entries(run)) console.log(`${key}: ${value}`);
+}
+
+function save(options, run, rows, problems) {
   const name = `${run.date.replace(/[:.]/g, '-')}.json`;
   const file = resolve(options.json ?? join(root, 'bench', 'results', name));
   mkdirSync(dirname(file), { recursive: true });
-  const document = {
-    run,
-    rows: measured.map(({ summary, samples }) => ({ ...summary, samples })),
-    problems,
-  };
-  writeFileSync(file, `${JSON.stringify(document, null, 1)}\n`);
+  writeFileSync(file, `${JSON.stringify({ run, rows, problems }, null, 1)}\n`);
   return file;
 }
 
@@ -163,11 +163,7 @@ function tables(measured, arms) {
 async function compare(options, chosen) {
   const context = await prepare(options);
   const run = describeRun(options);
-  console.log(
-    Object.entries(run)
-      .map(([key, value]) => `${key}: ${value}`)
-      .join('\n'),
-  );
+  printRun(run);
   const begin = performance.now();
   const measured = [];
   for (const row of chosen) {
@@ -186,7 +182,8 @@ async function compare(options, chosen) {
   for (const text of context.skipped) console.log(`SKIPPED ${text}`);
   printProblems(context.problems);
   const minutes = ((performance.now() - begin) / 60_000).toFixed(1);
-  console.log(`${minutes} minutes; numbers in ${save(options, run, measured, context.problems)}`);
+  const saved = measured.map(({ summary, samples }) => ({ ...summary, samples }));
+  console.log(`${minutes} minutes; numbers in ${save(options, run, saved, context.problems)}`);
   if (context.problems.length > 0) return 1;
   const missed = measured.some(({ row, summary }) => verdict(row, summary) === false);
   return options.assert && !options.quick && missed ? 2 : 0;
@@ -274,6 +271,17 @@ async function spread(options) {
   return 0;
 }
 
+async function wide(options) {
+  if (process.platform !== 'linux') throw new SetupError('the wide rows need Linux');
+  const context = await prepare({ ...options, 'no-noise': true });
+  const run = { ...describeRun(options), servers: 'one for each setup' };
+  printRun(run);
+  const rows = await compareWide({ ...context, scale: options.scale }, options.only);
+  printProblems(context.problems);
+  console.log(`numbers in ${save(options, run, rows, context.problems)}`);
+  return context.problems.length > 0 ? 1 : 0;
+}
+
 async function main() {
   const options = parseCommandLine(process.argv.slice(2));
   if (options.help) return console.log(help);
@@ -285,9 +293,9 @@ async function main() {
     return;
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
-  const ownRun = new Map(Object.entries({ idle, large, maintenance, offload, sizing, spread })).get(
-    options.names.join(),
-  );
+  const ownRun = new Map(
+    Object.entries({ idle, large, maintenance, offload, sizing, spread, wide }),
+  ).get(options.names.join());
   if (ownRun !== undefined) {
     process.exitCode = await ownRun(options);
     return;

@@ -56,6 +56,9 @@ type load struct {
 	lookAhead     int
 	ackPending    int
 	strong        bool
+	row           string
+	monitor       string
+	scale         float64
 }
 
 var kinds = map[string]func(*load) (result, error){
@@ -67,6 +70,7 @@ var kinds = map[string]func(*load) (result, error){
 	"hold":    runHold,
 	"stall":   runStall,
 	"soak":    runSoak,
+	"wide":    runWide,
 
 	"js-sync":      runJsSync,
 	"js-waiting":   runJsWaiting,
@@ -123,6 +127,10 @@ func main() {
 		if err := serveFloor(os.Args[2], os.Args[3:]); err != nil {
 			fail(err)
 		}
+		return
+	}
+	if os.Args[1] == "wide-rows" {
+		check(printWideRows())
 		return
 	}
 	run, ok := kinds[os.Args[1]]
@@ -182,6 +190,9 @@ func parseFlags(args []string) *load {
 	f.IntVar(&l.lookAhead, "look-ahead", 10_000, "messages that may wait behind their keys")
 	f.IntVar(&l.ackPending, "ack-pending", 5_000, "max_ack_pending of js-keyed, js-held and js-workers")
 	f.BoolVar(&l.strong, "strong", false, "the bucket has strong reads")
+	f.StringVar(&l.row, "row", "", "of the wide bench")
+	f.StringVar(&l.monitor, "monitor", "", "URL of the monitoring port")
+	f.Float64Var(&l.scale, "scale", 1, "multiplies the data of a wide row")
 	_ = f.Parse(args)
 	return l
 }

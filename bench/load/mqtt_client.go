@@ -5,6 +5,7 @@ package main
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
@@ -12,14 +13,15 @@ import (
 )
 
 const (
-	mqttConnect   = 0x10
-	mqttConnack   = 0x20
-	mqttPublish   = 0x30
-	mqttPuback    = 0x40
-	mqttSubscribe = 0x82
-	mqttSuback    = 0x90
-	mqttPingreq   = 0xc0
-	mqttPingresp  = 0xd0
+	mqttConnect    = 0x10
+	mqttConnack    = 0x20
+	mqttPublish    = 0x30
+	mqttPuback     = 0x40
+	mqttSubscribe  = 0x82
+	mqttSuback     = 0x90
+	mqttPingreq    = 0xc0
+	mqttPingresp   = 0xd0
+	mqttDisconnect = 0xe0
 
 	mqttPatience = 60 * time.Second
 )
@@ -29,6 +31,7 @@ type device struct {
 	conn     net.Conn
 	received *atomic.Int64
 	acked    atomic.Int64
+	hasLeft  atomic.Bool
 	// progress is signalled after each read; answers has all packets but PUBLISH and PUBACK.
 	progress chan struct{}
 	answers  chan []byte
@@ -58,6 +61,12 @@ func (l *load) connectDevice(name string, received *atomic.Int64, readBytes int)
 func (d *device) subscribe(filter string, qos int) error {
 	body := append(appendText([]byte{0, 1}, filter), byte(qos))
 	return d.ask(mqttPacket(mqttSubscribe, body), mqttSuback, 3, 0, 1, byte(qos))
+}
+
+func (d *device) hangUp() {
+	d.hasLeft.Store(true)
+	_, err := d.conn.Write(mqttPacket(mqttDisconnect, nil))
+	report(errors.Join(err, d.conn.Close()))
 }
 
 func (d *device) flush() error {
@@ -94,7 +103,9 @@ func (d *device) read(buffer []byte) {
 			err = fmt.Errorf("a packet of more than %d bytes", len(buffer))
 		}
 		if err != nil {
-			report(fmt.Errorf("%s was disconnected: %w", d.name, err))
+			if !d.hasLeft.Load() {
+				report(fmt.Errorf("%s was disconnected: %w", d.name, err))
+			}
 			return
 		}
 		select {

@@ -1,0 +1,71 @@
+package main
+
+// The wide bench (bench/wide/): many short rows of ordinary operations. A row prepares its data and returns a step, which is repeated
+// until the time is over. So a row needs no count, and a slow one takes no longer than a fast one.
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+)
+
+// step does some operations, waits for their results, and returns how many they were. It panics if a result is wrong.
+type step func() int
+
+type wideRow struct {
+	Name string `json:"name"`
+	// The setups of bench/wide/setups.mjs on which the row runs, separated by spaces.
+	On      string `json:"on"`
+	Traits  trait  `json:"traits"`
+	prepare func(s *scene) step
+}
+
+type trait string
+
+const (
+	plain trait = ""
+	// Each operation waits for a sync, which nats-server does not do by default.
+	synced trait = "synced"
+	// The row gets new servers, and its step runs once, without a warm-up.
+	cold trait = "cold"
+)
+
+func wideRows() []wideRow {
+	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows)
+}
+
+func printWideRows() error {
+	return json.NewEncoder(os.Stdout).Encode(wideRows())
+}
+
+func runWide(l *load) (out result, err error) {
+	rows := wideRows()
+	at := slices.IndexFunc(rows, func(row wideRow) bool { return row.Name == l.row })
+	if at < 0 {
+		return out, fmt.Errorf("no wide row is named %q", l.row)
+	}
+	s := &scene{load: l}
+	one := rows[at].prepare(s)
+	length := time.Duration(l.seconds * float64(time.Second))
+	if rows[at].Traits == cold {
+		length = 0
+	} else {
+		repeat(one, length/2)
+	}
+	w := openWindow(l.pid)
+	out = w.close(int64(repeat(one, length)))
+	err = troubled()
+	s.deleteStreams()
+	return out, err
+}
+
+func repeat(one step, length time.Duration) int {
+	end := time.Now().Add(length)
+	count := one()
+	for time.Now().Before(end) {
+		count += one()
+	}
+	return count
+}

@@ -1,0 +1,132 @@
+// The servers on which the rows of the wide bench run. Each setup starts those of one arm, and says what the load generator needs to know.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { startMosquitto } from '../many-devices.mjs';
+import { freshStore, lastingPort, startServer } from '../servers.mjs';
+
+const tlsOf = ({ certs }) =>
+  `tls { cert_file: "${certs}/server.pem", key_file: "${certs}/server-key.pem", ca_file: "${certs}/ca.pem" }\n`;
+
+const users = `accounts { APP { users: [
+  { user: publisher, password: bench, permissions: { publish: { deny: "secret.>" }, subscribe: "_INBOX.publisher.>" } }
+  { user: subscriber, password: bench, permissions: { subscribe: { deny: "secret.>" }, publish: "_INBOX.>" } }
+] } }\n`;
+
+/** The processes and stores of one setup and arm. The load goes to the first server, and subscribers connect to the last. */
+class Servers {
+  all = [];
+  stores = [];
+  flags = {};
+
+  constructor(context, arm) {
+    this.context = context;
+    this.arm = arm;
+  }
+
+  newStore() {
+    this.stores.push(freshStore(this.context.storeParent));
+    return this.stores.at(-1).path;
+  }
+
+  async add(config, more = {}) {
+    const http = `127.0.0.1:${await lastingPort()}`;
+    const named = `server_name: n${this.all.length}, http: "${http}"\n${config}`;
+    this.all.push({ ...(await startServer(this.arm, { config: named, ...more })), http });
+  }
+
+  addJetStream(config = '', settings = '') {
+    const store = JSON.stringify(this.newStore());
+    return this.add(`jetstream { store_dir: ${store}\n${settings} }\n${config}`, { mqtt: true });
+  }
+
+  async untilHealthy() {
+    for (const endMs = performance.now() + 60_000; performance.now() < endMs; await sleep(50)) {
+      const checks = this.all.map(async ({ http }) => (await fetch(`http://${http}/healthz`)).ok);
+      if ((await Promise.all(checks)).every(Boolean)) return;
+    }
+    throw new Error(`the servers did not become healthy\n${this.all[0].log()}`);
+  }
+
+  async stop() {
+    await Promise.all(this.all.map((server) => server.stop()));
+    for (const store of this.stores) store.remove();
+  }
+}
+
+/** The `cluster` blocks of so many servers. */
+async function clusterBlocks(count, more = '') {
+  const ports = [];
+  while (ports.length < count) ports.push(await lastingPort());
+  const routes = ports.map((port) => `nats://127.0.0.1:${port}`).join(', ');
+  return ports.map(
+    (port) =>
+      `cluster { name: bench, listen: "127.0.0.1:${port}", routes: [${routes}]\n${more} }\n`,
+  );
+}
+
+const routes = (more) => async (servers) => {
+  for (const block of await clusterBlocks(2, more)) await servers.add(block);
+};
+
+const three = (isTls) => async (servers) => {
+  const tls = isTls ? tlsOf(servers.context) : '';
+  for (const block of await clusterBlocks(3, tls)) await servers.addJetStream(tls + block);
+  servers.flags.replicas = 3;
+  servers.isTls = isTls;
+  await servers.untilHealthy();
+};
+
+const leaf = (compression, isTls) => async (servers) => {
+  const port = await lastingPort();
+  const both = `compression: ${compression}\n${isTls ? tlsOf(servers.context) : ''}`;
+  await servers.add(`leafnodes { listen: "127.0.0.1:${port}"\n${both} }`);
+  await servers.add(`leafnodes { remotes: [{ url: "nats://127.0.0.1:${port}"\n${both} }] }`);
+};
+
+async function gateway(servers) {
+  const ports = { east: await lastingPort(), west: await lastingPort() };
+  const all = Object.entries(ports).map(
+    ([name, port]) => `{ name: ${name}, url: "nats://127.0.0.1:${port}" }`,
+  );
+  for (const [name, port] of Object.entries(ports))
+    await servers.add(`gateway { name: ${name}, listen: "127.0.0.1:${port}", gateways: [${all}] }`);
+}
+
+export const setups = {
+  one: (servers) => servers.addJetStream(),
+  encrypted: (servers) => servers.addJetStream('', 'key: "a key for the bench", cipher: aes'),
+  three: three(false),
+  'three-tls': three(true),
+  async tls(servers) {
+    servers.isTls = true;
+    await servers.add(tlsOf(servers.context));
+  },
+  websocket: (servers) => servers.add('', { websocket: true }),
+  async users(servers) {
+    servers.flags.users = true;
+    await servers.add(users);
+  },
+  routes: routes(''),
+  'routes-s2': routes('compression: s2_fast'),
+  // The default of both servers, which compresses only when the round trip is long.
+  leaf: leaf('s2_auto', false),
+  'leaf-s2': leaf('s2_fast', false),
+  'leaf-tls': leaf('s2_auto', true),
+  gateway,
+  /** mosquitto takes the place of nats-server. */
+  async mosquitto(servers) {
+    if (servers.arm.id !== 'reference') return servers.addJetStream();
+    servers.all.push({ url: '', ...(await startMosquitto(servers.newStore())) });
+    await sleep(300);
+  },
+};
+
+export async function startSetup(context, name, arm) {
+  const servers = new Servers(context, arm);
+  try {
+    await setups[name](servers);
+  } catch (error) {
+    await servers.stop();
+    throw error;
+  }
+  return servers;
+}

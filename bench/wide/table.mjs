@@ -1,0 +1,75 @@
+// The table of the wide bench. It is printed row by row, so its columns have fixed widths.
+import { quantile, ratios } from '../statistics.mjs';
+
+const titleWidth = 62;
+const headings = ['ops/s', 'reference', '× speed', 'CPU µs/op', 'reference', '× CPU'];
+
+const median = (values) => quantile(values, 0.5);
+const line = (title, cells) =>
+  `| ${title.padEnd(titleWidth)} | ${cells.map((cell) => cell.padStart(9)).join(' | ')} |`;
+const figure = (value) => value.toFixed(value < 100 ? 1 : 0);
+
+/** Both ratios are above 1 if tnatsd is better. */
+export function summarize({ title, setup, traits }, { tested, reference }) {
+  const compare = (field, higherIsBetter) => {
+    const [ours, theirs] = [tested, reference].map((samples) => samples.map((one) => one[field]));
+    return {
+      tested: median(ours),
+      reference: median(theirs),
+      ratio: median(ratios(ours, theirs, higherIsBetter)),
+    };
+  };
+  return {
+    title,
+    setup,
+    traits,
+    speed: compare('rate', true),
+    cpuNs: compare('server_cpu_ns', false),
+  };
+}
+
+export function renderHead() {
+  return [
+    line('row', headings),
+    line(
+      '-'.repeat(titleWidth),
+      headings.map(() => '--------:'),
+    ),
+  ].join('\n');
+}
+
+export function renderRow({ title, traits, speed, cpuNs }) {
+  return line(traits === '' ? title : `${title} (${traits})`, [
+    figure(speed.tested),
+    figure(speed.reference),
+    speed.ratio.toFixed(2),
+    figure(cpuNs.tested / 1000),
+    figure(cpuNs.reference / 1000),
+    cpuNs.ratio.toFixed(2),
+  ]);
+}
+
+function renderMeans(what, rows) {
+  const mean = (field) =>
+    Math.exp(rows.reduce((sum, row) => sum + Math.log(row[field].ratio), 0) / rows.length).toFixed(
+      2,
+    );
+  const slower = rows.filter(({ speed }) => speed.ratio < 0.9).length;
+  return `${what}: speed ${mean('speed')}, CPU ${mean('cpuNs')}; ${slower} of ${rows.length} rows are below 0.9`;
+}
+
+export function renderSummary(all) {
+  const rows = all.filter(({ setup }) => setup !== 'mosquitto');
+  const groups = [
+    ['Geometric mean beside nats-server', rows],
+    ['Without the rows that wait for syncs', rows.filter(({ traits }) => traits !== 'synced')],
+    ['Beside mosquitto', all.filter(({ setup }) => setup === 'mosquitto')],
+  ];
+  const means = groups
+    .filter(([, some]) => some.length > 0)
+    .map(([what, some]) => renderMeans(what, some));
+  const worst = rows.toSorted((a, b) => a.speed.ratio - b.speed.ratio).slice(0, 10);
+  return ['', ...means, '', 'The worst rows:', '', renderHead(), ...worst.map(renderRow), ''].join(
+    '\n',
+  );
+}

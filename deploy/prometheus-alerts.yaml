@@ -143,7 +143,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }}{{ with $labels.consumer_name }} > {{ . }}{{ end }} is declared, but does not exist"
-          description: "Fix the cause or the declaration, and reload."
+          description: "Run tnatsd doctor. If a stream was deleted by mistake, restore it before you reload."
       - alert: NatsStreamDiscards
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_discards"})
         for: 1m

@@ -13,6 +13,7 @@ export const slowTests = [
   'jetstream/memory-limit.test.ts',
   'file/length-sums.test.ts',
   'recovery/full-disks.test.ts',
+  'recovery/advice.test.ts',
   'recovery/repair.test.ts',
   'recovery/from-bucket.test.ts',
   'recovery/undelete.test.ts',

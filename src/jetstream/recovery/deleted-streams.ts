@@ -7,6 +7,7 @@
  */
 import { formatDuration } from '../../base/duration.ts';
 import { errorText } from '../../base/error-text.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { Chore, type ChoreRules, never } from '../../platform/chore.ts';
 import { certainMs } from '../../platform/clock.ts';
 import { namesIn, removeTree } from '../../platform/files/read-if-there.ts';
@@ -168,9 +169,4 @@ export class DeletedStreams implements StreamKeeper {
   stop(): Promise<void> {
     return this.removing.stop();
   }
-}
-
-/** A name may begin with `$`, which a shell would expand. */
-function shellWord(text: string): string {
-  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -12,10 +12,12 @@ import { removeTree } from '../../platform/files/read-if-there.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Committer } from '../../store/committer.ts';
 import { leaveDirectory } from '../../store/file/removal.ts';
+import { orphansFolder } from '../../store/format/meta-files.ts';
 import { ownerFile } from '../context/owner-file.ts';
 import { copyTree, moveTree } from './move-tree.ts';
 
-export const orphansFolder = 'strays';
+export { orphansFolder };
+
 const filesTogether = 16;
 
 export interface QuarantineParts {

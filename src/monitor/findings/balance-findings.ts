@@ -1,4 +1,5 @@
 /** Findings about the spread of the load, and about a server that is being drained. */
+import { shellWord } from '../../base/shell-word.ts';
 import type { PlannedStep, ServerFacts } from '../survey/facts.ts';
 import { type Finding, finding } from './finding.ts';
 import { assetText, counted } from './wording.ts';
@@ -67,15 +68,9 @@ function commandOf({ isMove, account, stream, consumer, from, to }: PlannedStep)
   const kind = consumer === '' ? 'stream' : 'consumer';
   // A name may begin with a dash.
   const words = [kind, 'cluster', 'step-down', `--preferred=${to}`, '--', ...names];
-  return command(words, `account ${quoted(account)}`);
+  return command(words, `account ${shellWord(account)}`);
 }
 
 function command(words: readonly string[], account: string): string {
-  return `nats ${words.map(quoted).join(' ')}  # in ${account}`;
-}
-
-/** Users choose the names, and an operator pastes them into a shell. */
-function quoted(word: string): string {
-  if (/^[\w.=-]+$/.test(word)) return word;
-  return `'${word.replace(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
+  return `nats ${words.map(shellWord).join(' ')}  # in ${account}`;
 }

@@ -254,7 +254,8 @@ export const findingKinds = {
     when: 'A [declared](DECLARED.md) stream or consumer stays missing, because it could not be created or was deleted',
     alert: {
       summary: `${asset} is declared, but does not exist`,
-      description: 'Fix the cause or the declaration, and reload.',
+      description:
+        'Run tnatsd doctor. If a stream was deleted by mistake, restore it before you reload.',
     },
   },
   stream_discards: {

@@ -9,6 +9,9 @@ import type { Random } from '../../platform/clock.ts';
 import type { StoreKey } from './cipher.ts';
 import { StoreFormatError } from './format-error.ts';
 
+/** The folder of the quarantine with the streams that can be restored. */
+export const orphansFolder = 'strays';
+
 export const storeNames = {
   root: 'jetstream',
   streams: 'streams',

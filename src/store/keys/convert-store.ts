@@ -21,6 +21,7 @@ import { raftGroupCipher } from '../format/cipher.ts';
 import { storeNames } from '../format/meta-files.ts';
 import { eachConcurrently } from './each-concurrently.ts';
 import { beginConversion, convertFolder, type FinishConversion } from './folder-conversion.ts';
+import { keptWithPreviousKey } from './kept-streams.ts';
 import { findKeyedFolders, type KeyedFolder, labelOf, listFolder } from './keyed-folder.ts';
 import type { ConversionParts, NoteKeeper } from './keyring.ts';
 import { removeDeleted } from './leftovers.ts';
@@ -54,6 +55,10 @@ function noCapacity(cause?: unknown): Error {
   return new Error(`${text}: free up space, and start again with the same keys`, { cause });
 }
 
+function someOf([first, ...others]: readonly string[]): string {
+  return others.length > 0 ? `${first} and ${others.length} more` : `${first}`;
+}
+
 class StoreConversion {
   private readonly parts: StoreConversionParts;
   private readonly failed = new Set<KeyedFolder>();
@@ -74,14 +79,23 @@ class StoreConversion {
         states[i] = await this.unlockGroup(folder);
     }
     const locked = folders.filter((_, i) => states[i] === 'locked');
-    if (locked[0] !== undefined) {
-      this.reportLocked(locked[0], locked.length, isWrongKey);
+    if (locked.length > 0) {
+      this.reportLocked(locked, isWrongKey);
       if (isWrongKey) return;
     }
     const due = folders.filter((_, i) => needsConversion(states[i] as FolderState));
     if (due.length > 0) await this.convert(due);
-    if (keys.previousKey !== undefined && this.failed.size + locked.length === 0) {
-      logger.notice("JetStream store: 'prev_key' is no longer needed");
+    if (keys.previousKey !== undefined && this.failed.size + locked.length === 0)
+      logger.notice(`JetStream store: ${await this.adviceOnPreviousKey()}`);
+  }
+
+  private async adviceOnPreviousKey(): Promise<string> {
+    try {
+      const kept = await keptWithPreviousKey(this.parts, this.parts.directory);
+      if (kept.length === 0) return "'prev_key' is no longer needed";
+      return `keep 'prev_key' while you may want to restore ${someOf(kept)} from the quarantine`;
+    } catch (error) {
+      return `keep 'prev_key', because the quarantine may need it and cannot be read: ${errorText(error)}`;
     }
   }
 
@@ -118,8 +132,8 @@ class StoreConversion {
     return this.survey(folder);
   }
 
-  private reportLocked(first: KeyedFolder, count: number, isWrongKey: boolean): void {
-    const which = labelOf(first) + (count > 1 ? ` and ${count - 1} more` : '');
+  private reportLocked(locked: readonly KeyedFolder[], isWrongKey: boolean): void {
+    const which = someOf(locked.map(labelOf));
     const hint = isWrongKey
       ? "; nothing was converted. If you changed 'key', set 'prev_key' to the old key"
       : '';

@@ -17,10 +17,11 @@ import { topicAliasMax } from './inbound/publisher.ts';
 import type { MqttAccount } from './mqtt-account.ts';
 import type { MqttClient } from './mqtt-client.ts';
 import { isStrict } from './mqtt-host.ts';
-import { never, SessionRecord } from './session/record.ts';
+import { type LiveWill, never, SessionRecord } from './session/record.ts';
 import { Session } from './session/session.ts';
 import { jailMs, type Tenant } from './session/sessions.ts';
-import { bareWill, willMessage } from './session/will.ts';
+import { bareWill, storableWill, willMessage } from './session/will.ts';
+import type { JsError } from './stored/js-error.ts';
 import { packetTypes, protocolError, Refusal, reasons, unfit } from './wire/codes.ts';
 import { type Connect, describeConnect } from './wire/connect.ts';
 import type { Cursor } from './wire/cursor.ts';
@@ -39,6 +40,7 @@ export class Handshake implements Tenant {
   readonly connect: Connect;
   record: SessionRecord;
   evicted = false;
+  isLeaving = false;
   private readonly client: MqttClient;
   /** Once the id is claimed there. */
   private account: MqttAccount | undefined;
@@ -57,6 +59,22 @@ export class Handshake implements Tenant {
 
   get hasInbox(): boolean {
     return this.connect.properties.requestResponseInformation === 1;
+  }
+
+  get hasWill(): boolean {
+    return this.connect.will !== undefined;
+  }
+
+  storableWill(): Omit<LiveWill, 'lease'> | undefined {
+    const { will } = this.connect;
+    return will && storableWill(this.client, will);
+  }
+
+  evict(why: JsError): void {
+    const { id, hash } = this.record;
+    this.evicted = true;
+    this.client.fail(why);
+    this.account?.sessions.sweeper.lookAfter(jailMs, id, hash);
   }
 
   get user(): string {

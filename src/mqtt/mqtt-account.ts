@@ -15,9 +15,10 @@ import { Sessions } from './session/sessions.ts';
 import { Expiries } from './stored/expiries.ts';
 import { JsClient } from './stored/js-client.ts';
 import { errorCodes, tolerate } from './stored/js-error.ts';
+import { ReplicaGrowth } from './stored/replicas.ts';
 import { Retained } from './stored/retained.ts';
 import { StateSharers } from './stored/state-sharers.ts';
-import { ensureStreams, replicasOf } from './stored/streams.ts';
+import { ensureStreams } from './stored/streams.ts';
 
 /** What the MQTT clients of one account share on this server. */
 export class MqttAccount {
@@ -36,6 +37,7 @@ export class MqttAccount {
   readonly brokerTopics: BrokerTopics;
   /** Its streams were found or made. */
   wasReady = false;
+  private readonly growth: ReplicaGrowth;
   private retainedSince = '';
   private preparing: Promise<void> | undefined;
 
@@ -44,6 +46,7 @@ export class MqttAccount {
     const js = new JsClient(host, account);
     this.js = js;
     this.others = others;
+    this.growth = new ReplicaGrowth(js);
     this.retained = new Retained(js);
     this.expiries = new Expiries(js, this.retained);
     this.router = new Router(js, this.retained, ({ lines }) => {
@@ -88,21 +91,34 @@ export class MqttAccount {
 
   /** Resolves when the ends of its sessions are stored. */
   async settled(): Promise<void> {
-    await Promise.all([this.sessions.store.settled(), this.retained.index.leave()]);
+    const { store } = this.sessions;
+    await Promise.all([store.settled(), this.retained.index.leave()]);
+    await store.wills.lease.giveUp();
   }
 
   close(): void {
-    const { js, sessions, holds, queueLimit, expiries, brokerTopics } = this;
-    for (const part of [js, sessions.sweeper, holds, queueLimit, expiries, brokerTopics])
+    const { js, sessions, holds, queueLimit, expiries, brokerTopics, growth } = this;
+    const { sweeper, store } = sessions;
+    for (const part of [
+      js,
+      sweeper,
+      store.wills,
+      holds,
+      queueLimit,
+      expiries,
+      brokerTopics,
+      growth,
+    ])
       part.close();
   }
 
   private async prepare(): Promise<void> {
     const { js } = this;
+    const { lastSession, lastRetained, retainedSince, hasMessages, replicas } =
+      await ensureStreams(js);
     const domain = js.askedDomain === '' ? '' : ` in domain ${goQuote(js.askedDomain)}`;
-    const text = `Creating MQTT streams/consumers with replicas ${replicasOf(js)} for account ${goQuote(js.account.name)}${domain}`;
+    const text = `Creating MQTT streams/consumers with replicas ${replicas} for account ${goQuote(js.account.name)}${domain}`;
     if (!this.wasReady && js.host.mayLog(text)) js.host.logger.notice(text);
-    const { lastSession, lastRetained, retainedSince, hasMessages } = await ensureStreams(js);
     if (retainedSince !== this.retainedSince) {
       this.retained.index.distrust();
       this.retained.index.readThrough = lastRetained;
@@ -112,6 +128,8 @@ export class MqttAccount {
     js.doubtsStreams = false;
     this.wasReady = true;
     this.sessions.sweeper.restart(lastSession);
+    this.sessions.store.wills.leases.wake();
+    this.growth.start(replicas);
     if (!hasMessages) return;
     this.expiries.onStored();
     this.queueLimit.lookSoon();

@@ -267,13 +267,14 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
   }
 
   dropForbidden(): void {
-    this.session?.subscriptions.setPermissions();
+    this.session?.setPermissions();
   }
 
   // ---- the end ----
 
   /** What came before the end of the stream is still processed: a DISCONNECT may be among it. */
   onClose(error: Error | undefined): void {
+    if (this.handshake?.isLeaving) return;
     if (!this.login.leavesLater()) this.connection.onStreamClosed(error);
   }
 

@@ -51,7 +51,7 @@ test('a store in the default temporary folder is a finding until it is moved', a
   await second.stop();
 });
 
-test('an MQTT message that is acknowledged and dropped is a finding', async (t) => {
+test('an MQTT message that is too large is a finding', async (t) => {
   const port = await freePort();
   const server = await startServer(
     t,
@@ -60,13 +60,13 @@ test('an MQTT message that is acknowledged and dropped is a finding', async (t) 
   const { client } = (await lastingDevice(port, 'camera'))!;
   await client.publishAsync('picture', Buffer.alloc(1000), { qos: 1 });
   assert.equal(await server.causeOf('mqtt_drops_messages'), undefined);
-  await client.publishAsync('picture', Buffer.alloc(3000), { qos: 1 });
+  client.publish('picture', Buffer.alloc(3000), { qos: 1 }, () => {});
   assert.match(
     await eventually('the finding', () => server.causeOf('mqtt_drops_messages')),
     /dropped 1 MQTT message in the account \$G because of max_payload, .* from the client "camera"/,
   );
   assert.match(await server.metrics(), /^tnatsd_mqtt_oversized_messages_total.* 1$/m);
-  await client.endAsync();
+  await client.endAsync(true);
   await server.stop();
 });
 

@@ -174,18 +174,41 @@ scenarios('CONNECT', { top: 'max_payload: 2000' }, (it) => {
     }
   });
 
-  it.ours('a message that is too large is dropped, and the next one arrives', async (w) => {
-    const reader = await w.subscriber('t');
-    const device = await w.connect();
-    for (const qos of everyQos) {
-      for (const size of [2001, 67_540, 3_000_000]) {
-        await device.publish('t', Buffer.alloc(size, 0x30), qos);
-        await device.publish('t', `after ${size}`, qos);
-        assert.equal((await reader.message()).payload.toString(), `after ${size}`);
+  it.ours(
+    'a message that is too large is not acknowledged, and the next one arrives',
+    async (w) => {
+      const reader = await w.subscriber('t');
+      const device = await w.connect();
+      for (const qos of everyQos) {
+        for (const size of [2001, 67_540, 3_000_000]) {
+          device.post('t', Buffer.alloc(size, 0x30), qos);
+          await device.publish('t', `after ${size}`, qos);
+          assert.equal((await reader.message()).payload.toString(), `after ${size}`);
+        }
       }
-    }
-    await w.broker.logs('dropped a message of 2026 bytes for "t", because max_payload is 2000');
-  });
+      await device.getsNothing();
+      await w.broker.logs('dropped a message of 2026 bytes for "t", because max_payload is 2000');
+    },
+  );
+
+  it.ours(
+    'a client that waits for such an acknowledgement is closed, and can send it again',
+    {
+      server: { top: 'max_payload: 2000', mqtt: 'ack_wait: "300ms"' },
+    },
+    async (w) => {
+      const [device, carefree] = [await w.connect(), await w.connect()];
+      carefree.post('t', Buffer.alloc(3000), 0);
+      await carefree.ping();
+      device.post('t', Buffer.alloc(3000), 1);
+      assert.equal(await device.end(), 'closed');
+      assert.equal(await carefree.outcome(), 'open');
+      assert.match(await w.broker.reload({ top: 'max_payload: 4000' }), /^Reloaded/);
+      const reader = await w.subscriber('t', 1);
+      await w.publish('t', Buffer.alloc(3000), 1, { dup: true });
+      assert.equal((await reader.message()).payload.length, 3000);
+    },
+  );
 
   it('max_connections counts devices', { server: { top: 'max_connections: 1' } }, async (w) => {
     const first = await w.connect();

@@ -25,7 +25,7 @@ import {
   maxAckPending,
   maxQueuedMessages,
 } from '../../src/mqtt/mqtt-host.ts';
-import { replicasOf } from '../../src/mqtt/stored/streams.ts';
+import { replicaChoices } from '../../src/mqtt/stored/replicas.ts';
 import { localOcspCache } from '../../src/options/rows/ocsp-rows.ts';
 import type { PlacedRow } from '../../src/options/table.ts';
 import type { Options } from '../../src/options/types.ts';
@@ -218,13 +218,9 @@ const inWords: Record<string, (place: PlacedRow) => void | Promise<void>> = {
       storeDirectory(optionsWith('jetstream {}'), { ...simMachine, tempDir: () => '/temp' }),
       /^\/temp\//,
     ),
-  'one for each route, 3 at most': () => {
-    const replicas = [1, 2, 3, 4].map((count) => {
-      const routes = Array.from({ length: count }, (_, i) => `"nats://127.0.0.1:${i + 1}"`);
-      const options = optionsWith(`jetstream {}, cluster { routes: [${routes}] }`);
-      return replicasOf({ host: { options } } as never);
-    });
-    assert.deepEqual(replicas, [1, 2, 3, 3]);
+  'one for each JetStream server, 3 at most': () => {
+    assert.deepEqual(replicaChoices(optionsWith('jetstream {}')), [1]);
+    assert.deepEqual(replicaChoices(optionsWith('jetstream {}, cluster { port: 1 }')), [3, 2, 1]);
   },
   "the server's id": async () => assert.equal((await page('varz')).server_name.length, 56),
   'a generated one': async () => assert.match((await page('varz')).cluster.name, /^\w{22}$/),

@@ -82,16 +82,26 @@ export function mapSubject(connection: Connection, { subject }: Message): boolea
   return mapped !== '';
 }
 
-export function mayPublish(connection: Connection, { subject }: Message): boolean {
-  const { permissions, responses } = connection;
+export function mayPublish(connection: Connection, message: Message): boolean {
+  const allowed = isPermitted(connection, message, connection.responses);
+  if (!allowed)
+    connection.logError(`Publish Violation - Subject ${quoteSubject(message.subject.text())}`);
+  return allowed;
+}
+
+/** It uses up one of `responses` if nothing else permits the message. */
+export function isPermitted(
+  { permissions }: Connection,
+  { subject }: Message,
+  responses?: Connection['responses'],
+): boolean {
   const { buffer, start, end } = subject;
-  const allowed =
+  return (
     !isReservedPublish(buffer, start, end, false) &&
     !subject.startsWith(prefixes.all) &&
     !(buffer[start] === dollar && isForbiddenRequest(permissions, subject.text())) &&
     (permissions === undefined ||
       permissions.canPublishBytes(buffer, start, end) ||
-      responses?.use(subject.text()) === true);
-  if (!allowed) connection.logError(`Publish Violation - Subject ${quoteSubject(subject.text())}`);
-  return allowed;
+      responses?.use(subject.text()) === true)
+  );
 }

@@ -3,7 +3,6 @@
  * An acknowledgement leaves when the message is stored.
  */
 
-import { goQuote } from '../../base/go-quote.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
 import { tracePayload } from '../../deliver/trace.ts';
 import { sleep } from '../../platform/waits.ts';
@@ -37,11 +36,11 @@ import {
 } from './admission.ts';
 import { noAckLine, respondersOf } from './device-rights.ts';
 import { InboundResponses, type PendingAck } from './inbound-responses.ts';
+import { OversizedMessages } from './oversized-messages.ts';
 import { isRetained, type Router, showsRetain } from './router.ts';
 import { UnreleasedMessages, unreleasedLines } from './unreleased-messages.ts';
 
 export const topicAliasMax = 64;
-const dropLogEveryMs = 10_000;
 const subscribeWait = { msMax: 200, everyMs: 1000 };
 /** A retained message costs several times as much as another one. After so many, the client's packets wait for a turn. */
 export const retainedPerPiece = 128;
@@ -62,11 +61,11 @@ interface Dropped {
 export class Publisher {
   readonly responses: InboundResponses;
   readonly unreleased: UnreleasedMessages;
+  readonly oversized: OversizedMessages;
   /** The message that is being delivered has the retain flag. */
   retains = false;
   private readonly channel: Channel;
   private readonly account: MqttAccount;
-  private readonly clientId: string;
   private readonly subjectBytesMax: number;
   private aliases: Map<number, Span> | undefined;
   private imported: { router: Router; subject: string }[] | undefined;
@@ -74,14 +73,13 @@ export class Publisher {
   private ownLine = '';
   private retainedCount = 0;
   private waitedMs = Number.NEGATIVE_INFINITY;
-  private dropLoggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(channel: Channel, account: MqttAccount, clientId: string) {
     this.channel = channel;
     this.account = account;
-    this.clientId = clientId;
     this.subjectBytesMax = subjectBytesMax(channel.host.options);
     this.responses = new InboundResponses(channel);
+    this.oversized = new OversizedMessages(channel, account.oversized, clientId);
     this.unreleased = new UnreleasedMessages(channel, account, clientId, this);
   }
 
@@ -117,7 +115,7 @@ export class Publisher {
     else throw new Refusal(reason, reasonText(reason));
   }
 
-  /** The beginning of a PUBLISH of MQTT 3 that is far too large to be kept. Returns what answers it. Throws a Refusal. */
+  /** The beginning of a PUBLISH of MQTT 3 that is far too large to be kept. Returns what refuses it. Throws a Refusal. */
   beginDrop(flags: number, head: Cursor, length: number): () => void {
     const { rest } = head;
     const qos = (flags >> 1) & 3;
@@ -130,18 +128,9 @@ export class Publisher {
     return () => this.drop({ topic, size, qos, packetId });
   }
 
-  /** As mosquitto does. A bridge that is disconnected instead sends the same message again, and never the next one. */
   private drop({ topic, size, qos, packetId }: Dropped): void {
-    const { connection, host } = this.channel;
-    const nowMs = host.clock.monotonicMs();
-    this.respondAtOnce(qos, packetId, reasons.notAccepted);
-    this.account.oversized.add(1, `client ${goQuote(this.clientId)}`, host.clock.nowMs());
-    if (nowMs - this.dropLoggedMs < dropLogEveryMs) return;
-    this.dropLoggedMs = nowMs;
-    connection.logError(
-      `dropped a message of ${size} bytes for ${JSON.stringify(topic.slice(0, 200))}, because max_payload is ` +
-        `${connection.maxPayload}. Raise max_payload, or send smaller messages`,
-    );
+    if (this.channel.v5) this.respondAtOnce(qos, packetId, reasons.notAccepted);
+    this.oversized.refuse(topic, size, qos);
   }
 
   /** A message that was admitted. `lines` are for its stored copy. */

@@ -13,6 +13,7 @@ import type { Message } from '../message/message.ts';
 import { msgWriter } from '../message/msg-writer.ts';
 import { certificatePrefix, sparkplugKind } from '../message/sparkplug.ts';
 import type { JsClient } from '../stored/js-client.ts';
+import { conflicts, JsError } from '../stored/js-error.ts';
 import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
 import { Span } from '../wire/span.ts';
@@ -27,6 +28,9 @@ export const isRetained = (message: Message): boolean =>
 
 /** Subscribers on this server can ask the publisher for the retain flag; those on others need it in the header. */
 export const showsRetain = ({ v5, host }: Channel): boolean => v5 || !isAlone(host.options);
+
+const mayTryAgain = (error: unknown): boolean =>
+  error instanceof JsError && (error.isPassing || conflicts.includes(error.code));
 
 export class Router {
   private readonly js: JsClient;
@@ -73,28 +77,49 @@ export class Router {
     this.onStore(message);
   }
 
-  /** For a message that `isRetained`. With QoS 0 a failure is only logged. */
-  retain(message: Message, user: string, response: PendingAck): void {
+  /** For a message that `isRetained`. With QoS 0 a failure is only logged, except for a will, which has a `condition`, if only an empty one. */
+  retain(message: Message, user: string, response: PendingAck, condition?: string): void {
     const { js } = this;
     const kept = message.retain
       ? message
       : message.copy(certificatePrefix + message.subject.text());
     if (kept !== message && kept.payload.length > 0) js.tell(kept.subject.text(), kept.payload);
-    const isPromised = message.qos > 0;
+    const isPromised = message.qos > 0 || condition !== undefined;
     const onFailure = (error: unknown): void => {
       if (isPromised) throw error;
       js.complain('store retained message')(error);
     };
-    response.waitFor(this.retained.store(kept, user).catch(onFailure));
+    response.waitFor(this.retained.store(kept, user, condition).catch(onFailure));
   }
 
-  /** It was permitted and mapped when its connection ended. */
-  publishWill(from: Connection | null, will: Message, user: string): Promise<void> {
+  /** It was permitted and mapped when its connection ended. False: JetStream is not available, and has not stored it. */
+  publishWill(from: Connection, will: Message, user: string): Promise<boolean> {
     return PendingAck.awaited((response) => {
-      if (isRetained(will)) this.retain(will, user, response);
+      if (isRetained(will)) this.retain(will, user, response, '');
       this.deliver(from, will, true);
       if (will.qos > 0) this.store(will, '', response);
-    }).catch(this.js.complain('store a will'));
+    }).then(
+      () => true,
+      (error: unknown) => {
+        this.js.complain('store a will')(error);
+        return !mayTryAgain(error);
+      },
+    );
+  }
+
+  /** Rejects if JetStream is not available, or if the `condition` for retaining it fails. Nobody has got the will then. */
+  async publishStoredWill(will: Message, user: string, condition: string): Promise<void> {
+    const { js } = this;
+    const stored = (begin: (response: PendingAck) => void): Promise<void> =>
+      js
+        .patiently(() => PendingAck.awaited(begin))
+        .catch((error: unknown) => {
+          if (mayTryAgain(error)) throw error;
+          js.complain('store a will')(error);
+        });
+    if (isRetained(will)) await stored((response) => this.retain(will, user, response, condition));
+    if (will.qos > 0) await stored((response) => this.store(will, '', response));
+    this.deliver(null, will, true);
   }
 
   private match({ buffer, start, end }: Span): MatchResult {

@@ -13,11 +13,11 @@ import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { afterDelivery } from '../mqtt-host.ts';
 import { decodeInFlight, encodeInFlight } from '../outbound/in-flight-json.ts';
 import type { ParkedMessages } from '../outbound/parked-messages.ts';
+import { prefixes } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
 import type { SessionRecord } from './record.ts';
 import type { Sessions } from './sessions.ts';
 
-const prefix = '$MQTT.recall.';
 const patienceMs = 2000;
 /** A server that has not answered is not asked for so long. */
 const shunnedMs = 5000;
@@ -36,7 +36,7 @@ export class Recall {
     const { js } = sessions.store;
     this.sessions = sessions;
     this.parked = parked;
-    js.listen(prefix + js.host.serverHash, (msg) => this.onRequest(msg));
+    js.listen(prefixes.recall + js.host.serverHash, (msg) => this.onRequest(msg));
   }
 
   /** Resolves when no other server has the session any more, as far as that can be known. */
@@ -51,13 +51,14 @@ export class Recall {
     if (record?.id !== id || !record.mayBeRecalled || record.origin === host.serverHash) return;
     const { origin } = record;
     if (!/^\w{8}$/.test(origin) || this.shunned.get(origin, host.clock.monotonicMs())) return;
-    const asking = store.js.ask(prefix + origin, { hash }).catch((): Json => ({}));
+    const asking = store.js.ask(prefixes.recall + origin, { hash }).catch((): Json => ({}));
     const response = await within(host.timers, patienceMs, asking);
     if (response === undefined) this.shunned.set(origin, true, host.clock.monotonicMs());
     else if (countOf(response.sequence) > 0)
       this.parked.park(hash, countOf(response.sequence), decodeInFlight(response));
   }
 
+  /** A request without a hash only asks whether this server is there (lease-watch.ts). */
   private onRequest(msg: InboundMsg): void {
     const reply = msg.reply();
     const hash = textOf(parseObject(msg.payload().toString())?.hash);

@@ -26,6 +26,17 @@ export interface DelayedWill {
   readonly dueMs: number;
 }
 
+/** The will of a connection that has not ended, as far as the record knows; see stored-wills.ts. */
+export interface LiveWill {
+  /** The name of the lease of its server. */
+  readonly lease: string;
+  /** Without an expiry, which counts from when it is published. */
+  readonly message: Message;
+  readonly user: string;
+  readonly delaySeconds: number;
+  readonly messageExpiry: number | undefined;
+}
+
 /** The session expiry that MQTT 5 has for it. */
 export const never = 0xffff_ffff;
 
@@ -44,6 +55,7 @@ export class SessionRecord {
   /** When its connection ended; 0 while it is connected, or where the time does not matter. */
   leftMs = 0;
   will: DelayedWill | undefined;
+  liveWill: LiveWill | undefined;
   /** The hash of the user who began it; empty: there are no users. */
   owner = '';
   /** Its origin gives it up when another server asks; see recall.ts. */
@@ -105,6 +117,7 @@ export function encodeRecord(record: SessionRecord): Buffer {
     left: leftMs || undefined,
     subs: special.length === 0 ? undefined : special,
     will: will && { ...encodeMessage(will.message), user: will.user, due: will.dueMs },
+    live_will: record.liveWill && encodeLiveWill(record.liveWill),
     since: objectText(later.map(([sid, { parts }]) => memberOf(sid, parts.get(sid)))),
     owner: (expirySeconds > 0 && consumers.length > 0 && record.owner) || undefined,
     recall: record.mayBeRecalled || undefined,
@@ -133,6 +146,7 @@ export function decodeRecord(payload: Buffer, sequence: number): SessionRecord |
   record.expirySeconds = json.clean === true ? 0 : Math.min(countOf(v5.expiry) || never, never);
   record.leftMs = countOf(v5.left);
   record.will = decodeWill(objectOf(v5.will));
+  record.liveWill = decodeLiveWill(objectOf(v5.live_will));
   record.owner = textOf(v5.owner);
   record.mayBeRecalled = v5.recall === true;
   record.hasInbox = v5.inbox === true;
@@ -187,6 +201,20 @@ function decodeFilter(json: Json): Filter {
     retainAsPublished: json.as_published === true,
     subscriptionId: countOf(json.id) % 2 ** 28,
   };
+}
+
+function encodeLiveWill({ lease, message, user, delaySeconds, messageExpiry }: LiveWill): Json {
+  const delay = delaySeconds || undefined;
+  return { ...encodeMessage(message), user, lease, delay, expiry: messageExpiry };
+}
+
+function decodeLiveWill(json: Json): LiveWill | undefined {
+  const lease = textOf(json.lease);
+  const message = /^\w{8}\.\w{1,32}$/.test(lease) ? decodeMessage(json) : undefined;
+  if (message === undefined) return undefined;
+  const messageExpiry = json.expiry === undefined ? undefined : countOf(json.expiry);
+  const delaySeconds = countOf(json.delay);
+  return { lease, message, user: textOf(json.user), delaySeconds, messageExpiry };
 }
 
 function decodeWill(json: Json): DelayedWill | undefined {

@@ -11,7 +11,7 @@ import type { Router } from '../inbound/router.ts';
 import { line } from '../message/headers.ts';
 import { ConsumerRequests } from '../stored/consumer-requests.ts';
 import type { JsClient } from '../stored/js-client.ts';
-import { errorCodes } from '../stored/js-error.ts';
+import { tolerateLimit } from '../stored/js-error.ts';
 import { sessionSubject, streams, unreleasedSubject } from '../stored/names.ts';
 import type { StateSharers } from '../stored/state-sharers.ts';
 import { Refusal, reasons } from '../wire/codes.ts';
@@ -20,31 +20,26 @@ import { SessionConsumers } from './consumers.ts';
 import { sharedPartsOf } from './filter.ts';
 import { decodeRecord, encodeRecord, SessionRecord } from './record.ts';
 import { Shares } from './shares.ts';
+import { StoredWills } from './stored-wills.ts';
 
 /** Queues at work: when all devices come at once, JetStream's queue of requests must not run over. */
 const workingMax = 256;
 /** JetStream on this server may answer without a turn of the loop: after so many pieces of work others get theirs. */
 const startsPerTurn = 16;
 
-/** Another server has written the record meanwhile. */
-export const conflicts: number[] = [
-  errorCodes.wrongLastSequence,
-  errorCodes.wrongLastSequenceInFlight,
-];
-
 export class SessionStore {
   readonly js: JsClient;
   readonly requests: ConsumerRequests;
   readonly consumers: SessionConsumers;
   readonly shares: Shares;
-  private readonly router: Router;
+  readonly wills: StoredWills;
   private readonly queues = new Map<string, Promise<void>>();
   private readonly working = new FewAtATime(workingMax);
   private startCount = 0;
 
   constructor(js: JsClient, router: Router, sharers: StateSharers) {
     this.js = js;
-    this.router = router;
+    this.wills = new StoredWills(js, router);
     this.requests = new ConsumerRequests(js);
     this.consumers = new SessionConsumers(js, this.requests, sharers);
     this.shares = new Shares(js, this.requests);
@@ -81,8 +76,10 @@ export class SessionStore {
   /** Undefined: there is none. What cannot be read is an empty, clean session. Refuses the record of another id. */
   async load(id: string, hash: string): Promise<SessionRecord | undefined> {
     const loaded = await this.js.loadLast(streams.sessions, sessionSubject(this.js.domain, hash));
-    if (loaded === undefined) return undefined;
-    const record = decodeRecord(loaded.payload, loaded.sequence) ?? new SessionRecord(id);
+    const record =
+      loaded && (decodeRecord(loaded.payload, loaded.sequence) ?? new SessionRecord(id));
+    if (record?.liveWill?.lease !== this.wills.lease.name) this.wills.owed.delete(hash);
+    if (loaded === undefined || record === undefined) return undefined;
     if (record.id !== id) throw collision(id);
     record.sequence = loaded.sequence;
     return record;
@@ -106,6 +103,7 @@ export class SessionStore {
       js.put(subject, expected, payload, `SP.${record.hash}`),
     );
     record.isUnsaved = false;
+    this.wills.owed.delete(record.hash);
   }
 
   /** Ends all that belongs to a session but its record. `mayHold`: QoS 2 messages of its client may wait for PUBREL. */
@@ -122,10 +120,9 @@ export class SessionStore {
     if (record.sequence > 0) await this.js.remove(streams.sessions, record.sequence);
   }
 
-  async publishWill(record: SessionRecord): Promise<void> {
-    const { will } = record;
-    record.will = undefined;
-    if (will !== undefined) await this.router.publishWill(null, will.message, will.user);
+  /** For a session that goes on or ends although the store is full. */
+  publishWill(record: SessionRecord): Promise<void> {
+    return this.wills.publish(record, () => this.save(record).catch(tolerateLimit));
   }
 }
 

@@ -12,13 +12,15 @@ import { Handovers } from '../outbound/handovers.ts';
 import { Receiver } from '../outbound/receiver.ts';
 import { Replay } from '../outbound/replay.ts';
 import { giveBackShared, takeBegunShared } from '../outbound/shared-messages.ts';
+import { errorCodes, tolerate } from '../stored/js-error.ts';
+import { sessionSubject } from '../stored/names.ts';
 import { packetName, packetTypes, protocolError, reasons } from '../wire/codes.ts';
 import type { Connect, Will } from '../wire/connect.ts';
 import type { Cursor } from '../wire/cursor.ts';
 import { encodePacket } from '../wire/encode.ts';
 import { decodeOutcome } from '../wire/outcome.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';
-import { never, type SessionRecord } from './record.ts';
+import { type LiveWill, never, type SessionRecord } from './record.ts';
 import type { Tenant } from './sessions.ts';
 import { SubscribePackets, type SubscribeTarget } from './subscribe-packets.ts';
 import { Subscriptions } from './subscriptions.ts';
@@ -26,6 +28,11 @@ import { permittedWill } from './will.ts';
 
 /** A will waits so long for the record, which tells whether its client is back on another server. */
 const willCheckMs = 1000;
+/** After DISCONNECT, the connection stays open at most so long while its will leaves the record. */
+const withdrawalMs = 2000;
+
+const textOfWill = (will: LiveWill | undefined): string | undefined =>
+  will && `${will.message.subject.text()} ${will.message.reply} ${will.message.lines}`;
 
 export class Session implements SubscribeTarget {
   readonly publisher: Publisher;
@@ -97,7 +104,26 @@ export class Session implements SubscribeTarget {
   /** The connection has ended. */
   stopDeliveries(): void {
     this.receiver.subscriptions.closeAll();
+    this.publisher.oversized.close();
     if (this.hasBegun) this.account.brokerTopics.onEnded(this.receiver, this.channel.connection);
+  }
+
+  /** The permissions of its client may have changed. */
+  setPermissions(): void {
+    const { account, record, tenant } = this;
+    const { sessions } = account;
+    this.subscriptions.setPermissions();
+    if (this.will === undefined) return;
+    const storeAgain = async (): Promise<void> => {
+      if (this.will === undefined || tenant.connection.closed) return;
+      const will = await sessions.store.wills.hold(tenant);
+      if (tenant.connection.closed || textOfWill(will) === textOfWill(record.liveWill)) return;
+      record.liveWill = will;
+      await sessions.saveWhenPossible(record);
+    };
+    sessions.store
+      .inOrder(record.hash, storeAgain)
+      .catch((error: unknown) => this.channel.fail(error));
   }
 
   /** Throws a Refusal. */
@@ -137,28 +163,64 @@ export class Session implements SubscribeTarget {
 
   /** In the session's queue, before `end`. */
   async leaveWill(): Promise<void> {
-    const { channel, will } = this;
+    const { channel, will, record } = this;
     const { connection, v5 } = channel;
+    const { router } = this.account;
+    const isStored = this.takeWillOut();
     const isTakenOver = connection.closeReason === closeReasons.duplicateClientId;
     if (will === undefined || (isTakenOver && !v5 && !isStrict(channel.host.options, v5))) return;
     const delayMs = Math.min(will.properties.willDelay ?? 0, this.expirySeconds) * 1000;
     const dueMs = Math.floor(channel.host.expiryClock.nowMs()) + delayMs;
     const message = permittedWill(channel, will, dueMs);
     const { user } = connection.options;
-    if (message === undefined || (await this.hasMoved())) return;
-    if (delayMs > 0) this.record.will = { message, user, dueMs };
-    else await this.account.router.publishWill(connection, message, user);
+    if (message === undefined) return;
+    const hasMoved = await this.hasMoved(isStored);
+    if (hasMoved) return;
+    if (delayMs === 0 && (hasMoved === false || !isStored)) {
+      if ((await router.publishWill(connection, message, user)) || !isStored) return;
+    } else if (delayMs === 0 && !this.reachesSessions()) router.deliver(connection, message, true);
+    record.will = { message, user, dueMs };
   }
 
-  /** Its client is connected to another server, and may have said that it is back: a will would be too late. */
-  private async hasMoved(): Promise<boolean> {
+  /** False: the record had none. */
+  private takeWillOut(): boolean {
+    const { record } = this;
+    if (record.liveWill === undefined) return false;
+    record.liveWill = undefined;
+    record.isUnsaved = true;
+    return true;
+  }
+
+  /**
+   * Its client is connected to another server and may have said that it is back, or another server has published its will.
+   * Undefined: JetStream does not say. The will has to wait then, for a stalled route would deliver it at any later time.
+   */
+  private async hasMoved(isWillStored: boolean): Promise<boolean | undefined> {
     const { record, tenant } = this;
     const { host } = this.channel;
-    if (tenant.evicted || isAlone(host.options) || host.shuttingDown) return tenant.evicted;
-    const peeking = this.account.sessions.store.peek(record.hash).catch(() => undefined);
-    const stored = await within(host.timers, willCheckMs, peeking);
-    return (
-      stored !== undefined && stored.sequence > record.sequence && stored.origin !== host.serverHash
+    const { store } = this.account.sessions;
+    const mayBeTakenOver = isWillStored && !store.wills.lease.isFresh;
+    if (tenant.evicted || isAlone(host.options) || (host.shuttingDown && !mayBeTakenOver))
+      return tenant.evicted;
+    const peeking = store.peek(record.hash).then(
+      (stored) =>
+        stored === undefined
+          ? mayBeTakenOver
+          : stored.sequence > record.sequence && stored.origin !== host.serverHash,
+      (error: unknown) => tolerate(errorCodes.streamNotFound)(error) ?? false,
+    );
+    return await within(
+      host.timers,
+      willCheckMs,
+      peeking.catch(() => undefined),
+    );
+  }
+
+  /** False on a leaf node that has lost its hub, for example. Its own subscribers need not wait for a will. */
+  private reachesSessions(): boolean {
+    const { host, account, domain } = this.account.js;
+    return host.deliverer.reaches(
+      account.sublist.matchString(sessionSubject(domain, this.record.hash)),
     );
   }
 
@@ -192,7 +254,23 @@ export class Session implements SubscribeTarget {
       throw protocolError('DISCONNECT cannot set a session expiry if it was 0 in CONNECT');
     this.expirySeconds = sessionExpiry;
     if (reason === reasons.success) this.will = undefined;
-    connection.close(closeReasons.clientClosed);
+    if (this.will === undefined && this.record.liveWill !== undefined) this.withdrawWill();
+    else connection.close(closeReasons.clientClosed);
+  }
+
+  /** A client that has seen its connection close can rely on it that no crash brings its will out. */
+  private withdrawWill(): void {
+    const { channel, record, tenant } = this;
+    const { store, sweeper } = this.account.sessions;
+    tenant.isLeaving = true;
+    this.receiver.subscriptions.closeAll();
+    const saving = store
+      .inOrder(record.hash, async () => {
+        if (this.takeWillOut() && !tenant.evicted) await store.save(record);
+      })
+      .catch(() => sweeper.saveLater(record));
+    const saved = within(channel.host.timers, withdrawalMs, saving);
+    channel.waitFor(saved.then(() => channel.connection.close(closeReasons.clientClosed)));
   }
 
   async subscribe(

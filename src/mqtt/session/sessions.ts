@@ -12,18 +12,22 @@ import { isAlone } from '../../options/baseline-options.ts';
 import { certainMs } from '../../platform/clock.ts';
 import { sleep } from '../../platform/waits.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
-import { JsError, tolerate } from '../stored/js-error.ts';
+import { conflicts, JsError, tolerate } from '../stored/js-error.ts';
 import { streams } from '../stored/names.ts';
 import { SessionRecord } from './record.ts';
-import { collision, conflicts, type SessionStore } from './session-store.ts';
+import { collision, type SessionStore } from './session-store.ts';
+import type { WillOwner } from './stored-wills.ts';
 import { Sweeper } from './sweeper.ts';
 
-export interface Tenant {
+export interface Tenant extends WillOwner {
   readonly connection: Connection;
   /** Not stored until `open` has succeeded, which may replace it. */
   record: SessionRecord;
   /** The session has gone to another server: this one must not touch it any more. */
   evicted: boolean;
+  /** It has sent DISCONNECT, and is closed when its will has left the record. */
+  isLeaving: boolean;
+  readonly hasWill: boolean;
   /** It has asked for Response Information. */
   readonly hasInbox: boolean;
   /** The hash of its user's name; empty without one. */
@@ -73,7 +77,7 @@ export class Sessions {
   }
 
   isJailed(hash: string): boolean {
-    return this.tenants.has(hash) && this.wasJustTakenOver(hash);
+    return this.tenants.get(hash)?.isLeaving === false && this.wasJustTakenOver(hash);
   }
 
   private wasJustTakenOver(hash: string): boolean {
@@ -88,14 +92,14 @@ export class Sessions {
     if (old !== undefined) {
       if (old.record.id !== id) throw collision(id);
       const text = `Replacing old client ${goQuote(old.connection.label)} since both have the same client ID ${goQuote(id)}`;
-      this.store.js.host.logger.warn(`${tenant.connection.label} - ${text}`);
-      this.turnOut(old);
+      this.turnOut(old, `${tenant.connection.label} - ${text}`);
     }
     this.tenants.set(hash, tenant);
   }
 
   /** Its connection has ended. */
   release(tenant: Tenant): void {
+    this.store.wills.lease.holders.delete(tenant);
     if (this.tenants.get(tenant.record.hash) === tenant) this.tenants.delete(tenant.record.hash);
   }
 
@@ -112,10 +116,13 @@ export class Sessions {
   /** In the session's queue, after the connection has ended. What fails here is left to the sweeper. */
   async leave(record: SessionRecord, mayHold: boolean): Promise<void> {
     const { store, sweeper } = this;
-    if (record.expirySeconds === 0) return await store.discard(record, mayHold);
+    if (record.will !== undefined) store.wills.owed.add(record.hash);
+    else if (record.expirySeconds === 0) return await store.discard(record, mayHold);
     record.leftMs = Math.floor(store.js.host.expiryClock.nowMs());
     const isSaved = await this.saveWhenPossible(record).catch(tolerate(...conflicts));
     if (isSaved) sweeper.watch(record);
+    // The other record may be one of this server, whose response was lost.
+    else if (isSaved === undefined) sweeper.lookAfter(jailMs, record.id, record.hash);
   }
 
   /** False: the store is full, and the record is saved later. */
@@ -134,14 +141,16 @@ export class Sessions {
   /** Closes the connection of a session that another server asks for. */
   giveUp(tenant: Tenant): void {
     const text = `Closing because a remote connection has started with the same client ID: ${goQuote(tenant.record.id)}`;
-    this.store.js.host.logger.warn(`${tenant.connection.label} - ${text}`);
-    this.turnOut(tenant);
+    this.turnOut(tenant, `${tenant.connection.label} - ${text}`);
   }
 
   private async openOnce(tenant: Tenant, cleanStart: boolean): Promise<number> {
     const { store } = this;
     const { id, hash, expirySeconds } = tenant.record;
+    const liveWill = tenant.hasWill ? await store.wills.hold(tenant) : undefined;
     const found = await store.load(id, hash);
+    const resumed = found?.sequence ?? 0;
+    if (found !== undefined) store.wills.takeOver(found);
     const nowMs = certainMs(store.js.host.expiryClock);
     const resumes =
       found !== undefined && !cleanStart && found.expirySeconds > 0 && found.endMs > nowMs;
@@ -156,6 +165,7 @@ export class Sessions {
       expirySeconds,
       leftMs: 0,
       will: undefined,
+      liveWill,
       owner: record.owner || user,
       hasInbox,
     };
@@ -173,7 +183,7 @@ export class Sessions {
     }
     if (hasExpired) this.expiredAtOpenCount++;
     tenant.record = record;
-    return resumes ? sequence : 0;
+    return resumes ? resumed : 0;
   }
 
   private onSaved(msg: InboundMsg): void {
@@ -196,8 +206,13 @@ export class Sessions {
     void tenant.connection.watch(evicting);
   }
 
-  private turnOut({ record, connection }: Tenant): void {
+  private turnOut({ record, connection, isLeaving }: Tenant, warning: string): void {
     const { takeovers } = this;
+    if (isLeaving) {
+      connection.close(closeReasons.clientClosed);
+      return;
+    }
+    this.store.js.host.logger.warn(warning);
     this.takeoverCount++;
     takeovers.delete(record.hash);
     for (const hash of takeovers.keys()) {

@@ -11,7 +11,7 @@ import type { Channel } from '../channel.ts';
 import { subjectBytesMax } from '../mqtt-host.ts';
 import type { MqttSubscription } from '../outbound/mqtt-subscriptions.ts';
 import type { Receiver } from '../outbound/receiver.ts';
-import { JsError } from '../stored/js-error.ts';
+import { conflicts, JsError } from '../stored/js-error.ts';
 import { reasons } from '../wire/codes.ts';
 import type { FilterRequest } from '../wire/subscribe.ts';
 import {
@@ -25,7 +25,7 @@ import {
 } from './filter.ts';
 import { FilterRules, inboxOwnerOf } from './filter-rules.ts';
 import { fewFilters, type SessionRecord } from './record.ts';
-import { conflicts, type SessionStore } from './session-store.ts';
+import type { SessionStore } from './session-store.ts';
 import type { Sessions } from './sessions.ts';
 
 const filtersPerPiece = 512;

@@ -1,20 +1,22 @@
 /**
- * Handles what is due for sessions without a connection: delayed wills, expiry, and sessions that a crash of this server
- * has left marked as connected. Every server reads the stored records at its start, and later those that other servers
- * write. A server that finds something due writes the record first, so only one of them acts. It also writes the records
- * of connected sessions that a full store has refused.
+ * Handles what is due for sessions without a connection: delayed wills, the wills of a server that is gone, expiry, and sessions
+ * that a crash of this server has left marked as connected. Every server reads the stored records at its start, and later those
+ * that other servers write. A server that finds something due writes the record first, so only one of them acts. It also writes
+ * the records of connected sessions that a full store has refused.
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
 import { afterWallTime, certainMs, type Timer } from '../../platform/clock.ts';
-import { errorCodes, JsError, tolerate, tolerateLimit } from '../stored/js-error.ts';
+import { conflicts, errorCodes, JsError, tolerate, tolerateLimit } from '../stored/js-error.ts';
 import { sessionSubject, streams } from '../stored/names.ts';
 import { decodeRecord, never, type SessionRecord } from './record.ts';
-import { conflicts, type SessionStore } from './session-store.ts';
+import type { SessionStore } from './session-store.ts';
 
 /** The server that wrote a record has this long to act before others do. */
 const graceMs = 2000;
 const againMs = 5000;
+/** After a restart, subscribers have this long to reconnect before the wills of the crash are published. */
+const restartMs = 3000;
 /** Node's timers cannot wait longer than 24 days. */
 const sleepMaxMs = 86_400_000;
 
@@ -28,10 +30,18 @@ export class Sweeper {
   private scanTimer: Timer | undefined;
   private scanned = 0;
   private written = 0;
+  /** The next scan goes back to this sequence. */
+  private againFrom = Number.POSITIVE_INFINITY;
+  private readonly startMs: number;
 
   constructor(store: SessionStore, connected: (hash: string) => SessionRecord | undefined) {
     this.store = store;
     this.connected = connected;
+    this.startMs = store.js.host.clock.monotonicMs();
+    store.wills.leases.onEnded = (first, last) => {
+      this.againFrom = Math.min(this.againFrom, first);
+      this.onWritten(Math.max(this.written, last), 0);
+    };
   }
 
   /** There are records up to this sequence that it has not seen. */
@@ -44,7 +54,8 @@ export class Sweeper {
         .catch(js.complain('read the sessions'))
         .then(() => {
           this.scanTimer = undefined;
-          if (this.scanned < this.written) this.onWritten(this.written, againMs);
+          if (this.againFrom <= this.scanned) this.onWritten(this.written, 0);
+          else if (this.scanned < this.written) this.onWritten(this.written, againMs);
         });
     });
   }
@@ -56,12 +67,18 @@ export class Sweeper {
   }
 
   watch(record: SessionRecord): void {
-    const { expiryClock } = this.store.js.host;
+    const { clock, expiryClock } = this.store.js.host;
+    const { leases } = this.store.wills;
+    const { liveWill, id, hash } = record;
+    if (liveWill !== undefined) {
+      if (!leases.hasEnded(liveWill.lease)) leases.watch(liveWill.lease, record.sequence);
+      else this.lookAfter(this.startMs + restartMs - clock.monotonicMs(), id, hash);
+      return;
+    }
     const dueMs = this.dueMs(record);
     const leftMs = dueMs - expiryClock.nowMs();
     const isInDoubt = leftMs <= 0 && dueMs > certainMs(expiryClock);
-    if (Number.isFinite(leftMs))
-      this.lookAfter(isInDoubt ? againMs : leftMs, record.id, record.hash);
+    if (Number.isFinite(leftMs)) this.lookAfter(isInDoubt ? againMs : leftMs, id, hash);
   }
 
   forget(hash: string): void {
@@ -76,6 +93,8 @@ export class Sweeper {
 
   private async scan(): Promise<void> {
     const { js } = this.store;
+    this.scanned = Math.min(this.scanned, this.againFrom - 1);
+    this.againFrom = Number.POSITIVE_INFINITY;
     for (const through = this.written; this.scanned < through; ) {
       const next = await js.loadNext(
         streams.sessions,
@@ -89,7 +108,10 @@ export class Sweeper {
   }
 
   /** When the next action is due for a session that has no connection here. */
-  private dueMs({ origin, leftMs, endMs, expirySeconds, will }: SessionRecord): number {
+  private dueMs(record: SessionRecord): number {
+    const { origin, leftMs, endMs, expirySeconds, will, liveWill } = record;
+    if (liveWill !== undefined)
+      return this.store.wills.leases.hasEnded(liveWill.lease) ? 0 : Number.POSITIVE_INFINITY;
     const { options, serverHash } = this.store.js.host;
     // Without `server_name` a server has another hash at each start.
     const isOwn = origin === serverHash || isAlone(options);
@@ -136,17 +158,17 @@ export class Sweeper {
     const record = connected !== undefined ? undefined : await store.load(id, hash);
     if (record === undefined) return;
     const { expiryClock } = store.js.host;
-    const nowMs = Math.floor(certainMs(expiryClock));
-    if (this.dueMs(record) <= nowMs) {
-      const { will } = record;
-      record.will = undefined;
+    if (this.dueMs(record) <= certainMs(expiryClock)) {
+      store.wills.takeOver(record);
+      const nowMs = Math.floor(certainMs(expiryClock));
       record.leftMs ||= expiryClock.doubtMs ? Math.floor(expiryClock.nowMs()) : nowMs;
-      const saving = store.save(record);
+      const ends = record.endMs <= nowMs;
       // A session that ends makes room.
-      await (record.endMs <= nowMs ? saving.catch(tolerateLimit) : saving);
-      record.will = will;
-      if (record.endMs <= nowMs) return await this.expire(record);
-      await store.publishWill(record);
+      const save = (): Promise<void> =>
+        ends ? store.save(record).catch(tolerateLimit) : store.save(record);
+      if (ends || (record.will?.dueMs ?? 0) <= nowMs) await store.wills.publish(record, save);
+      await save();
+      if (ends) return await this.expire(record);
     }
     this.watch(record);
   }

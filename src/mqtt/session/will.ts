@@ -1,6 +1,7 @@
 import type { Channel } from '../channel.ts';
 import {
   checkSize,
+  isPermitted,
   isTooLong,
   mapSubject,
   mayPublish,
@@ -16,6 +17,7 @@ import { subjectBytesMax } from '../mqtt-host.ts';
 import { Refusal, reasons } from '../wire/codes.ts';
 import type { Will } from '../wire/connect.ts';
 import { subjectOfTopic } from '../wire/topic.ts';
+import type { LiveWill } from './record.ts';
 
 /** Without its header lines, which are too much work before the login. Throws a Refusal for a will that nobody could publish. */
 export function bareWill(
@@ -54,6 +56,24 @@ export function willMessage(channel: Channel, will: Will, dueMs: number): Messag
   const header = publishHeader(message, message.lines, retain);
   checkSize(connection, header.length + payload.length);
   return message;
+}
+
+/** For a server that knows nothing of its client. Undefined if the client may not publish it now. */
+export function storableWill(channel: Channel, will: Will): Omit<LiveWill, 'lease'> | undefined {
+  const { connection, host } = channel;
+  const { messageExpiry, ...properties } = will.properties;
+  let message: Message;
+  try {
+    message = willMessage(channel, { ...will, properties }, 0);
+  } catch (error) {
+    // A reload has lowered a limit below it.
+    if (error instanceof Refusal) return undefined;
+    throw error;
+  }
+  nameSender(host.deliverer.sender, connection, message);
+  if (!mapSubject(connection, message) || !isPermitted(connection, message)) return undefined;
+  const { user } = connection.options;
+  return { message, user, delaySeconds: properties.willDelay ?? 0, messageExpiry };
 }
 
 /** Undefined if the client may not publish it now. Throws a Refusal when a reload has lowered a limit below it. */

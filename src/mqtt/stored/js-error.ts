@@ -11,6 +11,12 @@ export const errorCodes = {
   wrongLastSequenceInFlight: 10164,
 } as const;
 
+/** Another server has written to the subject meanwhile. */
+export const conflicts: number[] = [
+  errorCodes.wrongLastSequence,
+  errorCodes.wrongLastSequenceInFlight,
+];
+
 /** For `catch`: these errors become undefined. */
 export function tolerate(...codes: number[]): (error: unknown) => undefined {
   return (error) => {

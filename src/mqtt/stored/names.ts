@@ -20,6 +20,7 @@ export const prefixes = {
   releases: '$MQTT.out.pubrel.',
   retained: '$MQTT.rmsgs.',
   deliveries: '$MQTT.sub.',
+  recall: '$MQTT.recall.',
   releaseDeliveries: '$MQTT.deliver.pubrel.',
 } as const;
 
@@ -28,6 +29,11 @@ export const retainedReaderPrefix = `${streams.retained}_tnatsd_`;
 
 export function sessionSubject(domain: string, rest: string): string {
   return `$MQTT.sess.${domain === '' ? '' : `${wireSubject(domain)}.`}${rest}`;
+}
+
+/** See session/will-lease.ts. */
+export function leaseSubject(domain: string, name: string): string {
+  return sessionSubject(domain, `lease.${name}`);
 }
 
 export function unreleasedSubject(clientId: string, packetId: number | '*'): string {

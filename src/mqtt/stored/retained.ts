@@ -54,13 +54,14 @@ export class Retained {
     this.index = new RetainedIndex(js);
   }
 
-  /** An empty payload removes what is retained. The message is not used after this returns. */
-  store(message: Message, user: string): Promise<void> {
+  /** An empty payload removes what is retained. The message is not used after this returns. `condition` is a header line. */
+  store(message: Message, user: string, condition = ''): Promise<void> {
     const { js } = this;
     const subject = message.subject.text();
     const removes = message.payload.length === 0;
     const topic = subject.length > topicLineMax ? '' : (topicOfSubject(subject) ?? '');
     const lines =
+      condition +
       line('Nmqtt-RTopic', topic.replace(/[\r\n]/g, percentEncoded)) +
       line('Nmqtt-RFlags', `${removes ? '-' : ''}${message.flags | 1}`) +
       line('Nmqtt-ROrigin', js.host.serverHash) +

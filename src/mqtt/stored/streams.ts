@@ -18,6 +18,7 @@ import { Span } from '../wire/span.ts';
 import type { JsClient } from './js-client.ts';
 import { errorCodes, tolerate } from './js-error.ts';
 import { prefixes, sessionSubject, streams } from './names.ts';
+import { createReplicated } from './replicas.ts';
 
 export interface FoundStreams {
   /** The last sequences. */
@@ -27,12 +28,14 @@ export interface FoundStreams {
   readonly retainedSince: string;
   /** Of QoS 1 and 2. */
   readonly hasMessages: boolean;
+  /** Of the stream that has the fewest. */
+  readonly replicas: number;
 }
 
 export async function ensureStreams(js: JsClient): Promise<FoundStreams> {
   const one = { max_msgs_per_subject: 1 };
   const interest = { retention: 'interest' };
-  const [sessions, retained, messages] = await Promise.all([
+  const infos = await Promise.all([
     ensureStream(js, streams.sessions, utf8FromLatin1(sessionSubject(js.domain, '>')), one),
     ensureStream(js, streams.retained, `${prefixes.retained}>`, one),
     ensureStream(js, streams.messages, `${prefixes.messages}>`, interest),
@@ -43,6 +46,7 @@ export async function ensureStreams(js: JsClient): Promise<FoundStreams> {
       discard_new_per_subject: true,
     }),
   ]);
+  const [sessions, retained, messages] = infos;
   js.streamDomain = textOf(sessions.domain);
   await convertSessions(js);
   await convertRetained(js, objectOf(retained.config));
@@ -51,6 +55,7 @@ export async function ensureStreams(js: JsClient): Promise<FoundStreams> {
     lastRetained: countOf(objectOf(retained.state).last_seq),
     retainedSince: textOf(retained.created),
     hasMessages: countOf(objectOf(messages.state).messages) > 0,
+    replicas: Math.min(...infos.map(({ config }) => countOf(objectOf(config).num_replicas))),
   };
 }
 
@@ -71,15 +76,6 @@ export async function allowMoreConsumers(js: JsClient, name: string): Promise<bo
   return updated !== undefined;
 }
 
-/** Without `stream_replicas`: one for each configured route, three at most. A name may stand for several servers. */
-export function replicasOf({ host }: JsClient): number {
-  const { mqtt, routes, jetstream } = host.options;
-  if (mqtt.streamReplicas > 0) return mqtt.streamReplicas;
-  if (!jetstream.enabled) return 1;
-  const hasName = routes.some(({ host }) => /^(?!localhost:)[^[]*[a-z]/i.test(host));
-  return Math.max(1, Math.min(3, Math.max(routes.length, hasName ? host.clusterSize : 0)));
-}
-
 async function ensureStream(
   js: JsClient,
   name: string,
@@ -91,14 +87,7 @@ async function ensureStream(
     warnOfReplicas(js, name, countOf(objectOf(found.config).num_replicas));
     return found;
   }
-  const config = {
-    name,
-    subjects: [subject],
-    storage: 'file',
-    num_replicas: replicasOf(js),
-    ...rest,
-  };
-  await js.api('STREAM.CREATE', name, config).catch(tolerate(errorCodes.streamExists));
+  await createReplicated(js, name, { name, subjects: [subject], storage: 'file', ...rest });
   return await js.api('STREAM.INFO', name);
 }
 

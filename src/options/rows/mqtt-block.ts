@@ -62,7 +62,7 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
   }),
   intRow(
     ['stream_replicas'],
-    { doc: 'Replicas of the streams.', byDefault: 'one for each route, 3 at most' },
+    { doc: 'Replicas of the streams.', byDefault: 'one for each JetStream server, 3 at most' },
     (mqtt, value) => {
       mqtt.streamReplicas = value;
     },

@@ -7,6 +7,9 @@ const short = new Intl.NumberFormat('en', { notation: 'compact', maximumSignific
 export const count = (value: number | undefined): string =>
   value === undefined ? unknown : whole.format(value);
 
+export const counted = (value: number, noun: string): string =>
+  `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
+
 export const compact = (value: number | undefined): string =>
   value === undefined ? unknown : short.format(Math.round(value * 10) / 10);
 

@@ -131,6 +131,17 @@ export class Tab {
     await this.press(verb);
   }
 
+  /** Opens the dialog of an action, and waits until it has read what it is about. */
+  async ask(name: string, within: Page | Locator = this.page): Promise<void> {
+    await within.getByRole('button', { name, exact: true }).first().click();
+    await this.page.locator('dialog[open] [type=submit]:enabled').waitFor();
+  }
+
+  chooseFile(name: string, buffer: Buffer): Promise<void> {
+    const file = { name, mimeType: 'text/plain', buffer };
+    return this.page.locator('[type=file]').setInputFiles(file);
+  }
+
   /** Answers the dialog, and waits until it has closed, or says `refusal`. */
   async answer(verb: string, fields: Record<string, string> = {}, refusal?: RegExp): Promise<void> {
     await this.fill(fields);

@@ -143,7 +143,8 @@ test('a stream is created, browsed, edited, purged and deleted, each after a que
   await tab.sees('Delete the stream LOG?', 'dialog');
   await tab.page.keyboard.press('Enter');
   await tab.press('Purge');
-  await tab.answer('Purge', { 'Only this subject': 'log.0' });
+  await tab.answer('Purge', { 'Only this subject': 'log.0' }, /removes 15 messages on log.0/);
+  await tab.answer('Continue');
   assert.equal(await messagesIn('LOG'), 29);
   await tab.press('Delete');
   await tab.answer('Delete');
@@ -182,7 +183,7 @@ test('keys are created, edited, deleted and purged, but not over the change of s
   await tab.answer('Create', { Key: 'ui.color', Value: 'red' });
   const bucket = await new Kvm(client).open('settings');
   assert.equal((await bucket.get('ui.color'))?.string(), 'red');
-  await tab.press('Edit', tab.row('ui.color'));
+  await tab.ask('Edit', tab.row('ui.color'));
   await bucket.put('ui.color', 'green');
   await tab.answer('Save', { Value: 'blue' }, /key was changed in the meantime/);
   await tab.answer('Cancel');
@@ -212,9 +213,7 @@ test('objects are uploaded, downloaded and deleted', async (t) => {
   await store.putBlob({ name: 'theirs?ü.bin' }, buffer);
   await tab.press('files');
   await tab.press('Upload');
-  await tab.page
-    .getByLabel('File', { exact: true })
-    .setInputFiles({ name: 'ours.bin', mimeType: 'text/plain', buffer });
+  await tab.chooseFile('ours.bin', buffer);
   await tab.answer('Upload');
   assert.ok(buffer.equals((await store.getBlob('ours.bin'))!));
   await tab.sees('ours.bin 293 KiB');

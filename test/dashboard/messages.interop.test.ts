@@ -52,6 +52,7 @@ test('a time, a sequence and a link lead to their message; a consumer is reset t
   await shop.jsm.consumers.add('TIMES', { durable_name: 'c', ack_policy: 'explicit' });
   const consumer = await shop.jsm.jetstream().consumers.get('TIMES', 'c');
   const tab = await shop.open(t, 'data?stream=TIMES&seq=7');
+  await tab.answer('Close');
   await tab.sees(/Actions 7 .* 26 times.x/, list);
   await tab.submit('Show', { 'From time': time });
   await tab.sees('Actions 12 ', list);
@@ -112,7 +113,7 @@ test('a search by subject and text shows its progress, halts at its bound, and c
   t.diagnostic(`10,000 messages were searched in ${Date.now() - startMs} ms`);
   await inspect(tab, 'search');
   await tab.press('Continue search');
-  await tab.sees(/1 found in 50 messages.* 10020 hay.common last needle/);
+  await tab.sees(/3 found in 10,050 messages.* a Needle .* 10020 hay.common last needle/);
 });
 
 test('forms take durations and sizes as people write them, and leave the rest as it is', async (t) => {
@@ -164,11 +165,16 @@ test('forms take durations and sizes as people write them, and leave the rest as
   await shop.jsm.streams.add({ name: 'FORM_DLQ', subjects: ['_DLQ.FORM.>'] });
   await tab.press('Edit', tab.row('form.a, form.b'));
   await tab.page.getByLabel('Dead letters').selectOption('all');
-  await tab.answer('Save', {
-    Backoff: '1s, 1m 30s',
-    'Max deliveries': '5',
-    'Max unacknowledged': 'unlimited',
-  });
+  await tab.answer(
+    'Save',
+    {
+      Backoff: '1s, 1m 30s',
+      'Max deliveries': '5',
+      'Max unacknowledged': 'unlimited',
+    },
+    /replaces the ack wait: 1s, not 2m/,
+  );
+  await tab.answer('Continue');
   const { backoff, max_deliver, max_ack_pending, metadata } = await consumer();
   assert.deepEqual(
     [backoff, max_deliver, max_ack_pending, metadata?.['tnatsd.dead_letter']],
@@ -260,7 +266,7 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
 test('there is a sign while messages load', async (t) => {
   await shop.jsm.streams.add({ name: 'EMPTY' });
   const tab = await shop.open(t, 'data?stream=EMPTY');
-  await tab.sees('No messages were found at or after sequence 1.');
+  await tab.sees('No messages were found.');
   await tab.page.evaluate('void (WebSocket.prototype.send = () => {})');
   await tab.press('Oldest');
   await tab.sees('Loading…', '[role=status]');

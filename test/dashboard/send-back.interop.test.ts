@@ -113,6 +113,26 @@ test('all go back in their order, but for those that would be lost or lead elsew
   assert.deepEqual([await shop.messagesIn('DLQ'), await shop.messagesIn('GONE')], [3, 0]);
 });
 
+test('Send all back counts and sends what the search lists, and no letter that comes later', async (t) => {
+  const worker = await fail('SOME', ['job-a', 'wanted-1', 'job-b', 'wanted-2', 'job-c']);
+  const tab = await shop.open(t, 'data?stream=DLQ');
+  await tab.press('_DLQ.SOME.work.SOME.job');
+  await tab.sees('Send back', 'dialog');
+  assert.doesNotMatch(await tab.text('#app'), /Publish again/);
+  await tab.answer('Close');
+  await tab.submit('Show', { Text: 'wanted' });
+  await tab.sees('2 found in 5 messages');
+  await tab.ask('Send all back');
+  await tab.sees(/sends back 2 dead letters.* Text wanted/, 'dialog');
+  await shop.store('SOME.job', 'wanted-3');
+  (await worker.next())!.term();
+  await until(async () => (await shop.messagesIn('DLQ')) === 6);
+  await tab.answer('Send back');
+  for (const payload of ['wanted-1', 'wanted-2'])
+    assert.equal((await worker.next())?.string(), payload);
+  assert.deepEqual([await shop.messagesIn('SOME'), await shop.messagesIn('DLQ')], [8, 4]);
+});
+
 test('letters that fail again at once are sent back only once', async (t) => {
   const worker = await fail(
     'POISON',

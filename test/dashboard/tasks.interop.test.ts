@@ -187,11 +187,10 @@ test('find what is wrong', async (t) => {
     await tab.press('mailer');
     await tab.sees(/max_ack_pending of 2 .* Oldest unacked message 7, delivered .* Ack floor 6/);
   });
-  await task(t, tab, 'read its oldest unacknowledged message', 3, async () => {
+  await task(t, tab, 'read its oldest unacknowledged message', 2, async () => {
     await tab.press('mailer');
     await tab.press('message 7');
     await tab.sees('Actions 7 jobs.7 job-7 ', '[aria-label="Stored messages"]');
-    await tab.press('jobs.7');
     await tab.sees(/Sequence 7 .* job-7/, 'dialog');
   });
   await t.test('a reload keeps the login, and leads back to that message', async () => {

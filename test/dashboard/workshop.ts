@@ -60,6 +60,17 @@ export class Workshop {
     await this.jsm.jetstream().publish(subject, payload, headers ? { headers } : {});
   }
 
+  /** The functions get the numbers from 1 to `count`. */
+  async storeMany(
+    count: number,
+    subjectOf: (n: number) => string,
+    payloadOf = (n: number) => `${n}`,
+  ): Promise<void> {
+    const numbers = Array.from({ length: count }, (_, i) => i + 1);
+    const options = { timeout: patienceMs };
+    await Promise.all(numbers.map((n) => this.client.request(subjectOf(n), payloadOf(n), options)));
+  }
+
   async messagesIn(stream: string): Promise<number> {
     return (await this.jsm.streams.info(stream)).state.messages;
   }

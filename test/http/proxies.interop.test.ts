@@ -1,8 +1,7 @@
 /** The manual's commands through Debian's nginx and HAProxy, to a cluster that loses a server on the way. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -12,6 +11,7 @@ import { page, startServer } from '../oidc/issuer.ts';
 import { eventually } from '../patience.ts';
 import { Api, basic } from './api.ts';
 import { exampleCommands, exampleConfig, runCommands } from './manual.ts';
+import { programs, runProxy } from './proxy-programs.ts';
 
 const servers = ['10.0.0.1:8080', '10.0.0.2:8080', '10.0.0.3:8080'];
 const failoverMs = 60_000;
@@ -21,19 +21,6 @@ const bare = {
   nginx: `upstream nats { ${servers.map((one) => `server ${one};`).join(' ')} }
     server { listen 80; location / { proxy_pass http://nats; } }`,
   haproxy: `listen nats\nbind :80\noption httpchk\n${servers.map((one, i) => `server n${i} ${one} check\n`).join('')}`,
-};
-
-/** A whole file around the text, and the arguments that run it in the foreground. */
-const programs = {
-  nginx: (text: string, folder: string) => ({
-    text: `daemon off; pid ${folder}/pid; events {}
-      http { access_log off; ${['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${folder}/${kind};`).join(' ')}\n${text} }`,
-    args: ['-e', 'stderr', '-c'],
-  }),
-  haproxy: (text: string) => {
-    const [defaults] = /^defaults[\s\S]*/m.exec(readFileSync('/etc/haproxy/haproxy.cfg', 'utf8'))!;
-    return { text: `${defaults}\n${text}`, args: ['-db', '-f'] };
-  },
 };
 
 const exampleOf = (name: string): string => blocksOf(loadBalancersPage, name)[0]!.text;
@@ -76,33 +63,19 @@ async function startProxy(
   ports: number[],
 ) {
   const port = await freePort();
-  const folder = mkdtempSync(join(tmpdir(), 'tnatsd-proxy-'));
-  // The workers of nginx run as another user.
-  chmodSync(folder, 0o755);
   const local = given
     .replace(/10\.0\.0\.(\d):8080/g, (_, n: string) => `127.0.0.1:${ports[Number(n) - 1]}`)
     .replace(/(listen |bind ):?80\b/, (_, word: string) => `${word}127.0.0.1:${port}`);
-  const { text, args } = programs[name](local, folder);
-  writeFileSync(join(folder, 'conf'), text);
-  const child = spawn(`/usr/sbin/${name}`, [...args, join(folder, 'conf')]);
-  let log = '';
-  child.stderr.on('data', (more) => (log += more));
-  const ended = once(child, 'exit');
-  t.after(async () => {
-    child.kill();
-    await ended;
-    rmSync(folder, { recursive: true });
-  });
+  await runProxy(t, name, local, port);
   const api = new Api(`http://127.0.0.1:${port}`, basic('alice', 'secret'), {
     localAddress: '127.0.0.9',
   });
-  await eventually(name, () => {
-    assert.equal(child.exitCode, null, log);
-    return api.status('GET /healthz').then(
+  await eventually(name, () =>
+    api.status('GET /healthz').then(
       (status) => status === 200,
       () => false,
-    );
-  });
+    ),
+  );
   return { port, api };
 }
 

@@ -26,7 +26,7 @@ export interface ConfigField {
 const listOf = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
 const joined = (list: unknown): string => (Array.isArray(list) ? list.join(', ') : '');
 /** Also of the raw numbers of `parseExactly`. */
-const numberOf = (value: unknown): number => Number(JSON.stringify(value ?? 0));
+export const numberOf = (value: unknown): number => Number(JSON.stringify(value ?? 0));
 
 /** Empty stands for 0, which the server takes for no limit, or for its default. */
 const amount =

@@ -13,12 +13,11 @@ import {
   textColumn,
 } from '../parts/table.tsx';
 import { linkTo, linkToStream, type ViewProps } from '../state/route.ts';
-import type { Config } from './config-fields.ts';
-import { NewConfig } from './config-form.tsx';
-import { api, type StreamInfo, streamNames } from './jetstream-api.ts';
+import { isForbidden, type StreamInfo, streamInfo, streamNames } from './jetstream-api.ts';
 import { Loading } from './loading.tsx';
 import { MqttDevices, RetainedTopics } from './mqtt-devices.tsx';
 import { session } from './session.ts';
+import { NewStream } from './stream-actions.tsx';
 import { kindOf, plainStream, type StreamKind, streamKinds } from './stream-kinds.ts';
 import { useAnswer, useEach, useNames } from './use-answer.ts';
 import { WithAccount } from './with-account.tsx';
@@ -35,11 +34,10 @@ type Row = { stream: string; error: string | undefined } & Partial<StreamInfo>;
 
 function Unanswered({ error }: Pick<Row, 'error'>) {
   if (error === undefined) return <small>Waiting for its server…</small>;
-  const isForbidden = /permissions/i.test(error);
   return (
     <>
-      <Badge tone={isForbidden ? 'plain' : 'bad'}>
-        {isForbidden ? 'not allowed' : 'unavailable'}
+      <Badge tone={isForbidden(error) ? 'plain' : 'bad'}>
+        {isForbidden(error) ? 'not allowed' : 'unavailable'}
       </Badge>{' '}
       <Text of={error} />
     </>
@@ -75,7 +73,7 @@ export function Data({ status, args }: ViewProps) {
 function StreamList({ kind }: { kind: StreamKind }) {
   const { value: names, error } = useAnswer('', streamNames);
   const { shown, search, pager } = useNames(names?.filter((name) => kindOf(name) === kind) ?? []);
-  const infos = useEach(shown, (name) => api<StreamInfo>(`STREAM.INFO.${name}`));
+  const infos = useEach(shown, streamInfo);
   const rowOf = (stream: string): Row => ({
     ...infos.get(stream)?.value,
     stream,
@@ -111,15 +109,6 @@ function StreamList({ kind }: { kind: StreamKind }) {
       <Pager {...pager} />
     </Card>
   );
-}
-
-function NewStream({ kind }: { kind: StreamKind }) {
-  function create(own: string, config: Config) {
-    const name = kind.prefix + own;
-    return api(`STREAM.CREATE.${name}`, { name, ...config, ...kind.configOf(own) });
-  }
-  const label = `New ${kind.noun}`;
-  return <NewConfig label={label} title={label} fields={kind.fields} create={create} />;
 }
 
 function Mqtt() {

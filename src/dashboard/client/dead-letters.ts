@@ -5,13 +5,7 @@
  */
 import { headers as emptyHeaders, type MsgHdrs } from '@nats-io/nats-core';
 import { reasonOf } from '../format.ts';
-import {
-  api,
-  type ConsumerInfo,
-  getMessage,
-  noStreamCode,
-  type StreamInfo,
-} from './jetstream-api.ts';
+import { api, consumerInfo, getMessage, noStreamCode, streamInfo } from './jetstream-api.ts';
 import { encode, fromBase64, type Message } from './message.ts';
 import { acknowledges, storeMessage } from './store-message.ts';
 import { matchesSubject } from './subject-match.ts';
@@ -72,7 +66,7 @@ export async function sendBack(holder: string, message: Message): Promise<void> 
 async function checkTarget({ stream, consumer, subject }: Letter): Promise<void> {
   // JSON has no bytes that are not UTF-8.
   if (subject.includes('\ufffd')) throw new Unsendable('The subject is not valid text');
-  const info = await api<StreamInfo>(`STREAM.INFO.${stream}`);
+  const info = await streamInfo(stream);
   const { subject_transform: transform, retention } = info.config;
   const isChanged = transform !== undefined && matchesSubject(transform.src || '>', subject);
   if (!acknowledges(info, subject) || isChanged)
@@ -81,7 +75,7 @@ async function checkTarget({ stream, consumer, subject }: Letter): Promise<void>
     );
   if (retention !== 'interest') return;
   // Such a stream acknowledges, and drops, what no consumer wants.
-  const { config } = await api<ConsumerInfo>(`CONSUMER.INFO.${stream}.${consumer}`);
+  const { config } = await consumerInfo(stream, consumer);
   const filters = config.filter_subjects ?? [config.filter_subject || '>'];
   if (!filters.some((filter) => matchesSubject(filter, subject)))
     throw new Unsendable(`The consumer ${consumer} no longer matches ${subject}`);

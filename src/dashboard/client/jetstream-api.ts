@@ -1,16 +1,21 @@
 /** Requests to JetStream, as the user who has logged in. */
 import { RequestError, TimeoutError } from '@nats-io/nats-core';
+import { reasonOf } from '../format.ts';
 import {
   checkedSubject,
   fromBase64,
   headerLines,
   keptBytesMax,
   type Message,
+  type Place,
   withHeaders,
 } from './message.ts';
 import { connected, timeoutMs } from './session.ts';
 
 export interface StreamInfo {
+  created: string;
+  /** The server's time. */
+  ts: string;
   config: {
     name: string;
     subjects?: string[];
@@ -25,6 +30,8 @@ export interface StreamInfo {
     bytes: number;
     first_seq: number;
     last_seq: number;
+    num_deleted?: number;
+    consumer_count: number;
     subjects?: Record<string, number>;
   };
   cluster?: { leader?: string };
@@ -35,6 +42,7 @@ export interface StreamInfo {
 export interface ConsumerInfo {
   stream_name: string;
   name: string;
+  created: string;
   config: { filter_subject?: string; filter_subjects?: string[]; pause_until?: string };
   ack_floor: { stream_seq: number };
   num_pending: number;
@@ -53,6 +61,8 @@ interface StoredMessage {
 
 export const noStreamCode = 10059;
 const noMessageCode = 10037;
+const notEnabledCodes: unknown[] = [10039, 10076];
+const noResponders = 'no responders';
 const namesMax = 100_000;
 /** Messages that are asked for at once; more would make the page a slow consumer. */
 const ahead = { countMax: 16, bytesMax: 16 * 1024 * 1024 };
@@ -73,6 +83,7 @@ export async function request<Answer>(
       throw isUnheard
         ? new Error(
             `JetStream does not respond on ${subject}. Is JetStream enabled for this account?`,
+            { cause: noResponders },
           )
         : error;
     });
@@ -84,6 +95,20 @@ export async function request<Answer>(
 export function api<Answer>(subject: string, body?: object): Promise<Answer> {
   return request(`$JS.API.${subject}`, body ? JSON.stringify(body) : '');
 }
+
+/** With `subjects`, its state has the number of messages on each subject that matches. */
+export function streamInfo(stream: string, subjects?: string): Promise<StreamInfo> {
+  const request = subjects === undefined ? undefined : { subjects_filter: subjects };
+  return api(`STREAM.INFO.${stream}`, request);
+}
+
+export const consumerInfo = (stream: string, name: string): Promise<ConsumerInfo> =>
+  api(`CONSUMER.INFO.${stream}.${name}`);
+
+export const isForbidden = (error: unknown): boolean => /permissions/i.test(reasonOf(error));
+
+export const lacksJetStream = ({ cause }: Error): boolean =>
+  cause === noResponders || notEnabledCodes.includes(cause);
 
 /** Limits of 64 bits keep their digits on the way through an editor, in browsers that can do that. */
 export function parseExactly(text: string) {
@@ -132,16 +157,16 @@ export async function getMessage(
   }
 }
 
-/** Whole, and only if it is still there: in a stream that was made anew, its sequence is that of another one. */
-export async function readAgain({ stream, sequence: seq, time }: Message): Promise<Message> {
-  const whole = stream && (await getMessage(stream, { seq }, Number.POSITIVE_INFINITY));
-  if (whole && whole.time === time) return whole;
-  throw new Error('This message is no longer stored');
+/** The whole message. Undefined: it is gone. */
+export async function readIfStored({ stream, sequence: seq, time }: Place) {
+  const whole = stream ? await getMessage(stream, { seq }, Number.POSITIVE_INFINITY) : undefined;
+  return whole?.time === time ? whole : undefined;
 }
 
-/** All of the payload, of which the page may have kept the beginning only. */
-export async function wholeData(message: Message): Promise<Message['data']> {
-  return message.data.length === message.size ? message.data : (await readAgain(message)).data;
+export async function readAgain(place: Place): Promise<Message> {
+  const whole = await readIfStored(place);
+  if (whole === undefined) throw new Error('This message is no longer stored');
+  return whole;
 }
 
 /**

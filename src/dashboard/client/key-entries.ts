@@ -1,5 +1,5 @@
 /** The entries of a bucket (ADR-8). A change names the revision that the user saw, and fails if there is a newer one. */
-import { request } from './jetstream-api.ts';
+import { getMessage, request } from './jetstream-api.ts';
 import type { Message, Revision } from './message.ts';
 
 const wrongSequenceCode = 10071;
@@ -18,10 +18,13 @@ export async function writeKey(
     await request(subject, value, `Nats-Expected-Last-Subject-Sequence: ${sequence}\n${headers}`);
   } catch (error) {
     if ((error as Error).cause !== wrongSequenceCode) throw error;
-    throw new Error(
-      sequence === 0
-        ? 'This key already exists. Edit it in the list.'
-        : 'This key was changed in the meantime. Refresh, and try again.',
-    );
+    throw new Error('This key was changed in the meantime. Cancel, and try again.');
   }
+}
+
+/** A key that was deleted can be created again. */
+export async function createKey(stream: string, subject: string, value: string): Promise<void> {
+  const last = await getMessage(stream, { last_by_subj: subject }, 0);
+  if (last && !isDeleted(last)) throw new Error('This key already exists. Edit it in the list.');
+  await writeKey(last ?? { subject, sequence: 0 }, value);
 }

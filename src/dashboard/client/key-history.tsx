@@ -1,13 +1,14 @@
 /** The revisions of a key, newest first. New ones appear by themselves; they are read from the stream, so no consumer is made. */
 import { useRef, useState } from 'preact/hooks';
-import { Action } from '../parts/dialog.tsx';
+import { Action } from '../parts/action.tsx';
 import { Badge, Note, Problem } from '../parts/layout.tsx';
-import { type Column, numberColumn, Table, textColumn } from '../parts/table.tsx';
-import { messagesFrom, wholeData } from './jetstream-api.ts';
+import { actionsColumn, type Column, Table, textColumn } from '../parts/table.tsx';
+import { messagesFrom } from './jetstream-api.ts';
 import { isDeleted, keyOf, writeKey } from './key-entries.ts';
 import { Loading } from './loading.tsx';
 import type { Message } from './message.ts';
 import { contentColumns, Opener } from './message-parts.tsx';
+import { messageTarget } from './targets.ts';
 import { useRepeated } from './use-repeated.ts';
 
 /** A bucket keeps 64 at most. */
@@ -21,8 +22,7 @@ const revisionColumn: Column<Message> = textColumn('Revision', (entry) => (
 ));
 
 const restoreColumn = (newest: Message | undefined): Column<Message> =>
-  numberColumn(
-    'Actions',
+  actionsColumn(
     (entry) =>
       newest &&
       entry !== newest &&
@@ -30,7 +30,8 @@ const restoreColumn = (newest: Message | undefined): Column<Message> =>
         <Action
           verb="Restore"
           title={`Restore the key ${keyOf(entry.subject)} to revision ${entry.sequence}?`}
-          run={async () => writeKey(newest, await wholeData(entry))}
+          target={messageTarget(entry)}
+          run={(_, { current }) => writeKey(newest, current.data)}
         />
       ),
   );

@@ -1,15 +1,17 @@
 /** The keys of a bucket. */
 import { useRef, useState } from 'preact/hooks';
-import { Action, dialog, reload } from '../parts/dialog.tsx';
+import { Action, type Answer } from '../parts/action.tsx';
+import { dialog, reload } from '../parts/dialog.tsx';
 import { Field, type Values } from '../parts/form.tsx';
-import { Badge, Button, Note, Problem } from '../parts/layout.tsx';
-import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
-import { api, type StreamInfo } from './jetstream-api.ts';
-import { isDeleted, keyOf, writeKey } from './key-entries.ts';
+import { Badge, Button, Note, Problem, Text } from '../parts/layout.tsx';
+import { actionsColumn, type Column, numberColumn, textColumn, wideOnly } from '../parts/table.tsx';
+import { streamInfo } from './jetstream-api.ts';
+import { createKey, isDeleted, keyOf, writeKey } from './key-entries.ts';
 import { KeyHistory } from './key-history.tsx';
 import { LastMessages } from './last-messages.tsx';
-import { editableText, type Message } from './message.ts';
-import { contentColumns, Opener } from './message-parts.tsx';
+import { editableText, type Message, payloadOf } from './message.ts';
+import { contentColumns, Opener, previewBytes } from './message-parts.tsx';
+import { entryTarget } from './targets.ts';
 import { isIdle } from './use-answer.ts';
 import { useRepeated } from './use-repeated.ts';
 
@@ -21,8 +23,8 @@ const columns: Column<Message>[] = [
     </>
   )),
   ...contentColumns,
-  numberColumn('Revision', (entry) => entry.sequence),
-  numberColumn('Actions', (entry) => <KeyActions entry={entry} />),
+  wideOnly(numberColumn('Revision', (entry) => entry.sequence)),
+  actionsColumn((entry) => <KeyActions entry={entry} />),
 ];
 
 export function Keys({ bucket }: { bucket: string }) {
@@ -31,7 +33,7 @@ export function Keys({ bucket }: { bucket: string }) {
     const key = values('Key').trim();
     if (!/^[-/=.\w]+$/.test(key))
       throw new Error('A key may contain only letters, digits and - / = . _');
-    return writeKey({ subject: prefix + key, sequence: 0 }, values('Value'));
+    return createKey(`KV_${bucket}`, prefix + key, values('Value'));
   }
   const tools = (
     <>
@@ -56,28 +58,30 @@ export function Keys({ bucket }: { bucket: string }) {
 
 function KeyActions({ entry }: { entry: Message }) {
   const key = keyOf(entry.subject);
-  const text = editableText(entry);
+  const target = entryTarget(entry, 'key');
   const history = <KeyHistory stream={entry.stream ?? ''} subject={entry.subject} />;
   return (
     <>
       <Button onClick={() => dialog.set({ title: `History of ${key}`, body: history })}>
         History
       </Button>
-      {text !== undefined && (
+      {editableText(entry) !== undefined && (
         <Action
           label="Edit"
           title={`Change the key ${key}?`}
           verb="Save"
-          run={(values) => writeKey(entry, values('Value'))}
-        >
-          <Field name="Value" rows={8} value={text} optional />
-        </Action>
+          target={target}
+          body={valueField}
+          run={save}
+        />
       )}
       <Action
         dangerous
         verb="Purge"
         title={`Purge the key ${key}?`}
-        run={() => writeKey(entry, '', 'KV-Operation: PURGE\nNats-Rollup: sub')}
+        target={target}
+        body={valueNote}
+        run={(_, { seen }) => writeKey(seen, '', 'KV-Operation: PURGE\nNats-Rollup: sub')}
       >
         <Note>Its history is removed too.</Note>
       </Action>
@@ -85,9 +89,33 @@ function KeyActions({ entry }: { entry: Message }) {
         dangerous
         verb="Delete"
         title={`Delete the key ${key}?`}
-        run={() => writeKey(entry, '', 'KV-Operation: DEL')}
+        target={target}
+        body={valueNote}
+        run={(_, { seen }) => writeKey(seen, '', 'KV-Operation: DEL')}
       />
     </>
+  );
+}
+
+const notEditable = 'The present value is too large to edit here, or is not plain text.';
+
+function valueField(entry: Message) {
+  const text = editableText(entry);
+  if (text === undefined) return <Note>{notEditable}</Note>;
+  return <Field name="Value" rows={8} value={text} optional />;
+}
+
+function save(values: Values, { seen }: Answer<Message>): Promise<void> {
+  if (editableText(seen) === undefined) throw new Error(notEditable);
+  return writeKey(seen, values('Value'));
+}
+
+function valueNote(entry: Message) {
+  if (isDeleted(entry)) return <Note>The key is already marked as deleted.</Note>;
+  return (
+    <Note>
+      Its present value, at revision {entry.sequence}: <Text of={payloadOf(entry, previewBytes)} />
+    </Note>
   );
 }
 
@@ -96,7 +124,7 @@ function Watch({ stream }: { stream: string }) {
   const [isOn, setOn] = useState(false);
   const seen = useRef('');
   const error = useRepeated(isOn, async () => {
-    const { state } = await api<StreamInfo>(`STREAM.INFO.${stream}`);
+    const { state } = await streamInfo(stream);
     const now = `${state.last_seq} ${state.messages}`;
     // A load that is begun anew all the time would never end.
     if (now === seen.current || !isIdle()) return;

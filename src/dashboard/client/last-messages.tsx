@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { count } from '../format.ts';
 import { Card, Note, Problem } from '../parts/layout.tsx';
 import { type Column, Pager, Search, Table } from '../parts/table.tsx';
-import { api, getMessage, noStreamCode, type StreamInfo } from './jetstream-api.ts';
+import { getMessage, noStreamCode, streamInfo } from './jetstream-api.ts';
 import { Loading } from './loading.tsx';
 import type { Message } from './message.ts';
 import { useAnswer, useNames } from './use-answer.ts';
@@ -63,9 +63,7 @@ export function LastMessages({ label, stream, prefix, nameOf, columns, tools, is
 
 /** The server tells 100,000 at most. */
 async function subjectsOf(stream: string, prefix: string) {
-  const { state, total } = await api<StreamInfo>(`STREAM.INFO.${stream}`, {
-    subjects_filter: `${prefix}>`,
-  });
+  const { state, total } = await streamInfo(stream, `${prefix}>`);
   return { subjects: Object.keys(state.subjects ?? {}), total };
 }
 

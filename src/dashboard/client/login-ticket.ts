@@ -3,9 +3,11 @@
  * the tab's session storage only from the moment when the page is left until the next one starts.
  */
 import {
+  type TicketUse,
   ticketBytes,
   ticketOutcomes,
   ticketProtocol,
+  ticketsOfferedMax,
 } from '../../monitor/dashboard/ticket-protocols.ts';
 
 const storageKey = 'tnatsd-ticket';
@@ -13,7 +15,7 @@ const outcomes = Object.values(ticketOutcomes);
 
 /** What the next page needs. No credentials. */
 export interface Handover {
-  ticket: string;
+  tickets: string[];
   user: string | undefined;
   inboxPrefix: string | undefined;
 }
@@ -23,21 +25,26 @@ export function ownAddress(): string {
 }
 
 export class LoginTicket {
-  /** Of the last connection. */
-  current: string | undefined;
+  /**
+   * The ticket of the last connection, and those of the attempts since. The server may have accepted an attempt whose
+   * response the page has not seen, so any of them may be the valid one.
+   */
+  candidates: string[];
   onEnded = (): void => {};
   /** The page has no credentials, so each connection logs in with the ticket of the one before. */
   private readonly resumes: boolean;
 
-  constructor(earlier?: string) {
-    this.current = earlier;
-    this.resumes = earlier !== undefined;
+  constructor(earlier: string[] = []) {
+    this.candidates = earlier;
+    this.resumes = earlier.length > 0;
   }
 
   openSocket(): WebSocket {
     const bytes = crypto.getRandomValues(new Uint8Array(ticketBytes));
     const next = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-    const shown = this.resumes ? [ticketProtocol('resume', this.current!)] : [];
+    const shown = this.resumes ? this.protocols('resume') : [];
+    this.candidates = [...this.candidates, next];
+    if (this.candidates.length > ticketsOfferedMax) this.candidates.splice(1, 1);
     const socket = new WebSocket(ownAddress(), [
       ...outcomes,
       ticketProtocol('keep', next),
@@ -45,14 +52,18 @@ export class LoginTicket {
     ]);
     socket.addEventListener('open', () => {
       if (socket.protocol === ticketOutcomes.ended) this.onEnded();
-      else this.current = next;
+      else this.candidates = [next];
     });
     return socket;
   }
 
   end(): void {
-    if (this.current !== undefined)
-      void new WebSocket(ownAddress(), [...outcomes, ticketProtocol('end', this.current)]);
+    if (this.candidates.length > 0)
+      void new WebSocket(ownAddress(), [...outcomes, ...this.protocols('end')]);
+  }
+
+  private protocols(use: TicketUse): string[] {
+    return this.candidates.map((ticket) => ticketProtocol(use, ticket));
   }
 }
 
@@ -70,7 +81,7 @@ export function takeHandover(): Handover | undefined {
     const text = sessionStorage.getItem(storageKey);
     sessionStorage.removeItem(storageKey);
     const handover: Handover | null = JSON.parse(text ?? 'null');
-    return /^[\da-f]{64}$/.test(handover?.ticket ?? '') ? handover! : undefined;
+    return handover?.tickets.every((one) => /^[\da-f]{64}$/.test(one)) ? handover : undefined;
   } catch {
     return undefined;
   }

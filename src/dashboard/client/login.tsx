@@ -5,12 +5,14 @@ import {
   nkeyAuthenticator,
 } from '@nats-io/nats-core';
 import type { ComponentChildren } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import { reasonOf } from '../format.ts';
+import { dialog } from '../parts/dialog.tsx';
 import { Choice, Field, Form, type Values } from '../parts/form.tsx';
-import { Card, Note, Problem } from '../parts/layout.tsx';
-import { useShared } from '../state/shared.ts';
+import { Button, Card, Note, Problem } from '../parts/layout.tsx';
+import type { Submission } from '../parts/submission.ts';
+import { Shared, useShared } from '../state/shared.ts';
 import { Loading } from './loading.tsx';
 import { LoginTicket, ownAddress } from './login-ticket.ts';
 import { encode } from './message.ts';
@@ -64,13 +66,8 @@ const methods: Record<string, Method> = {
 };
 
 /** Shows its children to who has logged in, and the form to others. */
-export function WithLogin({
-  status: { websocket, ownSocket },
-  children,
-}: {
-  status: Status;
-  children: ComponentChildren;
-}) {
+export function WithLogin({ status, children }: { status: Status; children: ComponentChildren }) {
+  const { ownSocket } = status;
   const { client, problem, isResuming } = useShared(session);
   const isEntering = useOpenDoor(ownSocket?.asksLogin === false && !client && !isResuming);
   if (client)
@@ -81,22 +78,48 @@ export function WithLogin({
       </>
     );
   if (isEntering || isResuming) return <Loading when />;
-  const address = ownSocket ? ownAddress() : websocket && addressOf(websocket);
+  return <LoginCard status={status} />;
+}
+
+/** The view has a login form, so the header needs no button for one. */
+const isAsking = new Shared(false);
+
+function LoginCard({ status }: { status: Status }) {
+  useLayoutEffect(() => {
+    isAsking.set(true);
+    return () => isAsking.set(false);
+  }, []);
   return (
     <div class="narrow">
       <Card title="Log in">
-        <Note>
-          To read messages or change something, this page connects as a NATS client, with the
-          permissions of your user. The browser does not store your credentials.
-        </Note>
-        <Problem text={problem} />
-        {address ? (
-          <Login address={address} asksLogin={ownSocket?.asksLogin !== false} />
-        ) : (
-          <NoListener />
-        )}
+        <LoginForm status={status} />
       </Card>
     </div>
+  );
+}
+
+export function LoginButton({ status }: { status: Status }) {
+  const { client, isResuming } = useShared(session);
+  if (useShared(isAsking) || client || isResuming) return null;
+  const ask = () => dialog.set({ title: 'Log in', body: <LoginForm status={status} /> });
+  return <Button onClick={ask}>Log in</Button>;
+}
+
+function LoginForm({ status: { websocket, ownSocket } }: { status: Status }) {
+  const address = ownSocket ? ownAddress() : websocket && addressOf(websocket);
+  return (
+    <>
+      <Note>
+        To read messages or change something, this page connects as a NATS client, with the
+        permissions of your user. The browser does not store your credentials.
+      </Note>
+      <Problem text={useShared(session).problem} />
+      {address ? (
+        <Login address={address} asksLogin={ownSocket?.asksLogin !== false} />
+      ) : (
+        <NoListener />
+      )}
+    </>
   );
 }
 
@@ -133,7 +156,7 @@ function Login({ address, asksLogin }: { address: string; asksLogin: boolean }) 
   const options = [...new Set([...(asksLogin ? [] : [withoutLogin]), ...Object.keys(methods)])];
   const [chosen, choose] = useState(options[0]!);
   const method = methods[chosen]!;
-  async function run(values: Values, data: FormData): Promise<void> {
+  async function run(values: Values, { data }: Submission): Promise<void> {
     const [servers, inboxPrefix] = [
       values('WebSocket address').trim(),
       values('Inbox prefix').trim(),
@@ -160,6 +183,10 @@ function addressOf({ port, advertise, tls }: Listener): string {
 /** Browsers do not tell why a WebSocket failed. */
 function explained(error: unknown, address: string): Error {
   const reason = reasonOf(error);
+  if (/authorization violation/i.test(reason))
+    return new Error(
+      `The server refused this login (${reason}). Check the user and password, or that the token or key is valid and has not expired. The server's log has the reason.`,
+    );
   if (/auth|nkey|credentials|inbox|maximum/i.test(reason)) return new Error(reason);
   if (address === ownAddress() && !/^(localhost|[\d.]+|\[.*\])$/.test(location.hostname))
     return new Error(

@@ -2,13 +2,15 @@ import { useState } from 'preact/hooks';
 import { bytes, time, visible } from '../format.ts';
 import { dialog } from '../parts/dialog.tsx';
 import { Button, Facts, Note, Text } from '../parts/layout.tsx';
-import { type Column, numberColumn, textColumn } from '../parts/table.tsx';
+import { type Column, numberColumn, textColumn, wideOnly } from '../parts/table.tsx';
+import { linkToStream } from '../state/route.ts';
 import { formattedJson } from './json-text.ts';
 import { keptBytesMax, type Message, payloadOf } from './message.ts';
 import { PublishAgain } from './publish-again.tsx';
 import { SendBack } from './send-back.tsx';
+import { session } from './session.ts';
 
-const previewBytes = 160;
+export const previewBytes = 160;
 
 export const contentColumns: Column<Message>[] = [
   textColumn('Payload', (message) => (
@@ -16,8 +18,8 @@ export const contentColumns: Column<Message>[] = [
       <Text of={payloadOf(message, previewBytes)} />
     </code>
   )),
-  numberColumn('Size', ({ size }) => bytes(size)),
-  numberColumn('Time', (message) => time(message.time)),
+  wideOnly(numberColumn('Size', ({ size }) => bytes(size))),
+  wideOnly(numberColumn('Time', (message) => time(message.time))),
 ];
 
 export function Opener({ message, text = message.subject }: { message: Message; text?: string }) {
@@ -55,6 +57,11 @@ function MessageDetails({ message }: { message: Message }) {
         {isSecureContext && <Copy key={isRaw} text={shown} />}
         <PublishAgain message={message} />
         <SendBack message={message} />
+        {stream && (
+          <a href={linkToStream(session.value.account, stream, 'messages', { seq: sequence })}>
+            Link to this message
+          </a>
+        )}
       </div>
       {headers && <pre>{visible(headers)}</pre>}
       <pre>{visible(shown)}</pre>

@@ -21,6 +21,9 @@ export interface Message {
 /** The message that a change replaces; sequence 0: there is none. */
 export type Revision = Pick<Message, 'subject' | 'sequence'>;
 
+/** Names a stored message. The time tells it from one with that sequence in a stream that was created again. */
+export type Place = Pick<Message, 'stream' | 'sequence' | 'time'>;
+
 export const keptBytesMax = 64 * 1024;
 
 export const encode = (text: string) => new TextEncoder().encode(text);
@@ -112,4 +115,12 @@ export function checkedSubject(subject: string): string {
   throw new Error(
     `"${subject}" is not a valid subject: use tokens separated by dots, without spaces`,
   );
+}
+
+export const hasWildcard = (subject: string): boolean => /(^|\.)[*>](\.|$)/.test(subject);
+
+/** For a message. The server would take a wildcard literally. */
+export function checkedLiteral(subject: string): string {
+  if (!hasWildcard(subject)) return checkedSubject(subject);
+  throw new Error(`"${subject}" has a wildcard: a message needs a subject without * and >`);
 }

@@ -3,13 +3,15 @@ import { useEffect, useState } from 'preact/hooks';
 import { compact, count, millis, time } from '../format.ts';
 import { Field, Form, type Values } from '../parts/form.tsx';
 import { Button, Card, Problem } from '../parts/layout.tsx';
+import type { Submission } from '../parts/submission.ts';
 import { type Column, numberColumn, Table, textColumn } from '../parts/table.tsx';
 import type { ViewProps } from '../state/route.ts';
 import { isFrozen } from '../state/use-document.ts';
 import { WithLogin } from './login.tsx';
-import { checkedSubject, liveMessage, type Message, withHeaders } from './message.ts';
+import { liveMessage, type Message, withHeaders } from './message.ts';
 import { contentColumns, Opener, showMessage } from './message-parts.tsx';
-import { confirmed, connected, timeoutMs } from './session.ts';
+import { DraftFields, draftOf, publish } from './publish.tsx';
+import { connected, timeoutMs } from './session.ts';
 import { type SubjectCount, Tap } from './tap.ts';
 
 const redrawMs = 250;
@@ -99,10 +101,8 @@ function useRedrawn(tap: Tap | undefined): void {
 function Publisher() {
   return (
     <Card title="Publish">
-      <Form verb="Publish" run={publish}>
-        <Field name="Publish to" placeholder="orders.eu.1" />
-        <Field name="Headers" placeholder="Name: value" rows={2} optional />
-        <Field name="Payload" rows={4} optional />
+      <Form verb="Publish" run={send}>
+        <DraftFields hint="orders.eu.1" />
         <label>
           <input type="checkbox" name="request" /> Wait for a reply
         </label>
@@ -111,13 +111,12 @@ function Publisher() {
   );
 }
 
-async function publish(values: Values): Promise<string> {
-  const subject = checkedSubject(values('Publish to').trim());
-  const [payload, options] = [values('Payload'), withHeaders(values('Headers'))];
-  if (values('request')) {
-    const askedMs = performance.now();
-    const reply = await connected().request(subject, payload, { ...options, timeout: timeoutMs });
-    showMessage(`Reply after ${millis(performance.now() - askedMs)}`, liveMessage(reply, 1));
-  } else await confirmed((client) => client.publish(subject, payload, options));
-  return `Sent at ${time(Date.now())}`;
+async function send(values: Values, submission: Submission): Promise<string> {
+  const draft = draftOf(values);
+  if (!values('request')) return publish(draft, submission);
+  const options = { ...withHeaders(draft.headers), timeout: timeoutMs };
+  const askedMs = performance.now();
+  const reply = await connected().request(draft.subject, draft.payload, options);
+  showMessage(`Reply after ${millis(performance.now() - askedMs)}`, liveMessage(reply, 1));
+  return `Reply received at ${time(Date.now())}`;
 }

@@ -6,7 +6,7 @@ import { dialog } from '../parts/dialog.tsx';
 import { Badge, Button, Card, Facts, Note, Problem, Text } from '../parts/layout.tsx';
 import { type Column, numberColumn, Pager, Search, Table, textColumn } from '../parts/table.tsx';
 import { fetchDocument } from '../state/use-document.ts';
-import { api, type ConsumerInfo } from './jetstream-api.ts';
+import { consumerInfo } from './jetstream-api.ts';
 import { LastMessages } from './last-messages.tsx';
 import { Loading } from './loading.tsx';
 import type { Message } from './message.ts';
@@ -86,8 +86,7 @@ export function MqttDevices({ tools }: { tools: ComponentChildren }) {
   const bounds = { foundMax: devicesMax, readMax: devicesMax };
   const scan = useScan('', {
     stream: sessionsStream,
-    from: 1,
-    filter: '>',
+    course: () => ({ from: 1, filter: '>' }),
     pick: deviceOf,
     ...bounds,
   });
@@ -130,9 +129,7 @@ export function MqttDevices({ tools }: { tools: ComponentChildren }) {
 async function presenceOf(device: Device): Promise<Presence> {
   const { consumers, leftMs } = device;
   const asked = consumers.slice(0, consumersMax);
-  const infos = await Promise.all(
-    asked.map((name) => api<ConsumerInfo>(`CONSUMER.INFO.${queuesStream}.${name}`)),
-  );
+  const infos = await Promise.all(asked.map((name) => consumerInfo(queuesStream, name)));
   const sum = (key: 'num_pending' | 'num_ack_pending') =>
     asked.length < consumers.length ? undefined : infos.reduce((all, one) => all + one[key], 0);
   const isConnected =

@@ -1,6 +1,10 @@
-/** Objects (ADR-20): chunks on a subject of their own, and a description under the encoded name. */
+/**
+ * Objects (ADR-20): chunks on a subject of their own, and a description under the encoded name. An upload first writes a
+ * description that clients take for a deleted object. If the page goes away, that placeholder still leads to the chunks.
+ */
 import { nuid } from '@nats-io/nats-core';
 import { bytes } from '../format.ts';
+import type { Submission } from '../parts/submission.ts';
 import { api, getMessage, messagesFrom, request } from './jetstream-api.ts';
 import { encode, fromBase64, type Message, type Revision, textOf, toBase64Url } from './message.ts';
 import { connected } from './session.ts';
@@ -13,12 +17,26 @@ export interface ObjectInfo {
   chunks: number;
   digest?: string;
   deleted?: boolean;
+  metadata?: Record<string, string>;
   options?: { link?: object; max_chunk_size?: number };
 }
 
 /** The page holds an object in memory. */
 const objectBytesMax = 64 * 1024 * 1024;
 const chunkBytesMax = 128 * 1024;
+
+const uploadKey = 'tnatsd.upload';
+
+export const isUnfinished = ({ deleted, metadata }: ObjectInfo): boolean =>
+  deleted === true && metadata?.[uploadKey] !== undefined;
+
+const asDeleted = (info: ObjectInfo): ObjectInfo => ({
+  ...info,
+  deleted: true,
+  size: 0,
+  chunks: 0,
+  digest: '',
+});
 
 const chunkSubject = ({ bucket, nuid }: ObjectInfo): string => `$O.${bucket}.C.${nuid}`;
 
@@ -54,7 +72,7 @@ async function digestOf(blob: Blob): Promise<string> {
   return `SHA-256=${toBase64Url(new Uint8Array(hash))}`;
 }
 
-export async function readObject(info: ObjectInfo): Promise<Blob> {
+export async function readObject(info: ObjectInfo, submission: Submission): Promise<Blob> {
   checkSize(info.size);
   const chunks: BlobPart[] = [];
   let size = 0;
@@ -66,6 +84,7 @@ export async function readObject(info: ObjectInfo): Promise<Blob> {
   )) {
     chunks.push(data);
     size += data.length;
+    advance(submission, size, info.size);
     if (size >= info.size) break;
   }
   const blob = new Blob(chunks, { type: 'application/octet-stream' });
@@ -75,30 +94,53 @@ export async function readObject(info: ObjectInfo): Promise<Blob> {
     (!isSecureContext || (await digestOf(blob)).startsWith(info.digest ?? ''));
   if (!isWhole)
     throw new Error(
-      'The object is damaged, or was replaced in the meantime. Refresh, and try again.',
+      'The object is damaged, or was replaced in the meantime. Cancel, and try again.',
     );
   return blob;
 }
 
-export async function writeObject(bucket: string, file: File): Promise<void> {
+/** Shows how far a transfer is. Throws if the user has cancelled it. */
+function advance({ signal, report }: Submission, part: number, of: number): void {
+  signal.throwIfAborted();
+  report({ text: `${bytes(part)} of ${bytes(of)}`, part, of });
+}
+
+export async function writeObject(bucket: string, file: File, submission: Submission) {
   const info = await describe(bucket, file);
-  const subject = `$O.${bucket}.M.${toBase64Url(encode(file.name))}`;
-  const last = await getMessage(`OBJ_${bucket}`, { last_by_subj: subject });
-  if (last && !objectInfoOf(last)?.deleted)
-    throw new Error(`${file.name} already exists. Delete it first.`);
-  const step = info.options.max_chunk_size;
-  try {
-    for (let at = 0; at < file.size; at += step) {
-      await request(
-        chunkSubject(info),
-        new Uint8Array(await file.slice(at, at + step).arrayBuffer()),
-      );
-    }
-  } catch (error) {
-    await purgeChunks(info).catch(() => {});
+  const placeholder = await beginUpload(info);
+  const abandon = async (error: unknown): Promise<never> => {
+    // If this fails too, the list shows the upload as unfinished.
+    await purgeChunks(info)
+      .then(() => purgePlaceholder(info, placeholder))
+      .catch(() => {});
     throw error;
+  };
+  await writeChunks(info, file, info.options.max_chunk_size, submission).catch(abandon);
+  // Without a response, the object may exist, and then needs its chunks.
+  await writeInfo(info, placeholder).catch((error: Error) =>
+    typeof error.cause === 'number' ? abandon(error) : Promise.reject(error),
+  );
+}
+
+async function beginUpload(info: ObjectInfo): Promise<Revision> {
+  const subject = `$O.${info.bucket}.M.${toBase64Url(encode(info.name))}`;
+  const last = await getMessage(`OBJ_${info.bucket}`, { last_by_subj: subject });
+  const before = last && objectInfoOf(last);
+  if (before && isUnfinished(before))
+    throw new Error(`An upload of ${info.name} is unfinished. Delete it first.`);
+  if (last && !before?.deleted) throw new Error(`${info.name} already exists. Delete it first.`);
+  const placeholder = { ...asDeleted(info), metadata: { [uploadKey]: 'unfinished' } };
+  const { seq } = await writeInfo(placeholder, last ?? { subject, sequence: 0 });
+  return { subject, sequence: seq };
+}
+
+async function writeChunks(info: ObjectInfo, file: File, step: number, submission: Submission) {
+  for (let at = 0; at < file.size; at += step) {
+    advance(submission, at, file.size);
+    const chunk = await file.slice(at, at + step).arrayBuffer();
+    await request(chunkSubject(info), new Uint8Array(chunk));
   }
-  await writeInfo(info, last ?? { subject, sequence: 0 });
+  advance(submission, file.size, file.size);
 }
 
 async function describe(bucket: string, file: File) {
@@ -119,13 +161,23 @@ async function describe(bucket: string, file: File) {
 }
 
 export async function deleteObject(info: ObjectInfo, revision: Revision): Promise<void> {
-  await writeInfo({ ...info, deleted: true, size: 0, chunks: 0, digest: '' }, revision);
+  // Either step fails if there is a newer description. An upload that is still running then cannot finish.
+  if (!isUnfinished(info)) await writeInfo(asDeleted(info), revision);
+  else if ((await purgePlaceholder(info, revision)).purged === 0)
+    throw new Error('This object was changed in the meantime. Cancel, and try again.');
   if (info.nuid !== '') await purgeChunks(info);
 }
 
-function writeInfo(info: ObjectInfo, { subject, sequence }: Revision): Promise<unknown> {
+function writeInfo(info: ObjectInfo, { subject, sequence }: Revision): Promise<{ seq: number }> {
   const headers = `Nats-Rollup: sub\nNats-Expected-Last-Subject-Sequence: ${sequence}`;
   return request(subject, JSON.stringify({ ...info, mtime: new Date() }), headers);
+}
+
+function purgePlaceholder({ bucket }: ObjectInfo, { subject, sequence }: Revision) {
+  return api<{ purged: number }>(`STREAM.PURGE.OBJ_${bucket}`, {
+    filter: subject,
+    seq: sequence + 1,
+  });
 }
 
 function purgeChunks(info: ObjectInfo): Promise<unknown> {

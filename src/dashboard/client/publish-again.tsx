@@ -1,34 +1,41 @@
 /** Publishes a message that the page has seen, as it was or changed. */
 import { bytes } from '../format.ts';
-import { Action } from '../parts/dialog.tsx';
+import { Action, type Answer } from '../parts/action.tsx';
 import { Field, type Values } from '../parts/form.tsx';
 import { Note } from '../parts/layout.tsx';
-import { api, type StreamInfo, wholeData } from './jetstream-api.ts';
-import { checkedSubject, editableText, encode, type Message, withHeaders } from './message.ts';
-import { confirmed } from './session.ts';
-import { acknowledges, storeMessage } from './store-message.ts';
+import { letterOf } from './dead-letters.ts';
+import { checkedLiteral, editableText, encode, type Message } from './message.ts';
+import { publish } from './publish.tsx';
+import { messageTarget } from './targets.ts';
 
 /** With these a stream would take it for a duplicate, refuse it, or purge other messages. */
 const steering = /^nats-/i;
-/** Parts of objects and the state of MQTT only make sense where they are. */
-const internal = /^\$(O|MQTT)\./;
+/** Keys, parts of objects and the state of MQTT only make sense where they are, and would replace newer ones. */
+const internal = /^\$(KV|O|MQTT)\./;
 
+/** A dead letter has Send back instead: a copy of it would be a second letter. */
 export function PublishAgain({ message }: { message: Message }) {
   const { subject, stream, size, data } = message;
-  if (internal.test(subject) || (stream === undefined && data.length < size)) return null;
+  const isCut = stream === undefined && data.length < size;
+  if (internal.test(subject) || isCut || letterOf(message)) return null;
   const text = editableText(message);
   const lines = message.headers.split('\n').filter((line) => !steering.test(line));
-  async function run(values: Values): Promise<void> {
-    const payload = text === undefined ? await wholeData(message) : encode(values('New payload'));
-    await publish(
-      checkedSubject(values('To subject').trim()),
-      payload,
-      values('New headers'),
-      stream,
-    );
+  function run(values: Values, answer: Answer<Message>): Promise<string> {
+    const draft = {
+      subject: checkedLiteral(values('To subject').trim()),
+      payload: text === undefined ? answer.current.data : encode(values('New payload')),
+      headers: values('New headers'),
+    };
+    return publish(draft, answer, stream);
   }
   return (
-    <Action label="Publish again" title="Publish this message again?" verb="Publish" run={run}>
+    <Action
+      label="Publish again"
+      title="Publish this message again?"
+      verb="Publish"
+      target={messageTarget(message)}
+      run={run}
+    >
       <Field name="To subject" value={subject} />
       <Field name="New headers" value={lines.join('\n')} rows={3} optional />
       {text === undefined ? (
@@ -42,16 +49,4 @@ export function PublishAgain({ message }: { message: Message }) {
       </Note>
     </Action>
   );
-}
-
-async function publish(
-  subject: string,
-  payload: Uint8Array,
-  headers: string,
-  stream: string | undefined,
-): Promise<void> {
-  const options = withHeaders(headers);
-  if (stream !== undefined && acknowledges(await api<StreamInfo>(`STREAM.INFO.${stream}`), subject))
-    await storeMessage(stream, subject, payload, options);
-  else await confirmed((client) => client.publish(subject, payload, options));
 }

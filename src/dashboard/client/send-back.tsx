@@ -1,19 +1,16 @@
 /** The buttons that send dead letters back. */
-import { count, reasonOf } from '../format.ts';
-import { Action, dialog, reload } from '../parts/dialog.tsx';
-import { Field, type Values } from '../parts/form.tsx';
-import { Note, Text } from '../parts/layout.tsx';
-import { Shared, useShared } from '../state/shared.ts';
+import { count, counted, reasonOf } from '../format.ts';
+import { Action, type Answer } from '../parts/action.tsx';
+import { Facts, Note, Text } from '../parts/layout.tsx';
 import { letterOf, sendBack, Unsendable } from './dead-letters.ts';
-import { api, messagesFrom, readAgain, type StreamInfo } from './jetstream-api.ts';
-import { checkedSubject, type Message } from './message.ts';
+import { messagesFrom, readIfStored, type StreamInfo, streamInfo } from './jetstream-api.ts';
+import type { Message, Place } from './message.ts';
+import { filterOf, hasText, type MessageSearch } from './message-search.ts';
+import { startOf } from './start-fields.tsx';
+import { messageTarget } from './targets.ts';
 
-interface Progress {
-  sent: number;
-  left: number;
-  /** About the first that is left. */
-  reason?: string | undefined;
-}
+/** One answer sends at most so many. */
+const lettersMax = 100_000;
 
 const promise =
   'Every consumer of the subject receives the message again. A dead letter is deleted only after the original stream has stored the message.';
@@ -28,7 +25,8 @@ export function SendBack({ message }: { message: Message }) {
     <Action
       verb="Send back"
       title={`Send this dead letter back to ${letter.stream}?`}
-      run={async () => sendBack(holder, await readAgain(message))}
+      target={messageTarget(message)}
+      run={(_, { current }) => sendBack(holder, current)}
     >
       <Note>
         The message is published to <Text of={letter.subject} />. {promise}
@@ -37,67 +35,73 @@ export function SendBack({ message }: { message: Message }) {
   );
 }
 
-export function SendAllBack({ stream, filter }: { stream: string; filter: string }) {
-  const progress = new Shared<Progress | undefined>(undefined);
-  const run = (values: Values) =>
-    sendAllBack(stream, checkedSubject(values('Subject filter').trim()), progress);
+/** It sends the letters that it has counted, and no later ones: one that fails again must not go round and round. */
+export function SendAllBack({ stream, search }: { stream: string; search: MessageSearch }) {
+  const { subject, text, from, since } = search;
+  const body = ({ length }: Place[]) => (
+    <>
+      <Note>
+        This sends back {length === lettersMax && 'the first '}
+        {counted(length, 'dead letter')}, from all pages of the list. {promise} Press Cancel to stop
+        sending.
+      </Note>
+      <Facts of={{ Subject: subject, Text: text, 'From sequence': from, 'From time': since }} />
+    </>
+  );
   return (
     <Action
       label="Send all back"
       title={`Send the dead letters in ${stream} back?`}
       verb="Send back"
-      run={run}
-    >
-      <Field name="Subject filter" value={filter === '>' ? '_DLQ.>' : filter} />
-      <Note>
-        To select one consumer, use {'_DLQ.<stream>.<consumer>.>'}. {promise} Press Cancel to stop
-        sending.
-      </Note>
-      <Sent progress={progress} />
-    </Action>
+      target={{
+        read: (signal) => findLetters(stream, search, signal),
+        // Each is read again when its turn comes.
+        readAgain: async (seen) => seen,
+      }}
+      body={body}
+      run={(_, answer) => sendAllBack(stream, answer)}
+    />
   );
 }
 
-function Sent({ progress }: { progress: Shared<Progress | undefined> }) {
-  const { sent, left = 0 } = useShared(progress) ?? {};
-  return (
-    <p role="status">
-      {sent !== undefined && `${count(sent)} sent back`}
-      {left > 0 && `, ${count(left)} not sent`}
-    </p>
-  );
-}
-
-/** In their order, and only those that are there now: one that fails again must not go round and round. */
-async function sendAllBack(
-  stream: string,
-  filter: string,
-  progress: Shared<Progress | undefined>,
-): Promise<void> {
-  const question = dialog.value;
-  const done: Progress = { sent: 0, left: 0 };
-  const { state } = await api<StreamInfo>(`STREAM.INFO.${stream}`);
-  try {
-    for await (const message of messagesFrom(stream, 1, filter, Number.POSITIVE_INFINITY)) {
-      if (message.sequence > state.last_seq || dialog.value !== question) break;
-      await sendOne(stream, message, done);
-      progress.set({ ...done });
-    }
-  } finally {
-    reload();
+async function findLetters(stream: string, search: MessageSearch, signal: AbortSignal) {
+  const from = (await startOf(stream, search.from, search.since)) ?? 1;
+  const { state } = await streamInfo(stream);
+  const letters: Place[] = [];
+  for await (const one of messagesFrom(stream, from, filterOf(search), Number.POSITIVE_INFINITY)) {
+    signal.throwIfAborted();
+    const { sequence, time } = one;
+    if (sequence > state.last_seq || letters.length === lettersMax) break;
+    if (letterOf(one) && hasText(one, search)) letters.push({ stream, sequence, time });
   }
-  if (done.reason !== undefined) throw new Error(done.reason);
-  if (done.sent === 0) throw new Error(`There are no dead letters on ${filter}`);
+  if (letters.length === 0) throw new Error('No dead letters match the search');
+  return letters;
 }
 
-async function sendOne(stream: string, message: Message, done: Progress): Promise<void> {
+async function sendAllBack(stream: string, { seen, signal, report }: Answer<Place[]>) {
+  let sent = 0;
+  let firstReason: string | undefined;
+  for (const [i, place] of seen.entries()) {
+    signal.throwIfAborted();
+    const reason = await sendOne(stream, place);
+    if (reason === undefined) sent++;
+    firstReason ??= reason;
+    const left = sent <= i ? `, ${count(i + 1 - sent)} not sent` : '';
+    report({ text: `${count(sent)} sent back${left}`, part: i + 1, of: seen.length });
+  }
+  if (firstReason !== undefined) throw new Error(firstReason);
+}
+
+/** Returns why this letter was not sent. Throws what would stop the others too. */
+async function sendOne(stream: string, place: Place): Promise<string | undefined> {
   try {
+    const message = await readIfStored(place);
+    if (message === undefined) throw new Unsendable('It is no longer stored');
     await sendBack(stream, message);
-    done.sent++;
+    return undefined;
   } catch (error) {
-    const reason = `Dead letter ${message.sequence}: ${reasonOf(error)}`;
-    if (!(error instanceof Unsendable)) throw new Error(reason);
-    done.left++;
-    done.reason ??= reason;
+    const reason = `Dead letter ${place.sequence}: ${reasonOf(error)}`;
+    if (error instanceof Unsendable) return reason;
+    throw new Error(reason);
   }
 }

@@ -64,20 +64,24 @@ export async function logIn(
 export function keepLoginOverReloads(): void {
   addEventListener('pagehide', () => {
     const { ticket, user, inboxPrefix } = session.value;
-    if (ticket?.current) leaveHandover({ ticket: ticket.current, user, inboxPrefix });
+    if (ticket) leaveHandover({ tickets: ticket.candidates, user, inboxPrefix });
   });
   // A page that the browser has kept in memory still has its ticket.
   addEventListener('pageshow', takeHandover);
   const handover = takeHandover();
   if (handover === undefined) return;
   const { user, inboxPrefix = '_INBOX' } = handover;
-  const ticket = new LoginTicket(handover.ticket);
+  const ticket = new LoginTicket(handover.tickets);
   // The user may have logged in anew by the time that the attempt fails.
   ticket.onEnded = () => {
     if (session.value.ticket === ticket) session.set({ problem: endedText });
   };
   session.set({ isResuming: true, ticket, user, inboxPrefix });
-  logIn({ servers: ownAddress(), inboxPrefix }, ticket, user).catch(() => ticket.onEnded());
+  logIn({ servers: ownAddress(), inboxPrefix }, ticket, user).catch(() => {
+    // A reload ends the attempt too, so the ticket is kept for the next page.
+    if (session.value.ticket === ticket)
+      session.set({ ticket, user, inboxPrefix, problem: endedText });
+  });
 }
 
 export function logOut(): void {

@@ -1,20 +1,24 @@
 /** A place in a stream, by its sequence or its time. */
-import { Field, type Values } from '../parts/form.tsx';
+import { Field } from '../parts/form.tsx';
 import { getMessage } from './jetstream-api.ts';
 import { parseCount, parseTime } from './quantities.ts';
 
-export function StartFields() {
+export function StartFields({ sequence, time }: { sequence?: string; time?: string }) {
   return (
     <>
-      <Field name="From sequence" optional />
-      <Field name="From time" placeholder="15m ago, or 14:30" optional />
+      <Field name="From sequence" value={sequence} optional />
+      <Field name="From time" value={time} placeholder="15m ago, or 14:30" optional />
     </>
   );
 }
 
 /** Undefined: both fields are empty. */
-export async function startOf(stream: string, values: Values): Promise<number | undefined> {
-  const [sequence, time] = [values('From sequence').trim(), values('From time').trim()];
+export async function startOf(
+  stream: string,
+  sequenceText: string,
+  timeText: string,
+): Promise<number | undefined> {
+  const [sequence, time] = [sequenceText.trim(), timeText.trim()];
   if (sequence && time) throw new Error('Enter a sequence or a time, not both');
   if (sequence) return Math.max(1, parseCount(sequence));
   if (!time) return undefined;

@@ -8,6 +8,7 @@ import { matchesSubject } from './subject-match.ts';
 interface Acknowledgement {
   stream?: unknown;
   seq?: unknown;
+  duplicate?: unknown;
   error?: { description?: unknown };
 }
 
@@ -22,14 +23,14 @@ export async function storeMessage(
   subject: string,
   data: Uint8Array,
   options: { headers?: MsgHdrs },
-): Promise<void> {
+): Promise<{ seq: number; isDuplicate: boolean }> {
   const waiting = { ...options, strategy: 'timer', maxWait: timeoutMs, noMux: true } as const;
   const replies = await connected().requestMany(checkedSubject(subject), data, waiting);
   for await (const reply of replies) {
-    const { stream: named, seq, error } = acknowledgementOf(reply);
+    const { stream: named, seq, duplicate, error } = acknowledgementOf(reply);
     if (named !== stream) continue;
     if (error) throw new Error(`${stream} refused the message: ${error.description}`);
-    if (typeof seq === 'number' && seq > 0) return;
+    if (typeof seq === 'number' && seq > 0) return { seq, isDuplicate: duplicate === true };
   }
   throw new Error(`${stream} did not acknowledge the message`);
 }

@@ -1,19 +1,21 @@
 import { useState } from 'preact/hooks';
 import { rowsPerPage } from '../../monitor/dashboard/documents.ts';
 import { count, time } from '../format.ts';
-import { Action } from '../parts/dialog.tsx';
-import { Field, type Values } from '../parts/form.tsx';
-import { Badge, Card, Note, Problem, Text } from '../parts/layout.tsx';
-import { type Column, nameColumn, numberColumn, Pager, Table } from '../parts/table.tsx';
-import { type Config, consumerFields } from './config-fields.ts';
-import { EditConfig, NewConfig } from './config-form.tsx';
+import { Badge, Card, Problem, Text } from '../parts/layout.tsx';
+import {
+  actionsColumn,
+  type Column,
+  nameColumn,
+  numberColumn,
+  Pager,
+  Table,
+} from '../parts/table.tsx';
+import { ConsumerActions, NewConsumer } from './consumer-actions.tsx';
 import { DeviceOfConsumer, isOfMqtt } from './consumer-device.tsx';
 import { api, type ConsumerInfo } from './jetstream-api.ts';
 import { Loading } from './loading.tsx';
-import { parseDuration } from './quantities.ts';
 import { session } from './session.ts';
-import { StartFields, startOf } from './start-fields.tsx';
-import { useAnswer } from './use-answer.ts';
+import { useFollowed } from './use-answer.ts';
 
 interface ConsumerPage {
   total: number;
@@ -23,7 +25,7 @@ interface ConsumerPage {
   missing?: string[];
 }
 
-const columns: Column<ConsumerInfo>[] = [
+const nameColumns: Column<ConsumerInfo>[] = [
   nameColumn('Consumer', ({ name, paused, config, stream_name: stream }) => (
     <>
       <Text of={name} />{' '}
@@ -34,14 +36,19 @@ const columns: Column<ConsumerInfo>[] = [
     </>
   )),
   nameColumn('Filter', ({ config }) => config.filter_subject ?? config.filter_subjects?.join(', ')),
-  numberColumn('Lag', (info) => count(info.num_pending)),
-  numberColumn('Unacked', (info) => count(info.num_ack_pending)),
-  numberColumn('Actions', (info) => <ConsumerActions {...info} />),
 ];
 
-export function StreamConsumers({ stream }: { stream: string }) {
+const progressColumns: Column<ConsumerInfo>[] = [
+  numberColumn('Lag', (info) => count(info.num_pending)),
+  numberColumn('Unacked', (info) => count(info.num_ack_pending)),
+];
+
+const consumerActions = actionsColumn((info: ConsumerInfo) => <ConsumerActions {...info} />);
+
+/** `hasProgress`: the page has no other list with the progress of all these consumers. */
+export function StreamConsumers({ stream, hasProgress }: { stream: string; hasProgress: boolean }) {
   const [offset, setOffset] = useState(0);
-  const { value: page, error } = useAnswer(`${offset}`, () =>
+  const { value: page, error } = useFollowed(`${offset}`, () =>
     api<ConsumerPage>(`CONSUMER.LIST.${stream}`, {
       offset,
     }),
@@ -58,7 +65,8 @@ export function StreamConsumers({ stream }: { stream: string }) {
       <Loading when={!page && !error} />
       <Table
         label="Manage consumers"
-        columns={columns}
+        columns={[...nameColumns, ...(hasProgress ? progressColumns : []), consumerActions]}
+        keyOf={({ name }) => name}
         rows={page?.consumers.slice(0, rowsPerPage)}
         empty={
           page?.missing ? 'This stream has no other consumers.' : 'This stream has no consumers.'
@@ -67,83 +75,4 @@ export function StreamConsumers({ stream }: { stream: string }) {
       <Pager page={page} onTurn={setOffset} />
     </Card>
   );
-}
-
-/** With the filter in the subject, as the clients do: permissions may depend on it. */
-function saveConsumer(stream: string, name: string, config: Config, action: 'create' | 'update') {
-  const subject = ['CONSUMER.CREATE', stream, name, config.filter_subject]
-    .filter(Boolean)
-    .join('.');
-  return api(subject, { stream_name: stream, config, action });
-}
-
-function NewConsumer({ stream }: { stream: string }) {
-  return (
-    <NewConfig
-      label="New consumer"
-      title={`New pull consumer of ${stream}`}
-      fields={consumerFields}
-      create={(name, config) =>
-        saveConsumer(stream, name, { ...config, durable_name: name }, 'create')
-      }
-    />
-  );
-}
-
-function ResetConsumer({ stream_name: stream, name, ack_floor: floor }: ConsumerInfo) {
-  async function reset(values: Values): Promise<unknown> {
-    const seq = await startOf(stream, values);
-    return api(`CONSUMER.RESET.${stream}.${name}`, seq === undefined ? undefined : { seq });
-  }
-  return (
-    <Action verb="Reset" title={`Reset the consumer ${name}?`} run={reset}>
-      <Note>
-        The consumer delivers all messages again from the position that you enter, and skips earlier
-        messages. A work queue or interest stream removes the skipped messages. If both fields are
-        empty, delivery starts after the ack floor, which was {count(floor.stream_seq)}.
-      </Note>
-      <StartFields />
-    </Action>
-  );
-}
-
-export function ConsumerActions(info: ConsumerInfo) {
-  const { stream_name: stream, name, config, paused } = info;
-  const pause = (body?: object) => api(`CONSUMER.PAUSE.${stream}.${name}`, body);
-  return (
-    <>
-      {paused ? (
-        <Action verb="Resume" title={`Resume the consumer ${name}?`} run={() => pause()} />
-      ) : (
-        <Action
-          verb="Pause"
-          title={`Pause the consumer ${name}?`}
-          run={(values) => pause({ pause_until: timeIn(values('For')) })}
-        >
-          <Field name="For" value="1h" />
-        </Action>
-      )}
-      <ResetConsumer {...info} />
-      <EditConfig
-        fields={consumerFields}
-        title={`Change the consumer ${name}?`}
-        config={config}
-        save={(next) => saveConsumer(stream, name, next, 'update')}
-      />
-      <Action
-        dangerous
-        verb="Delete"
-        title={`Delete the consumer ${name}?`}
-        run={() => api(`CONSUMER.DELETE.${stream}.${name}`)}
-      >
-        <Note>The position of the consumer in the stream will be lost.</Note>
-      </Action>
-    </>
-  );
-}
-
-function timeIn(duration: string): string {
-  const ms = parseDuration(duration) / 1e6;
-  if (ms < 1000) throw new Error('A pause must last at least 1s');
-  return new Date(Date.now() + ms).toISOString();
 }

@@ -1,9 +1,10 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { rowsPerPage } from '../../monitor/dashboard/documents.ts';
 import { reasonOf } from '../format.ts';
 import { changes } from '../parts/dialog.tsx';
 import { useShared } from '../state/shared.ts';
-import type { Loaded } from '../state/use-document.ts';
+import { type Loaded, usePolled } from '../state/use-document.ts';
+import { isForbidden } from './jetstream-api.ts';
 
 let asking = 0;
 
@@ -30,6 +31,22 @@ export function useAnswer<Value>(
     return () => stop.abort();
   }, [key, changed]);
   return loaded;
+}
+
+/** Also asks again and again, so that it shows changes from outside. A forbidden request is not repeated, because the server logs each. */
+export function useFollowed<Value>(key: string, ask: () => Promise<Value>): Loaded<Value> {
+  const id = `${key} ${useShared(changes)}`;
+  const refusal = useMemo<{ error?: unknown }>(() => ({}), [id]);
+  const known = useRef<Value | undefined>(undefined);
+  const { value, error } = usePolled(id, async () => {
+    if (refusal.error !== undefined) throw refusal.error;
+    return ask().catch((thrown) => {
+      if (isForbidden(thrown)) refusal.error = thrown;
+      throw thrown;
+    });
+  });
+  known.current = value ?? known.current;
+  return { value: known.current, error };
 }
 
 /** Asks about each name, `atOnce` at a time, and shows each answer when it comes: one that is slow holds up no other. */

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { Status } from '../../monitor/dashboard/documents.ts';
+import { LoginButton } from '../client/login.tsx';
 import { logOut, session } from '../client/session.ts';
 import { linkTo, route } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
@@ -47,6 +48,7 @@ export function Header({
           </small>
         )}
         {client && <Button onClick={logOut}>Log out</Button>}
+        {status && <LoginButton status={status} />}
       </div>
     </header>
   );

@@ -13,6 +13,8 @@ export interface Column<Row> {
   minor?: boolean;
   /** It gets the width that the other columns leave, and its text is cut to fit. */
   shrinks?: boolean;
+  /** It stays in sight when the table scrolls sideways. */
+  pinned?: boolean;
 }
 
 export const textColumn = <Row,>(
@@ -41,8 +43,18 @@ export const minorColumn = <Row,>(title: string, cell: Column<Row>['cell']): Col
   shrinks: true,
 });
 
-const classOf = ({ numeric, minor, shrinks }: Column<never>): string =>
-  [numeric && 'numeric', minor && 'minor', shrinks && 'shrinks'].filter(Boolean).join(' ');
+export const actionsColumn = <Row,>(cell: Column<Row>['cell']): Column<Row> => ({
+  title: 'Actions',
+  cell,
+  numeric: true,
+  pinned: true,
+});
+
+/** A phone leaves it out, to have room for the other columns. */
+export const wideOnly = <Row,>(column: Column<Row>): Column<Row> => ({ ...column, minor: true });
+
+const classOf = (column: Column<never>): string =>
+  (['numeric', 'minor', 'shrinks', 'pinned'] as const).filter((name) => column[name]).join(' ');
 
 interface Sorting {
   /** `-name` descends. */

@@ -1,11 +1,13 @@
 /** The servers of the cluster, with what each leads, or what is down with it. */
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import type { ServerRow } from '../../monitor/survey/rows.ts';
-import { count, duration } from '../format.ts';
+import { count, counted, duration } from '../format.ts';
 import { Badge, Text } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
 import { type Column, minorColumn, numberColumn, textColumn } from '../parts/table.tsx';
 import { linkTo } from '../state/route.ts';
+import { useShared } from '../state/shared.ts';
+import { findings } from '../state/use-findings.ts';
 
 const states = {
   examined: ['good', 'up'],
@@ -23,27 +25,27 @@ function stateOf({ state, reason }: ServerRow) {
   );
 }
 
-function downOf({ name: down, downStreams, downConsumers }: ServerRow) {
+/** `isComplete`: the streams and consumers of all servers are known. */
+function downOf({ name: down, state, downStreams, downConsumers }: ServerRow, isComplete: boolean) {
   const link = (noun: string, many: number) =>
-    many > 0 && (
-      <a href={linkTo(`${noun}s`, { down })}>
-        {count(many)} {many === 1 ? noun : `${noun}s`}
-      </a>
-    );
+    many > 0 && <a href={linkTo(`${noun}s`, { down })}>{counted(many, noun)}</a>;
+  const isAny = downStreams + downConsumers > 0;
+  const rest = isComplete ? !isAny && 'nothing' : `${isAny ? 'others ' : ''}not checked`;
   return (
     <span class="badges">
-      {link('stream', downStreams)} {link('consumer', downConsumers)}
+      {link('stream', downStreams)} {link('consumer', downConsumers)}{' '}
+      {state === 'offline' && rest && <Badge tone={isComplete ? 'plain' : 'warn'}>{rest}</Badge>}
     </span>
   );
 }
 
-function columnsOf({ nowMs }: Status): Column<ServerRow>[] {
+function columnsOf({ nowMs }: Status, isComplete: boolean): Column<ServerRow>[] {
   const examined = (title: string, cell: (row: ServerRow) => string) =>
     numberColumn<ServerRow>(title, (row) => (row.state === 'examined' ? cell(row) : '–'));
   return [
     textColumn('Server', (row) => row.name, 'name'),
     textColumn('State', stateOf),
-    textColumn('Unavailable as a result', downOf),
+    textColumn('Unavailable as a result', (row) => downOf(row, isComplete)),
     minorColumn('Version', (row) =>
       row.confirmsEarly ? `${row.version}, durability replicated` : row.version,
     ),
@@ -55,11 +57,13 @@ function columnsOf({ nowMs }: Status): Column<ServerRow>[] {
 }
 
 export function ClusterServers({ status }: { status: Status }) {
+  // Only a server with JetStream knows what the others were assigned.
+  const isComplete = useShared(findings)?.isPartial === false && Boolean(status.jetstream);
   return (
     <ServerList
       name="servers"
       label="Servers of the cluster"
-      columns={columnsOf(status)}
+      columns={columnsOf(status, isComplete)}
       sort="name"
       empty="No servers were found."
     />

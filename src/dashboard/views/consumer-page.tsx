@@ -1,10 +1,10 @@
 import type { Status, TrailPoint } from '../../monitor/dashboard/documents.ts';
 import type { ConsumerRow } from '../../monitor/survey/rows.ts';
+import { ConsumerActions } from '../client/consumer-actions.tsx';
 import { useDeviceId } from '../client/consumer-device.tsx';
-import { api, type ConsumerInfo, checkedName } from '../client/jetstream-api.ts';
-import { ConsumerActions } from '../client/stream-consumers.tsx';
+import { checkedName, consumerInfo } from '../client/jetstream-api.ts';
 import { kindOf, plainStream } from '../client/stream-kinds.ts';
-import { useAnswer } from '../client/use-answer.ts';
+import { useFollowed } from '../client/use-answer.ts';
 import { useIsMember } from '../client/with-account.tsx';
 import { compact, count, duration, millis, time } from '../format.ts';
 import { FindingsOf } from '../parts/findings.tsx';
@@ -80,8 +80,8 @@ export function ConsumerPage({ status, args }: Props) {
 
 /** Nothing for a user who may not look at the consumer. */
 function Actions({ stream, consumer }: Props['args']) {
-  const { value: info } = useAnswer('', async () =>
-    api<ConsumerInfo>(`CONSUMER.INFO.${checkedName(stream)}.${checkedName(consumer)}`),
+  const { value: info } = useFollowed('', async () =>
+    consumerInfo(checkedName(stream), checkedName(consumer)),
   );
   return info ? (
     <div class="actions">

@@ -1,18 +1,14 @@
 /** The one page of a stream, bucket or object store. Its summary and its consumers are shown without a login. */
 import type { Status, TrailPoint } from '../../monitor/dashboard/documents.ts';
 import type { StreamRow } from '../../monitor/survey/rows.ts';
-import { api, checkedName, type StreamInfo } from '../client/jetstream-api.ts';
+import { checkedName, type StreamInfo, streamInfo } from '../client/jetstream-api.ts';
 import { Loading } from '../client/loading.tsx';
 import { session } from '../client/session.ts';
+import { StreamActions } from '../client/stream-actions.tsx';
 import { StreamConsumers } from '../client/stream-consumers.tsx';
-import {
-  briefFactsOf,
-  StreamActions,
-  StreamConfiguration,
-  StreamContent,
-} from '../client/stream-data.tsx';
+import { briefFactsOf, StreamConfiguration, StreamContent } from '../client/stream-data.tsx';
 import { keyBucket, kindOf, objectStore, plainStream } from '../client/stream-kinds.ts';
-import { useAnswer } from '../client/use-answer.ts';
+import { useFollowed } from '../client/use-answer.ts';
 import { useIsMember, WithAccount } from '../client/with-account.tsx';
 import { bytes, compact, count, duration, time } from '../format.ts';
 import { reload } from '../parts/dialog.tsx';
@@ -23,6 +19,7 @@ import { Copies } from '../parts/replicas.tsx';
 import { linkToStream, type StreamTab, type ViewProps } from '../state/route.ts';
 import { useShared } from '../state/shared.ts';
 import { useDocument } from '../state/use-document.ts';
+import { findings } from '../state/use-findings.ts';
 import { useTrail } from '../state/use-trail.ts';
 import { limitOf, troubleOf } from './asset-columns.tsx';
 import { ConsumerList } from './consumer-list.tsx';
@@ -65,7 +62,6 @@ export function StreamPage({ status, args }: ViewProps) {
   const [account, stream] = [args.get('account') || own, args.get('stream') ?? ''];
   const tabs = Object.keys(labelsOf(stream)) as StreamTab[];
   const tab = tabs.find((one) => one === args.get('tab')) ?? 'summary';
-  const start = Number(/^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0]) || undefined;
   const isMember = useIsMember(status, account);
   // Only a login tells which account is meant.
   if (account === '' && !isMember)
@@ -78,7 +74,7 @@ export function StreamPage({ status, args }: ViewProps) {
   return (
     <Page
       key={`${account} ${isMember}`}
-      {...{ status, tab, start, isMember }}
+      {...{ status, tab, args, isMember }}
       named={{ account, stream }}
     />
   );
@@ -88,17 +84,16 @@ interface Props {
   status: Status;
   named: Named;
   tab: StreamTab;
-  /** The first message to show. */
-  start: number | undefined;
+  args: URLSearchParams;
   isMember: boolean;
 }
 
-function Page({ status, named, tab, start, isMember }: Props) {
+function Page({ status, named, tab, args, isMember }: Props) {
   const { account, stream } = named;
   const surveyed = useDocument('streams', named);
   const row = surveyed.value?.rows[0];
-  const { value: info, error } = useAnswer('', async () =>
-    isMember ? api<StreamInfo>(`STREAM.INFO.${checkedName(stream)}`) : undefined,
+  const { value: info, error } = useFollowed('', async () =>
+    isMember ? streamInfo(checkedName(stream)) : undefined,
   );
   const isSummary = tab === 'summary';
   const facts = isSummary && row ? factsOf(row, status) : info && briefFactsOf(info);
@@ -122,10 +117,10 @@ function Page({ status, named, tab, start, isMember }: Props) {
         )}
       </Card>
       {isSummary && row?.presence === 'reported' && <Plots named={named} row={row} />}
-      {tab === 'consumers' && <Consumers status={status} named={named} mayChange={!!info} />}
+      {tab === 'consumers' && <Consumers status={status} named={named} row={row} info={info} />}
       {(tab === 'messages' || tab === 'configuration') && (
         <WithAccount status={status} account={account}>
-          {info && tab === 'messages' && <StreamContent info={info} start={start} />}
+          {info && tab === 'messages' && <StreamContent info={info} args={args} />}
           {info && tab === 'configuration' && <StreamConfiguration info={info} />}
         </WithAccount>
       )}
@@ -158,13 +153,17 @@ function Plots({ named, row }: { named: Named; row: StreamRow }) {
 function Consumers({
   status,
   named,
-  mayChange,
-}: Pick<Props, 'status' | 'named'> & { mayChange: boolean }) {
+  row,
+  info,
+}: Pick<Props, 'status' | 'named'> & { row: StreamRow | undefined; info: StreamInfo | undefined }) {
+  // Only the whole cluster, or a copy of each consumer on this server, makes the first list complete.
+  const isPartial = useShared(findings)?.isPartial === true;
+  const lacksSome = isPartial && (row?.consumers ?? 0) < (info?.state.consumer_count ?? 0);
   return (
     <>
       <ConsumerList status={status} args={named} />
-      {mayChange && kindOf(named.stream) === plainStream && (
-        <StreamConsumers stream={named.stream} />
+      {info && kindOf(named.stream) === plainStream && (
+        <StreamConsumers stream={named.stream} hasProgress={lacksSome} />
       )}
     </>
   );

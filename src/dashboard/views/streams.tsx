@@ -1,9 +1,12 @@
 import type { Status } from '../../monitor/dashboard/documents.ts';
 import type { StreamRow } from '../../monitor/survey/rows.ts';
+import { NewStream } from '../client/stream-actions.tsx';
+import { plainStream } from '../client/stream-kinds.ts';
+import { useIsMember } from '../client/with-account.tsx';
 import { compact, count, duration } from '../format.ts';
 import { Link } from '../parts/layout.tsx';
 import { ServerList } from '../parts/server-list.tsx';
-import { type Column, minorColumn, nameColumn, numberColumn } from '../parts/table.tsx';
+import { type Column, minorColumn, nameColumn, numberColumn, wideOnly } from '../parts/table.tsx';
 import { linkTo, type ViewProps } from '../state/route.ts';
 import { noneOf, replicaColumns, reportedColumn, troubleOf } from './asset-columns.tsx';
 import { StreamPage, sizeOf } from './stream-page.tsx';
@@ -16,9 +19,6 @@ function nameOf(row: StreamRow) {
     </>
   );
 }
-
-/** A phone leaves it out, to have room for the name and the lag. */
-const wideOnly = (column: Column<StreamRow>): Column<StreamRow> => ({ ...column, minor: true });
 
 function columnsOf(status: Status): Column<StreamRow>[] {
   return [
@@ -41,6 +41,12 @@ function columnsOf(status: Status): Column<StreamRow>[] {
   ];
 }
 
+/** Data asks for the login, and has the same button. */
+function AddStream({ status }: { status: Status }) {
+  const isMember = useIsMember(status, '');
+  return isMember ? <NewStream kind={plainStream} /> : <a href={linkTo('data')}>New stream</a>;
+}
+
 export function Streams({ status, args }: ViewProps) {
   if (args.get('stream')) return <StreamPage status={status} args={args} />;
   const down = args.get('down');
@@ -49,6 +55,7 @@ export function Streams({ status, args }: ViewProps) {
       name="streams"
       label={down ? `Streams unavailable because ${down} is offline` : 'Streams'}
       args={down ? { down } : {}}
+      tools={status.jetstream && !down && <AddStream status={status} />}
       columns={columnsOf(status)}
       keyOf={({ account, name }) => `${account} ${name}`}
       sort="-bytes"

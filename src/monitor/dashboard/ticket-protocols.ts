@@ -5,6 +5,9 @@
 
 export const ticketBytes = 32;
 
+/** A page that does not know which of its attempts have reached the server offers the tickets of all. */
+export const ticketsOfferedMax = 8;
+
 /** The page offers both, and the server chooses. After `ended` it closes. */
 export const ticketOutcomes = { accepted: 'tnatsd.accepted', ended: 'tnatsd.ended' } as const;
 
@@ -13,8 +16,9 @@ export type TicketUse = 'keep' | 'resume' | 'end';
 
 export const ticketProtocol = (use: TicketUse, ticket: string): string => `tnatsd.${use}.${ticket}`;
 
-/** `offered` is the header. Undefined: it has no such ticket, or a malformed one. */
-export function offeredTicket(use: TicketUse, offered: string): string | undefined {
+/** `offered` is the header. Malformed tickets are left out. */
+export function offeredTickets(use: TicketUse, offered: string): string[] {
   const form = ticketProtocol(use, `([0-9a-f]{${ticketBytes * 2}})`).replaceAll('.', '\\.');
-  return new RegExp(`(?:^|[ ,])${form}(?:$|[ ,])`).exec(offered)?.[1];
+  const matches = offered.matchAll(new RegExp(`(?<=^|[ ,])${form}(?=$|[ ,])`, 'g'));
+  return [...matches].slice(0, ticketsOfferedMax).map((match) => match[1]!);
 }

@@ -60,9 +60,14 @@ function whyStalled(one: ConsumerCase): Diagnosis | undefined {
   const { facts } = one;
   const { lag = 0, unacked, maxAckPending, blocking } = facts;
   if (facts.pausedUntilMs > 0) return paused(one);
-  if (lag > 0 && maxAckPending > 0 && unacked >= maxAckPending) return ackPending(one);
-  if (facts.waiting === 0 && one.nowMs - facts.lastDeliveredMs >= one.stalledAfterMs)
-    return notPulled(one);
+  const isUnattended =
+    facts.waiting === 0 && one.nowMs - facts.lastDeliveredMs >= one.stalledAfterMs;
+  if (lag > 0 && maxAckPending > 0 && unacked >= maxAckPending) {
+    // A worker that has stopped leaves its messages unacknowledged, and only a worker can get them again.
+    const absence = isUnattended ? notPulled(one) : undefined;
+    return absence?.[0] === 'consumer_not_pulled' ? absence : ackPending(one);
+  }
+  if (isUnattended) return notPulled(one);
   if (blocking !== undefined) return keyBlocks(blocking);
   if (isRedelivering(facts)) return redelivers(facts);
   return lag > 0 && unacked === 0 ? stalled(one) : undefined;
@@ -128,7 +133,9 @@ function ackPending(one: ConsumerCase): Diagnosis {
   return [
     'consumer_ack_pending',
     `has been at its max_ack_pending of ${digits(facts.maxAckPending)} for ${spanText(quietMsOf(one))}; the oldest of its unacknowledged messages is ${oldestText(facts)}`,
-    'Make its client acknowledge or terminate these messages, or set max_deliver.',
+    facts.waiting === 0
+      ? 'No client is waiting for messages. Start its client if it has stopped, or make it acknowledge or terminate these messages.'
+      : 'Make its client acknowledge or terminate these messages, or set max_deliver.',
   ];
 }
 

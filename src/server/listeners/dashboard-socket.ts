@@ -4,7 +4,7 @@
  */
 import { joinHostPort } from '../../base/go-url.ts';
 import type { Connection } from '../../connection/connection.ts';
-import { offeredTicket, ticketOutcomes } from '../../monitor/dashboard/ticket-protocols.ts';
+import { offeredTickets, ticketOutcomes } from '../../monitor/dashboard/ticket-protocols.ts';
 import { joinPath } from '../../monitor/paths.ts';
 import type { Scheduler } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
@@ -120,15 +120,12 @@ export class DashboardSocket implements HttpUpgrades {
     closed: Promise<void>,
   ): ((connection: Connection) => void) | undefined {
     const { tickets } = this;
-    const [kept, shown, ended] = (['keep', 'resume', 'end'] as const).map((use) =>
-      offeredTicket(use, offered),
-    );
-    if (ended !== undefined) {
-      tickets.end(ended);
-      return undefined;
-    }
-    const resumed = shown === undefined ? undefined : tickets.redeem(shown, origin);
-    if (shown !== undefined && resumed === undefined) return undefined;
+    const [kept] = offeredTickets('keep', offered);
+    const [shown, ended] = [offeredTickets('resume', offered), offeredTickets('end', offered)];
+    for (const id of ended) tickets.end(id);
+    if (ended.length > 0) return undefined;
+    const resumed = shown.map((id) => tickets.redeem(id, origin)).find(Boolean);
+    if (shown.length > 0 && resumed === undefined) return undefined;
     return (connection) => {
       if (resumed !== undefined) connection.cookies = defaultsFor(connection, resumed);
       if (kept !== undefined) void closed.then(tickets.keep(kept, origin, connection, resumed));

@@ -57,7 +57,8 @@ export class LoginTickets {
       origin,
       configLoadMs,
       sinceMs,
-      credentials: () => credentialsOf(holder),
+      // The page may be reloaded again before this connection has logged in.
+      credentials: () => (holder.user === undefined ? resumed?.credentials : credentialsOf(holder)),
     };
     this.tickets.set(id, ticket);
     return () => {

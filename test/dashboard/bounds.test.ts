@@ -7,6 +7,11 @@ import { History } from '../../src/monitor/dashboard/history.ts';
 import { entriesPerStep, listPage } from '../../src/monitor/dashboard/list-page.ts';
 import { pageAnswer } from '../../src/monitor/dashboard/page-answer.ts';
 import { RateMeter, readingsMax } from '../../src/monitor/dashboard/rate-meter.ts';
+import {
+  offeredTickets,
+  ticketProtocol,
+  ticketsOfferedMax,
+} from '../../src/monitor/dashboard/ticket-protocols.ts';
 import { entriesMax, readingsPerStep, Trails } from '../../src/monitor/dashboard/trails.ts';
 import { Inspection } from '../../src/monitor/findings/inspection.ts';
 import { Query } from '../../src/monitor/query.ts';
@@ -128,6 +133,12 @@ test('tickets are bounded in number and in time, and are only for logins that ca
     ['signed', 'delegated', 'oidc'].map((id) => tickets.redeem(id, '')?.credentials),
     [undefined, undefined, { user: '', pass: '', token: 't', jwt: '' }],
   );
+});
+
+test('a bounded number of offered tickets is tried', () => {
+  const tickets = Array.from({ length: 10 }, (_, digit) => `${digit}`.repeat(64));
+  const header = ['short', ...tickets].map((one) => ticketProtocol('resume', one)).join(', ');
+  assert.deepEqual(offeredTickets('resume', header), tickets.slice(0, ticketsOfferedMax));
 });
 
 test('rates come from two looks, for a bounded number of things', () => {

@@ -79,7 +79,7 @@ test('a token of oidc-provider logs in with the permissions of its rule, also af
 
 test('the login ends when its token expires, and a reload does not bring it back', async (t) => {
   const issuer = await Issuer.start(t);
-  const tab = await openTab(t, `${await start(t, issuer.config())}/ui`);
+  const tab = await openTab(t, `${await start(t, issuer.config('{}', 'clock_skew: "1s"'))}/ui`);
   await tab.go('messages');
   await tab.sees('Log in with');
   await logInWithToken(tab, issuer.token({ exp: Math.floor(Date.now() / 1000) + 8 }));

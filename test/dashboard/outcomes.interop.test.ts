@@ -79,7 +79,7 @@ test('an upload shows its progress, and neither Cancel nor a reload leaves chunk
   await begin();
   await store.putBlob({ name: 'large.bin' }, Buffer.from('theirs'));
   await tab.page.evaluate('goOn()');
-  await tab.sees(/wrong last sequence/, 'dialog');
+  await tab.sees('This object was changed in the meantime', 'dialog');
   assert.equal(Buffer.from((await store.getBlob('large.bin'))!).toString(), 'theirs');
   assert.equal(await shop.messagesIn('OBJ_large'), 2);
 });
@@ -152,7 +152,7 @@ test('on a phone, the buttons of keys, objects, messages and consumers are on th
     await tab.sees('Delete', `[aria-label="${label}"]`);
     for (const button of await tab.page.locator(`[aria-label="${label}"] td button`).all()) {
       const { x, width } = (await button.boundingBox())!;
-      assert.ok(x >= 0 && x + width <= 375, `${label}: ${await button.innerText()} is at ${x}`);
+      assert.ok(x >= 0 && x + width <= 375, `${label}: ${await button.textContent()} is at ${x}`);
     }
     await inspect(tab, `phone-${label}`);
   }
@@ -172,7 +172,7 @@ test('with a lost server, neither Publish nor the list of servers says that all 
   assert.doesNotMatch(await tab.text(), /Sent/);
   await tab.press('Servers');
   await until(
-    () => tab.row(`${lost.server.name}offline`).locator('td').nth(2).innerText(),
-    (text) => text.includes('not checked'),
+    () => tab.row(`${lost.server.name}offline`).locator('td').nth(2).textContent(),
+    (text) => /not checked/.test(text ?? ''),
   );
 });

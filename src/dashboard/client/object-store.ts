@@ -8,6 +8,7 @@ import type { Submission } from '../parts/submission.ts';
 import { api, getMessage, messagesFrom, request } from './jetstream-api.ts';
 import { encode, fromBase64, type Message, type Revision, textOf, toBase64Url } from './message.ts';
 import { connected } from './session.ts';
+import { changedError, writeOver } from './write-over.ts';
 
 export interface ObjectInfo {
   name: string;
@@ -130,8 +131,7 @@ async function beginUpload(info: ObjectInfo): Promise<Revision> {
     throw new Error(`An upload of ${info.name} is unfinished. Delete it first.`);
   if (last && !before?.deleted) throw new Error(`${info.name} already exists. Delete it first.`);
   const placeholder = { ...asDeleted(info), metadata: { [uploadKey]: 'unfinished' } };
-  const { seq } = await writeInfo(placeholder, last ?? { subject, sequence: 0 });
-  return { subject, sequence: seq };
+  return writeInfo(placeholder, last ?? { subject, sequence: 0 });
 }
 
 async function writeChunks(info: ObjectInfo, file: File, step: number, submission: Submission) {
@@ -164,13 +164,17 @@ export async function deleteObject(info: ObjectInfo, revision: Revision): Promis
   // Either step fails if there is a newer description. An upload that is still running then cannot finish.
   if (!isUnfinished(info)) await writeInfo(asDeleted(info), revision);
   else if ((await purgePlaceholder(info, revision)).purged === 0)
-    throw new Error('This object was changed in the meantime. Cancel, and try again.');
+    throw changedError('This object was changed');
   if (info.nuid !== '') await purgeChunks(info);
 }
 
-function writeInfo(info: ObjectInfo, { subject, sequence }: Revision): Promise<{ seq: number }> {
-  const headers = `Nats-Rollup: sub\nNats-Expected-Last-Subject-Sequence: ${sequence}`;
-  return request(subject, JSON.stringify({ ...info, mtime: new Date() }), headers);
+function writeInfo(info: ObjectInfo, seen: Revision): Promise<Revision> {
+  return writeOver(
+    seen,
+    'object',
+    JSON.stringify({ ...info, mtime: new Date() }),
+    'Nats-Rollup: sub',
+  );
 }
 
 function purgePlaceholder({ bucket }: ObjectInfo, { subject, sequence }: Revision) {

@@ -7,7 +7,7 @@ import { Button, Card, Problem } from '../parts/layout.tsx';
 import { actionsColumn, type Column, Table, textColumn } from '../parts/table.tsx';
 import { linkToStream } from '../state/route.ts';
 import { letterOf } from './dead-letters.ts';
-import { api, getMessage, type StreamInfo } from './jetstream-api.ts';
+import { api, getMessage, type StreamInfo, streamInfo } from './jetstream-api.ts';
 import { Loading } from './loading.tsx';
 import { keptBytesMax, type Message } from './message.ts';
 import { contentColumns, Opener, showMessage } from './message-parts.tsx';
@@ -69,7 +69,8 @@ export function StoredMessages({ info, hasActions, args }: Props) {
   const linked = Number(/^[1-9]\d{0,14}$/.exec(args.get('seq') ?? '')?.[0]) || undefined;
   const { scan, turnTo } = usePages(stream, search, linked);
   const hasOlder = scan.state !== 'running' && scan.low > Math.max(1, state.first_seq);
-  const hasNewer = scan.state !== 'running' && scan.high < state.last_seq;
+  const hasNewer =
+    scan.state !== 'running' && scan.high < Math.max(state.last_seq, scan.lastSequence);
   const mayResume =
     (scan.course?.isBackwards ? hasOlder : hasNewer) && scan.found.length < listedMax;
   const hasLetters = holdsDeadLetters(info);
@@ -98,7 +99,7 @@ export function StoredMessages({ info, hasActions, args }: Props) {
   return (
     <Card title="Stored messages" tools={tools}>
       <SearchForm stream={stream} search={search} onRepeat={() => turnTo(undefined)} />
-      {linked && <LinkedMessage info={info} seq={linked} />}
+      {linked && <LinkedMessage stream={stream} seq={linked} />}
       <Problem text={scan.error} />
       {search.text === '' ? (
         <Loading when={scan.state === 'running' && scan.found.length === 0} />
@@ -170,12 +171,15 @@ function SearchForm({ stream, search, onRepeat }: SearchProps) {
 }
 
 /** Opens the message once, or says why it is not there. */
-function LinkedMessage({ info: { config, state }, seq }: { info: StreamInfo; seq: number }) {
-  const { value } = useAnswer('', async () => [await getMessage(config.name, { seq })]);
-  const message = value?.[0];
+function LinkedMessage({ stream, seq }: { stream: string; seq: number }) {
+  const { value } = useAnswer('', async () => {
+    const isAhead = seq > (await streamInfo(stream)).state.last_seq;
+    return { isAhead, message: await getMessage(stream, { seq }) };
+  });
+  const message = value?.message;
   useEffect(() => message && showMessage('Message', message), [message?.time]);
   if (value === undefined || message !== undefined) return null;
-  const reason = seq > state.last_seq ? 'does not exist yet' : 'was deleted';
+  const reason = value.isAhead ? 'does not exist yet' : 'was deleted';
   return <Problem text={`Message ${count(seq)} ${reason}.`} />;
 }
 

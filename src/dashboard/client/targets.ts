@@ -9,6 +9,7 @@ import {
   streamInfo,
 } from './jetstream-api.ts';
 import type { Message } from './message.ts';
+import { changedError } from './write-over.ts';
 
 function targetOf<State>(
   read: () => Promise<State>,
@@ -20,7 +21,7 @@ function targetOf<State>(
     async readAgain(seen) {
       const current = await read();
       if (identityOf(current) === identityOf(seen)) return current;
-      throw new Error(`${change} in the meantime. Cancel, and try again.`);
+      throw changedError(change);
     },
   };
 }

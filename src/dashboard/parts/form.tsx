@@ -100,7 +100,9 @@ function useSubmission(run: FormProps['run']) {
 /** It has a button of its own, so that a second Enter or click does not accept it unread. */
 function Confirmation(props: { warning: Warning; onAccept: (form: HTMLFormElement) => void }) {
   const element = useRef<HTMLButtonElement>(null);
-  useEffect(() => void element.current?.scrollIntoView({ block: 'nearest' }), []);
+  useEffect(() => {
+    element.current?.scrollIntoView({ block: 'nearest' });
+  }, []);
   return (
     <div class="problem warn confirmation" role="alert">
       <Text of={props.warning.text} whole />{' '}

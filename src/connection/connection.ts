@@ -396,6 +396,10 @@ export class Connection {
     if (this.holds++ === 0) this.stream.pause();
   }
 
+  get isHeld(): boolean {
+    return this.holds > 0;
+  }
+
   release(): void {
     if (--this.holds === 0 && !this.closed) this.stream.resume();
   }

@@ -103,9 +103,10 @@ export class Pings {
     const idle = clock.nowMs() - connection.lastInMs;
     const needRtt = connection.rttMs === 0 || clock.monotonicMs() - sentMs > measureAgainMs;
     const { pingIntervalMs, maxPingsOut } = connection.timing;
-    // The PONGs of a connection that waits for a rate limit stand behind its unread messages.
+    // The PONGs of a connection that is paused, or waits for a rate limit, stand behind its unread messages.
     // An idle time below zero: the wall clock was set back, and tells nothing.
-    if (connection.throttle?.hasWaitedWithin(pingIntervalMs)) this.unanswered = 0;
+    const isPaused = connection.isHeld && connection.link === null;
+    if (isPaused || connection.throttle?.hasWaitedWithin(pingIntervalMs)) this.unanswered = 0;
     else if (idle >= 0 && idle < pingIntervalMs && !needRtt && !this.isAlwaysDue) {
       connection.logDebug(
         `Delaying PING due to remote client data or ping ${Math.round(idle / 1000)}s ago`,

@@ -1,6 +1,6 @@
 /**
  * Pauses the clients that keep a stream busy. A paused connection carries no other traffic either, so a client that publishes little
- * goes on. A connection to another server is never paused, but a leaf node is asked to pause its own clients.
+ * goes on unless the order is urgent. A connection to another server is never paused, but a leaf node is asked to pause its own clients.
  */
 import type { Connection } from '../connection/connection.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -13,6 +13,8 @@ const lightBytesMax = { one: 64 << 10, all: 256 << 10 } as const;
 export const overheadBytes = 400;
 /** Publishers that nobody can pause may keep a stream busy for ever. The others still have to respond to pings. */
 const pausedMsMax = 30_000;
+/** The next request of a paused client has to be read in time for its response. The stream can refuse it, so nothing is lost. */
+const requesterMsMax = 250;
 
 export class Brake {
   /** So much may pass before anybody is paused again. */
@@ -21,6 +23,9 @@ export class Brake {
   private readonly stopsAtOnce: boolean;
   /** With the function that lets each parse again. */
   private readonly paused = new Map<Connection, (() => void) | undefined>();
+  /** Those of `paused` that have sent only requests since, with the time at which they go on. */
+  private readonly requesters = new Map<Connection, number>();
+  private isUrgent = false;
   private readonly leaves = new Set<Connection>();
   private readonly light = new Map<Connection, number>();
   private lightBytes = 0;
@@ -34,15 +39,22 @@ export class Brake {
   }
 
   /** Hot. A message has come for the stream. */
-  note(from: Connection, size: number): void {
+  note(from: Connection, size: number, isRequest: boolean): void {
     if (from.link) {
       if (from.link.brake !== null) this.leaves.add(from);
     } else if (this.allowedBytes > 0) this.allowedBytes -= size + overheadBytes;
-    else if (!this.paused.has(from) && !this.isLight(from, size + overheadBytes)) {
-      if (this.paused.size === 0) this.pausedSinceMs = this.clock.monotonicMs();
-      this.paused.set(from, this.stopsAtOnce ? from.reader?.suspend() : undefined);
-      from.hold();
-    }
+    else if (this.paused.has(from)) {
+      if (!isRequest) this.requesters.delete(from);
+    } else if ((this.isUrgent && !isRequest) || !this.isLight(from, size + overheadBytes))
+      this.pause(from, isRequest);
+  }
+
+  private pause(client: Connection, isRequest: boolean): void {
+    const nowMs = this.clock.monotonicMs();
+    if (this.paused.size === 0) this.pausedSinceMs = nowMs;
+    if (isRequest) this.requesters.set(client, nowMs + requesterMsMax);
+    this.paused.set(client, this.stopsAtOnce ? client.reader?.suspend() : undefined);
+    client.hold();
   }
 
   /** The first message is free, however large it is. */
@@ -66,16 +78,23 @@ export class Brake {
     for (const { link } of this.leaves) link?.brake?.(order);
     const isOver = order.subjects.length === 0;
     if (isOver) this.leaves.clear();
-    if (isOver || this.clock.monotonicMs() - this.pausedSinceMs >= pausedMsMax) this.release();
+    this.isUrgent = !isOver && order.isUrgent === true;
+    const nowMs = this.clock.monotonicMs();
+    if (isOver || (!this.isUrgent && nowMs - this.pausedSinceMs >= pausedMsMax)) this.release();
+    for (const client of [...this.paused.keys()])
+      if (client.closed || nowMs >= (this.requesters.get(client) ?? Number.POSITIVE_INFINITY))
+        this.resume(client);
   }
 
   release(): void {
-    if (this.paused.size === 0) return;
-    const paused = [...this.paused];
-    this.paused.clear();
-    for (const [connection, resume] of paused) {
-      resume?.();
-      connection.release();
-    }
+    if (this.paused.size > 0) for (const client of [...this.paused.keys()]) this.resume(client);
+  }
+
+  private resume(client: Connection): void {
+    const parseAgain = this.paused.get(client);
+    if (!this.paused.delete(client)) return;
+    this.requesters.delete(client);
+    parseAgain?.();
+    client.release();
   }
 }

@@ -42,6 +42,8 @@ export interface HoldOrder {
 /** Clients that publish to a stream are to be paused for `brakeMs`. An order without subjects ends that early. */
 export interface BrakeOrder extends Pick<HoldOrder, 'key' | 'account'> {
   readonly subjects: readonly string[];
+  /** Messages are about to be dropped, so clients that publish little are paused too, and for any time. */
+  readonly isUrgent?: boolean;
 }
 
 export const brakeMs = 300;

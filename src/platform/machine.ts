@@ -1,6 +1,7 @@
 /** The resources of the machine, from which limits are derived. */
 import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
+import { type FolderIdentity, identifyFolder } from './files/folder-identity.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
 import { collectSmallHeap } from './memory/node-memory.ts';
@@ -14,6 +15,8 @@ export interface Machine {
   hostName(): string;
   /** A text that changes with every boot of the machine. Undefined: the system has none. */
   bootId?(): string | undefined;
+  /** What tells a folder from its copies. Undefined: it does not exist. */
+  identifyFolder?(path: string): FolderIdentity | undefined;
   /** The folder for temporary files. */
   tempDir(): string;
   /** Where a store without `store_dir` goes, if the machine has a better place than `temporaryStore`. */
@@ -48,6 +51,7 @@ export const nodeMachine: Machine = {
       return undefined;
     }
   },
+  identifyFolder: (path) => identifyFolder(path, nodeMachine.bootId?.()),
   tempDir: () => goTempDir(process.env, process.platform),
   defaultStore: (temporaryStore) =>
     chooseDefaultStore(temporaryStore, process.env.TNATSD_STORE_VOLUME),

@@ -42,6 +42,7 @@ export interface PeerInfo extends ServerInfo {
   /** The key and the subjects of an order to pause publishers (cluster/holds/brakes.ts). Other servers ignore them. */
   tnatsd_brake?: string | undefined;
   tnatsd_brake_subjects?: string[] | undefined;
+  tnatsd_brake_urgent?: true | undefined;
   /** The server that was dialled follows such orders too. */
   tnatsd_brakes?: true | undefined;
   /** cluster/holds/leaf-notices.ts says what these mean. */
@@ -109,6 +110,7 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['tnatsd_sender', 'flag'],
   ['tnatsd_brake', 'text'],
   ['tnatsd_brake_subjects', 'texts'],
+  ['tnatsd_brake_urgent', 'flag'],
   ['tnatsd_brakes', 'flag'],
   ['tnatsd_holds', 'flag'],
   ['tnatsd_hold', 'text'],

@@ -653,8 +653,10 @@ test('a target without a duplicate window stores other messages with the same id
   const jobs = await Jobs.start(3);
   await jobs.stream('DLQ', { ...withoutWindow, subjects: ['_DLQ.>', 'other'] });
   const headers = { 'Nats-Msg-Id': 'same' };
-  for (const subject of ['other', 'other']) await jobs.client.store(subject, '', { headers });
-  assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).state.messages, 2);
+  for (const subject of ['other', 'other', '_DLQ.a', '_DLQ.a'])
+    await jobs.client.store(subject, '', { headers });
+  await jobs.client.store('_DLQ.a', '', { headers: { ...headers, 'Nats-Expected-Stream': 'DLQ' } });
+  assert.equal((await jobs.client.api('STREAM.INFO.DLQ')).state.messages, 5);
 });
 
 test('a target that removes its letters gets each once while the consumer hands over', async () => {

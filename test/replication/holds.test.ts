@@ -49,18 +49,44 @@ test('core subscribers get a held message at once and once, and other subjects d
   assert.deepEqual(await stored(), ['one']);
 });
 
-test('after four seconds a request is refused, and a dropped message is counted and logged', async () => {
+test('after four seconds requests are refused, and a message without a reply subject goes on waiting', async () => {
   const { cluster, home, client, stall, stored } = await scene();
   const resume = await stall();
   const beganMs = cluster.time.nowMs();
-  client.publish('S.a', 'dropped');
+  client.publish('S.a', 'first');
   assert.match((await client.request('S.a', 'refused'))!.header, /503/);
   assert.ok(cluster.time.nowMs() - beganMs > 3900);
-  assert.deepEqual(countsOf(home), { held: 2, refused: 1, dropped: 1 });
-  assert.ok(home.log.some((line) => /'A > S' had no leader.* 1 messages without/.test(line)));
+  client.publish('S.a', 'second');
+  assert.match((await client.request('S.a', 'refused', { timeoutMs: 50 }))!.header, /503/);
+  assert.deepEqual(countsOf(home), { held: 3, refused: 2, dropped: 0 });
   await resume();
   await client.store('S.a', 'later');
-  assert.deepEqual(await stored(), ['later']);
+  assert.deepEqual(await stored(), ['first', 'second', 'later']);
+});
+
+test('after a minute without a leader, a dropped message is counted and logged', async () => {
+  const { cluster, leader, home, client } = await scene();
+  await leader.kill();
+  await cluster.others(leader, home)[0]!.kill();
+  client.publish('S.a', 'dropped');
+  await cluster.sleep(59_000);
+  assert.equal(countsOf(home).dropped, 0);
+  await cluster.sleep(2000);
+  assert.equal(countsOf(home).dropped, 1);
+  assert.ok(home.log.some((line) => /'A > S' had no leader.* 1 messages without/.test(line)));
+});
+
+test('the Java client is refused before it gives up, and others go on waiting', async () => {
+  const { cluster, home, client, stall, stored } = await scene();
+  const java = await cluster.connect(home);
+  const login = { user: 'a', pass: 'a', verbose: false, headers: true, no_responders: true };
+  java.peer['send'](`CONNECT ${JSON.stringify({ ...login, lang: 'java' })}\r\n`);
+  const resume = await stall();
+  const patient = client.store('S.a', 'stored');
+  assert.match((await java.request('S.a', 'refused', { timeoutMs: 1900 }))!.header, /503/);
+  await resume();
+  await patient;
+  assert.deepEqual(await stored(), ['stored']);
 });
 
 test('a fast publisher is paused, and loses nothing', async () => {

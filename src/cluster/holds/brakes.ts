@@ -73,8 +73,8 @@ export class Brakes {
     if (account === undefined) return undefined;
     const client = new InternalClient(this.host.deliverer, account, true);
     const brake = new Brake(this.host.clock, { stopsAtOnce: true });
-    const sink = (from: Connection | null, { size }: InboundMsg): boolean => {
-      if (from !== null && from !== this.source) brake.note(from, size);
+    const sink = (from: Connection | null, { size, hasReply }: InboundMsg): boolean => {
+      if (from !== null && from !== this.source) brake.note(from, size, hasReply);
       return false;
     };
     for (const subject of subjects)
@@ -85,10 +85,11 @@ export class Brakes {
   }
 }
 
-export function decodeBrake({ key, account, subjects }: Json): BrakeOrder | undefined {
+export function decodeBrake({ key, account, subjects, isUrgent }: Json): BrakeOrder | undefined {
   const isValid =
     holdKeyForm.test(textOf(key)) &&
     isTexts(subjects) &&
     subjects.every((one) => isValidSubject(one));
-  return isValid ? { key: textOf(key), account: textOf(account), subjects } : undefined;
+  if (!isValid) return undefined;
+  return { key: textOf(key), account: textOf(account), subjects, isUrgent: isUrgent === true };
 }

@@ -15,6 +15,9 @@ const noPayload = Buffer.alloc(0);
 /** Roughly what the objects around a copy take. */
 const overheadBytes = 512;
 
+/** The `lang` of the official client that waits only two seconds for JetStream. */
+const impatientLanguage = 'java';
+
 export const heldBytesOf = (msg: InboundMsg): number => msg.size + msg.subjectBytes + overheadBytes;
 
 export class HeldMessage {
@@ -22,6 +25,8 @@ export class HeldMessage {
   readonly passage: Omit<Passage, 'matched'>;
   /** In a hold for leaf nodes: the queue groups that have it already. */
   servedGroups: readonly string[] = [];
+  /** When it entered its hold, by the monotonic clock. */
+  sinceMs = 0;
   private readonly deliverer: Deliverer;
   private readonly messageReturns: boolean;
 
@@ -41,6 +46,14 @@ export class HeldMessage {
     this.messageReturns = from?.link?.messageReturns === true;
     this.kind = kind;
     this.passage = { ...passage, msg: copy };
+  }
+
+  /** It changes something, and its client may soon report a failure. Another server does not say which client has sent it. */
+  get isImpatient(): boolean {
+    const { from, msg } = this.passage;
+    if (from === null || !msg.hasReply || (this.kind !== 'stored' && this.kind !== 'api'))
+      return false;
+    return from.link !== null || from.options.lang === impatientLanguage;
   }
 
   /** Calls `use` with the receivers of this moment, as if the message had just arrived. */

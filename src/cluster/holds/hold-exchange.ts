@@ -241,7 +241,7 @@ export class HoldExchange implements Holds {
     for (const hold of table.holds.values()) {
       if (areElecting) hold.awaitTurn(nowMs);
       if (host.servesAsset(hold.key)) this.onServing(hold.key);
-      else if (nowMs >= hold.endMs) table.end(hold);
+      else table.review(hold, nowMs);
     }
     const waiting = [...table.holds.values()].filter(({ order }) => !order.leafCluster);
     const isWide = waiting.some(({ order }) => order.isWide);

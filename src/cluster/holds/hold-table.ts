@@ -20,7 +20,7 @@ import { Waits } from '../../platform/waits.ts';
 import { markQueuePrefix, scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type HeldKind, HeldMessage, heldBytesOf } from './held-message.ts';
-import { Hold, holdClients, holdLimits } from './hold.ts';
+import { Hold, holdClients, holdLimits, isUnanswered } from './hold.ts';
 import { groupsServedElsewhere, toLeafCluster } from './to-leaf-cluster.ts';
 
 const { route, gateway } = connectionKinds;
@@ -60,6 +60,21 @@ export class HoldTable {
     const hold = this.holds.get(order.key) ?? new Hold(this.host, order);
     this.holds.set(order.key, hold);
     hold.follow(order);
+  }
+
+  /** No leader has come so far. */
+  review(hold: Hold, nowMs: number): void {
+    if (nowMs >= hold.endMs && !hold.beginOvertime()) {
+      this.end(hold);
+      return;
+    }
+    const { isInOvertime } = hold;
+    hold.removeOverdue(nowMs, (message) => {
+      this.bytes -= heldBytesOf(message.passage.msg);
+      // In overtime, others than the leader may respond, because the hold no longer stands in for it.
+      if (!isInOvertime || !this.passOn(hold, message)) hold.dropped += this.giveUp(message);
+    });
+    if (this.bytes === 0) this.emptied.wake();
   }
 
   /** Without a leader, the hold is given up. */
@@ -136,7 +151,7 @@ export class HoldTable {
   private take(hold: Hold, kind: HeldKind, passage: Passage): void {
     const { deliverer } = this.host;
     const message = new HeldMessage(deliverer, kind, passage);
-    if (this.bytes >= holdLimits.bytes) {
+    if (this.bytes >= holdLimits.bytes || (hold.isInOvertime && !isUnanswered(message))) {
       deliverer.afterwards(() => (hold.dropped += this.giveUp(message)));
       return;
     }

@@ -11,6 +11,10 @@ import { subjectBytesOf } from './hold-notices.ts';
 export const holdLimits = {
   /** Most clients wait five seconds for a response. */
   ms: 4000,
+  /** For the requests of a client that waits only two seconds. The holds are reviewed four times a second. */
+  impatientMs: 1500,
+  /** For published messages without a reply subject, which nobody would send again. Their publishers are paused meanwhile. */
+  overtimeMs: 60_000,
   /** A client is not read while a hold that it sends to has this much, or while all holds have half of their limit. */
   pauseBytes: 4 << 20,
   /** For all holds of a server. It is half of what a route can have unsent by default. */
@@ -22,17 +26,22 @@ export const holdClients = new WeakMap<object, { readonly hold: Hold; readonly k
 
 type HostView = Pick<ClusterHost, 'accounts' | 'systemAccount' | 'deliverer' | 'clock'>;
 
+export const isUnanswered = ({ kind, passage }: HeldMessage): boolean =>
+  kind === 'stored' && !passage.msg.hasReply;
+
 export class Hold {
   readonly key: string;
   /** A new one replaces it if the next leader hands over too. */
   order: HoldOrder;
-  readonly messages: HeldMessage[] = [];
+  messages: HeldMessage[] = [];
   bytes = 0;
   subjectBytes = 0;
   /** By the monotonic clock. */
   endMs = 0;
   /** Messages without a reply subject that it has given up. */
   dropped = 0;
+  /** Its time is up. It now keeps only published messages without a reply subject. */
+  isInOvertime = false;
   private firstMessageMs: number | undefined;
   private readonly host: HostView;
   private clients: InternalClient[] = [];
@@ -49,6 +58,7 @@ export class Hold {
     const account = accounts.get(order.account);
     const before = this.clients;
     this.order = order;
+    this.isInOvertime = false;
     this.subjectBytes = subjectBytesOf(order.stored);
     this.endMs = (this.firstMessageMs ?? clock.monotonicMs()) + holdLimits.ms;
     this.clients = [this.subscribe(systemAccount, 'api'), this.subscribe(systemAccount, 'system')];
@@ -59,7 +69,38 @@ export class Hold {
 
   /** After a crash, a group that nobody needs elects after the others. Its time begins when they have done so, or with a message. */
   awaitTurn(nowMs: number): void {
-    if (this.order.group !== undefined) this.endMs = (this.firstMessageMs ?? nowMs) + holdLimits.ms;
+    if (this.order.group !== undefined && !this.isInOvertime)
+      this.endMs = (this.firstMessageMs ?? nowMs) + holdLimits.ms;
+  }
+
+  /** Returns false if it has to end instead. A leaf node cannot make its hub wait any longer. */
+  beginOvertime(): boolean {
+    const { isInOvertime, order, messages } = this;
+    if (isInOvertime || order.leafCluster !== undefined || !messages.some(isUnanswered))
+      return false;
+    this.isInOvertime = true;
+    this.endMs += holdLimits.overtimeMs - holdLimits.ms;
+    for (const client of this.clients)
+      if (holdClients.get(client)?.kind !== 'stored') client.close();
+    this.clients = this.clients.filter((client) => holdClients.get(client)?.kind === 'stored');
+    return true;
+  }
+
+  /** Takes out the messages that cannot wait any longer, and calls `giveUp` before their clients are read again. */
+  removeOverdue(nowMs: number, giveUp: (message: HeldMessage) => void): void {
+    const isOverdue = (message: HeldMessage): boolean =>
+      this.isInOvertime
+        ? !isUnanswered(message)
+        : message.isImpatient && nowMs - message.sinceMs >= holdLimits.impatientMs;
+    const overdue = this.messages.filter(isOverdue);
+    if (overdue.length === 0) return;
+    this.messages = this.messages.filter((message) => !isOverdue(message));
+    for (const message of overdue) {
+      this.bytes -= heldBytesOf(message.passage.msg);
+      giveUp(message);
+    }
+    for (const { passage } of overdue)
+      if (passage.from !== null && this.paused.delete(passage.from)) passage.from.release();
   }
 
   private subscribe(account: Account, kind: HeldKind): InternalClient {
@@ -77,7 +118,8 @@ export class Hold {
   /** `allBytes` is what all holds of the server have. */
   add(message: HeldMessage, allBytes: number): void {
     const { from, msg } = message.passage;
-    this.firstMessageMs ??= this.host.clock.monotonicMs();
+    message.sinceMs = this.host.clock.monotonicMs();
+    this.firstMessageMs ??= message.sinceMs;
     this.messages.push(message);
     this.bytes += heldBytesOf(msg);
     const isCrowded = this.bytes >= holdLimits.pauseBytes || allBytes >= holdLimits.bytes / 2;

@@ -5,17 +5,22 @@ import type { BrakeOrder } from '../../deliver/holds.ts';
 import { type PeerInfo, textsInParts } from '../../wire/peer-info.ts';
 import { Brakes, type BrakesHost, decodeBrake } from '../holds/brakes.ts';
 
-type BrakeFields = Pick<PeerInfo, 'tnatsd_brake' | 'tnatsd_brake_subjects'>;
+type BrakeFields = Pick<PeerInfo, 'tnatsd_brake' | 'tnatsd_brake_subjects' | 'tnatsd_brake_urgent'>;
 
 /** The line has to fit into the default `max_control_line` of a nats-server. */
 const subjectBytesMax = 2000;
 
 /** An order with many subjects takes several lines. Those after the first have keys of their own, and end when their time is up. */
-export function brakeLinesOf({ key, subjects }: Omit<BrakeOrder, 'account'>): BrakeFields[] {
+export function brakeLinesOf({
+  key,
+  subjects,
+  isUrgent,
+}: Omit<BrakeOrder, 'account'>): BrakeFields[] {
   const [first = [], ...rest] = textsInParts(subjects, subjectBytesMax);
   return [first, ...rest].map((part, i) => ({
     tnatsd_brake: i === 0 ? key : `${key}_${i}`,
     tnatsd_brake_subjects: part,
+    ...(isUrgent && { tnatsd_brake_urgent: true }),
   }));
 }
 
@@ -31,10 +36,13 @@ export class LeafBrakes {
   }
 
   /** The other end may slow down only the publishers of subjects that it receives. */
-  follow({ tnatsd_brake: key, tnatsd_brake_subjects: named = [] }: BrakeFields): void {
+  follow(fields: BrakeFields): void {
+    const { tnatsd_brake: key, tnatsd_brake_subjects: named = [] } = fields;
     const { account, subs, link } = this.connection;
     const subjects = named.filter((subject) => subs.has(subject));
-    const order = decodeBrake({ key, account: account.name, subjects });
+    // One site must not stop the clients of a hub for good.
+    const isUrgent = link!.spoke && fields.tnatsd_brake_urgent === true;
+    const order = decodeBrake({ key, account: account.name, subjects, isUrgent });
     if (order === undefined) return;
     this.brakes.apply(order);
     if (link!.spoke) return;

@@ -30,8 +30,8 @@ export const streamPurge: ApiHandler = {
       throw apiError('JSStreamPurgeFailed', 'sequence is too large');
     }
     const whole = (filter === '' || filter === '>') && below === 0 && keep === 0;
-    if (below === 0) stream.ingest.budget.beforePurge(filter || '>', keep);
-    const purged = await stream.purge({ filter, below, keep });
+    const { dropped, rest } = stream.ingest.purgeWaiting({ filter, below, keep });
+    const purged = dropped + (await stream.purge(rest));
     if (whole) stream.onEmptied();
     return { success: true, purged };
   },

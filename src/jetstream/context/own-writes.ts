@@ -8,6 +8,8 @@ export type OnResponse = (body: Buffer) => void;
 /** The first byte of their reply subjects. */
 export const ownReplyByte = 0x20;
 
+export const isOwnReply = (reply: string): boolean => reply.charCodeAt(0) === ownReplyByte;
+
 export class OwnWrites {
   /** One for each message that the stream has taken and not answered, so its limits bound this. */
   private readonly waiting = new Map<string, OnResponse>();

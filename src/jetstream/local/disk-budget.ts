@@ -1,7 +1,7 @@
 /**
  * How much of the server's store the whole messages of an offloaded stream may take. Those are the messages that have no stub yet.
  * The budget is a share of what is left, so it needs no configuration, shrinks as other streams grow, and never lets offloaded
- * streams fill the store, however many they are.
+ * streams fill the store, however many they are. Only messages that nobody would send again may take the _room_ beyond it.
  */
 
 export interface StoreUse {
@@ -15,6 +15,8 @@ const poolShare = 3 / 4;
 const streamShare = 8 / 9;
 /** Plain streams may have reserved the whole store. Offloaded ones may then still use this share of it. */
 const leastShare = 1 / 16;
+/** The messages that exceed the budgets leave this share of the store to other streams. */
+const sparedShare = 1 / 16;
 /** A stream that is above its budget may be this far ahead of what has left the disk. */
 const advanceBytesMax = 64 << 20;
 /** Quiet streams look at their budgets again when the store has grown by this share of its limit. */
@@ -41,6 +43,12 @@ export class DiskPool {
     const free = maxStore - (usedStore - this.wholeBytes);
     const least = Math.min(free, leastShare * maxStore - this.stubBytes);
     return poolShare * Math.max(free - this.promisedBytes, least);
+  }
+
+  /** What is free beyond the reservations, and beyond the share that stays free for other streams. */
+  get roomBytes(): number {
+    const { maxStore, usedStore } = this.store;
+    return (1 - sparedShare) * maxStore - usedStore - this.promisedBytes;
   }
 
   /** `own` is part of `wholeBytes`. */

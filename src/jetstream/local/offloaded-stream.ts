@@ -113,7 +113,7 @@ export class OffloadedStream implements OffloadOwner {
       stream,
       file: store.lineage,
       random: server.host.random,
-      place: server.offload?.server.place,
+      here: server.offload?.server,
       onChanged: () => this.running?.onLineage(),
       warn: (text) => this.warn(text),
     });
@@ -257,6 +257,12 @@ export class OffloadedStream implements OffloadOwner {
     return Math.min(own, stream.replica?.others.tightest?.bytes ?? own);
   }
 
+  get roomBytes(): number {
+    const { server, stream } = this;
+    const own = server.diskPool.roomBytes - stream.store.stagedBytes;
+    return Math.min(own, stream.replica?.others.roomBytes ?? own);
+  }
+
   get uploadMs(): number {
     return this.running?.uploadMs ?? 0;
   }
@@ -270,16 +276,17 @@ export class OffloadedStream implements OffloadOwner {
   }
 
   /** `isShort`: it has more than it keeps when offloading keeps up. A store that others have filled does not stop the group. */
-  capacityAsFollower(): (OffloadCapacity & { isShort: boolean }) | undefined {
+  capacityAsFollower(): (OffloadCapacity & { roomBytes: number; isShort: boolean }) | undefined {
     const { budget, server } = this;
     if (!budget.isBinding) return undefined;
     const leastBytes = Math.min(server.maxStore / 16, followerBytesMin);
     const bytes = Math.max(budget.capacity, leastBytes - budget.wholeBytes);
-    return { bytes, isFailing: this.isFailing, isShort: bytes < budget.wholeBytes / 3 };
+    const roomBytes = Math.max(bytes, server.diskPool.roomBytes);
+    return { bytes, roomBytes, isFailing: this.isFailing, isShort: bytes < budget.wholeBytes / 3 };
   }
 
   /** Says why `capacityBytes` is used up, in the log too. */
-  explainShortage(): string {
+  explainShortage(effect = 'it refuses messages'): string {
     const { host } = this.server;
     const other = this.stream.replica?.others.tightest;
     const server = other?.bytes === this.capacityBytes ? other.server : host.serverName;
@@ -288,7 +295,7 @@ export class OffloadedStream implements OffloadOwner {
         ? 'other streams, their max_bytes and stubs leave it no room in max_file_store'
         : 'too many of its messages wait for the bucket';
     const text = `${cause}${this.server.isClustered ? ` on the server ${server}` : ''}`;
-    this.warn(`it refuses messages, because ${text}`);
+    this.warn(`${effect}, because ${text}`);
     return text;
   }
 

@@ -2,9 +2,11 @@
  * Changes the lineage of an offloaded stream (store/lineage.ts). The leader decides, and replicas get each change through the Raft
  * log. This needs no bucket, so a new epoch always comes before its messages.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Random } from '../../platform/clock.ts';
 import type { LineageFile } from '../../store/file/lineage-file.ts';
 import { fork, type Lineage, plainLineage, withEpoch } from '../../store/lineage.ts';
+import { type StorePlace, whyCopy } from '../../store/store-place.ts';
 import type { StreamMembership } from '../stream/stream-context.ts';
 
 export interface HistoryStream {
@@ -18,8 +20,8 @@ interface HistoryParts {
   readonly stream: HistoryStream;
   readonly file: LineageFile;
   readonly random: Random;
-  /** The host and the directory of this server's store. Undefined without an `offload` block. */
-  readonly place: string | undefined;
+  /** Where this server's store is. Undefined without an `offload` block. */
+  readonly here: StorePlace | undefined;
   onChanged(): void;
   warn(text: string): void;
 }
@@ -46,15 +48,13 @@ export class StreamHistory {
 
   /** Another store may go on with the same history, because these files were copied, moved or detached. */
   get isCopy(): boolean {
-    const {
-      file: { current },
-      place = current.place,
-    } = this.parts;
-    const hasMoved =
-      (current.lineage ?? this.assumed).id === this.parts.id &&
-      current.place !== '' &&
-      current.place !== place;
-    return hasMoved || (this.isDetached && !this.lineage.isDetached);
+    return this.whyMoved !== undefined || (this.isDetached && !this.lineage.isDetached);
+  }
+
+  private get whyMoved(): string | undefined {
+    const { file, here, id } = this.parts;
+    const isOwn = (file.current.lineage ?? this.assumed).id === id;
+    return isOwn && here !== undefined ? whyCopy(file.current, here) : undefined;
   }
 
   private get term(): number {
@@ -73,11 +73,11 @@ export class StreamHistory {
 
   /** Call it before the stream takes messages as the leader. */
   lead(): void {
-    const { stream, random, file, place = '' } = this.parts;
+    const { stream, random, file, here } = this.parts;
     const { pending } = this;
     const isUnplaced =
       this.lineage === this.assumed && file.current.place === '' && stream.store.tailSequence > 0;
-    const lineage = isUnplaced ? { ...this.assumed, foundAt: place } : this.lineage;
+    const lineage = isUnplaced ? { ...this.assumed, foundAt: here?.place ?? '' } : this.lineage;
     if (pending !== undefined || !this.isCopy) this.change(pending ?? lineage);
     else {
       const left = {
@@ -85,9 +85,7 @@ export class StreamHistory {
         through: stream.store.tailSequence,
         isInherited: true,
       };
-      const reason = this.isDetached
-        ? 'it was detached from its cluster'
-        : `its store comes from ${file.current.place}`;
+      const reason = this.isDetached ? 'it was detached from its cluster' : this.whyMoved;
       this.change(fork(lineage, [left], random), reason);
     }
   }
@@ -112,18 +110,19 @@ export class StreamHistory {
   }
 
   apply(lineage: Lineage): void {
-    const { file, place = '' } = this.parts;
+    const { file, here } = this.parts;
     const known = file.current.lineage;
     // After a start, the log repeats earlier changes.
     if (known !== undefined && lineage.serial < known.serial && lineage.term <= known.term) return;
-    file.set({ lineage, place: file.current.place || place });
+    const { place, folder } = file.current.place === '' ? (here ?? file.current) : file.current;
+    file.set({ lineage, place, folder });
     this.confirm();
     this.parts.onChanged();
   }
 
   /** A store that follows the lineage of a running leader is a replica, wherever its files have come from. */
   private confirm(): void {
-    const { stream, file, place = file.current.place } = this.parts;
+    const { stream, file, here = file.current } = this.parts;
     const { lineage, proposed, term } = this;
     const isOfLeader = stream.leads
       ? proposed?.term === term && lineage.term === term && lineage.serial === proposed.serial
@@ -132,7 +131,9 @@ export class StreamHistory {
         (lineage.term === term || this.isMixed);
     if (!isOfLeader) return;
     this.isKnown = true;
-    if (file.current.place !== place) file.set({ lineage: file.current.lineage, place });
+    const { place, folder } = here;
+    if (file.current.place !== place || !isDeepStrictEqual(file.current.folder, folder))
+      file.set({ lineage: file.current.lineage, place, folder });
   }
 
   /** Whether this server may sign objects with its lineage. It also makes the changes that have become due. */

@@ -41,3 +41,18 @@ test('a connection to another server is never paused, and what exceeds the limit
   await f.settle();
   assert.equal(f.stream.store.state().msgs, 8);
 });
+
+test('a publisher is paused while many messages wait behind another one', async () => {
+  const f = new IngestFixture();
+  f.options.jetstream.streamMaxBufferedMsgs = 8;
+  await f.openStream(plainConfig());
+  let holds = 0;
+  const publisher = { hold: () => holds++, release: () => holds-- } as unknown as Connection;
+  const goOn = f.stream.ingest.hold();
+  for (let i = 0; i < 4; i++)
+    f.stream.ingest['take'](publisher, buildMsg('s.x', '', Buffer.alloc(70_000), undefined));
+  assert.equal(holds, 1);
+  goOn();
+  await f.settle(100);
+  assert.deepEqual([holds, f.stream.store.state().msgs], [0, 4]);
+});

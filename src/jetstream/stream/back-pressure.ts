@@ -11,6 +11,8 @@ import { type BrakeOrder, brakeMs } from '../../deliver/holds.ts';
 import type { Options } from '../../options/types.ts';
 import type { Clock, Timer, Timers } from '../../platform/clock.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
+import type { DeferredMsgs } from './deferred-msgs.ts';
+import type { IngestBudget } from './ingest-budget.ts';
 
 type Staged = Pick<StreamStore, 'stagedCount' | 'stagedBytes'>;
 
@@ -18,8 +20,9 @@ export interface PressureParts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly stream: { readonly store: Staged };
-  /** Whether so much waits for offloading that publishers should wait too. */
-  isOutpaced(): boolean;
+  /** The messages that are not staged yet. */
+  readonly deferred: Pick<DeferredMsgs, 'length' | 'bytes'>;
+  readonly budget: Pick<IngestBudget, 'isOutpaced' | 'isStalled'>;
   orderOf(isOn: boolean): BrakeOrder;
   sendToCluster(order: BrakeOrder): void;
 }
@@ -59,16 +62,29 @@ export class BackPressure {
     );
   }
 
-  /** What comes now is refused. `deferredMsgs`, `deferredBytes`: what is not staged yet. */
-  isFull(deferredMsgs: number, deferredBytes: number): boolean {
-    const { stagedCount, stagedBytes } = this.parts.stream.store;
+  /** So much waits for offloading, or behind a read from the disk, that publishers should wait too. */
+  get isQueueLong(): boolean {
+    const { deferred, budget } = this.parts;
+    if (deferred.length === 0) return false;
     return (
-      stagedCount + deferredMsgs >= this.maxMsgs || stagedBytes + deferredBytes >= this.maxBytes
+      budget.isOutpaced ||
+      deferred.length >= this.pausingMsgs ||
+      deferred.bytes >= budgeted(this.maxBytes) / 4
     );
   }
 
-  /** A message has come while the disk or offloading is behind. */
-  slowDown(from: Connection, size: number): void {
+  /** Whether this share of what may wait is taken. At 1, messages are refused. */
+  isFilledTo(share: number): boolean {
+    const { deferred, stream } = this.parts;
+    const { stagedCount, stagedBytes } = stream.store;
+    return (
+      stagedCount + deferred.length >= share * this.maxMsgs ||
+      stagedBytes + deferred.bytes >= share * this.maxBytes
+    );
+  }
+
+  /** A message has come while the disk is behind, or the queue is long. */
+  slowDown(from: Connection, size: number, isRequest: boolean): void {
     const { parts, held } = this;
     if (!from.link && this.isDiskBehind(false)) {
       if (!held.has(from)) from.hold();
@@ -77,14 +93,15 @@ export class BackPressure {
     }
     if (from.link) this.hasDistantPublishers = true;
     this.brake ??= new Brake(parts.clock);
-    this.brake.note(from, size);
+    this.brake.note(from, size, isRequest);
     this.braking ??= parts.timers.after(0, () => this.repeatOrder());
   }
 
   private repeatOrder(): void {
     const { parts } = this;
-    const isOn = parts.isOutpaced() || this.isDiskBehind(true);
-    const order = parts.orderOf(isOn);
+    const isOn = this.isQueueLong || this.isDiskBehind(true);
+    const isUrgent = isOn && (parts.budget.isStalled || this.isFilledTo(3 / 4));
+    const order = { ...parts.orderOf(isOn), isUrgent };
     this.braking = isOn ? parts.timers.after(brakeMs / 10, () => this.repeatOrder()) : undefined;
     if (this.hasDistantPublishers) parts.sendToCluster(order);
     this.hasDistantPublishers &&= isOn;
@@ -93,7 +110,7 @@ export class BackPressure {
 
   /** A commit has ended. */
   release(): void {
-    if (this.braking !== undefined && !this.parts.isOutpaced()) this.brake?.release();
+    if (this.braking !== undefined && !this.isQueueLong) this.brake?.release();
     if (this.held.size === 0) return;
     const held = [...this.held];
     this.held.clear();

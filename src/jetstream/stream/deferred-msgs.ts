@@ -2,6 +2,9 @@
  * Messages that wait: one needs something from disk before it can be checked, or has to wait for offloading, and the others came after it. They
  * continue in order when it is there. Keeps copies. If checking a message throws an error, only that message is lost,
  * and the server continues.
+ *
+ * A _request_ is a message whose publisher gets a response. It waits for offloading only briefly, and is then refused. Nothing would
+ * repeat the other messages, so they wait until the store has room, while their publishers are paused (back-pressure.ts).
  */
 
 import { Fifo } from '../../base/fifo.ts';
@@ -9,7 +12,6 @@ import { overheadBytes } from '../../deliver/brake.ts';
 import type { JetStreamEvent } from '../../deliver/message-trace.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import { headsOf } from '../../store/stream-store.ts';
-import { matchesSubject } from '../../subject/match.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import type { OffloadPace } from './offload-pace.ts';
 import { ColdRead } from './publish-checks.ts';
@@ -35,41 +37,55 @@ export interface LateHost {
   onBroken(msg: DeferredMsg, error: Error): void;
 }
 
-type Pace = Pick<OffloadPace, 'isActive' | 'nowMs' | 'restMs' | 'rest' | 'hasCapacityFor'>;
+type Pace = Pick<
+  OffloadPace,
+  'isActive' | 'nowMs' | 'restMs' | 'rest' | 'hasCapacityFor' | 'whenRoom' | 'usesRoom'
+>;
+
+interface QueueRules {
+  /** False: the stream sends no responses. */
+  isAcknowledged(): boolean;
+  /** Half of the memory for waiting messages is taken, as by publishers that nobody can pause. */
+  isHalfFull(): boolean;
+}
 
 interface Waiting {
   readonly msg: DeferredMsg;
-  /** Then it waits for offloading no longer. */
+  readonly isRequest: boolean;
+  /** Its place in the order of arrival. */
+  readonly number: number;
+  /** Then it waits for the budget no longer. */
   readonly dueMs: number;
-  isRefused: boolean;
 }
 
-/** A request gets its response before its client gives up. Nothing would repeat the other messages. */
-const waitMsMax = { request: 2000, other: 30_000 } as const;
+/** The Java client gives up after two seconds, and a request may have waited in a paused connection before (deliver/brake.ts). */
+const waitMsMax = { request: 1400, other: 30_000 } as const;
 
 export class DeferredMsgs {
   private readonly host: LateHost;
   private readonly pace: Pace;
-  private msgs = new Fifo<Waiting>();
-  /** Those of `msgs` that have a reply subject, and are not refused. */
-  private requests = new Fifo<Waiting>();
+  private readonly rules: QueueRules;
+  /** Requests have a queue of their own, so that a refused one frees its memory while earlier messages still wait. */
+  private readonly requests = new Fifo<Waiting>();
+  private readonly others = new Fifo<Waiting>();
+  private arrived = 0;
+  /** Only the latest run goes on. */
+  private runs = 0;
   private gate: Promise<void> | undefined;
+  length = 0;
   bytes = 0;
   /** Resolves when no message waits any more. */
   emptied: Promise<void> = Promise.resolve();
 
-  constructor(host: LateHost, pace: Pace) {
+  constructor(host: LateHost, pace: Pace, rules: QueueRules) {
     this.pace = pace;
     this.host = host;
-  }
-
-  get length(): number {
-    return this.msgs.length;
+    this.rules = rules;
   }
 
   /** A message that comes now need not wait. */
   get isIdle(): boolean {
-    return this.msgs.length === 0 && this.gate === undefined && !this.pace.isActive;
+    return this.length === 0 && this.gate === undefined && !this.pace.isActive;
   }
 
   /** Nothing is judged until the function returned is called. */
@@ -84,33 +100,34 @@ export class DeferredMsgs {
 
   /** Now, or when what it waits for is there. */
   add(msg: DeferredMsg): void {
-    if (this.msgs.length === 0) {
-      const cold = this.pause(msg, Number.POSITIVE_INFINITY) ?? this.attempt(msg);
+    const isRequest = msg.reply !== '' && this.rules.isAcknowledged();
+    if (this.length === 0) {
+      const cold = this.step(msg, isRequest, Number.POSITIVE_INFINITY);
       if (cold === undefined) return;
       this.emptied = this.run(cold);
     }
-    const isRequest = msg.reply !== '';
     const dueMs = this.pace.nowMs + waitMsMax[isRequest ? 'request' : 'other'];
-    const waiting = { msg, dueMs, isRefused: false };
-    this.msgs.push(waiting);
-    if (isRequest) this.requests.push(waiting);
+    this.queueOf(isRequest).push({ msg, isRequest, number: this.arrived++, dueMs });
+    this.length++;
     this.bytes += sizeOf(msg);
   }
 
   /** Processes a message before those that wait. It is dropped if it would have to wait itself. */
   tryAhead(msg: DeferredMsg): void {
-    this.attempt(msg)?.catch(() => {});
+    this.attempt(msg, false)?.catch(() => {});
   }
 
-  hasMatch(filter: string): boolean {
-    return [...this.msgs].some(({ msg }) => matchesSubject(filter, msg.subject));
+  /** The waiting messages that are no requests, in their order. */
+  unanswered(): DeferredMsg[] {
+    return Array.from(this.others, ({ msg }) => msg);
   }
 
-  /** Requests stay, because their publishers cannot know yet that they came before a purge. */
-  dropMatches(filter: string): void {
-    for (const waiting of this.msgs) {
-      const { subject, reply, internal } = waiting.msg;
-      if (reply === '' && !internal && matchesSubject(filter, subject)) waiting.isRefused = true;
+  /** Removes some of `unanswered`. */
+  drop(msgs: ReadonlySet<DeferredMsg>): void {
+    for (let left = this.others.length; left > 0; left--) {
+      const waiting = this.others.first!;
+      if (msgs.has(waiting.msg)) this.shift(waiting);
+      else this.others.push(this.others.shift()!);
     }
   }
 
@@ -119,12 +136,33 @@ export class DeferredMsgs {
     this.processAll()?.catch(() => {});
   }
 
-  /** The messages of an inflow have had their pause (paced-inflows.ts). */
-  private pause(msg: DeferredMsg, dueMs: number): Promise<void> | undefined {
+  private queueOf(isRequest: boolean): Fifo<Waiting> {
+    return isRequest ? this.requests : this.others;
+  }
+
+  private get first(): Waiting | undefined {
+    const request = this.requests.first;
+    const other = this.others.first;
+    return request && other
+      ? request.number < other.number
+        ? request
+        : other
+      : (request ?? other);
+  }
+
+  /** Returns what the first message has to wait for. Those of an inflow have had their pause (paced-inflows.ts). */
+  private step(msg: DeferredMsg, isRequest: boolean, dueMs: number): Promise<void> | undefined {
+    const isPaced = this.pace.isActive && msg.inflow === undefined;
+    return (isPaced ? this.pause(isRequest, dueMs) : undefined) ?? this.attempt(msg, isRequest);
+  }
+
+  private pause(isRequest: boolean, dueMs: number): Promise<void> | undefined {
     const { pace } = this;
-    const restMs = pace.isActive && msg.inflow === undefined ? pace.restMs() : 0;
-    if (restMs === 0 || pace.nowMs >= dueMs || this.mustMakeWay()) return undefined;
-    return pace.rest(restMs);
+    const restMs = pace.restMs();
+    const isDue = restMs === 0 || pace.nowMs >= dueMs;
+    if (isRequest) return isDue ? undefined : pace.rest(restMs);
+    if (this.mustMakeWay()) return undefined;
+    return isDue || this.rules.isHalfFull() ? pace.whenRoom() : pace.rest(restMs);
   }
 
   /** The messages before an overdue request go on if the budget has room for all. Otherwise they keep waiting, and it is refused. */
@@ -132,16 +170,15 @@ export class DeferredMsgs {
     const { pace, requests } = this;
     while (requests.length > 0 && pace.nowMs >= requests.first!.dueMs) {
       if (pace.hasCapacityFor(this.bytes)) return true;
-      const overdue = requests.shift()!;
-      overdue.isRefused = true;
-      this.host.onOverdue(overdue.msg);
+      this.host.onOverdue(this.shift(requests.first!));
     }
     return false;
   }
 
   /** What it has to wait for; undefined: it is done with. */
-  private attempt(msg: DeferredMsg): Promise<void> | undefined {
+  private attempt(msg: DeferredMsg, isRequest: boolean): Promise<void> | undefined {
     if (this.gate !== undefined) return this.gate;
+    this.pace.usesRoom = !isRequest && msg.inflow === undefined;
     try {
       this.host.process(msg);
     } catch (error) {
@@ -153,52 +190,52 @@ export class DeferredMsgs {
       const { sequence, filter } = error;
       if (filter !== '') return findLast(store, filter);
       return sequence === 0 ? store.settled() : store.warm(sequence);
+    } finally {
+      this.pace.usesRoom = false;
     }
     return undefined;
   }
 
+  /** A purge or `clear` may empty the queue meanwhile. The messages that come after that have a run of their own. */
   private async run(first: Promise<void>): Promise<void> {
-    const { msgs } = this;
+    const run = ++this.runs;
     let cold: Promise<void> | undefined = first;
+    let number = this.arrived;
     while (cold !== undefined) {
       try {
         await cold;
       } catch (error) {
-        const lost = msgs === this.msgs ? this.shift() : undefined;
-        if (lost !== undefined) this.host.onLost(lost, error as Error);
+        const lost = this.first;
+        if (run === this.runs && lost?.number === number)
+          this.host.onLost(this.shift(lost), error as Error);
       }
-      // Those that came after `clear` have a run of their own.
-      cold = msgs === this.msgs ? this.processAll() : undefined;
+      cold = run === this.runs ? this.processAll() : undefined;
+      number = this.first?.number ?? number;
     }
   }
 
   /** In order; a promise when it came upon another cold read. */
   private processAll(): Promise<void> | undefined {
-    while (!this.host.closed && this.msgs.length > 0) {
-      const { msg, dueMs, isRefused } = this.msgs.first!;
-      const cold = isRefused ? undefined : (this.pause(msg, dueMs) ?? this.attempt(msg));
+    while (!this.host.closed && this.length > 0) {
+      const waiting = this.first!;
+      const cold = this.step(waiting.msg, waiting.isRequest, waiting.dueMs);
       if (cold !== undefined) return cold;
-      this.shift();
+      if (waiting === this.first) this.shift(waiting);
     }
     return undefined;
   }
 
-  private shift(): DeferredMsg | undefined {
-    const waiting = this.msgs.shift();
-    if (waiting === undefined) return undefined;
-    if (waiting === this.requests.first) this.requests.shift();
-    this.bytes -= sizeOf(waiting.msg);
-    return waiting.msg;
+  /** It is the first of its queue. */
+  private shift({ msg, isRequest }: Waiting): DeferredMsg {
+    this.queueOf(isRequest).shift();
+    this.length--;
+    this.bytes -= sizeOf(msg);
+    return msg;
   }
 
   /** Returns those that will not be judged. */
   clear(): readonly DeferredMsg[] {
-    const { msgs } = this;
-    this.msgs = new Fifo();
-    this.requests = new Fifo();
-    this.bytes = 0;
-    const all = Array.from({ length: msgs.length }, () => msgs.shift()!);
-    return all.flatMap(({ msg, isRefused }) => (isRefused ? [] : [msg]));
+    return Array.from({ length: this.length }, () => this.shift(this.first!));
   }
 }
 

@@ -4,7 +4,6 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { storesDeadLetters } from '../config/check-feature-keys.ts';
 import { duplicatesDefaultNs } from '../config/check-stream-config.ts';
-import { deadLetterRoot } from '../config/feature-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 
 /** A record above this is refused by the file store, as by nats-server. */
@@ -42,7 +41,8 @@ export class IngestRules {
   readonly allowFast: boolean;
   /** How long message ids are remembered. */
   readonly windowMs: number;
-  private readonly hasWindow: boolean;
+  /** False: only the server's own dead letters are dropped if their id is known. */
+  readonly hasWindow: boolean;
   /** Messages without special headers need none of the rare steps. */
   readonly simple: boolean;
 
@@ -81,11 +81,6 @@ export class IngestRules {
       !this.allowSchedules &&
       this.transform === undefined &&
       this.republish === undefined;
-  }
-
-  /** Whether a message that was sent to `subject` is dropped if its id is known. */
-  dropsDuplicates(subject: string, isSourced: boolean): boolean {
-    return this.hasWindow || (!isSourced && subject.startsWith(deadLetterRoot));
   }
 }
 

@@ -23,12 +23,12 @@ import type { Deliverer } from '../../deliver/deliver.ts';
 import { type BrakeOrder, holdKey, streamSinks } from '../../deliver/holds.ts';
 import type { InboundSink } from '../../deliver/internal-client.ts';
 import { traceDestHeader, traceDisabled } from '../../deliver/message-trace.ts';
-import type { StreamStore } from '../../store/stream-store.ts';
+import type { PurgeRequest, StreamStore } from '../../store/stream-store.ts';
 import { type Subscription, type SubscriptionScope, scopes } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { LetterCopy } from '../context/letter-targets.ts';
-import type { OnResponse } from '../context/own-writes.ts';
+import { isOwnReply, type OnResponse } from '../context/own-writes.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { BackPressure } from './back-pressure.ts';
 import type { BatchCapacity } from './batches/batch-checks.ts';
@@ -40,7 +40,7 @@ import { HeaderScan, headers } from './header-scan.ts';
 import { IngestBudget } from './ingest-budget.ts';
 import { IngestClock, nextPlace } from './ingest-clock.ts';
 import type { IngestContext } from './ingest-context.ts';
-import { headerMax, IngestRules, recordMax, recordSize } from './ingest-rules.ts';
+import { headerMax, IngestRules, recordMax, recordSize, transformed } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
 import { markerOf } from './marker-msg.ts';
@@ -50,6 +50,7 @@ import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
 import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { PublishResponses } from './publish-responses.ts';
 import { headerOf, PublishValidator } from './publish-validator.ts';
+import { purgeWaiting, type WaitingPurge } from './purge-waiting.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
 import { RefusalStreak } from './refusal-streak.ts';
 import { replyKinds } from './reply-queue.ts';
@@ -101,14 +102,18 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.stager = new Stager(this);
     this.validator = new PublishValidator(this);
     this.pace = new OffloadPace(stream);
-    this.deferred = new DeferredMsgs(this.validator, this.pace);
+    this.deferred = new DeferredMsgs(this.validator, this.pace, {
+      isAcknowledged: () => this.rules.ack,
+      isHalfFull: () => this.pressure.isFilledTo(1 / 2),
+    });
     this.budget = new IngestBudget(stream, this.pace, this.deferred);
     this.inflows = new PacedInflows(stream, (msg) => this.deferred.add(msg));
     this.pressure = new BackPressure(host.options, {
       clock: host.clock,
       timers: host.timers,
       stream,
-      isOutpaced: () => this.budget.isOutpaced,
+      deferred: this.deferred,
+      budget: this.budget,
       orderOf: (isOn) => this.brakeOrderOf(isOn),
       sendToCluster: (order) => this.deliverer.holds?.brakeElsewhere(order),
     });
@@ -264,8 +269,9 @@ export class StreamIngest implements StreamPart, IngestContext {
   private take(from: Connection | null, msg: InboundMsg): boolean {
     const { stream, rules, scan } = this;
     if (stream.closed) return false;
-    if (from !== null && (this.pressure.isDiskBehind(Boolean(from.link)) || this.budget.isOutpaced))
-      this.pressure.slowDown(from, msg.size);
+    const { pressure } = this;
+    if (from !== null && (pressure.isDiskBehind(Boolean(from.link)) || pressure.isQueueLong))
+      pressure.slowDown(from, msg.size, msg.hasReply && rules.ack);
     const { headerSize } = msg;
     const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;
     const fast = isFastReply(msg);
@@ -293,7 +299,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     const { size } = msg;
     const headerSize = Math.max(msg.headerSize, 0);
     clock.read();
-    const isChecked = msgId !== '' && this.rules.dropsDuplicates(subject, false);
+    const isChecked = msgId !== '' && (this.rules.hasWindow || isOwnReply(msg.reply()));
     const first = isChecked ? this.dedupe.find(msgId, clock.nowMs) : 0;
     const error =
       this.plainError(subject.length, headerSize, size) ??
@@ -371,8 +377,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   }
 
   private isFull(): boolean {
-    const { deferred } = this;
-    return this.pressure.isFull(deferred.length, deferred.bytes);
+    return this.pressure.isFilledTo(1);
   }
 
   /** A publisher without a reply subject hears nothing of it, so the log has to say it. */
@@ -429,6 +434,15 @@ export class StreamIngest implements StreamPart, IngestContext {
       timeHi,
       timeLo,
     });
+  }
+
+  /** Applies a purge to the messages that wait for offloading. Call it in the same turn as that of the store. */
+  purgeWaiting(request: PurgeRequest): WaitingPurge {
+    const { transform } = this.rules;
+    const storedAs = (subject: string): string =>
+      (transform && transformed(transform, subject)) ?? subject;
+    const { deferred, budget, store } = this;
+    return purgeWaiting({ deferred, budget, store, storedAs }, request);
   }
 
   /** Takes a dead letter with all checks of a published message. Only `onResponse` hears what becomes of it. */

@@ -16,10 +16,13 @@ export interface OffloadCapacity {
 /** See local/offloaded-stream.ts. */
 export interface OffloadBudget {
   readonly capacityBytes: number;
+  /** What the stores of all replicas can take beyond the budgets. It is for messages that nobody would send again. */
+  readonly roomBytes: number;
   /** How long an upload takes now. */
   readonly uploadMs: number;
   capacity(): OffloadCapacity;
-  explainShortage(): string;
+  /** `effect` is for the log. */
+  explainShortage(effect?: string): string;
 }
 
 export interface PacedStream {
@@ -36,6 +39,11 @@ const pauseMsMax = 50;
 /** What one large message may cost those behind it. */
 const aheadMsMax = 1000;
 
+/** What a stream can take of messages that may exceed its budget. */
+export function mostBytesOf({ capacityBytes, roomBytes }: OffloadBudget): number {
+  return Math.max(capacityBytes, roomBytes);
+}
+
 export class OffloadPace {
   private readonly stream: PacedStream;
   private readonly waits: Waits;
@@ -45,6 +53,8 @@ export class OffloadPace {
   private dueMs = 0;
   private isAhead = false;
   isSuspended = false;
+  /** The message that is being checked may exceed the budget. */
+  usesRoom = false;
 
   constructor(stream: PacedStream) {
     this.stream = stream;
@@ -58,8 +68,8 @@ export class OffloadPace {
   }
 
   /** A message of this size is taken. */
-  onTaken(bytes: number, budget: OffloadBudget, left = budget.capacityBytes): void {
-    this.share += bytes / Math.max(bytes, left);
+  onTaken(bytes: number, budget: OffloadBudget): void {
+    this.share += bytes / Math.max(bytes, budget.capacityBytes);
     if (this.share * horizonMs.least < 1) return;
     const { nowMs } = this;
     const horizon = Math.min(Math.max(horizonMs.least, 2 * budget.uploadMs), horizonMs.most);
@@ -83,6 +93,14 @@ export class OffloadPace {
     const restMs = isFull ? pauseMsMax : this.dueMs - this.nowMs;
     this.isAhead = capacity?.isFailing === false && restMs >= pauseMsMin;
     return this.isAhead ? Math.ceil(Math.min(restMs, pauseMsMax)) : 0;
+  }
+
+  /** For a message that has waited for the budget long enough. Undefined: it can go on. Otherwise it asks again after the promise. */
+  whenRoom(): Promise<void> | undefined {
+    const { offload } = this.stream;
+    if (offload === undefined || this.isSuspended || mostBytesOf(offload) > 0) return undefined;
+    offload.explainShortage('its publishers have to wait');
+    return this.rest(pauseMsMax);
   }
 
   async rest(ms: number): Promise<void> {

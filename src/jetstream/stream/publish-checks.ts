@@ -12,6 +12,7 @@ import { nextSchedule } from '../../store/schedule-time.ts';
 import { findZone, type Zone } from '../../store/time-zone.ts';
 import { subjectsCollide } from '../../subject/match.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
+import { isOwnReply } from '../context/own-writes.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import type { Candidate } from './candidate.ts';
 import { applyCounter } from './counter.ts';
@@ -294,7 +295,7 @@ export function checkSource(c: Candidate): ApiError | undefined {
 /** No error: the publisher gets the sequence of the first copy. */
 function findDuplicate(c: Candidate, rules: IngestRules, tail: Tail): undefined {
   c.msgId = c.scan.text(headers.msgId);
-  if (c.msgId !== '' && !rules.mirror && rules.dropsDuplicates(c.sentAs, c.sourced))
+  if (c.msgId !== '' && !rules.mirror && (rules.hasWindow || isOwnReply(c.reply)))
     c.duplicateOf = tail.duplicateOf(c.msgId);
 }
 

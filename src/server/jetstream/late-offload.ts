@@ -28,6 +28,7 @@ export async function openOffload(
     logger,
     server: {
       place: `${platform.machine.hostName()}:${js.storeDir}`,
+      folder: platform.machine.identifyFolder?.(js.storeDir),
       cluster: js.isClustered ? options.cluster.name || 'without a name' : '',
     },
     marks: js.deletionMarks,

@@ -4,12 +4,12 @@ import type { StagedStream } from '../changes/staged-stream.ts';
 import type { CommitBatch } from '../committer.ts';
 import { decodeLineage, type Lineage } from '../lineage.ts';
 import { SmallFile } from '../small-file.ts';
+import { decodeFolder, type StorePlace } from '../store-place.ts';
 import type { StoreCore } from './store-core.ts';
 
-export interface KeptLineage {
+/** The place is that in which the store has last used the lineage. */
+export interface KeptLineage extends StorePlace {
   readonly lineage: Lineage | undefined;
-  /** The host and the directory in which the store has last used it. Empty if that is unknown. */
-  readonly place: string;
 }
 
 const none: KeptLineage = { lineage: undefined, place: '' };
@@ -18,7 +18,11 @@ const file = new SmallFile<KeptLineage>({
   name: 'lineage.tnatsd',
   ifMissing: none,
   ifDamaged: none,
-  decode: (json) => ({ lineage: decodeLineage(json.lineage), place: textOf(json.place) }),
+  decode: (json) => ({
+    lineage: decodeLineage(json.lineage),
+    place: textOf(json.place),
+    folder: decodeFolder(json.folder),
+  }),
 });
 
 export class LineageFile {

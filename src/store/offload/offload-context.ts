@@ -5,6 +5,7 @@ import type { Clock, Random, Timers } from '../../platform/clock.ts';
 import type { Bucket } from '../../s3/bucket.ts';
 import type { OffloadStore } from '../file/offload-store.ts';
 import type { Lineage } from '../lineage.ts';
+import type { StorePlace } from '../store-place.ts';
 import type { ObjectCache } from './object-cache.ts';
 import type { ObjectList } from './object-list.ts';
 import type { ReadSlots } from './read-slots.ts';
@@ -20,9 +21,7 @@ export interface OffloadRules {
   readonly deleteAfterMs: number;
 }
 
-export interface ServerIdentity {
-  /** The host and the directory of its store. */
-  readonly place: string;
+export interface ServerIdentity extends StorePlace {
   /** Empty for a single server. */
   readonly cluster: string;
 }

@@ -25,6 +25,7 @@ interface PeersHost {
 
 interface Report extends OffloadCapacity {
   bytes: number;
+  roomBytes: number;
   readonly server: string;
   readonly atMs: number;
 }
@@ -72,11 +73,13 @@ export class OffloadPeers implements OtherReplicas {
   }
 
   private onMessage(reply: string, body: Buffer): void {
-    const { read, peer, server, capacity, failing } = parseObject(body.toString()) ?? {};
+    const { read, peer, server, capacity, room, failing } = parseObject(body.toString()) ?? {};
     if (reply !== '') void this.lend(countOf(read), reply);
     else if (this.others.includes(textOf(peer)))
       this.onReport(textOf(peer), textOf(server).slice(0, 256), {
         bytes: countOf(capacity),
+        // Version 0.9.0 reports no room.
+        roomBytes: countOf(room ?? capacity),
         isFailing: failing === true,
       });
   }
@@ -136,6 +139,7 @@ export class OffloadPeers implements OtherReplicas {
       peer: parts.groups.self,
       server: stream.host.serverName,
       capacity: Math.floor(Math.max(0, own.bytes)),
+      room: Math.floor(Math.max(0, own.roomBytes)),
       failing: own.isFailing,
     };
     if (leader !== '')
@@ -143,11 +147,10 @@ export class OffloadPeers implements OtherReplicas {
     this.after(reportEveryMs, () => own.isShort && this.onCommitted());
   }
 
-  private onReport(peer: PeerId, server: string, { bytes, isFailing }: OffloadCapacity): void {
+  private onReport(peer: PeerId, server: string, report: Omit<Report, 'server' | 'atMs'>): void {
     if (!this.host.group.leads) return;
     this.reports.set(peer, {
-      bytes,
-      isFailing,
+      ...report,
       server,
       atMs: this.host.stream.host.clock.monotonicMs(),
     });
@@ -164,8 +167,17 @@ export class OffloadPeers implements OtherReplicas {
 
   /** Hot. The leader has taken a message, which the followers will have to store. */
   onTaken(bytes: number): void {
-    if (this.tightest !== undefined)
-      for (const report of this.reports.values()) report.bytes -= bytes;
+    if (this.tightest === undefined) return;
+    for (const report of this.reports.values()) {
+      report.bytes -= bytes;
+      report.roomBytes -= bytes;
+    }
+  }
+
+  get roomBytes(): number {
+    let least = Number.POSITIVE_INFINITY;
+    for (const { roomBytes } of this.reports.values()) least = Math.min(least, roomBytes);
+    return least;
   }
 
   private after(ms: number, then: () => unknown): void {

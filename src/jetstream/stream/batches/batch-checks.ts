@@ -162,7 +162,7 @@ function checkMsgId(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError
   c.msgId = c.scan.text(headers.msgId);
   if (c.msgId === '') return undefined;
   if (tail.msgIds.has(c.msgId)) return publishErrors.atomicDuplicate;
-  if (rules.dropsDuplicates(c.sentAs, c.sourced)) c.duplicateOf = tail.duplicateOf(c.msgId);
+  if (rules.hasWindow) c.duplicateOf = tail.duplicateOf(c.msgId);
   if (c.duplicateOf > 0) return publishErrors.atomicDuplicate;
   tail.msgIds.add(c.msgId);
   return undefined;

@@ -19,20 +19,21 @@ const requesterMsMax = 250;
 export class Brake {
   /** So much may pass before anybody is paused again. */
   allowedBytes = 0;
+  /** See `BrakeOrder`. */
+  isUrgent = false;
   private readonly clock: Clock;
   private readonly stopsAtOnce: boolean;
   /** With the function that lets each parse again. */
   private readonly paused = new Map<Connection, (() => void) | undefined>();
   /** Those of `paused` that have sent only requests since, with the time at which they go on. */
   private readonly requesters = new Map<Connection, number>();
-  private isUrgent = false;
   private readonly leaves = new Set<Connection>();
   private readonly light = new Map<Connection, number>();
   private lightBytes = 0;
   private windowEndMs = 0;
   private pausedSinceMs = 0;
 
-  /** With `stopsAtOnce`, a paused client's messages also wait if they have been read already. */
+  /** A paused client's messages also wait if they have been read already. For requests, that needs `stopsAtOnce`. */
   constructor(clock: Clock, { stopsAtOnce = false } = {}) {
     this.stopsAtOnce = stopsAtOnce;
     this.clock = clock;
@@ -53,7 +54,8 @@ export class Brake {
     const nowMs = this.clock.monotonicMs();
     if (this.paused.size === 0) this.pausedSinceMs = nowMs;
     if (isRequest) this.requesters.set(client, nowMs + requesterMsMax);
-    this.paused.set(client, this.stopsAtOnce ? client.reader?.suspend() : undefined);
+    const stopsAtOnce = this.stopsAtOnce || !isRequest;
+    this.paused.set(client, stopsAtOnce ? client.reader?.suspend() : undefined);
     client.hold();
   }
 

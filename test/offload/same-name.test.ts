@@ -1,10 +1,14 @@
 /** A store is known by its folder and its volume, because host names say little in containers. */
 import assert from 'node:assert/strict';
+import { cpSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import type { FolderIdentity } from '../../src/platform/files/folder-identity.ts';
 import { logged } from '../replication/balance-world.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
+import { MockS3 } from './mock-s3.ts';
 import { alone, OffloadCluster } from './offload-cluster.ts';
+import { metadata, OffloadServer } from './offload-server.ts';
 
 const volume = { born: '100', inode: '12', disk: 'vol1', namespace: 'prod', mount: 'boot 8' };
 
@@ -64,3 +68,19 @@ test('new containers on the same volume go on with the history, also after an up
     await cluster.until('the sweep', () => cluster.bucket.keys.length === 0, 60_000);
     assert.deepEqual(logged(cluster, /new history/), []);
   }));
+
+test('a real server tells a restart from a copy of its files in the same directory', async (t) => {
+  const server = await OffloadServer.start(t, (await MockS3.start(t)).url);
+  await server.ask('STREAM.CREATE.S', { name: 'S', metadata });
+  await server.fill('S', 50);
+  await server.stop();
+  await server.run();
+  await server.stop();
+  assert.doesNotMatch(server.log, /new history/);
+  const [store, original] = [join(server.folder, 'jetstream'), join(server.folder, 'original')];
+  renameSync(store, original);
+  cpSync(original, store, { recursive: true, preserveTimestamps: true });
+  await server.run();
+  await server.stop();
+  assert.match(server.log, /new history .* whose files were copied/);
+});

@@ -81,9 +81,12 @@ test('the Java client is refused before it gives up, and others go on waiting', 
   const java = await cluster.connect(home);
   const login = { user: 'a', pass: 'a', verbose: false, headers: true, no_responders: true };
   java.peer['send'](`CONNECT ${JSON.stringify({ ...login, lang: 'java' })}\r\n`);
+  const responses = java.collect('response');
   const resume = await stall();
   const patient = client.store('S.a', 'stored');
-  assert.match((await java.request('S.a', 'refused', { timeoutMs: 1900 }))!.header, /503/);
+  java.publish('S.a', 'refused', {}, 'response');
+  await cluster.sleep(1900);
+  assert.match(`${responses[0]?.header}`, /503/);
   await resume();
   await patient;
   assert.deepEqual(await stored(), ['stored']);

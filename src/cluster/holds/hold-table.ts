@@ -68,6 +68,7 @@ export class HoldTable {
       this.end(hold);
       return;
     }
+    if (hold.messages.length === 0) return;
     const { isInOvertime } = hold;
     hold.removeOverdue(nowMs, (message) => {
       this.bytes -= heldBytesOf(message.passage.msg);

@@ -93,15 +93,19 @@ export class BackPressure {
     }
     if (from.link) this.hasDistantPublishers = true;
     this.brake ??= new Brake(parts.clock);
+    this.brake.isUrgent = this.isUrgent;
     this.brake.note(from, size, isRequest);
     this.braking ??= parts.timers.after(0, () => this.repeatOrder());
+  }
+
+  private get isUrgent(): boolean {
+    return this.parts.budget.isStalled || this.isFilledTo(3 / 4);
   }
 
   private repeatOrder(): void {
     const { parts } = this;
     const isOn = this.isQueueLong || this.isDiskBehind(true);
-    const isUrgent = isOn && (parts.budget.isStalled || this.isFilledTo(3 / 4));
-    const order = { ...parts.orderOf(isOn), isUrgent };
+    const order = { ...parts.orderOf(isOn), isUrgent: isOn && this.isUrgent };
     this.braking = isOn ? parts.timers.after(brakeMs / 10, () => this.repeatOrder()) : undefined;
     if (this.hasDistantPublishers) parts.sendToCluster(order);
     this.hasDistantPublishers &&= isOn;

@@ -1,7 +1,7 @@
 /** A message without a reply subject takes the free space or waits with its publisher, and a request gets its response in time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { JsClient } from '../replication/harness/js-client.ts';
+import type { JsClient, Json } from '../replication/harness/js-client.ts';
 import { streamOf } from '../replication/reconcile-world.ts';
 import { OffloadCluster } from './offload-cluster.ts';
 import { down, OffloadWorld, offloaded, payloadOf, upTo, working } from './offload-world.ts';
@@ -12,6 +12,11 @@ const maxStore = 150_000;
 
 async function messagesOf(world: OffloadWorld): Promise<number | undefined> {
   return (await world.ask('STREAM.INFO.S')).state?.messages;
+}
+
+async function purge(world: OffloadWorld, request: object): Promise<number> {
+  const { purged }: Json = await world.ask('STREAM.PURGE.S', request);
+  return purged;
 }
 
 async function flood(
@@ -84,7 +89,7 @@ for (const [request, left, config] of [
     OffloadWorld.play(async (world) => {
       await flood(world, down, 500, config);
       assert.ok((await messagesOf(world))! < 350);
-      assert.equal((await world.ask('STREAM.PURGE.S', request)).purged, 500 - left.length);
+      assert.equal(await purge(world, request), 500 - left.length);
       world.service = working;
       await world.until('the rest', async () => (await messagesOf(world))! >= left.length);
       const got = await world.consume();
@@ -97,7 +102,7 @@ test('a purge with seq covers waiting messages for which there is room', () =>
     await world.configure('CREATE', offloaded);
     world.js.maxStore = maxStore;
     for (const n of upTo(100)) world.client.publish('s.1', Buffer.from(payloadOf(n)));
-    assert.equal((await world.ask('STREAM.PURGE.S', { seq: 91 })).purged, 90);
+    assert.equal(await purge(world, { seq: 91 }), 90);
     await world.sleep(10_000);
     await world.assertMessages(100, 91);
   }));

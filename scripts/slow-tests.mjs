@@ -56,6 +56,8 @@ export const slowTests = [
   'offload/replicas.test.ts',
   'offload/unequal-servers.test.ts',
   'offload/copies.test.ts',
+  'offload/same-name.test.ts',
+  'offload/no-drops.test.ts',
   'offload/histories.test.ts',
   'sim/replication/histories.test.ts',
   'sim/replication/maintenance.test.ts',

@@ -63,6 +63,8 @@ export interface StreamContext {
 export interface OtherReplicas {
   /** The follower whose disk can take least, if any is short of space. */
   readonly tightest: (OffloadCapacity & { readonly server: string }) | undefined;
+  /** The least that the store of a follower can take beyond its budget. */
+  readonly roomBytes: number;
   onTaken(bytes: number): void;
   lenders(): readonly Lender[];
 }

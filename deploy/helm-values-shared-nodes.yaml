@@ -7,20 +7,6 @@ container:
       valueFrom:
         fieldRef: { fieldPath: spec.nodeName }
     NODE_TAG: '"machine:$(NODE_NAME)"'
-  merge:
-    lifecycle:
-      preStop:
-        exec:
-          # The budget below counts pods and not nodes, so this wait protects the streams while another node is still catching up.
-          command:
-            - sh
-            - -c
-            - nats-server can-stop --wait 600s -c /etc/nats-config/nats.conf; exec nats-server -sl=ldm=/var/run/nats/nats.pid
-
-podTemplate:
-  merge:
-    spec:
-      terminationGracePeriodSeconds: 660
 
 podDisruptionBudget:
   merge:

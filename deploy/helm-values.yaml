@@ -15,11 +15,19 @@ container:
     lifecycle:
       preStop:
         exec:
-          # Waits up to a minute while a stream would lose its majority, and then starts lame duck mode in any case.
+          # Waits up to ten minutes while a stream would lose its majority, and then starts lame duck mode in any case.
+          # If the stop was not safe, the hook fails, and Kubernetes records the event FailedPreStopHook.
           command:
             - sh
             - -c
-            - nats-server can-stop --wait 60s -c /etc/nats-config/nats.conf; exec nats-server -sl=ldm=/var/run/nats/nats.pid
+            - >-
+              nats-server can-stop --wait 600s -c /etc/nats-config/nats.conf; verdict=$?;
+              nats-server -sl=ldm=/var/run/nats/nats.pid && test $verdict -ne 1
+    # Waits only until the store is recovered. The chart's own probe also fails for a full disk or one damaged message, which would
+    # keep clients from all other streams.
+    startupProbe:
+      httpGet:
+        path: /healthz?js-enabled-only=true
 
 reloader:
   merge:
@@ -33,10 +41,12 @@ podTemplate:
       whenUnsatisfiable: DoNotSchedule
       # Otherwise a tainted node counts as an empty one, and no other node may have more than one pod.
       nodeTaintsPolicy: Honor
+      # A node that is being drained is tainted too. Without this, its pod would join another server's node, and stay there.
+      minDomains: 3
   merge:
     spec:
-      # The minute of the hook, and the chart's own minute for lame duck mode and the shutdown.
-      terminationGracePeriodSeconds: 120
+      # The ten minutes of the hook, and the chart's own minute for lame duck mode and the shutdown.
+      terminationGracePeriodSeconds: 660
       # For the whole pod: the reloader may signal the server only as the same user.
       securityContext:
         runAsNonRoot: true
@@ -52,6 +62,14 @@ config:
     metrics_prefix: nats
   jetstream:
     enabled: true
+    fileStore:
+      # Four fifths of the volume, in MiB. The chart would allow all of it, and leave no space for the journal and the Raft logs.
+      maxSize:
+        $tplYaml: |
+          {{- $size := toString $.Values.config.jetstream.fileStore.pvc.size }}
+          {{- $units := dict "Mi" 1.0 "Gi" 1024.0 "Ti" 1048576.0 "M" 0.953 "G" 953.0 "T" 953674.0 }}
+          {{- $unit := get $units (regexFind "[A-Za-z]*$" $size) | required "give the volume's size in Mi, Gi, Ti, M, G or T" }}
+          {{- mulf (regexFind "^[0-9.]+" $size) $unit 0.8 | int64 }}Mi
   cluster:
     routeURLs:
       # The chart asks routes for a login only if a password is set too: do that whenever you enable the cluster.

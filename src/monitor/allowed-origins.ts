@@ -1,38 +1,87 @@
 /**
- * Applies `monitor_allowed_origins`. A web page has three ways to read the port: a request with its `Origin`, a script with a JSONP
- * callback, and a DNS name of its own that it points at this server. The last two send no origin.
+ * Keeps foreign web pages from reading the monitoring port. A page has three ways to try: a request with its `Origin`, a script with
+ * a JSONP callback, and a DNS name of its own that it points at this server. The last two send no origin, so they are refused by
+ * default only if they come from a browser. With `monitor_allowed_origins`, the rules apply to programs too.
  */
 import type { Options } from '../options/types.ts';
-import type { HttpHandler, HttpRequest } from '../transport/http/http-listener.ts';
+import { whenThere } from '../platform/work-turns.ts';
+import type { HttpAnswer, HttpHandler, HttpRequest } from '../transport/http/http-listener.ts';
 import { isAddressOrLocalName } from '../transport/http/local-host.ts';
 import type { MonitorContext } from './context.ts';
 import { textAnswer } from './endpoints.ts';
 import { Query } from './query.ts';
 import { splitTarget } from './router.ts';
 
+type Headers = NonNullable<HttpRequest['headers']>;
+
+const allowOrigin = 'Access-Control-Allow-Origin';
+const loopbackNames = ['localhost', '127.0.0.1', '[::1]'];
+
 export function withAllowedOrigins(
   context: Pick<MonitorContext, 'options'>,
   handler: HttpHandler,
 ): HttpHandler {
   return (request) => {
-    const refusal = refusalOf(request, context.options);
-    return refusal === undefined ? handler(request) : textAnswer(403, `${refusal}\n`);
+    const { headers = {}, target } = request;
+    if (context.options.monitorAllowedOrigins?.includes('*')) return handler(request);
+    const refusal = refusalOf(headers, target, context.options);
+    if (refusal !== undefined) return textAnswer(403, `${refusal}\n`);
+    if (!isBrowser(headers)) return handler(request);
+    return whenThere(handler(request), (answer) => onlyFor(headers.origin, answer));
   };
 }
 
-function refusalOf({ headers = {}, target }: HttpRequest, options: Options): string | undefined {
-  const allowed = options.monitorAllowedOrigins;
-  if (allowed === undefined || allowed.includes('*')) return undefined;
+/**
+ * A page can change `Accept-Language`, but cannot remove it, and has no say in the `Sec-Fetch` headers. Browsers send both of those,
+ * or neither of them without TLS. Node's `fetch` sends only the mode.
+ */
+function isBrowser(headers: Headers): boolean {
+  if (headers['sec-fetch-site'] !== undefined) return true;
+  if (headers['sec-fetch-mode'] !== undefined) return false;
+  return headers['accept-language'] !== undefined || /Gecko/.test(headers['user-agent'] ?? '');
+}
+
+function refusalOf(headers: Headers, target: string, options: Options): string | undefined {
   const host = (headers.host ?? '').toLowerCase();
-  const own = [`http://${host}`, `https://${host}`];
-  const isListed =
-    own.some((one) => allowed.includes(one)) ||
-    options.dashboardHosts.includes(host.replace(/:\d+$/, ''));
-  if (!isListed && !isAddressOrLocalName(host))
-    return 'This host name is not allowed. Use an IP address, or add the URL of this port to monitor_allowed_origins.';
-  if (headers.origin !== undefined && ![...allowed, ...own].includes(headers.origin))
+  const mayBePage = options.monitorAllowedOrigins !== undefined || isBrowser(headers);
+  if (mayBePage && !isOwnHost(host, options))
+    return 'This host name is not allowed. Use an IP address, or add the name to dashboard_hosts.';
+  if (headers.origin !== undefined && !allowsPage(headers.origin, host, options))
     return 'The origin of this page is not in monitor_allowed_origins.';
-  if (options.jsonp && new Query(splitTarget(target).query).text('callback') !== '')
-    return 'JSONP cannot be used with monitor_allowed_origins, because it hides the origin of the page.';
+  if (!mayBePage || !options.jsonp) return undefined;
+  const isJsonp = new Query(splitTarget(target).query).text('callback') !== '';
+  if (isJsonp && !allowsPage(headers.origin ?? originOf(headers.referer), host, options))
+    return 'JSONP needs a Referer header from a page that monitor_allowed_origins allows.';
   return undefined;
 }
+
+/** With TLS, the browser has checked that the name is in this server's certificate. */
+function isOwnHost(host: string, options: Options): boolean {
+  const { monitorAllowedOrigins: allowed, dashboardHosts, httpsPort } = options;
+  if (isAddressOrLocalName(host) || dashboardHosts.includes(withoutPort(host))) return true;
+  return allowed === undefined
+    ? httpsPort !== 0
+    : ownOrigins(host).some((one) => allowed.includes(one));
+}
+
+function allowsPage(origin: string, host: string, options: Options): boolean {
+  const allowed = options.monitorAllowedOrigins;
+  if (allowed !== undefined) return [...allowed, ...ownOrigins(host)].includes(origin);
+  if (!URL.canParse(origin)) return false;
+  const names = [new URL(origin).hostname, withoutPort(host)];
+  return names[0] === names[1] || names.every((name) => loopbackNames.includes(name));
+}
+
+/** A foreign page could load a URL as an image, and then read the response from the browser's cache if that allowed every origin. */
+function onlyFor(origin: string | undefined, answer: HttpAnswer): HttpAnswer {
+  const headers = answer.headers.flatMap((header): HttpAnswer['headers'] => {
+    if (header[0] !== allowOrigin) return [header];
+    const vary = ['Vary', 'Origin'] as const;
+    return origin === undefined ? [vary] : [[allowOrigin, origin], vary];
+  });
+  return { ...answer, headers };
+}
+
+const ownOrigins = (host: string): string[] => [`http://${host}`, `https://${host}`];
+const withoutPort = (host: string): string => host.replace(/:\d+$/, '');
+const originOf = (url = ''): string => (URL.canParse(url) ? new URL(url).origin : '');

@@ -2,6 +2,7 @@
 
 import { type Assignment, accountOf, labelOf } from '../jetstream/meta/group/assignment.ts';
 import type { JetStreamCluster } from '../jetstream/meta/jetstream-cluster.ts';
+import { cutOffError } from '../jetstream/meta/status/cut-off.ts';
 import { eachInPieces, type Pieces } from '../platform/work-turns.ts';
 import type { HealthzOptions } from './healthz.ts';
 import {
@@ -14,6 +15,11 @@ import {
 } from './healthz-jetstream.ts';
 
 const assetsPerPiece = 256;
+
+export function readinessFindings(cluster: JetStreamCluster): Finding[] {
+  const error = cutOffError(cluster);
+  return error === undefined ? [] : [serverFinding(error)];
+}
 
 export function* clusterFindings(
   cluster: JetStreamCluster,

@@ -5,7 +5,7 @@ import { operatorTimeError } from '../auth/jwt/trust.ts';
 import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import { atOnce, inTurns, type Pieces, workTurns } from '../platform/work-turns.ts';
 import type { MonitorContext } from './context.ts';
-import { clusterFindings } from './healthz-cluster.ts';
+import { clusterFindings, readinessFindings } from './healthz-cluster.ts';
 import { type Finding, failure, jetStreamFindings, serverFinding } from './healthz-jetstream.ts';
 import { Query } from './query.ts';
 
@@ -106,10 +106,11 @@ export function* healthFindings(
   const texts = cutOff.length === 0 && options.operatorsValid ? operatorErrors(context) : cutOff;
   if (texts.length > 0) return texts.map((text) => failure(503, 'CONNECTION', text));
   const js = context.jetstream?.();
-  if (options.jsServerOnly || !context.options.jetstream.enabled) return [];
+  if (!context.options.jetstream.enabled) return [];
+  const cluster = clusterOf(js);
+  if (options.jsServerOnly) return cluster ? readinessFindings(cluster) : [];
   if (js === undefined) return [serverFinding('JetStream not enabled (10076)')];
   if (options.jsEnabledOnly || options.jsEnabled) return [];
-  const cluster = clusterOf(js);
   const findings = cluster
     ? yield* clusterFindings(cluster, options)
     : jetStreamFindings(js, options);

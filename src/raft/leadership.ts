@@ -108,6 +108,13 @@ export class Leadership {
     for (const one of this.progress.values()) one.onAwake();
   }
 
+  /** When it was last in contact with enough of the `others` to form a majority. New members have had no time to respond. */
+  majorityContactMs(others: readonly PeerId[], quorum: number): number {
+    if (quorum <= 1) return Number.POSITIVE_INFINITY;
+    const times = others.map((peer) => this.progress.get(peer)?.lastContactMs ?? 0);
+    return Math.max(this.sinceMs, times.sort((a, b) => b - a)[quorum - 2] ?? 0);
+  }
+
   hadContactWithin(peer: PeerId, ms: number, nowMs: number): boolean {
     const lastContactMs = this.progress.get(peer)?.lastContactMs;
     return lastContactMs !== undefined && nowMs - lastContactMs <= ms;

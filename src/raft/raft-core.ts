@@ -34,7 +34,7 @@ import {
   tickLeader,
   transferLeadership,
 } from './lead.ts';
-import type { Progress, StandIn } from './leadership.ts';
+import type { Leadership, Progress, StandIn } from './leadership.ts';
 import { awaitsSlowLeader } from './patience.ts';
 import type { PeerState } from './peer-state.ts';
 import { type RaftParts, RaftState, type RestoredGroup, type Role } from './raft-state.ts';
@@ -134,6 +134,11 @@ export class RaftCore {
   /** The bytes sent to a peer that is catching up, and not confirmed yet. */
   unconfirmedBytes(peer: PeerId): number {
     return this.state.leadership?.catchUps.get(peer)?.sentBytes ?? 0;
+  }
+
+  /** The state of the term in which it leads. */
+  get leadership(): Pick<Leadership, 'majorityContactMs'> | undefined {
+    return this.state.leadership;
   }
 
   /** The leader's view of a member or learner; undefined if there was no contact in this term. */

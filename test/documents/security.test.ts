@@ -82,17 +82,13 @@ test('a cluster takes servers with its password and authority, and no others', a
   });
 });
 
-test('the monitoring port shows names to every origin, and no secret', async (t) => {
-  const server = await start(
-    t,
-    `${example('accounts')}\n${example('http').replace(/^monitor_allowed_origins.*/m, '')}`,
-    true,
-  );
+test('the monitoring port shows names to programs, no secret, and nothing to foreign pages', async (t) => {
+  const server = await start(t, `${example('accounts')}\n${example('http')}`, true);
   const app = await enter(t, server, as('app'));
   await app.request('$JS.API.STREAM.CREATE.ORDERS', '{"name":"ORDERS"}');
   await app.request('ORDERS', 'the payload');
-  const load = (path: string, url = server.server.monitoringUrl) =>
-    fetch(url + path, { headers: { Origin: 'https://example.com' } });
+  const load = (path: string, headers = {}) =>
+    fetch(server.server.monitoringUrl + path, { headers });
   let all = '';
   for (const path of [
     '/varz',
@@ -100,21 +96,13 @@ test('the monitoring port shows names to every origin, and no secret', async (t)
     '/jsz?streams=1&config=1',
     '/accountz?acc=SHOP',
   ]) {
-    const answer = await load(path);
-    assert.equal(answer.headers.get('Access-Control-Allow-Origin'), '*', path);
-    all += await answer.text();
+    assert.equal((await load(path, { Origin: 'https://example.com' })).status, 403, path);
+    all += await (await load(path)).text();
   }
   for (const shown of ['"app"', '"SHOP"', '"ORDERS"', '_INBOX'])
     assert.ok(all.includes(shown), shown);
   assert.doesNotMatch(all, /change-me|the payload/);
   assert.equal((await load('/ui')).status, 404);
-  const closed = await start(t, example('http'));
-  assert.equal((await load('/varz', closed.server.monitoringUrl)).status, 403);
-  const { monitoringUrl } = (await start(t, 'http: "127.0.0.1:-1"')).server;
-  for (const path of ['/metrics', '/ui']) {
-    const { status, headers } = await load(path, monitoringUrl);
-    assert.deepEqual([status, headers.get('Access-Control-Allow-Origin')], [200, null]);
-  }
 });
 
 const deployed = readdirSync(join(__PROJECT_ROOT__, 'deploy'), {

@@ -5,10 +5,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { buildHealthz, healthzOptions } from '../../src/monitor/healthz.ts';
+import { Query } from '../../src/monitor/query.ts';
+import { splitTarget } from '../../src/monitor/router.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { read } from '../documents/blocks.ts';
 import { freePort } from '../free-port.ts';
 import { eventually } from '../patience.ts';
+import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import { inProject, start } from './programs.ts';
 
 const unit = read('deploy/tnatsd@.service');
@@ -29,14 +33,44 @@ test('the Helm values tag each pod with its node', () => {
 });
 
 test('the Helm values schedule all pods beside a tainted node, and let one node be drained', () => {
-  const { topologySpreadConstraints } = parse(read('deploy/helm-values.yaml')).podTemplate;
-  assert.equal(topologySpreadConstraints['kubernetes.io/hostname'].nodeTaintsPolicy, 'Honor');
-  const { config, container, podDisruptionBudget, podTemplate } = parse(
-    read('deploy/helm-values-shared-nodes.yaml'),
-  );
+  const { container, podTemplate } = parse(read('deploy/helm-values.yaml'));
+  const spread = podTemplate.topologySpreadConstraints['kubernetes.io/hostname'];
+  assert.deepEqual([spread.nodeTaintsPolicy, spread.minDomains], ['Honor', 3]);
+  const { config, podDisruptionBudget } = parse(read('deploy/helm-values-shared-nodes.yaml'));
   assert.equal(podDisruptionBudget.merge.spec.maxUnavailable, config.cluster.replicas / 3);
   const [, seconds] = /--wait (\d+)s/.exec(container.merge.lifecycle.preStop.exec.command.at(-1))!;
   assert.equal(podTemplate.merge.spec.terminationGracePeriodSeconds, Number(seconds) + 60);
+});
+
+test('the unit and the hook fail after an unsafe stop, and only then', {
+  skip: process.platform === 'win32',
+}, () => {
+  const { container } = parse(read('deploy/helm-values.yaml'));
+  const hook: string = container.merge.lifecycle.preStop.exec.command.at(-1);
+  const stop = /^ExecStop=\/bin\/sh -c '(.*)'$/m.exec(unit)![1]!.replaceAll('$$', '$');
+  const outcomesOf = (script: string): string[] =>
+    [0, 1, 2].map((code) => {
+      const line = script
+        .replace(/\S+ can-stop [^;]*/, `(exit ${code})`)
+        .replace(/nats-server -sl=ldm=\S+/, 'printf " stopped"');
+      const { status, stdout } = spawnSync('sh', ['-c', line], { encoding: 'utf8' });
+      return `${status}${stdout}`;
+    });
+  assert.deepEqual(outcomesOf(stop), ['0', '1', '0']);
+  assert.deepEqual(outcomesOf(hook), ['0 stopped', '1 stopped', '0 stopped']);
+  assert.ok(
+    Number(/^TimeoutStopSec=(\d+)/m.exec(unit)![1]) > Number(/--wait (\d+)s/.exec(stop)![1]),
+  );
+});
+
+test('the startup probe passes beside a full disk', async () => {
+  const { path } = parse(read('deploy/helm-values.yaml')).container.merge.startupProbe.httpGet;
+  const node = (await SimJsCluster.alone()).node('n1');
+  node.jetstream!.fullError = 'no space left';
+  const statusOf = (target: string): string =>
+    buildHealthz(node.program!['context'], healthzOptions(new Query(splitTarget(target).query)))
+      .status;
+  assert.deepEqual([statusOf('/healthz'), statusOf(path)], ['unavailable', 'ok']);
 });
 
 test('instances on three machines share one file, and can-stop checks a machine', {
@@ -81,6 +115,7 @@ test('instances on three machines share one file, and can-stop checks a machine'
     canStop('--machine', '--wait', '30s'),
     /^0 It is safe to stop the machine of 1a.example-1, 1a.example-2\./,
   );
+  assert.match(await (await fetch(`${urls[1]}/stopz`)).text(), /it has a permit to stop/);
   process.kill(servers[2]!.pid, 'SIGINT');
   await servers[2]!.exit;
   assert.match(canStop('--wait', '30s'), /^0 It is safe to stop 1a.example-1\./);

@@ -20,7 +20,11 @@ const pod = {
   image: `registry.example.com/tnatsd:${tnatsdVersion}`,
   args: ['--config', '/etc/nats-config/nats.conf'],
   mounts: ['/etc/nats-config', '/var/run/nats', '/data'],
-  probes: ['/healthz', '/healthz?js-server-only=true', '/healthz?js-enabled-only=true'],
+  probes: [
+    values.container.merge.startupProbe.httpGet.path,
+    '/healthz?js-server-only=true',
+    '/healthz?js-enabled-only=true',
+  ],
   preStop: values.container.merge.lifecycle.preStop.exec.command as string[],
   security: values.podTemplate.merge.spec.securityContext,
   readOnly: [true, true],
@@ -52,6 +56,8 @@ function configOfChart(t: TestContext, chart: string): string {
   const { spec, config } = render(t, chart);
   const [nats, reloader] = spec.containers;
   assert.equal(spec.topologySpreadConstraints[0].nodeTaintsPolicy, 'Honor');
+  assert.equal(spec.topologySpreadConstraints[0].minDomains, 3);
+  assert.match(config, /"max_file_store": 8192Mi/);
   assert.equal(spec.topologySpreadConstraints[0].topologyKey, 'kubernetes.io/hostname');
   assert.deepEqual(pod, {
     image: nats.image,

@@ -76,7 +76,8 @@ export async function checkUnitCommands(t: TestContext): Promise<void> {
   await client.request('S', 'hi', { timeout: 20_000 });
   await client.close();
 
-  assert.match(run(commandOf(settings('ExecStop')[0]?.replace(/^-/, ''))), /It is safe to stop/);
+  const script = /^\/bin\/sh -c '(.*)'$/.exec(settings('ExecStop')[0]!)![1]!.replaceAll('$$', '$');
+  assert.match(run([...commandOf('/bin/sh -c'), script]), /It is safe to stop/);
 
   const reload = () =>
     settings('ExecReload').map((line) => run(commandOf(line.replace('$MAINPID', String(pid)))));

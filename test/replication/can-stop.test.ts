@@ -7,6 +7,7 @@ import { Query } from '../../src/monitor/query.ts';
 import { Confirmations } from '../../src/monitor/stop/confirmations.ts';
 import { PeerInquiry } from '../../src/monitor/stop/peer-inquiry.ts';
 import { StopCheck } from '../../src/monitor/stop/stop-check.ts';
+import { permitMs } from '../../src/monitor/stop/stop-permits.ts';
 import { findingsOf } from '../dashboard/sim-findings.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
@@ -172,4 +173,38 @@ test('the check of a machine covers the groups of all its servers, and counts no
   await cluster.sleep(5000);
   assert.deepEqual(await risks(), ['meta n1,n4,n5', 'APART n5', 'TOGETHER n1,n4']);
   assert.equal((await check(false)).safe, true);
+});
+
+/** The names of those that get a permit, when they all ask at the same moment. */
+async function permitted(cluster: SimJsCluster, nodes: readonly SimJsNode[]): Promise<string[]> {
+  const asked = nodes.map(({ program }) => new StopCheck(program!['context']).permit());
+  const verdicts = await cluster.time.drive(Promise.all(asked));
+  return verdicts.filter(({ safe }) => safe).map(({ server }) => server);
+}
+
+test('of servers that ask for a permit at the same moment, as many pass as may stop together', async () => {
+  for (const [servers, passing] of [
+    [3, 1],
+    [5, 2],
+  ] as const) {
+    const cluster = await SimJsCluster.start({ servers, cluster: 'pool_size: 1' });
+    await cluster.sleep(5000);
+    assert.equal((await permitted(cluster, cluster.nodes)).length, passing);
+  }
+});
+
+test('a permit outlasts an election, can be renewed, and ends with time or with a restart', async () => {
+  const { cluster, risks, n1, n2, n3 } = await start();
+  assert.deepEqual([await risks(n1), await risks(n2)], [[], []]);
+  assert.deepEqual(await permitted(cluster, [n1]), ['n1']);
+  await cluster.client(n2, 'SYS').api('META.LEADER.STEPDOWN');
+  await cluster.sleep(5000);
+  assert.match((await risks(n2)).join(), /stream n1: it has a permit to stop for another \d+ s/);
+  assert.deepEqual(await permitted(cluster, [n1, n2, n3]), ['n1']);
+  await cluster.sleep(permitMs);
+  assert.deepEqual(await permitted(cluster, [n2]), ['n2']);
+  await n2.stop();
+  await n2.start();
+  await cluster.sleep(10_000);
+  assert.deepEqual(await permitted(cluster, [n3]), ['n3']);
 });

@@ -124,7 +124,7 @@ test('no mirror answers for a stream with strong reads, and a bad key of a strea
     assertRefused(
       await ask('CREATE', 'S', { metadata: { 'tnatsd.read_consistency': 'weak' } }),
       10052,
-      /takes "strong" or "default", not "weak"/,
+      /takes "strong", "stale" or "default", not "weak"/,
     );
     const mirror = { mirror: { name: 'S' }, mirror_direct: true };
     assertRefused(await ask('CREATE', 'M', { ...mirror, metadata: strong }), 10052, /on a mirror/);

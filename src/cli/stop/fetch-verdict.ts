@@ -10,7 +10,7 @@ import {
   textOf,
 } from '../../base/foreign-json.ts';
 import { type GroupName, type StopVerdict, stopVerdict } from '../../monitor/stop/stop-verdict.ts';
-import type { HttpClient } from '../../platform/http-client.ts';
+import type { HttpClient, HttpSender } from '../../platform/http-client.ts';
 import { groupsOfJsz } from './groups-of-jsz.ts';
 
 export interface ReportedVerdict extends StopVerdict {
@@ -18,12 +18,14 @@ export interface ReportedVerdict extends StopVerdict {
   readonly limited: boolean;
 }
 
-const limits = { timeoutMs: 15_000, bytesMax: 256 << 20 };
+const limits = { timeoutMs: 30_000, bytesMax: 256 << 20 };
 const question = 'is the server running, and is this its monitoring port?';
 
-/** Throws if there is no verdict. */
-export async function fetchVerdict(client: HttpClient, base: string): Promise<ReportedVerdict> {
-  const stopz = await fetchPage(client, `${base}/stopz`);
+type Client = HttpClient & HttpSender;
+
+/** A safe verdict comes with a permit. Throws if there is no verdict. */
+export async function fetchVerdict(client: Client, base: string): Promise<ReportedVerdict> {
+  const stopz = await fetchPage(client, `${base}/stopz`, 'POST');
   if (typeof stopz?.safe === 'boolean') return decodeVerdict(stopz);
   const pages = ['varz', 'routez', 'jsz?accounts=1&streams=1&consumers=1&limit=1000000'];
   const [varz, routez, jsz] = await Promise.all(
@@ -36,11 +38,8 @@ export async function fetchVerdict(client: HttpClient, base: string): Promise<Re
 }
 
 /** The same for all servers on the machine of this one. */
-export async function fetchMachineVerdict(
-  client: HttpClient,
-  base: string,
-): Promise<ReportedVerdict> {
-  const stopz = await fetchPage(client, `${base}/stopz?scope=machine`);
+export async function fetchMachineVerdict(client: Client, base: string): Promise<ReportedVerdict> {
+  const stopz = await fetchPage(client, `${base}/stopz?scope=machine`, 'POST');
   // An older tnatsd ignores the scope, and responds for itself alone.
   if (isTexts(stopz?.servers)) return { ...decodeVerdict(stopz), servers: stopz.servers };
   throw new Error(
@@ -50,8 +49,9 @@ export async function fetchMachineVerdict(
 }
 
 /** Undefined: the server has no such page. */
-async function fetchPage(client: HttpClient, url: string): Promise<Json | undefined> {
-  const { status, statusText, body } = await client.get(url, limits).catch((error: unknown) => {
+async function fetchPage(client: Client, url: string, method?: 'POST'): Promise<Json | undefined> {
+  const sent = method ? client.send({ method, url, headers: {} }, limits) : client.get(url, limits);
+  const { status, statusText, body } = await sent.catch((error: unknown) => {
     throw new Error(`${errorText(error)}: ${question}`, { cause: error });
   });
   if (status === 404) return undefined;

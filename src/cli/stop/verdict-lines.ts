@@ -8,12 +8,18 @@ const shownMax = 20;
 export function verdictLines(verdict: ReportedVerdict): string[] {
   const { servers, safe, at_risk, at_risk_count, unavailable, unavailable_count } = verdict;
   const server = servers ? `the machine of ${servers.join(', ')}` : verdict.server;
+  const hasPermit = at_risk.some(({ not_ready }) =>
+    not_ready.some(({ error }) => error?.includes('permit to stop')),
+  );
   const lines = safe
     ? [`It is safe to stop ${server}.`]
     : [
         `Do not stop ${server} now. These would be left without a majority:`,
         ...listLines(at_risk.map(riskText), at_risk_count),
         'Start or repair the other servers, and wait until their /healthz is ok.',
+        ...(hasPermit
+          ? ['A server with a permit has passed this check. Restart that one first, or use --wait.']
+          : []),
         ...(servers
           ? ['If a majority is on this machine, move replicas or add servers elsewhere.']
           : []),

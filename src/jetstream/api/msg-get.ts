@@ -25,10 +25,11 @@ export const msgGet: ApiHandler = {
     if ((asked.batch ?? 0) > 0 || (asked.max_bytes ?? 0) > 0 || isContradictory(asked)) {
       throw apiError('JSBadRequest');
     }
-    const { strongReads } = call.stream(call.token(3));
-    if (strongReads.isOn && !(await new Promise<boolean>((read) => strongReads.pass(read)))) {
-      throw apiError('JSClusterNotAvail');
-    }
+    const { strongReads, replica } = call.stream(call.token(3));
+    const mayRead = strongReads.isOn
+      ? await new Promise<boolean>((read) => strongReads.pass(read))
+      : replica?.isTooStale !== true;
+    if (!mayRead) throw apiError('JSClusterNotAvail');
     const { store, account } = await call.caughtUpStream(call.token(3));
     const isWanted = account.client.watchInterest(call.request.reply);
     const msg = new StoredMsg();

@@ -121,7 +121,7 @@ export function checkStreamKeys({ metadata, mirror }: StreamConfig): void {
   checkValues(metadata, [readConsistencyKey, durabilityKey, offloadKey, localBytesKey], ofStream);
   if (metadata?.has(localBytesKey.name) === true && !metadata.has(offloadKey.name))
     throw ofStream(`metadata ${localBytesKey.name} needs ${offloadKey.name}`);
-  if (mirror === undefined || valueIn(readConsistencyKey, metadata) === undefined) return;
+  if (mirror === undefined || valueIn(readConsistencyKey, metadata) !== 'strong') return;
   throw ofStream(
     `metadata ${readConsistencyKey.name} can not be "strong" on a mirror, which lags behind its origin: set it on the origin stream`,
   );

@@ -87,11 +87,11 @@ export const stalledAfterKey: FeatureKey<number> = {
   },
 };
 
-export const readConsistencyKey: FeatureKey<'strong'> = {
+export const readConsistencyKey: FeatureKey<'strong' | 'stale'> = {
   name: 'tnatsd.read_consistency',
-  takes: '"strong" or "default"',
+  takes: '"strong", "stale" or "default"',
   off: 'default',
-  parse: (text) => (text === 'strong' ? text : undefined),
+  parse: (text) => (text === 'strong' || text === 'stale' ? text : undefined),
 };
 
 export const durabilityKey: FeatureKey<'synced'> = {
@@ -123,7 +123,12 @@ export function hasStrongReads({
   metadata,
   mirror,
 }: Pick<StreamConfig, 'metadata' | 'mirror'>): boolean {
-  return valueIn(readConsistencyKey, metadata) !== undefined && mirror === undefined;
+  return valueIn(readConsistencyKey, metadata) === 'strong' && mirror === undefined;
+}
+
+/** Whether a replica or mirror that is cut off goes on serving what it has. */
+export function allowsStaleReads({ metadata }: Pick<StreamConfig, 'metadata'>): boolean {
+  return valueIn(readConsistencyKey, metadata) === 'stale';
 }
 
 /** Whether a stream and its consumers wait for syncs although their servers have `durability: replicated`. */

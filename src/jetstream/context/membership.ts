@@ -13,6 +13,10 @@ export interface GroupView {
   readonly leads: boolean;
   /** It leads, or follows a leader that it has heard lately and lacks nothing of its log. */
   readonly isCurrent: boolean;
+  /** It has been cut off from its group, or behind it, for longer than an election takes. */
+  readonly isStale: boolean;
+  /** A time on the monotonic clock. */
+  readonly openedMs: number;
   /** The index up to which the log is applied. */
   readonly applied: number;
   readonly changes: Pick<Condition, 'until'>;

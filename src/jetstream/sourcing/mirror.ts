@@ -5,6 +5,7 @@
 
 import { nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
+import { allowsStaleReads } from '../config/feature-keys.ts';
 import type { StreamSource } from '../config/stream-config.ts';
 import type { DirectGet } from '../stream/direct/direct-get.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
@@ -24,7 +25,7 @@ import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
 type StreamView = Pick<
   StreamContext,
   'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'publishInternal'
-> & { readonly directGet: Pick<DirectGet, 'start' | 'stop'> };
+> & { readonly directGet: Pick<DirectGet, 'start' | 'stop' | 'onConfig'> };
 
 export class Mirror implements StreamPart, UpstreamRules {
   readonly kind = 'mirror';
@@ -59,6 +60,15 @@ export class Mirror implements StreamPart, UpstreamRules {
     return this.stream.config.mirror_direct && this.savedChange !== undefined;
   }
 
+  /** Whether it is recent enough for `mirror_direct`. Only its leader has a link to the origin, and so can know that. */
+  get servesOrigin(): boolean {
+    return this.upstream.isFresh || allowsStaleReads(this.stream.config);
+  }
+
+  onFreshness(): void {
+    this.stream.directGet.onConfig();
+  }
+
   onChange(change: HistoryChange | undefined): void {
     const { stream } = this;
     const last = this.upstream.history.check?.last;
@@ -90,6 +100,7 @@ export class Mirror implements StreamPart, UpstreamRules {
     else {
       this.upstream.close();
       this.upstream = new Upstream(this.stream, this);
+      this.onFreshness();
     }
   }
 

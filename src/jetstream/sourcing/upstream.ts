@@ -28,6 +28,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject, isValidSubject } from '../../subject/validate.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { StreamSource } from '../config/stream-config.ts';
+import { Freshness, staleAfterMs } from '../context/freshness.ts';
 import { leavingHeader } from '../context/upstreams.ts';
 import { type ApiErrorBody, decodeApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -89,6 +90,8 @@ export interface UpstreamRules extends HistoryRules {
   onTaken(origin: number, sequence: number, originTime: string): void;
   /** The origin has named its identity, or with undefined has refused the known one. Returns whether that is a change. */
   onIdentity(identity: string | undefined): boolean;
+  /** Called when `Upstream.isFresh` has changed. */
+  onFreshness?(): void;
 }
 
 /** The consumer that an origin says it has made. */
@@ -112,6 +115,9 @@ export class Upstream {
   readonly stream: StreamView;
   readonly rules: UpstreamRules;
   readonly history: OriginHistory;
+  /** Whether it has received all that the origin had `staleAfterMs` ago. */
+  isFresh = false;
+  private readonly freshness = new Freshness();
   lag = 0;
   error: ApiErrorBody | undefined;
   /** Why this stream does not take the next message, and how many it lacks with that one. */
@@ -312,7 +318,23 @@ export class Upstream {
     this.again();
   }
 
+  private checkFreshness(): void {
+    const isFresh = this.host.clock.monotonicMs() - this.freshness.currentAtMs <= staleAfterMs;
+    if (isFresh === this.isFresh) return;
+    this.isFresh = isFresh;
+    this.rules.onFreshness?.();
+  }
+
+  /** Hot. The origin has just said that `pending` messages follow the last delivery. */
+  private noteProgress(pending: number): void {
+    const { consumerSequence, lastContactMs } = this;
+    if (this.refusal !== undefined) return;
+    this.freshness.onProgress(consumerSequence, consumerSequence + pending, lastContactMs!);
+    if (!this.isFresh) this.checkFreshness();
+  }
+
   private checkHealth(): void {
+    this.checkFreshness();
     const { state, lastContactMs, suspectedMs } = this;
     if (state !== 'open' || lastContactMs === undefined) return;
     const nowMs = this.host.clock.monotonicMs();
@@ -460,6 +482,7 @@ export class Upstream {
     this.deliveredSequence = delivered;
     this.deliveredTime = '';
     this.flow.restart();
+    this.freshness.forgetTarget();
     this.lastContactMs = this.host.clock.monotonicMs();
     this.inflow = new SourceInflow(this.stream, {
       onTaken: (origin, sequence, time) => {
@@ -517,6 +540,7 @@ export class Upstream {
     this.pending = ack.pending;
     this.lag = Math.max(0, ack.pending - 1);
     this.flow.onMessage();
+    this.noteProgress(ack.pending);
     this.streamSequence = ack.streamSequence;
     const inflow = this.inflow!;
     inflow.hand(this.rules.convert({ subject, header, payload, ack }, inflow));
@@ -559,8 +583,13 @@ export class Upstream {
     // The refused message has not come again, so the origin no longer has it.
     if (this.refusal !== undefined) [this.refusal, this.lag] = [undefined, 0];
     const last = Number(headerValue(header, 'Nats-Last-Consumer') ?? this.consumerSequence);
-    if (last !== this.consumerSequence) this.again();
-    else this.flow.onHeartbeat(headerValue(header, 'Nats-Consumer-Stalled') ?? '');
+    if (last !== this.consumerSequence) {
+      this.again();
+      return;
+    }
+    const stalled = headerValue(header, 'Nats-Consumer-Stalled') ?? '';
+    if (stalled === '') this.noteProgress(0);
+    this.flow.onHeartbeat(stalled);
   }
 
   /**

@@ -93,6 +93,10 @@ export interface StreamMembership extends GroupMembership {
   readonly isBehindLog: boolean;
   /** Resolves when the store has what the log has now, or after a short time. */
   caughtUp(): Promise<void>;
+  /** Its data may be too old to be read, and the stream does not allow stale reads. */
+  readonly isTooStale: boolean;
+  /** A follower that is too stale stops taking direct gets until it has caught up. */
+  leaveReadsIfStale(): void;
   /** See `StrongReads.pass`. */
   passBarrier(read: (isCurrent: boolean) => void): void;
   /** As a snapshot has it. Undefined: not now. */

@@ -7,16 +7,18 @@ import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { within } from '../../platform/waits.ts';
 import type { MonitorContext } from '../context.ts';
 import { healthzInTurns, wholeHealth } from '../healthz.ts';
+import { permitsOf } from './stop-permits.ts';
 
 const writeTimeoutMs = 2000;
 /** The journal has reserved its space, so a small write succeeds even if no stream can grow. */
 const freeBytesMin = 1 << 20;
 
-/** Responds as to a request for the detailed /healthz, and adds `disk_error`. */
+/** Responds as to a request for the detailed /healthz, and adds `disk_error` and `stop_permits`. */
 export async function sendCheckedHealth(context: MonitorContext, reply: string): Promise<void> {
   const disk_error = context.notReady() === undefined ? await diskError(context) : undefined;
   const healthz = await healthzInTurns(context, wholeHealth);
-  context.systemLine?.()?.respond(reply, JSON.stringify({ data: { ...healthz, disk_error } }));
+  const data = { ...healthz, disk_error, stop_permits: permitsOf(context).report() };
+  context.systemLine?.()?.respond(reply, JSON.stringify({ data }));
 }
 
 async function diskError(context: MonitorContext): Promise<string | undefined> {

@@ -1,16 +1,19 @@
 /** Reads the state of each replica of another server from its detailed /healthz. nats-server sends it without `disk_error`. */
 import { type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { decodePermits, type ReportedPermit } from './stop-permits.ts';
 import type { GroupName } from './stop-verdict.ts';
 
 const keyOf = (account: string, stream = '', consumer = ''): string =>
   JSON.stringify([account, stream, consumer]);
 
 export class PeerHealth {
+  readonly permits: readonly ReportedPermit[];
   private serverError: string | undefined;
   private readonly assetErrors = new Set<string>();
 
   /** `healthz` is undefined if the server did not respond. */
   constructor(healthz: Json | undefined) {
+    this.permits = decodePermits(healthz?.stop_permits);
     if (healthz === undefined) this.serverError = 'it is offline or does not respond';
     else if (textOf(healthz.disk_error) !== '')
       this.serverError = textOf(healthz.disk_error).slice(0, 200);

@@ -14,6 +14,7 @@ import { askDocument, reportHeader, requestSubject } from '../survey/ask-server.
 import { inTurns } from '../survey/in-turns.ts';
 import type { Confirmations } from './confirmations.ts';
 import { PeerHealth } from './peer-health.ts';
+import type { ReportedPermit } from './stop-permits.ts';
 
 const askedAtOnce = 16;
 const looksMax = 3;
@@ -115,6 +116,11 @@ export class PeerInquiry {
 
   healthOf(peer: string): PeerHealth {
     return this.healths.get(peer) ?? noHealth;
+  }
+
+  /** The permits that the other servers hold or claim, according to their latest responses. */
+  *permits(): Generator<readonly [holder: string, permit: ReportedPermit]> {
+    for (const [peer, { permits }] of this.healths) for (const one of permits) yield [peer, one];
   }
 
   /** Whether two servers of this server's cluster have no route to each other. */

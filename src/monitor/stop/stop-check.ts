@@ -21,6 +21,7 @@ import { inTurns } from '../survey/in-turns.ts';
 import { peerName } from '../survey/roll-call.ts';
 import { Confirmations } from './confirmations.ts';
 import { PeerInquiry } from './peer-inquiry.ts';
+import { permitError, permitsOf } from './stop-permits.ts';
 import { type GroupName, type OwnGroup, type StopVerdict, stopVerdict } from './stop-verdict.ts';
 
 /** A group with a member that would stop. */
@@ -34,13 +35,25 @@ interface Membership {
   readonly confirmations: Confirmations | undefined;
 }
 
+/** What a check has found out, from which verdicts can be made. */
+interface Survey {
+  readonly cluster: JetStreamCluster;
+  readonly inquiry: PeerInquiry;
+  readonly stopping: Peers;
+  readonly memberships: readonly Membership[];
+}
+
 /** However many requests arrive, the other servers get this pause between two checks. */
 const restMs = 250;
+/** How often a claim asks the other servers, while it waits for one of them to withdraw its own. */
+const claimRoundsMax = 4;
 
 export class StopCheck {
   private readonly context: MonitorContext;
   private readonly isOfMachine: boolean;
-  private running: Promise<StopVerdict> | undefined;
+  private surveying: Promise<Survey> | undefined;
+  private checking: Promise<StopVerdict> | undefined;
+  private claiming: Promise<StopVerdict> | undefined;
   private dueMs = 0;
 
   constructor(context: MonitorContext, isOfMachine = false) {
@@ -50,16 +63,28 @@ export class StopCheck {
 
   /** Requests that arrive during a check share it. */
   verdict(): Promise<StopVerdict> {
-    return (this.running ??= this.check().finally(() => {
-      this.running = undefined;
-      this.dueMs = this.context.clock.monotonicMs() + restMs;
-    }));
+    return (this.checking ??= this.check(false).finally(() => (this.checking = undefined)));
   }
 
-  private async check(): Promise<StopVerdict> {
+  /** The same, but after a safe verdict the checks of other servers count this one as stopped. */
+  permit(): Promise<StopVerdict> {
+    return (this.claiming ??= this.check(true).finally(() => (this.claiming = undefined)));
+  }
+
+  private async check(takesPermit: boolean): Promise<StopVerdict> {
     const { context } = this;
     const cluster = clusterOf(context.jetstream?.());
     if (cluster === undefined) return this.verdictOf([], [context.info().server_name]);
+    const survey = await (this.surveying ??= this.survey(cluster).finally(() => {
+      this.surveying = undefined;
+      this.dueMs = context.clock.monotonicMs() + restMs;
+    }));
+    const verdict = await this.decide(survey, () => false);
+    return takesPermit && verdict.safe ? this.claim(survey) : verdict;
+  }
+
+  private async survey(cluster: JetStreamCluster): Promise<Survey> {
+    const { context } = this;
     await sleep(context.timers, Math.max(0, this.dueMs - context.clock.monotonicMs()));
     const inquiry = new PeerInquiry(context, cluster);
     const stopping = this.isOfMachine ? machinePeers(cluster) : [cluster.self];
@@ -70,9 +95,41 @@ export class StopCheck {
     await inquiry.askLeaders(memberships.flatMap(({ confirmations }) => confirmations ?? []));
     // This comes last, so that it notices a server that has begun to stop meanwhile.
     await inquiry.askServers();
+    return { cluster, inquiry, stopping, memberships };
+  }
+
+  /** Of two claims that exclude each other, that of the server with the lower id stays, and waits until the other one is withdrawn. */
+  private async claim(survey: Survey): Promise<StopVerdict> {
+    const { cluster, inquiry, stopping } = survey;
+    const claim = permitsOf(this.context).claim(stopping);
+    try {
+      for (let round = 1; ; round++) {
+        await inquiry.askServers();
+        const verdict = await this.decide(survey, () => true);
+        if (verdict.safe) claim.grant();
+        if (verdict.safe || round === claimRoundsMax) return verdict;
+        if (!(await this.decide(survey, (holder) => holder < cluster.self)).safe) return verdict;
+        await sleep(this.context.timers, restMs);
+      }
+    } finally {
+      claim.end();
+    }
+  }
+
+  /** Servers with a permit count as stopped. `countsClaimOf` says the same of those that only claim one. */
+  private async decide(
+    { cluster, inquiry, stopping, memberships }: Survey,
+    countsClaimOf: (holder: string) => boolean,
+  ): Promise<StopVerdict> {
+    const leaving = new Map<string, string>();
+    for (const [holder, permit] of inquiry.permits()) {
+      if (permit.left_ms === 0 && !countsClaimOf(holder)) continue;
+      for (const peer of permit.peers) leaving.set(peer, permitError(permit));
+    }
     const groups: OwnGroup[] = [];
-    await inTurns(context.scheduler, memberships, (one) => {
-      if (!isDeleted(cluster, one.name)) groups.push(ownGroup(cluster, one, inquiry, stopping));
+    await inTurns(this.context.scheduler, memberships, (one) => {
+      if (!isDeleted(cluster, one.name))
+        groups.push(ownGroup(cluster, one, inquiry, stopping, leaving));
     });
     return this.verdictOf(
       groups,
@@ -142,10 +199,12 @@ function ownGroup(
   one: Membership,
   inquiry: PeerInquiry,
   stopping: Peers,
+  leaving: ReadonlyMap<string, string>,
 ): OwnGroup {
   const { name, quorum, holders, confirmations } = one;
   const errorOf = (peer: string): string | undefined =>
     inquiry.healthOf(peer).errorOf(name) ??
+    leaving.get(peer) ??
     (holders.includes(peer) ? confirmations?.errorOf(peer) : 'its replica is still being created');
   const peers = without(one.peers, stopping);
   const ready = peers.filter((peer) => errorOf(peer) === undefined);

@@ -1,4 +1,7 @@
-/** The path /stopz. It waits for other servers, so it is not in the table of endpoints. The first request loads the check. */
+/**
+ * The path /stopz. It waits for other servers, so it is not in the table of endpoints. The first request loads the check. A POST also
+ * takes a permit (stop-permits.ts), which a probe that repeats its GET must not do.
+ */
 import { strictlyPercentDecoded } from '../../base/escapes.ts';
 import { jsonBody } from '../../base/json-pieces.ts';
 import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
@@ -22,11 +25,11 @@ export class StopRoute {
   answer(request: HttpRequest): Promise<HttpAnswer> | undefined {
     const { path, query } = splitTarget(request.target);
     return strictlyPercentDecoded(path) === this.path
-      ? this.answerVerdict(new Query(query))
+      ? this.answerVerdict(new Query(query), request.method === 'POST')
       : undefined;
   }
 
-  private async answerVerdict(query: Query): Promise<HttpAnswer> {
+  private async answerVerdict(query: Query, takesPermit: boolean): Promise<HttpAnswer> {
     const { StopCheck, machineTagOf } = await import('./stop-check.ts');
     const scope = query.text('scope') || 'server';
     if (scope !== 'server' && scope !== 'machine')
@@ -36,7 +39,7 @@ export class StopRoute {
         error: 'the check of a machine needs unique_tag, and a matching tag in server_tags',
       });
     const check = (this.checks[scope] ??= new StopCheck(this.context, scope === 'machine'));
-    const verdict = await check.verdict();
+    const verdict = await (takesPermit ? check.permit() : check.verdict());
     return answerOf(verdict.safe ? 200 : 503, verdict);
   }
 }

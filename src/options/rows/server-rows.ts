@@ -163,7 +163,7 @@ export const serverRows: OptionRow<Options>[] = [
     keys: ['dashboard_hosts'],
     shape: 'strings',
     ...factsOf({
-      doc: 'Host names under which the dashboard may use `dashboard_login`; addresses and `localhost` need no entry. Only tnatsd has this option.',
+      doc: 'Host names under which a browser may open the monitoring port, and use `dashboard_login`; addresses and `localhost` need no entry. Only tnatsd has this option.',
       reload: 'hot',
       fields: ['dashboardHosts'],
       shownBy: 'test/dashboard/socket.test.ts: dashboard_hosts',
@@ -219,7 +219,7 @@ export const serverRows: OptionRow<Options>[] = [
     shape: 'strings',
     ...factsOf({
       doc: 'Origins of the web pages that may read [the monitoring port](SECURITY.md#the-monitoring-port). With an empty list, only the dashboard may. Only tnatsd has this option.',
-      byDefault: 'all',
+      byDefault: 'the same host',
       reload: 'hot',
       fields: ['monitorAllowedOrigins'],
       shownBy: 'test/options/monitor-origins.test.ts: monitor_allowed_origins',

@@ -2,6 +2,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { featureFlagDefaults } from '../feature-flags.ts';
 import type { Options } from '../types.ts';
 import { unknownNameWarnings } from './name-references.ts';
+import { openPorts } from './open-ports.ts';
 import { refuseUnsupported } from './unsupported-options.ts';
 import { oidcWarnings } from './validate-oidc.ts';
 
@@ -12,6 +13,7 @@ import { oidcWarnings } from './validate-oidc.ts';
 export function optionWarnings(options: Options): string[] {
   const lines = [...refuseUnsupported(options), ...unknownNameWarnings(options)];
   lines.push(...new Set(options.slips), ...oidcWarnings(options));
+  for (const { cause, remedy } of openPorts(options)) lines.push(`${cause} ${remedy}`);
   const { jetstream, accounts } = options;
   if (!jetstream.enabled && [jetstream, ...accounts].some(({ declared }) => declared?.length)) {
     lines.push(

@@ -44,8 +44,8 @@ function memberOptions(
 ): TestServerOptions {
   const { jetstream, config = '' } = options;
   const serverName = `n${index + 1}`;
-  const routes = JSON.stringify(routePorts.map((port) => `nats://127.0.0.1:${port}`));
-  const cluster = `cluster { name: test, listen: "127.0.0.1:${routePorts[index]}", routes: ${routes} }`;
+  const routes = JSON.stringify(routePorts.map((port) => `nats://route:test@127.0.0.1:${port}`));
+  const cluster = `cluster { name: test, listen: "127.0.0.1:${routePorts[index]}", routes: ${routes}, authorization { user: route, password: test } }`;
   const own = { ...options, serverName, config: `${config}\n${cluster}` };
   if (typeof jetstream !== 'object' || jetstream.storeDir === undefined) return own;
   return { ...own, jetstream: { ...jetstream, storeDir: join(jetstream.storeDir, serverName) } };

@@ -5,7 +5,7 @@
 
 export interface StreamMetadata {
   /** `strong`: a get sees every write that was acknowledged before it was sent. */
-  'tnatsd.read_consistency'?: 'strong' | 'default';
+  'tnatsd.read_consistency'?: 'strong' | 'stale' | 'default';
   /** `synced`: the stream waits for syncs although its servers have `durability: replicated`. */
   'tnatsd.durability'?: 'synced' | 'default';
   /** `s3`: old messages move to the bucket of the `offload` block. `none` brings them back. */

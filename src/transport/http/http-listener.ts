@@ -25,7 +25,7 @@ export interface HttpRequest {
   readonly method: string;
   /** Path and query as sent, one character per byte. */
   readonly target: string;
-  readonly headers?: Pick<http.IncomingHttpHeaders, 'host' | 'origin' | 'accept-encoding'>;
+  readonly headers?: Readonly<http.IncomingHttpHeaders>;
 }
 
 export interface HttpAnswer {

@@ -7,6 +7,7 @@
 import { countOf, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { NewConsumer } from '../../consumer/consumer-cluster.ts';
+import { apiError } from '../../errors/error-table.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import type { StreamContext, StreamMembership } from '../../stream/stream-context.ts';
 import type { ClusterContext } from '../cluster-context.ts';
@@ -15,8 +16,8 @@ import { consumerReplicas } from '../place/peer-sets.ts';
 type ClusterView = Pick<ClusterContext, 'js' | 'questions' | 'isStopped'>;
 
 /**
- * Together they take longer than an election. Afterwards the consumer begins with what this server has. The time counts from its
- * creation, so that the waits of consumers that are opened one after the other do not add up.
+ * Together they take longer than an election. Afterwards the consumer is refused if the replica is too stale, and otherwise begins
+ * with what this server has. The time counts from its creation, so that the waits of consumers that are opened one after the other do not add up.
  */
 const tries = 10;
 const tryMs = 1000;
@@ -29,8 +30,14 @@ export async function streamCaughtUp(
 ): Promise<void> {
   const { replica } = stream;
   if (replica === undefined) return;
-  if (config.direct !== true && consumerReplicas(config, stream.config) === 1)
-    await reachLeader(cluster, stream, replica, Number(createdNs / 1_000_000n) + tries * tryMs);
+  if (config.direct !== true && consumerReplicas(config, stream.config) === 1) {
+    const { clock } = stream.host;
+    const createdMs = Number(createdNs / 1_000_000n);
+    // A consumer that is older than this replica is only being opened again.
+    const isNew = clock.nowMs() - createdMs <= clock.monotonicMs() - replica.group.openedMs;
+    const isReached = await reachLeader(cluster, stream, replica, createdMs + tries * tryMs);
+    if (isNew && !isReached && replica.isTooStale) throw apiError('JSClusterNotAvail');
+  }
   if (stream.leads) return;
   // Publishers may already have heard that the entries in this server's own log are stored.
   const { group } = replica;
@@ -46,20 +53,21 @@ async function reachLeader(
   stream: StreamContext,
   replica: StreamMembership,
   endMs: number,
-): Promise<void> {
+): Promise<boolean> {
   const { clock } = stream.host;
   let last: number | undefined;
   const isThere = (): boolean => stream.store.state().lastSequence >= last!;
   for (let tried = 0; tried < tries && clock.nowMs() < endMs; tried++) {
-    if (cluster.isStopped || stream.closed) return;
+    if (cluster.isStopped || stream.closed) return false;
     if (stream.leads) {
       // It may have been replaced without knowing it.
-      if (await new Promise<boolean>((read) => replica.passBarrier(read))) return;
+      if (await new Promise<boolean>((read) => replica.passBarrier(read))) return true;
     } else {
       last ??= await lastSequenceOfLeader(cluster, stream);
-      if (last !== undefined && (await replica.group.changes.until(isThere, tryMs))) return;
+      if (last !== undefined && (await replica.group.changes.until(isThere, tryMs))) return true;
     }
   }
+  return false;
 }
 
 /** Asks for the stream's info, which every version of both servers answers. Undefined: no leader has responded. */

@@ -12,6 +12,7 @@ import { RaftCore } from '../../../raft/raft-core.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { FoundGroup, GroupFiles } from '../../../store/raft/group-files.ts';
 import { Condition } from '../../context/condition.ts';
+import { Freshness, staleAfterMs } from '../../context/freshness.ts';
 import { type Reason, Standing } from '../../context/standing.ts';
 import { ApplyPace } from './apply-pace.ts';
 import { ApplyQueue } from './apply-queue.ts';
@@ -72,6 +73,9 @@ export class RaftGroup implements Sleeper {
   readonly sleep: MemberSleep | undefined;
   private turn: MemberTurn | undefined;
   private heardMs = Number.NEGATIVE_INFINITY;
+  private readonly freshness: Freshness;
+  /** It is kept here because the core discards it before this group learns that it no longer leads. */
+  private leadership: RaftCore['leadership'];
   /** Since when this follower has been current without a break; Infinity while it is not. */
   currentSinceMs = Number.POSITIVE_INFINITY;
   /** Runs before leadership is transferred, so that requests under way get their responses. It never rejects, and ends soon. */
@@ -105,6 +109,7 @@ export class RaftGroup implements Sleeper {
     this.changes = new Condition(host);
     this.machine = machine;
     this.openedMs = host.clock.monotonicMs();
+    this.freshness = new Freshness(this.openedMs);
     const parts = { rules, random, patience: host.pulses, nowMs: this.openedMs };
     this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
     this.pace = new CommitPace(host, {
@@ -188,6 +193,28 @@ export class RaftGroup implements Sleeper {
     const { core, applied } = this;
     if (!this.standing.mayServe || applied === 0) return false;
     return this.leads || (this.hearsLeader && core.isLevel && applied >= this.snapshots.index);
+  }
+
+  /**
+   * Hot. Whether it may lack what was committed more than `staleAfterMs` ago: a leader has not heard a majority since then, or a
+   * follower has not heard its leader, or lags that far behind.
+   */
+  get isStale(): boolean {
+    const { freshness, host } = this;
+    const nowMs = host.clock.monotonicMs();
+    if (nowMs - freshness.currentAtMs <= staleAfterMs) return false;
+    this.noteContacts();
+    return nowMs - freshness.currentAtMs > staleAfterMs + (host.pulses?.allowanceMs ?? 0);
+  }
+
+  /** A leader, and a follower that sleeps, have all that is committed. So only their contacts matter. */
+  private noteContacts(): void {
+    const { core, freshness, host, leadership, sleep } = this;
+    if (sleep?.contact !== undefined) freshness.onCurrent(sleep.contact.lastContactMs);
+    if (leadership === undefined) return;
+    const others = core.members.peers.filter((peer) => peer !== host.self);
+    const contactMs = leadership.majorityContactMs(others, core.quorum);
+    freshness.onCurrent(Math.min(contactMs, host.clock.monotonicMs()));
   }
 
   // ---- what happens to it ----
@@ -281,6 +308,7 @@ export class RaftGroup implements Sleeper {
   onLeaderContact(atMs: number): void {
     if (atMs - this.lastContactMs > currentMs) this.currentSinceMs = Number.POSITIVE_INFINITY;
     this.heardMs = Math.max(this.heardMs, atMs);
+    if (this.sleep?.contact !== undefined) this.noteContacts();
   }
 
   onSnapshotRequest(request: SnapshotRequest, reply: string): void {
@@ -319,6 +347,8 @@ export class RaftGroup implements Sleeper {
   }
 
   private noteCurrent(): void {
+    if (this.core.isLevel)
+      this.freshness.onProgress(this.applied, this.core.commitIndex, this.heardMs);
     if (!this.core.isLevel) this.currentSinceMs = Number.POSITIVE_INFINITY;
     else if (this.currentSinceMs === Number.POSITIVE_INFINITY && this.isCurrent) {
       this.currentSinceMs = this.host.clock.monotonicMs();
@@ -493,6 +523,8 @@ export class RaftGroup implements Sleeper {
     // It was a candidate already when it got a reason not to lead.
     if (leads && !this.standing.mayLead) void this.stepDown();
     else if (leads !== this.leads) {
+      this.noteContacts();
+      this.leadership = leads ? this.core.leadership : undefined;
       this.leads = leads;
       this.transfer = undefined;
       this.proposed.clear();

@@ -17,6 +17,7 @@ import { hasLimits } from '../../../store/changes/limits.ts';
 import { FileStreamStore } from '../../../store/file/file-store.ts';
 import { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { RemovalReason } from '../../../store/stream-store.ts';
+import { allowsStaleReads } from '../../config/feature-keys.ts';
 import {
   differsError,
   type ReplicaRights,
@@ -379,6 +380,8 @@ export class StreamReplica implements Replica, StateMachine {
 
   onStep(): void {
     this.barrier?.onStep();
+    const { leads, core } = this.group;
+    if (!leads && (core.leader === '' || !core.isLevel)) this.leaveReadsIfStale();
   }
 
   onLeader(leads: boolean): void {
@@ -585,6 +588,18 @@ export class StreamReplica implements Replica, StateMachine {
     else read(false);
   }
 
+  get isTooStale(): boolean {
+    return this.group.isStale && !allowsStaleReads(this.stream.config);
+  }
+
+  /** It would refuse every get, so it lets the other replicas have them. */
+  leaveReadsIfStale(): void {
+    const { directGet } = this.stream;
+    if (this.group.leads || !directGet.isStarted || !this.isTooStale) return;
+    directGet.stop();
+    this.joinReadsSoon();
+  }
+
   onPositions(): void {
     if (!this.stream.mirror?.withholdsGets) return;
     this.stream.directGet.stop();
@@ -605,7 +620,8 @@ export class StreamReplica implements Replica, StateMachine {
     this.joinTimer = stream.host.timers.after(joinReadsMs, () => {
       const isNear = group.applied >= group.core.commitIndex * 0.9;
       const mayServe = this.rights.reads === 'all' && !stream.mirror?.withholdsGets;
-      if (group.isCurrent && isNear && mayServe) stream.directGet.start();
+      if (group.isCurrent && isNear && mayServe && (group.leads || !this.isTooStale))
+        stream.directGet.start();
       else this.joinReadsSoon();
     });
   }

@@ -7,7 +7,7 @@
  * Answers are messages to the reply subject with `Nats-Stream`, `Nats-Subject`, `Nats-Sequence` and
  * `Nats-Time-Stamp` behind the stored header, or a status without payload. Replicas share the queue
  * group. A mirror with mirror_direct answers for its origin as well. Of a stream with strong reads only the
- * leader answers (strong-reads.ts).
+ * leader answers (strong-reads.ts). A replica or mirror whose data may be too old does not (context/freshness.ts).
  *
  * Requests are answered in the turn they came when nothing must be read from the disk; else each goes
  * on by itself once its block is there, at most `waitingMax` of them. So does one that asks for what was staged before
@@ -27,7 +27,6 @@ import {
   scopes,
 } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
-import type { StreamConfig } from '../../config/stream-config.ts';
 import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import { settledSoon } from '../settled-soon.ts';
 import type { StreamContext, StreamPart } from '../stream-context.ts';
@@ -42,7 +41,7 @@ import {
 type StreamView = Pick<
   StreamContext,
   'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'leads' | 'strongReads' | 'closed'
->;
+> & { readonly mirror?: { readonly servesOrigin: boolean } | undefined };
 
 export const directGroup = '_sys_';
 /** How many requests of one stream may wait for the disk. Further ones are dropped, as if the message were lost. */
@@ -78,7 +77,8 @@ export class DirectGet implements StreamPart {
   private readonly msg = new StoredMsg();
   private waiting = 0;
   private finishing: Waits | undefined;
-  private isStarted = false;
+  /** Only `start` and `stop` change it. */
+  isStarted = false;
   /** The replica is leaving, so it starts again only if it has to lead. */
   private isWithdrawn = false;
   private scope: SubscriptionScope = scopes.everybody;
@@ -101,8 +101,8 @@ export class DirectGet implements StreamPart {
   }
 
   onConfig(): void {
-    const { config, leads, strongReads } = this.stream;
-    const names = this.isStarted && (leads || !strongReads.isOn) ? directNames(config) : [];
+    const { leads, strongReads } = this.stream;
+    const names = this.isStarted && (leads || !strongReads.isOn) ? directNames(this.stream) : [];
     if (names.join(' ') === this.listening) return;
     for (const sub of this.subs.splice(0)) this.stream.account.client.unsubscribe(sub);
     this.listening = names.join(' ');
@@ -176,15 +176,16 @@ export class DirectGet implements StreamPart {
   }
 
   private admit(request: DirectGetRequest, reply: string): void {
-    const { strongReads } = this.stream;
-    if (!strongReads.isOn) {
-      this.read(request, reply);
-      return;
-    }
-    strongReads.pass((isCurrent) => {
-      if (isCurrent && !this.stream.closed) this.read(request, reply);
-      else this.respond(reply, directStatus.noMajority);
-    });
+    const { strongReads, replica } = this.stream;
+    if (strongReads.isOn) {
+      strongReads.pass((isCurrent) => {
+        if (isCurrent && !this.stream.closed) this.read(request, reply);
+        else this.respond(reply, directStatus.noMajority);
+      });
+    } else if (replica?.isTooStale === true) {
+      this.respond(reply, directStatus.noMajority);
+      replica.leaveReadsIfStale();
+    } else this.read(request, reply);
   }
 
   private read(request: DirectGetRequest, reply: string): void {
@@ -325,9 +326,10 @@ function hasMoreThanHeaderChoice(request: DirectGetRequest): boolean {
 }
 
 /** Streams whose direct subjects this one answers. */
-function directNames(config: StreamConfig): string[] {
+function directNames({ config, mirror }: StreamView): string[] {
   const names: string[] = [];
   if (config.allow_direct) names.push(config.name);
-  if (config.mirror_direct && config.mirror !== undefined) names.push(config.mirror.name);
+  if (config.mirror_direct && config.mirror !== undefined && mirror?.servesOrigin === true)
+    names.push(config.mirror.name);
   return names;
 }

@@ -105,7 +105,12 @@ export class Pulses implements Patience {
   extraMsFor(peer: PeerId, lastContactMs: number): number {
     const line = this.lines.get(peer);
     const isRunning = line?.contact?.isSilent === false && line.contactBeganMs <= lastContactMs;
-    return isRunning ? extraPulsesOf(this.parts) * raftTimes.heartbeat : 0;
+    return isRunning ? this.allowanceMs : 0;
+  }
+
+  /** How much longer everything may take because this server has many groups. */
+  get allowanceMs(): number {
+    return extraPulsesOf(this.parts) * raftTimes.heartbeat;
   }
 
   private lineTo(peer: PeerId): PulseLine | undefined {

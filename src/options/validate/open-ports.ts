@@ -1,0 +1,64 @@
+/**
+ * The ports that let anybody in although clients need a login. An operator who has set passwords believes that they protect the
+ * accounts. A port for leaf nodes, WebSocket or MQTT has the rules of the client port, unless it names a `no_auth_user`.
+ */
+import { admitsEverybodyElse } from '../../auth/auth-options.ts';
+import type { Options, TlsOptions } from '../types.ts';
+
+/** Whole sentences, for the log and for a finding. */
+export interface OpenPort {
+  readonly cause: string;
+  readonly remedy: string;
+}
+
+export function openPorts(options: Options): OpenPort[] {
+  if (!clientsNeedLogin(options)) return [];
+  return [
+    ...openLink('cluster', options.cluster),
+    ...openLink('gateway', options.gateway),
+    ...openToGuests('websocket', options),
+    ...openToGuests('mqtt', options),
+  ];
+}
+
+function clientsNeedLogin(options: Options): boolean {
+  const { users, nkeys, username, authorization, authCallout, oidc } = options;
+  if (options.operatorJwts.length + options.trustedKeys.length > 0) return true;
+  if (options.noAuthUser !== '' || admitsEverybodyElse(options, false)) return false;
+  const hasSingleLogin = username !== '' || authorization !== '' || authCallout !== undefined;
+  return (
+    hasSingleLogin || users.length + nkeys.length + oidc.length > 0 || isSelective(options.tls)
+  );
+}
+
+/** Without a CA of its own, a port accepts any certificate that a public CA has signed. */
+function isSelective(tls: TlsOptions | undefined): boolean {
+  if (tls?.verify !== true) return false;
+  return tls.caFile !== '' || tls.map || tls.checkKnownUrls || (tls.pinnedCerts?.length ?? 0) > 0;
+}
+
+function openLink(block: string, link: Options['cluster' | 'gateway']): OpenPort[] {
+  if (link.port === 0 || link.username !== '' || isSelective(link.tls)) return [];
+  return [
+    {
+      cause: `The ${block} port needs no login, so anybody who can connect to it can read and write every account.`,
+      remedy: `On all servers, add authorization with a user and a password to the ${block} block, or tls with your own ca_file.`,
+    },
+  ];
+}
+
+/** Permissions show that the operator has decided what strangers may do. */
+function openToGuests(block: 'websocket' | 'mqtt', options: Options): OpenPort[] {
+  const { port, noAuthUser, tls } = options[block];
+  if (port === 0 || noAuthUser === '' || isSelective(tls)) return [];
+  const guest = [...options.users, ...options.nkeys].find(
+    ({ username, nkey }) => username === noAuthUser || nkey === noAuthUser,
+  );
+  if (guest === undefined || guest.permissions !== undefined) return [];
+  return [
+    {
+      cause: `The ${block} port needs no login, and its no_auth_user may read and write everything in its account.`,
+      remedy: `Give that user permissions, or remove no_auth_user from the ${block} block.`,
+    },
+  ];
+}

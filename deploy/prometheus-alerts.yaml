@@ -207,6 +207,13 @@ groups:
         annotations:
           summary: "The server {{ $labels.server_name }} keeps its streams in a temporary folder"
           description: "Stop the server, move its store to a lasting disk, and set store_dir."
+      - alert: NatsPortOpen
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="port_open"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The server {{ $labels.server_name }} has a port that needs no login"
+          description: "Run tnatsd doctor, which names the port, and require a login there."
       - alert: NatsRouteMissing
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="route_missing"})
         for: 1m

@@ -174,6 +174,7 @@ export const slowTests = [
   'test/replication/wrong-clock-timers.test.ts',
   'test/mqtt/leaf-nodes.test.ts',
   'test/fault/odd-http.test.ts',
+  'test/replication/stale-reads.test.ts',
   'test/replication/strong-reads.test.ts',
   'test/sim/cluster/cluster.test.ts',
   'test/mqtt/permissions.test.ts',

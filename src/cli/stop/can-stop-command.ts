@@ -16,6 +16,7 @@ const usageOf = (program: string): string => `Usage: ${program} can-stop [option
        ${program} can-stop [options] -c <file>
 
 Checks that every stream and consumer keeps its majority if this server stops. It stops nothing.
+After a safe result, the checks of other servers count this one as stopped for a minute.
 
     <url>            The monitoring port of the server, such as http://127.0.0.1:8222
     -c <file>        Find that port in the configuration file of a server on this machine

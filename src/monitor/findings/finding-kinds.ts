@@ -351,6 +351,16 @@ export const findingKinds = {
       description: 'Stop the server, move its store to a lasting disk, and set store_dir.',
     },
   },
+  port_open: {
+    severity: 'warning',
+    title: 'open port',
+    about: 'servers',
+    when: 'Clients need a login, but [another port does not](SECURITY.md#ports-without-a-login)',
+    alert: {
+      summary: `The server ${server} has a port that needs no login`,
+      description: 'Run tnatsd doctor, which names the port, and require a login there.',
+    },
+  },
   report_missing: {
     severity: 'warning',
     title: 'no report',

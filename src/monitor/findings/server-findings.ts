@@ -78,6 +78,13 @@ export function* serverFindings(
   if (facts.reloadFailedMs > 0) yield reloadFailed(server, facts.nowMs - facts.reloadFailedMs);
   yield* powerFailure(server, facts);
   if (facts.temporaryStore !== '') yield storeTemporary(server, facts.temporaryStore);
+  for (const { cause, remedy } of facts.openPorts)
+    yield finding(
+      'port_open',
+      { server },
+      `The server ${server} has an open port. ${cause}`,
+      remedy,
+    );
   yield* memoryFindings(server, facts);
   yield* mqttDropFindings(server, facts);
   for (const { account, stream } of facts.quarantined)

@@ -189,6 +189,7 @@ export const decodeServer = record<ServerFacts>({
   possibleLosses: optional(record({ groups: amount, atMs: amount })),
   reloadFailedMs: amount,
   temporaryStore: text,
+  openPorts: list(record({ cause: text, remedy: text })),
   memory: optional(record({ used: amount, max: amount })),
   heap: optional(record({ used: amount, max: amount })),
   mqttDrops: list(record({ account: text, limit: text, count: amount, lastMs: amount, who: text })),

@@ -239,6 +239,8 @@ export interface ServerFacts {
   reloadFailedMs: number;
   /** The path of its store if that is in a temporary folder by default, or else empty. */
   temporaryStore: string;
+  /** The ports that need no login although its clients do. */
+  openPorts: { cause: string; remedy: string }[];
   /** The resident bytes of its process and their limit. */
   memory: { used: number; max: number } | undefined;
   /** The same for V8's heap. */

@@ -4,6 +4,7 @@ import { globalAccountName } from '../../account/account.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { accountOf } from '../../jetstream/meta/group/assignment.ts';
+import { openPorts } from '../../options/validate/open-ports.ts';
 import { inTurns, workTurns } from '../../platform/work-turns.ts';
 import type { MonitorContext } from '../context.ts';
 import { healthFindings, wholeHealth } from '../healthz.ts';
@@ -57,6 +58,7 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
     reloadFailedMs: context.reloadFailedMs ?? 0,
     temporaryStore: context.temporaryStore?.() ?? '',
+    openPorts: openPorts(context.options),
     memory: { used: context.process.residentBytes(), max: context.memoryLimitBytes?.() ?? 0 },
     heap: context.process.heap?.(),
     mqttDrops: (context.mqttDrops?.() ?? [])

@@ -117,6 +117,10 @@ export class RaftGroups {
     this.metaHost.writes.isIndependent = true;
   }
 
+  get pulses(): Pulses | undefined {
+    return this.host.pulses;
+  }
+
   private makePulses(): Pulses | undefined {
     const { parts, all } = this;
     if (parts.pulsing === undefined) return undefined;

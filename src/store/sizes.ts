@@ -33,8 +33,12 @@ export const storeSizes = {
   blockBytes: 8 << 20,
   /** A last block without messages is replaced by a new one when it is larger. */
   drainedBlockBytes: 1 << 20,
-  /** A smaller block is not worth compacting. */
-  compactBytesMin: 16 << 10,
+  /** A smaller block is not worth compacting, because a file takes a page of the disk anyway. */
+  compactBytesMin: 4 << 10,
+  /** Compaction waits until it can free more than this. That is more than a block, so a stream that shrinks from the front needs none. */
+  deadBytes: 8 << 20,
+  /** When it could free more than this, publishers wait as long as they make the stream's files grow. */
+  deadBytesBehind: 32 << 20,
   /** A block ends when it spans this many missing sequences. */
   missingPerBlock: 65_536,
   /** The delay between a change and the next write of index.db. */

@@ -275,6 +275,8 @@ export interface StreamStore extends MessageReads {
   readonly stagedCount: number;
   /** Of a store in memory: what its messages and subjects really take. */
   readonly memoryBytes?: number | undefined;
+  /** Dead space grows faster than compaction frees it, so publishers should wait. */
+  readonly isOutpaced?: boolean;
 
   // ---- staging ----
 

@@ -63,10 +63,10 @@ class FullDisk {
     return this.until(over);
   }
 
-  async create(name: string): Promise<void> {
+  async create(name: string, config: object = {}): Promise<void> {
     const answer = await this.ask(
       `$JS.API.STREAM.CREATE.${name}`,
-      JSON.stringify({ name, subjects: [name] }),
+      JSON.stringify({ name, subjects: [name], ...config }),
     );
     assert.match(answer, /"did_create":true/);
   }
@@ -189,3 +189,30 @@ test('a server that starts on a full disk uses the room that comes later', async
   assert.match(await full.ask('S', large), /"seq":3/);
   await full.stop();
 });
+
+for (const [where, puts, keyOf] of [
+  ['in a block that is mostly alive', 60, (i: number) => (i % 3 === 0 ? 'busy' : i)],
+  ['in the last block', 38, () => 'busy'],
+] as const) {
+  test(`a full disk recovers by itself when another stream has dead space ${where}`, async () => {
+    const full = new FullDisk();
+    await full.start();
+    await full.create('S');
+    await full.create('BUCKET', { subjects: ['k.*'], max_msgs_per_subject: 1 });
+    for (let i = 0; i < puts; i++) await full.ask(`k.${keyOf(i)}`, 'x'.repeat(100_000));
+    const keys = await full.messages('BUCKET');
+    await full.sleep(10_000);
+    const { disk } = full.machine.platform;
+    const before = disk.readFileSync('/store/jetstream/$G/streams/BUCKET/msgs/1.blk').length;
+    full.takeAll();
+    const isRefused = async (): Promise<boolean> =>
+      (await full.ask('S', 'x'.repeat(100_000))).includes('"err_code":10023');
+    for (let stored = 0; !(await isRefused()); stored++) assert.ok(stored < 1000);
+    await full.sleep(10_000);
+    const after = disk.readFileSync('/store/jetstream/$G/streams/BUCKET/msgs/1.blk').length;
+    assert.ok(after < before - 1_000_000, `the block has ${after} of ${before} bytes`);
+    assert.equal(await full.messages('BUCKET'), keys);
+    assert.match(await full.ask('S', 'again'), /"seq":[1-9]/);
+    await full.stop();
+  });
+}

@@ -14,6 +14,7 @@ import { eachInPieces, inTurns, workTurns } from '../../platform/work-turns.ts';
 import type { Committer } from '../../store/committer.ts';
 import { DeletionMarks } from '../../store/deletion-marks.ts';
 import { BlockCache } from '../../store/file/block-cache.ts';
+import { DiskSpace } from '../../store/file/disk-space.ts';
 import type { FileStoreParts, StoreEncryption } from '../../store/file/store-parts.ts';
 import { ObjectCache } from '../../store/offload/object-cache.ts';
 import type { OffloadService } from '../../store/offload/offload-service.ts';
@@ -115,6 +116,7 @@ export class JetStream implements JetStreamContext {
   private readonly warnings = new Map<string, number>();
   /** A server without an `offload` block has it too, for what other replicas have read for it. */
   readonly offloadCache = new ObjectCache();
+  readonly diskSpace: DiskSpace;
   private readonly cache = new BlockCache();
   private readonly sweeping: Timer;
   private readonly listener: ApiListener;
@@ -136,6 +138,13 @@ export class JetStream implements JetStreamContext {
     this.storeDir = parts.storeDir;
     this.folders = new StreamFolders(host, parts.storeDir);
     this.deletionMarks = new DeletionMarks(host, parts.storeDir);
+    this.diskSpace = new DiskSpace({
+      disk: host.disk,
+      clock: host.clock,
+      directory: parts.storeDir,
+      availableBytes: () => (this.hangError ? undefined : host.availableBytes?.(parts.storeDir)),
+      isFull: () => this.isDiskFull || this.committer.refusal !== undefined,
+    });
     this.maxMemory = parts.maxMemory;
     this.maxStore = parts.maxStore;
     this.memoryCapacity = new MemoryCapacity(parts.memoryLimit ?? 0, () => this.memoryOfStreams());
@@ -163,6 +172,10 @@ export class JetStream implements JetStreamContext {
     if (now <= this.maxStore) return false;
     this.maxStore = now;
     return true;
+  }
+
+  get isDiskFull(): boolean {
+    return this.committer.isOutOfSpace === true || this.fullError !== undefined;
   }
 
   get isClustered(): boolean {
@@ -274,6 +287,7 @@ export class JetStream implements JetStreamContext {
       random,
       committer: this.committer,
       cache: this.cache,
+      space: this.diskSpace,
       name: stream,
       directory: `${this.storeDir}/${path}`,
       path,

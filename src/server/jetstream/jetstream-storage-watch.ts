@@ -23,6 +23,7 @@ export class JetStreamStorageWatch {
     this.timer = js.host.timers.every(everyMs, () => {
       this.setHanging(disk.tick(everyMs));
       this.look();
+      js.diskSpace.check();
     });
   }
 
@@ -35,14 +36,13 @@ export class JetStreamStorageWatch {
   }
 
   private look(): void {
-    const { committer, host, fullError } = this.js;
+    const { committer, host, isDiskFull } = this.js;
     const { error } = committer;
-    const isOutOfSpace = committer.isOutOfSpace === true || fullError !== undefined;
     if (error === undefined && this.hadError)
       host.logger.notice('JetStream store: writing works again');
-    if (isOutOfSpace && !this.wasFull) this.tell();
+    if (isDiskFull && !this.wasFull) this.tell();
     this.hadError = error !== undefined;
-    this.wasFull = isOutOfSpace;
+    this.wasFull = isDiskFull;
   }
 
   private tell(): void {

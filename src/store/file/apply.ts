@@ -22,6 +22,8 @@ export class Applier {
   readonly markersDue = new Set<string>();
   /** The bytes that limits have removed from the front of the stream. The owner resets it. */
   limitedBytes = 0;
+  /** The size of all messages that were removed one by one. */
+  removedBytes = 0;
   /** The subject of the last message, which a removal by a limit usually has too. The entry holds while the tree has this version. */
   private readonly recent = { subject: '', entry: -1, version: -1 };
 
@@ -124,6 +126,7 @@ export class Applier {
     core.msgs--;
     core.bytes -= size;
     core.changes++;
+    this.removedBytes += size;
     const left = entry < 0 ? 0 : subjects.remove(entry, sequence);
     block.removeMessage(sequence, size);
     core.timed.removed(sequence);

@@ -16,6 +16,7 @@ import { BlockReads } from './block-reads.ts';
 import { BlockRemovals } from './block-removals.ts';
 import { blockBytesFor } from './block-size.ts';
 import { Compaction } from './compaction.ts';
+import { CompactionPace } from './compaction-pace.ts';
 import { Damage } from './damage.ts';
 import { Expiry } from './expiry.ts';
 import { FrontCut } from './front-cut.ts';
@@ -109,14 +110,15 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     beforeGap: () => gone.beforeGap(),
     onDrained: () => {
       void remains.dropNotes();
-      maintenance.wake();
+      maintenance.onBlocksFreed();
     },
   });
   const life = new BlockLife({ core, tail, staging, remover });
   const local = new LocalBlocks(core, loader, remover);
   const compaction = new Compaction(core, loader, remover, life, indexer);
+  const pace = new CompactionPace({ core, compaction, tail, applier, staging });
   const maintenance = new Maintenance(core, keys, loader, compaction, {
-    tail: () => tail.block,
+    pace,
     beforeIndex: () => gone.catchUp(),
     formerIndexes: indexer.formers,
   });
@@ -126,7 +128,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     loader,
     onReleased: () => {
       remover.onReleased();
-      maintenance.wake();
+      maintenance.onBlocksFreed();
     },
   });
   const lostSubjects = new LostSubjects(core, new BlockMessages(core, indexFiles, loader));
@@ -187,5 +189,6 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     lineage,
     close,
   });
-  return { ...parts, ...reading, offload, commits, remover, remains, retry, lostSubjects, damage };
+  const background = { pace, remover, remains, retry };
+  return { ...parts, ...reading, ...background, offload, commits, lostSubjects, damage };
 }

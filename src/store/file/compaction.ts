@@ -1,9 +1,9 @@
 /**
- * Rewrites blocks in the background: to drop dead records when they are more than half (as nats-server), to drop
- * erased or unreadable bytes, and to compress, if the stream is configured so. It works on one block at a time, in
- * pieces. The new file replaces the old one by rename, after the journal has released it (`retire`).
+ * Rewrites blocks in the background: to drop dead records when that is worth it (dead-space.ts), to drop
+ * erased or unreadable bytes, and to compress, if the stream is configured so. It works in pieces.
+ * The new file replaces the old one by rename, after the journal has released it (`retire`).
  *
- * Dead, erased and skipped messages are dropped, and tombstones whose message is in no older block. Records that have the
+ * Dead, erased and skipped messages are dropped, and tombstones whose message is in no older file. Records that have the
  * stream's last sequence stay, and so do removed messages that a snapshot still has to read. A block without messages is
  * rewritten for its tombstones, and leaves the stream if it needs none. Afterwards the table of segments is complete.
  *
@@ -13,15 +13,18 @@
 
 import { invariant } from '../../base/invariant.ts';
 import { encodeS2Block } from '../../codec/s2-block.ts';
+import { isOutOfSpace } from '../commit/write-all.ts';
 import { isCompressedBlock } from '../format/block-compression.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import { type EncodedBlock, encodeBlockFile } from './block-file.ts';
 import type { Indexer } from './block-index/indexer.ts';
 import type { BlockLife } from './block-life.ts';
+import { DeadSpace, type SpaceSurvey } from './dead-space.ts';
 import { LengthSums } from './length-sums.ts';
 import type { Loader } from './loader.ts';
 import {
+  emptyRecordBytes,
   isStubAt,
   kindAt,
   recordKinds,
@@ -37,6 +40,10 @@ import type { StoreCore } from './store-core.ts';
 import { filePermissions } from './store-parts.ts';
 
 const sampleBytes = 64 << 10;
+/** A copy lets others run after this many segments, which take a millisecond or two. */
+const segmentsPerPiece = 8;
+/** A block that a full disk has refused is tried again after this time. After other errors it waits for the next index.db. */
+export const fullDiskRetryMs = 1000;
 
 /** Other records for a block: its messages as stubs, or the other way round (offload/conversions.ts). */
 export interface Conversion {
@@ -67,24 +74,23 @@ interface Rewritten {
   lastHi: number;
   lastLo: number;
   tombstones: number;
-  /** The older blocks that its tombstones are for. */
-  readonly buries: Set<Block>;
-  /** Some tombstones are only for files that are about to be deleted. */
-  isForLeaving: boolean;
+  /** As in `Leftovers`. */
+  readonly buries: Map<Block, number>;
+  forLeaving: number;
   /** Removed messages that stay for a snapshot. */
   readonly dead: Set<number>;
 }
 
 /** The results of earlier attempts to compact a block. */
 interface Attempts {
-  /** How many messages it had when it was rewritten. Another rewrite gains nothing while that number stays the same. */
-  compactWith?: number;
-  /** The older blocks that its tombstones are for. */
-  buries?: readonly Block[];
   isCompressionTried?: boolean;
-  /** Its file cannot be read, or the disk is full. It is not tried again before `demand` or the next start. */
+  /** Its file cannot be read, or the disk is full. It is not tried again before `demand` or `retryAtMs`. */
   error?: Error | undefined;
+  retryAtMs?: number;
 }
+
+/** `changed`: the block was written to meanwhile, and is still a candidate. `failed`: see `errorOf`. */
+export type Outcome = 'done' | 'changed' | 'failed';
 
 const noAttempts: Readonly<Attempts> = {};
 
@@ -96,6 +102,7 @@ export class Compaction {
   private readonly remover: Remover;
   private readonly life: Life;
   private readonly indexer: Indexer;
+  private readonly space: DeadSpace;
   private readonly attempts = new WeakMap<Block, Attempts>();
 
   constructor(core: StoreCore, loader: Loader, remover: Remover, life: Life, indexer: Indexer) {
@@ -104,13 +111,20 @@ export class Compaction {
     this.core = core;
     this.remover = remover;
     this.loader = loader;
+    this.space = new DeadSpace(core, remover);
   }
 
-  /** The block to rewrite first, if any. It is never `tail`. */
-  candidate(tail: Block): Block | undefined {
-    const { blocks } = this.core;
-    const isWanted = (block: Block): boolean => block !== tail && this.wants(block);
-    return blocks.find((block) => block.mustCompact && isWanted(block)) ?? blocks.find(isWanted);
+  /** A block with bytes that must leave the disk. The last block is never a candidate, because it is not at rest. */
+  demanded(): Block | undefined {
+    return this.core.blocks.find((block) => block.mustCompact && this.canRewrite(block));
+  }
+
+  survey(isShort: boolean): SpaceSurvey {
+    return this.space.survey((block) => this.canRewrite(block), isShort);
+  }
+
+  uncompressed(): Block | undefined {
+    return this.core.blocks.find((block) => this.wantsCompression(block) && this.canRewrite(block));
   }
 
   /** Makes the block a candidate, also if an earlier attempt has failed. */
@@ -119,24 +133,25 @@ export class Compaction {
     this.note(block, { error: undefined });
   }
 
+  /** Some block has to be tried again. */
+  get hasFailed(): boolean {
+    return this.core.blocks.some((block) => this.errorOf(block) !== undefined);
+  }
+
   errorOf(block: Block): Error | undefined {
     return this.attemptsOf(block).error;
   }
 
-  private wants(block: Block): boolean {
-    const { error, isCompressionTried, buries = [] } = this.attemptsOf(block);
-    if (!block.isAtRest || error !== undefined) return false;
-    if (block.mustCompact) return true;
-    if (block.readers > 0) return false;
-    if (block.msgs === 0) {
-      if (this.remover.pendingThrough > 0) return false;
-      return !this.isCompact(block) || buries.some((older) => this.isBare(older));
-    }
-    if (block.isOffloaded === true && block.fileSize < 0) return true;
-    if (this.core.config.compression === 's2' && block.fileSize < 0 && isCompressionTried !== true)
-      return true;
-    if (block.size < storeSizes.compactBytesMin) return false;
-    return block.size >= 0 && block.bytes * 2 < block.size && !this.isCompact(block);
+  private canRewrite(block: Block): boolean {
+    if (!block.isAtRest || (block.readers > 0 && !block.mustCompact)) return false;
+    const { error, retryAtMs = 0 } = this.attemptsOf(block);
+    return error === undefined || this.core.parts.clock.monotonicMs() >= retryAtMs;
+  }
+
+  private wantsCompression(block: Block): boolean {
+    if (block.msgs === 0 || block.fileSize >= 0) return false;
+    if (block.isOffloaded === true) return true;
+    return this.core.config.compression === 's2' && !this.attemptsOf(block).isCompressionTried;
   }
 
   private attemptsOf(block: Block): Readonly<Attempts> {
@@ -147,30 +162,30 @@ export class Compaction {
     this.attempts.set(block, { ...this.attemptsOf(block), ...news });
   }
 
-  private isCompact(block: Block): boolean {
-    return this.attemptsOf(block).compactWith === block.msgs;
+  /** `isForSpace`: a survey has chosen the block. It never rejects. */
+  async run(block: Block, isForSpace: boolean): Promise<Outcome> {
+    try {
+      return (await this.attempt(block, isForSpace)) ? 'done' : 'changed';
+    } catch (error) {
+      const delayMs = isOutOfSpace(error) ? fullDiskRetryMs : storeSizes.indexDelayMs;
+      const retryAtMs = this.core.parts.clock.monotonicMs() + delayMs;
+      this.note(block, { error: error as Error, retryAtMs });
+      return 'failed';
+    }
   }
 
-  /** The block has no record of a message any more. */
-  private isBare(block: Block): boolean {
-    return block.removed || (block.msgs === 0 && this.isCompact(block) && !block.unsettled);
-  }
-
-  /** False: the block changed meanwhile, and is still a candidate. It never rejects. */
-  run(block: Block): Promise<boolean> {
-    return this.attempt(block).catch((error: Error) => {
-      this.note(block, { error });
-      return true;
-    });
-  }
-
-  private async attempt(block: Block): Promise<boolean> {
+  private async attempt(block: Block, isForSpace: boolean): Promise<boolean> {
+    const isWanted = (): boolean =>
+      this.canRewrite(block) && (isForSpace || block.mustCompact || this.wantsCompression(block));
     if (block.number <= this.core.highestAtStart && !this.attempts.has(block))
       await this.sample(block);
-    if (!this.wants(block)) return true;
+    this.note(block, { error: undefined });
+    if (!isWanted()) return true;
+    // Otherwise it would keep the tombstones for files that are gone in a moment.
+    if (block.tombstones !== 0 && !block.mustCompact) await this.remover.idle();
     await this.loader.completeTable(block);
     // It may be compressed already.
-    if (!this.wants(block)) return true;
+    if (!isWanted()) return true;
     return this.rewriteOrUndo(block);
   }
 
@@ -191,10 +206,14 @@ export class Compaction {
     } finally {
       if (!isDone) {
         block.mustCompact ||= must;
-        // A half-written copy would keep a disk full.
-        await this.core.parts.disk.unlink(this.core.blockPath(block, '.new')).catch(() => {});
+        await this.removeCopy(block);
       }
     }
+  }
+
+  /** A half-written copy would keep a disk full. */
+  private removeCopy(block: Block): Promise<void> {
+    return this.core.parts.disk.unlink(this.core.blockPath(block, '.new')).catch(() => {});
   }
 
   /** The record of the stream's last sequence is about to be dropped, and may have no tombstone. */
@@ -214,7 +233,8 @@ export class Compaction {
   }
 
   private async rewrite(block: Block, conversion?: Conversion): Promise<boolean> {
-    const { generation, msgs } = block;
+    const { generation, msgs, bytes: liveBytes } = block;
+    const cleanBelow = this.space.firstUnapplied();
     const { version } = conversion ?? block;
     const same = () =>
       !block.removed &&
@@ -233,19 +253,41 @@ export class Compaction {
     await conversion?.makeRoom?.();
     if (!same()) return false;
     let indexed: Promise<void> | undefined;
-    const isReplaced = await this.replace(block, bytes.file, same, () => {
+    const install = (): void => {
       this.install(block, made, bytes);
-      // Another rewrite can only free the records that die from now on.
-      const isProvisional = made.dead.size > 0 || (msgs === 0 && made.isForLeaving);
-      this.note(block, {
-        compactWith: isProvisional ? -1 : msgs,
-        buries: [...made.buries],
-        isCompressionTried: this.core.config.compression === 's2',
+      // What stays for a snapshot is freed by another rewrite.
+      const isFinal = made.dead.size === 0;
+      const otherBytes = made.size - liveBytes - made.tombstones * emptyRecordBytes;
+      this.space.onRewritten(block, {
+        buries: made.buries,
+        forLeaving: made.forLeaving,
+        otherBytes: isFinal ? Math.max(0, otherBytes) : 0,
+        cleanBelow: isFinal ? cleanBelow : 0,
       });
+      this.note(block, { isCompressionTried: this.core.config.compression === 's2' });
       indexed = this.indexer.onRewritten(block, made.chunks);
+    };
+    const replace = (): Promise<boolean> => this.replace(block, bytes.file, same, install);
+    const isReplaced = await replace().catch((error: unknown) => {
+      if (conversion !== undefined || !isOutOfSpace(error) || block.unsettled) throw error;
+      return this.withReserve(block, replace, error);
     });
     await indexed;
     return isReplaced;
+  }
+
+  /** Tries again with the room that the server holds back. Rejects with `error` if there is no reserve. */
+  private withReserve(
+    block: Block,
+    replace: () => Promise<boolean>,
+    error: unknown,
+  ): Promise<boolean> {
+    const reserve = this.core.parts.space?.reserve;
+    if (reserve === undefined) throw error;
+    return reserve.lend(async (free) => {
+      await free();
+      return replace().finally(() => this.removeCopy(block));
+    });
   }
 
   private async retire(block: Block): Promise<boolean> {
@@ -264,7 +306,7 @@ export class Compaction {
       const segment = block.segments[i] ?? (await this.loader.segmentAt(block, i));
       if (segment === undefined || block.removed) return undefined;
       this.copySegment(block, segment, made);
-      await this.core.turns.next();
+      if (i % segmentsPerPiece === 0) await this.core.turns.next();
     }
     return made;
   }
@@ -306,7 +348,8 @@ export class Compaction {
     made.sums.learn({ view: viewOf(chunk), start: made.size, used });
     made.starts.push(made.size);
     made.floors.push(floor);
-    made.chunks.push(chunk.subarray(0, used));
+    // A few records must not hold the memory of a whole segment.
+    made.chunks.push(2 * used < chunk.length ? copyOf(chunk, used) : chunk.subarray(0, used));
     made.size += used;
   }
 
@@ -330,12 +373,15 @@ export class Compaction {
   private keepsTombstone(block: Block, sequence: number, made: Rewritten): boolean {
     const { core } = this;
     const older = core.blocks[core.blockFrom(sequence)];
-    const isInOlder = older !== undefined && older.number < block.number && !this.isBare(older);
+    const isInOlder =
+      older !== undefined &&
+      older.number < block.number &&
+      this.space.needsTombstones(older, block);
     // The file of a block that has left the stream may come back with a crash.
     const isInLeaving = sequence <= this.remover.pendingThrough;
     if (!isInOlder && !isInLeaving) return made.dead.has(sequence) || sequence >= core.lastSequence;
-    if (isInOlder) made.buries.add(older);
-    else made.isForLeaving = true;
+    if (isInOlder) made.buries.set(older, (made.buries.get(older) ?? 0) + 1);
+    else made.forLeaving++;
     made.tombstones++;
     return true;
   }
@@ -416,6 +462,12 @@ export class Compaction {
   }
 }
 
+function copyOf(bytes: Buffer, length: number): Buffer {
+  const copy = Buffer.allocUnsafeSlow(length);
+  bytes.copy(copy, 0, 0, length);
+  return copy;
+}
+
 function nothingRewritten(isOffloaded: boolean): Rewritten {
   return {
     chunks: [],
@@ -429,8 +481,8 @@ function nothingRewritten(isOffloaded: boolean): Rewritten {
     lastHi: 0,
     lastLo: 0,
     tombstones: 0,
-    buries: new Set(),
-    isForLeaving: false,
+    buries: new Map(),
+    forLeaving: 0,
     dead: new Set(),
   };
 }

@@ -1,6 +1,6 @@
 /**
- * A block can only leave the disk by way of a new file with its stubs. So while blocks wait, as in an outage, this file holds some
- * space back. Otherwise a disk that has filled up would stay full.
+ * A block can only shrink by way of a new file, which has its live messages or its stubs. So this file holds some space back.
+ * Otherwise a disk that has filled up would stay full.
  */
 import { createHash } from 'node:crypto';
 import { FewAtATime } from '../../base/few-at-a-time.ts';
@@ -8,19 +8,23 @@ import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { type FileStoreParts, filePermissions } from './store-parts.ts';
 
 /** The content of all reserves. It looks random, because a file system may compress zeros away. */
-let noise = Buffer.alloc(0);
-const pattern = (outputLength: number): Buffer => createHash('shake128', { outputLength }).digest();
+let pattern: Buffer | undefined;
+
+function noise(bytes: number): Buffer {
+  pattern ??= createHash('shake128', { outputLength: 1 << 20 }).digest();
+  return Buffer.alloc(bytes, pattern);
+}
 
 export class DiskReserve {
-  private readonly parts: FileStoreParts;
+  private readonly parts: Pick<FileStoreParts, 'disk' | 'directory'>;
   private readonly path: string;
   private readonly inOrder = new FewAtATime(1);
   /** Undefined before the first look. */
   private bytes: number | undefined;
 
-  constructor(parts: FileStoreParts) {
+  constructor(parts: DiskReserve['parts'], name = 'msgs/reserve.tnatsd') {
     this.parts = parts;
-    this.path = `${parts.directory}/msgs/reserve.tnatsd`;
+    this.path = `${parts.directory}/${name}`;
   }
 
   /** Holds back at least so many bytes if the disk has them, or nothing with 0. */
@@ -44,9 +48,8 @@ export class DiskReserve {
     const { disk } = this.parts;
     this.bytes ??= await this.measure();
     if (this.bytes >= bytes) return;
-    if (noise.length < bytes) noise = Buffer.alloc(bytes, pattern(Math.min(bytes, 1 << 20)));
     // If the write fails, a part is better than nothing.
-    await disk.writeFile(this.path, noise.subarray(0, bytes), filePermissions).catch(() => {});
+    await disk.writeFile(this.path, noise(bytes), filePermissions).catch(() => {});
     this.bytes = await this.measure();
   }
 

@@ -93,6 +93,10 @@ export class FileStreamStore implements StreamStore {
     return this.staging.bytes;
   }
 
+  get isOutpaced(): boolean {
+    return this.parts.pace.isOutpaced;
+  }
+
   get stagedCount(): number {
     return this.staging.queue.length + this.changes.length;
   }

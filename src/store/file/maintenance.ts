@@ -1,16 +1,21 @@
 /**
- * The background work of a store, done one task at a time: compaction, compression, and writing index.db. It begins
- * within two minutes of a change that calls for it, at once for an erasure, and stops when the store is closed.
+ * The background work of a store, done one task at a time: compaction, compression, and writing index.db. It stops
+ * when the store is closed.
+ *
+ * A round begins at once for an erasure, and when there is much dead space (compaction-pace.ts). The latter does only what is
+ * urgent. All other rounds are thorough, and one of those follows within `indexDelayMs` of any change.
  *
  * A large stream writes index.db more often, because a start after a crash costs as much as what has changed since
  * (saved-state.ts).
  */
 
 import type { Timer } from '../../platform/clock.ts';
+import { isOutOfSpace } from '../commit/write-all.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { FormerIndexes } from './block-index/former-indexes.ts';
-import type { Compaction, Conversion } from './compaction.ts';
+import { type Compaction, type Conversion, fullDiskRetryMs } from './compaction.ts';
+import type { CompactionPace } from './compaction-pace.ts';
 import { type IndexWrites, indexWrites } from './index-writes.ts';
 import type { Loader } from './loader.ts';
 import { changesBetweenSaves, gainsFromSavedState } from './saved-state.ts';
@@ -19,11 +24,11 @@ import type { StoreKeys } from './store-keys.ts';
 import { writeIndex } from './write-index.ts';
 
 const delayMs = 1000;
-/** How often one round tries a block that changes while it is rewritten. */
+/** How often one round tries a block that changes while it is rewritten, or for which the disk has no room. */
 const triesMax = 3;
 
 export interface MaintenanceHost {
-  tail(): Block;
+  readonly pace: CompactionPace;
   /** A start does not use an index while the journal has notes of removals. This moves them to their file. */
   beforeIndex(): Promise<void>;
   readonly formerIndexes: Pick<FormerIndexes, 'mark' | 'release'>;
@@ -40,6 +45,10 @@ export class Maintenance {
   private timer: Timer | undefined = undefined;
   private running: Promise<void> | undefined = undefined;
   private stopped = false;
+  /** The round under way, or the next one, also does what could wait. */
+  private isThorough = false;
+  /** The disk had no room for a block of this round. */
+  private wasRefused = false;
   private indexMs: number;
   /** The number of changes that index.db shows, and that it would show had the last attempt worked. */
   private indexed = 0;
@@ -64,12 +73,20 @@ export class Maintenance {
     this.writes = indexWrites(core.parts.scheduler);
     this.indexMs = core.parts.clock.monotonicMs();
     this.isOutdated = core.rebuilt;
+    host.pace.onShortage = this.retry;
   }
 
   /** Called after a change that may call for maintenance. It is cheap. */
   wake(): void {
     if (this.running === undefined && this.isFarBehind()) this.start();
     else if (this.timer === undefined) this.wakeAfter(delayMs);
+    if (!this.stopped && this.host.pace.isDue()) this.startRound();
+  }
+
+  /** Files were deleted, or a snapshot has let go of a block. That may make others worth compacting. */
+  onBlocksFreed(): void {
+    this.host.pace.invalidate();
+    this.wake();
   }
 
   private wakeAfter(ms: number): void {
@@ -81,19 +98,35 @@ export class Maintenance {
     });
   }
 
+  private start(first?: Promise<unknown>): void {
+    this.isThorough = true;
+    this.startRound(first);
+  }
+
   /** The round waits for `first`. */
-  private start(first: Promise<unknown> = Promise.resolve()): void {
+  private startRound(first: Promise<unknown> = Promise.resolve()): void {
     if (this.stopped) return;
     // The caller may be applying a batch.
     this.running ??= first
       .then(() => this.run())
       .catch(() => {})
-      .finally(() => {
-        this.running = undefined;
-        this.notify();
-        if (this.core.changes !== this.indexed || this.next() !== undefined)
-          this.wakeAfter(storeSizes.indexDelayMs);
-      });
+      .finally(() => this.endRound());
+  }
+
+  private endRound(): void {
+    const { core, isThorough, wasRefused } = this;
+    this.running = undefined;
+    this.wasRefused = false;
+    this.notify();
+    if (this.stopped) return;
+    const hasWork = this.next().blocks.length > 0 || this.compaction.hasFailed;
+    this.isThorough = false;
+    this.host.pace.onIdle();
+    if (wasRefused) this.wakeAfter(fullDiskRetryMs);
+    // Frequent short rounds must not put off the thorough one.
+    else if (!isThorough && this.timer !== undefined) return;
+    else if (!isThorough || hasWork || core.changes !== this.indexed)
+      this.wakeAfter(storeSizes.indexDelayMs);
   }
 
   private isFarBehind(): boolean {
@@ -114,8 +147,14 @@ export class Maintenance {
     return this.isFarBehind() || (isTime && core.changes !== this.indexed);
   }
 
-  private next(): Block | undefined {
-    return this.stopped ? undefined : this.compaction.candidate(this.host.tail());
+  private next(): { readonly blocks: readonly Block[]; readonly isForSpace: boolean } {
+    const { compaction, isThorough } = this;
+    if (this.stopped) return { blocks: [], isForSpace: false };
+    const demanded = compaction.demanded();
+    const sparse = demanded === undefined ? this.host.pace.next(isThorough) : [];
+    if (sparse.length > 0) return { blocks: sparse, isForSpace: true };
+    const block = demanded ?? (isThorough ? compaction.uncompressed() : undefined);
+    return { blocks: block === undefined ? [] : [block], isForSpace: false };
   }
 
   private notify(): void {
@@ -142,19 +181,34 @@ export class Maintenance {
   /** As `Compaction.convert`, when no other work is running. */
   async convert(block: Block, conversion: Conversion): Promise<boolean> {
     while (this.running !== undefined) await this.running;
-    if (this.stopped || block === this.host.tail()) return false;
+    if (this.stopped || !block.closed) return false;
     const converted = this.compaction.convert(block, conversion);
     this.start(converted.catch(() => {}));
     return converted;
   }
 
-  private async run(): Promise<void> {
+  private async rewriteBlocks(): Promise<void> {
+    const { compaction } = this;
+    const failed = new Set<Block>();
     for (let failures = 0; failures < triesMax; this.notify()) {
-      const block = this.next();
-      if (block === undefined) break;
-      if (!block.mustCompact && this.isFarBehind()) await this.index().catch(() => {});
-      if (!(await this.compaction.run(block))) failures++;
+      const { blocks, isForSpace } = this.next();
+      if (blocks.length === 0) return;
+      if (!blocks[0]!.mustCompact && this.isFarBehind()) await this.index().catch(() => {});
+      const rewrite = async (block: Block): Promise<void> => {
+        const outcome = await compaction.run(block, isForSpace);
+        if (outcome === 'done') return;
+        const isRefused = outcome === 'failed' && isOutOfSpace(compaction.errorOf(block));
+        this.wasRefused ||= isRefused;
+        // A few unreadable blocks must not keep the round from the others.
+        if (outcome === 'changed' || isRefused || failed.has(block)) failures++;
+        failed.add(block);
+      };
+      await Promise.all(blocks.map(rewrite));
     }
+  }
+
+  private async run(): Promise<void> {
+    await this.rewriteBlocks();
     if (this.stopped) return;
     if (!this.isIndexDue()) {
       // A block is deleted a moment after the change that emptied it, which index.db may show already.
@@ -205,6 +259,6 @@ export class Maintenance {
     this.writes.withdraw(this.retry);
     this.timer?.clear();
     this.timer = undefined;
-    await this.idle();
+    await Promise.all([this.host.pace.stop(), this.idle()]);
   }
 }

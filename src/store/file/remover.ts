@@ -53,6 +53,7 @@ export class Remover {
 
   /** Adds the block when `ready` has resolved. */
   async addAfter(block: Block, ready: Promise<void>): Promise<void> {
+    this.pendingThrough = Math.max(this.pendingThrough, block.lastSequence);
     this.announced.push(block);
     this.adding.set(block, ready);
     await ready;
@@ -105,7 +106,7 @@ export class Remover {
       for (const block of batch) await this.removeKey(block);
       for (const block of batch) await this.host.dropIndex(block);
     }
-    if (this.left.length > 0 || this.held.length > 0) return;
+    if (this.isStuck) return;
     this.pendingThrough = 0;
     this.host.onDrained();
   }
@@ -153,6 +154,11 @@ export class Remover {
   /** No file of a block that has left the stream can come back. */
   get isDrained(): boolean {
     return this.pendingThrough === 0 && this.announced.length === 0;
+  }
+
+  /** Some files stay although nothing is left to remove now. */
+  get isStuck(): boolean {
+    return this.left.length + this.held.length + this.announced.length > 0;
   }
 
   /** Resolves when the file of a block that has left the stream is gone. Otherwise it rejects with the reason. */

@@ -5,6 +5,7 @@ import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Committer } from '../committer.ts';
 import type { BlockCache } from './block-cache.ts';
+import type { DiskSpace } from './disk-space.ts';
 
 export interface StoreEncryption {
   /** The configured key. */
@@ -29,6 +30,8 @@ export interface FileStoreParts {
   readonly logger?: Logger | undefined;
   /** Shared by all streams of the server; a store of its own has a cache of its own. */
   readonly cache?: BlockCache | undefined;
+  /** Shared too. Without it, a store does not notice that space is short, and has no reserve. */
+  readonly space?: DiskSpace | undefined;
   /** Name of the stream. */
   readonly name: string;
   /** The stream's directory, absolute. */

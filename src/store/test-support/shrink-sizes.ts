@@ -84,6 +84,8 @@ const smallOfSecondGenerator = {
   offloadPieceBytes: [2000, 20_000],
   offloadDelayMs: [1, 10],
   standInMs: [200, 3000],
+  deadBytes: [1, 2000, 10_000],
+  deadBytesBehind: [20_000, 100_000],
 };
 
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */

@@ -7,8 +7,14 @@ import { Orders } from '../../platform/sim/sim-orders.ts';
 import { openCommitter } from '../commit/open-committer.ts';
 import type { Committer } from '../committer.ts';
 import { type FileConsumerStore, openConsumerStore } from '../consumer/file-consumer-store.ts';
-import { BlockCache, type FileStreamStore, openFileStore } from '../file/file-store.ts';
+import {
+  BlockCache,
+  type FileStoreParts,
+  type FileStreamStore,
+  openFileStore,
+} from '../file/file-store.ts';
 import { untouchedConsumer } from '../format/consumer-state.ts';
+import type { StoreConfig } from '../stream-store.ts';
 import { plainConfig } from './plain-config.ts';
 import { into, msg, RecordingListener } from './store-testing.ts';
 
@@ -77,8 +83,17 @@ export class StoreWorld {
     };
   }
 
-  stream(name: string): Promise<FileStreamStore> {
-    return openFileStore(this.parts(name), plainConfig, new RecordingListener());
+  stream(
+    name: string,
+    config: Partial<StoreConfig> = {},
+    parts: Partial<FileStoreParts> = {},
+    listener = new RecordingListener(),
+  ): Promise<FileStreamStore> {
+    return openFileStore(
+      { ...this.parts(name), ...parts },
+      { ...plainConfig, ...config },
+      listener,
+    );
   }
 
   async consumer(stream: string, name: string): Promise<FileConsumerStore> {

@@ -80,6 +80,10 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     return this.local.memoryBytes;
   }
 
+  get isOutpaced(): boolean {
+    return this.local.isOutpaced === true;
+  }
+
   get stagedCount(): number {
     return this.local.stagedCount + (this.proposals?.count ?? 0);
   }

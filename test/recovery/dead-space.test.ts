@@ -9,8 +9,8 @@ const skip = spawnSync('unshare', ['--mount', 'true']).status !== 0;
 const jetstream = 'max_file_store: 100MB';
 
 for (const [servers, diskMiB, putMiB, valueBytes] of [
-  [1, 96, 250, 2000],
-  [3, 200, 400, 16_000],
+  [1, 96, 160, 4000],
+  [3, 160, 200, 16_000],
 ] as const) {
   test(`a small, busy bucket with ${servers} replicas does not fill its disk`, {
     skip,

@@ -286,7 +286,11 @@ export class Compaction {
     if (reserve === undefined) throw error;
     return reserve.lend(async (free) => {
       await free();
-      return replace().finally(() => this.removeCopy(block));
+      try {
+        return await replace();
+      } finally {
+        await this.removeCopy(block);
+      }
     });
   }
 

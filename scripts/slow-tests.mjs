@@ -15,6 +15,8 @@ export const slowTests = [
   'file/length-sums.test.ts',
   'recovery/full-disks.test.ts',
   'recovery/advice.test.ts',
+  'recovery/dead-space.test.ts',
+  'file/space-bound.test.ts',
   'recovery/repair.test.ts',
   'recovery/from-bucket.test.ts',
   'recovery/undelete.test.ts',

@@ -43,7 +43,7 @@ export const storeFiles = {
     effect: 'After a crash, the journal is [compared with the files](UPGRADE.md#from-and-to-nats-server) before it is replayed.' },
   lock: { folder: 'store', names: ['.tnatsd.lock/<claim>', '.tnatsd.lock.<id>/<claim>'], holds: 'which server has the store', format: 'mark', hasChecksum: false,
     effect: 'A stopped server does not need it. Do not remove it while the server runs.' },
-  'cluster reserve': { folder: 'store', names: ['reserve.<n>.tnatsd'], holds: 'in a cluster, space for purges and deletes on [a full disk](TROUBLESHOOTING.md#the-disk-is-full)', format: 'mark', hasChecksum: false,
+  'cluster reserve': { folder: 'store', names: ['reserve.<n>.tnatsd'], holds: 'space for compaction, and in a cluster for purges and deletes, on [a full disk](TROUBLESHOOTING.md#the-disk-is-full)', format: 'mark', hasChecksum: false,
     effect: 'Only its size counts. It is written again after the next start.' },
   'offloaded streams': { folder: 'store', names: ['<account>/offloaded.tnatsd'], holds: 'the folders of [offloaded streams](OFFLOAD.md), with the same files as in `streams`', format: 'binary', hasChecksum: true,
     effect: 'These streams are lost. Their objects stay in the bucket.' },

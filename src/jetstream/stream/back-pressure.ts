@@ -14,7 +14,7 @@ import type { StreamStore } from '../../store/stream-store.ts';
 import type { DeferredMsgs } from './deferred-msgs.ts';
 import type { IngestBudget } from './ingest-budget.ts';
 
-type Staged = Pick<StreamStore, 'stagedCount' | 'stagedBytes'>;
+type Staged = Pick<StreamStore, 'stagedCount' | 'stagedBytes' | 'isOutpaced'>;
 
 export interface PressureParts {
   readonly clock: Clock;
@@ -62,9 +62,10 @@ export class BackPressure {
     );
   }
 
-  /** So much waits for offloading, or behind a read from the disk, that publishers should wait too. */
-  get isQueueLong(): boolean {
-    const { deferred, budget } = this.parts;
+  /** Compaction is behind, or so much waits for offloading or for a read from the disk that publishers should wait too. */
+  get isOutpaced(): boolean {
+    const { deferred, budget, stream } = this.parts;
+    if (stream.store.isOutpaced === true) return true;
     if (deferred.length === 0) return false;
     return (
       budget.isOutpaced ||
@@ -83,7 +84,7 @@ export class BackPressure {
     );
   }
 
-  /** A message has come while the disk is behind, or the queue is long. */
+  /** A message has come while the disk is behind, or the stream is outpaced. */
   slowDown(from: Connection, size: number, isRequest: boolean): void {
     const { parts, held } = this;
     if (!from.link && this.isDiskBehind(false)) {
@@ -104,7 +105,7 @@ export class BackPressure {
 
   private repeatOrder(): void {
     const { parts } = this;
-    const isOn = this.isQueueLong || this.isDiskBehind(true);
+    const isOn = this.isOutpaced || this.isDiskBehind(true);
     const order = { ...parts.orderOf(isOn), isUrgent: isOn && this.isUrgent };
     this.braking = isOn ? parts.timers.after(brakeMs / 10, () => this.repeatOrder()) : undefined;
     if (this.hasDistantPublishers) parts.sendToCluster(order);
@@ -114,7 +115,7 @@ export class BackPressure {
 
   /** A commit has ended. */
   release(): void {
-    if (this.braking !== undefined && !this.isQueueLong) this.brake?.release();
+    if (this.braking !== undefined && !this.isOutpaced) this.brake?.release();
     if (this.held.size === 0) return;
     const held = [...this.held];
     this.held.clear();

@@ -270,7 +270,7 @@ export class StreamIngest implements StreamPart, IngestContext {
     const { stream, rules, scan } = this;
     if (stream.closed) return false;
     const { pressure } = this;
-    if (from !== null && (pressure.isDiskBehind(Boolean(from.link)) || pressure.isQueueLong))
+    if (from !== null && (pressure.isDiskBehind(Boolean(from.link)) || pressure.isOutpaced))
       pressure.slowDown(from, msg.size, msg.hasReply && rules.ack);
     const { headerSize } = msg;
     const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;

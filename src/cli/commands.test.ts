@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { compare } from 'bcryptjs';
-import { generatePassword, hashPassword, parsePasswordArgs } from './mkpasswd.ts';
+import { generatePassword, hashPassword } from './mkpasswd.ts';
 import { type ProcessTable, sendSignalCommand } from './signal-command.ts';
 
 function table(pids: number[], files: Record<string, string> = {}) {
@@ -68,14 +68,6 @@ test('a pid that means a process group is refused', () => {
   }
 });
 
-test('mkpasswd arguments are Go flags', () => {
-  assert.deepEqual(parsePasswordArgs([]), { fromInput: false, cost: 11 });
-  assert.deepEqual(parsePasswordArgs(['-p', '--c=5']), { fromInput: true, cost: 5 });
-  assert.deepEqual(parsePasswordArgs(['-c', '12']), { fromInput: false, cost: 12 });
-  assert.match(JSON.stringify(parsePasswordArgs(['-c', '3'])), /outside allowed range/);
-  assert.match(JSON.stringify(parsePasswordArgs(['-x'])), /not defined: -x/);
-});
-
 test('a made password is long, varied and different each time', () => {
   const all = Array.from({ length: 200 }, generatePassword);
   assert.equal(new Set(all).size, 200);
@@ -102,6 +94,7 @@ test('the mkpasswd command prints as the manual shows, and hashes what it is giv
   );
   assert.equal(await compare('secret', given?.[1] as string), true);
   assert.equal(run(['-p'], '').status, 1);
+  assert.match(run(['-c', '3']).stderr, /-c takes a cost from 4 to 31/);
   assert.equal(run(['-z']).status, 2);
 });
 

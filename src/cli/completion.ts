@@ -1,34 +1,67 @@
 /** `tnatsd completion <shell>`: scripts made from the tables of flags and commands. */
-import { type FlagRow, flagRows } from '../options/flags.ts';
+import { flagRows } from '../options/flags.ts';
+import { type CommandFlag, type CommandRow, flagsOf } from './command-flag.ts';
+import { type CommandLine, expectWords } from './command-line.ts';
 import { commandRows } from './command-rows.ts';
 import { print } from './print.ts';
 import { signalNames } from './signal-command.ts';
 import { spelling } from './usage.ts';
 
+type Flag = Omit<CommandFlag, 'name'>;
+
+/** What may follow these first words. */
+interface Form {
+  readonly words: readonly string[];
+  readonly flags: readonly Flag[];
+  /** One of them may come next. */
+  readonly choices: readonly { readonly name: string; readonly doc: string }[];
+  readonly takesPaths: boolean;
+}
+
+function formsOf(row: CommandRow): Form[] {
+  const { name, verbs = [] } = row;
+  const ofVerbs = verbs.map((verb) => ({
+    words: [name, verb.name],
+    flags: flagsOf(row, verb),
+    choices: [],
+    takesPaths: /(?<!-sd )<dir>/.test(verb.synopsis),
+  }));
+  return [...ofVerbs, { words: [name], flags: flagsOf(row), choices: verbs, takesPaths: false }];
+}
+
+const serverFlags = flagRows.map((row) => ({ ...row, spellings: row.names.map(spelling) }));
+/** The first that matches applies, and the last is that of the server. */
+const forms: readonly Form[] = [
+  ...commandRows.flatMap(formsOf),
+  { words: [], flags: serverFlags, choices: commandRows, takesPaths: false },
+];
+
 const signals = signalNames.join(' ');
-const flagsOf = (rows: readonly FlagRow[]): string[] =>
-  rows.flatMap(({ names }) => names.map(spelling));
 const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
+const namesOf = ({ choices }: Form): string => choices.map(({ name }) => name).join(' ');
+/** It matches the first two words, each with a blank behind it. */
+const patternOf = ({ words }: Form): string => `'${words.map((word) => `${word} `).join('')}'*`;
+
+const bashValues: Record<string, string> = { file: '-f', dir: '-d', signal: `-W '${signals}'` };
+
+function bashForm(form: Form): string {
+  const values = form.flags
+    .filter(({ argument }) => argument !== '')
+    .map((one) => `${one.spellings.join('|')}) from=(${bashValues[one.argument] ?? "-W ''"}) ;;`);
+  return `    ${patternOf(form)})
+      words='${form.flags.flatMap(({ spellings }) => spellings).join(' ')}'
+      ((COMP_CWORD == ${form.words.length + 1})) && words+=' ${namesOf(form)}'
+      from=(-W "$words")
+      ${form.takesPaths ? '[[ $2 == -* ]] || from=(-f)' : ''}
+      case $before in ${values.join(' ')} esac ;;`;
+}
 
 function bashScript(program: string): string {
-  const taking = (argument: RegExp) =>
-    flagsOf(flagRows.filter((row) => argument.test(row.argument))).join('|');
-  const commands = commandRows.map(
-    ({ name, words }) => `    ${name}) from=(-W '${words.join(' ')}') ;;`,
-  );
   return `_tnatsd() {
-  local line words='${flagsOf(flagRows).join(' ')}'
-  ((COMP_CWORD == 1)) && words+=' ${commandRows.map(({ name }) => name).join(' ')}'
-  local from=(-W "$words") before=$3
+  local line words from before=$3 typed=("\${COMP_WORDS[@]:0:COMP_CWORD}")
   [[ $before == = ]] && before=\${COMP_WORDS[COMP_CWORD - 2]}
-  case $before in
-    ${taking(/^file$/)}) from=(-f) ;;
-    ${taking(/^dir$/)}) from=(-d) ;;
-    ${taking(/^signal$/)}) from=(-W '${signals}') ;;
-    ${taking(/./)}) from=(-W '') ;;
-  esac
-  ((COMP_CWORD == 2)) && case $before in
-${commands.join('\n')}
+  case "\${typed[1]-} \${typed[2]-} " in
+${forms.map(bashForm).join('\n')}
   esac
   [[ $from == -W ]] || compopt -o filenames 2>/dev/null
   COMPREPLY=()
@@ -44,24 +77,27 @@ const zshValues: Record<string, string> = {
   signal: `(${signals})`,
 };
 
-function zshFlags({ names, argument, doc }: FlagRow): string[] {
+function zshFlags({ spellings, argument, doc }: Flag): string[] {
   const text = `[${doc.replace(/[[\]:\\]/g, '\\$&')}]`;
   const rest = argument === '' ? text : `=${text}:${argument}:${zshValues[argument] ?? ' '}`;
-  return names.map((name) => quoted(spelling(name) + rest));
+  return spellings.map((one) => quoted(one + rest));
+}
+
+function zshForm(form: Form): string {
+  const { length } = form.words;
+  const others = `'*:argument:${form.takesPaths ? '_files' : ' '}'`;
+  const words = form.choices.length > 0 ? `'1::command:(${namesOf(form)})'` : others;
+  return `  ${patternOf(form)})
+    shift ${length} words; ((CURRENT -= ${length}))
+    _arguments ${[...form.flags.flatMap(zshFlags), words].join(' \\\n      ')} ;;`;
 }
 
 function zshScript(program: string): string {
-  const commands = commandRows.map(
-    ({ name, words }) => `  ${name}) compadd -- ${words.join(' ')}; return ;;`,
-  );
   return `#compdef ${program}
-((CURRENT == 3)) && case $words[2] in
-${commands.join('\n')}
+local -a typed=("\${(@)words[1,CURRENT-1]}")
+case "$typed[2] $typed[3] " in
+${forms.map(zshForm).join('\n')}
 esac
-[[ $words[2] == store ]] && shift 2 words && ((CURRENT -= 2))
-_arguments \\
-  ${flagRows.flatMap(zshFlags).join(' \\\n  ')} \\
-  '1::command:(${commandRows.map(({ name }) => name).join(' ')})'
 `;
 }
 
@@ -72,34 +108,39 @@ const fishValues: Record<string, string> = {
   signal: ` -xa '${signals}'`,
 };
 
-function fishFlag({ names, argument, doc }: FlagRow): string {
+function fishFlag({ spellings, argument, doc }: Flag): string {
   // Not -s: fish would join such letters into one word.
-  const flags = names.map((name) => `${spelling(name).startsWith('--') ? '-l' : '-o'} ${name}`);
+  const flags = spellings.map((one) => one.replace(/^--?/, (is) => (is === '-' ? '-o ' : '-l ')));
   return `${flags.join(' ')}${fishValues[argument] ?? ' -x'} -d ${quoted(doc)}`;
 }
 
-function fishScript(program: string): string {
-  const commands = commandRows.flatMap(({ name, words, doc }) => [
-    `-n __fish_is_first_arg -a ${name} -d ${quoted(doc)}`,
-    `-n '__fish_prev_arg_in ${name}' -a '${words.join(' ')}'`,
-  ]);
-  return ['-f', ...commands, ...flagRows.map(fishFlag)]
-    .map((line) => `complete -c ${program} ${line}\n`)
-    .join('');
+function fishForm(form: Form, at: number): string[] {
+  const applies = `-n 'test (__tnatsd_form) = ${at}`;
+  const isNext = `${applies}; and test (count (commandline -opc)) = ${form.words.length + 1}'`;
+  return [
+    ...form.flags.map((one) => `${applies}' ${fishFlag(one)}`),
+    ...form.choices.map(({ name, doc }) => `${isNext} -a ${name} -d ${quoted(doc)}`),
+    ...(form.takesPaths ? [`${applies}' -F`] : []),
+  ];
 }
 
-const scripts = new Map([
-  ['bash', bashScript],
-  ['zsh', zshScript],
-  ['fish', fishScript],
-]);
+function fishScript(program: string): string {
+  const cases = forms.map(
+    ({ words }, at) => `    case '${words.map((word) => `${word} `).join('')}*'; echo ${at}`,
+  );
+  return `function __tnatsd_form
+  set -l typed (commandline -opc)
+  switch "$typed[2] $typed[3] "
+${cases.join('\n')}
+  end
+end
+${['-f', ...forms.flatMap(fishForm)].map((line) => `complete -c ${program} ${line}`).join('\n')}
+`;
+}
 
-export function completionCommand(args: readonly string[], program: string): number {
-  const script = scripts.get(args.join(' '));
-  if (script === undefined) {
-    print(2, `Usage: ${program} completion ${[...scripts.keys()].join('|')}\n`);
-    return 2;
-  }
+export function completionCommand(line: CommandLine, program: string): number {
+  expectWords(line, 0);
+  const script = { bash: bashScript, zsh: zshScript }[line.verb] ?? fishScript;
   print(1, script(program));
   return 0;
 }

@@ -1,7 +1,9 @@
 /** `tnatsd declarations`: prints the streams of running servers as a file for the option `declarations`. */
+
 import { errorText } from '../base/error-text.ts';
 import { countOf, type Json, listOf, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
 import { NodeHttpClient } from '../transport/http/http-client.ts';
+import { type CommandLine, expectWords } from './command-line.ts';
 import { declarationsText } from './declarations-text.ts';
 import { printable } from './doctor-verdict.ts';
 import { ExistingStreams } from './existing-streams.ts';
@@ -12,34 +14,14 @@ const limits = { timeoutMs: 60_000, bytesMax: 256 << 20 };
 const accountsAtOnce = 256;
 const pagesMax = 4096;
 
-const usageOf = (program: string): string => `Usage: ${program} declarations [--json] <url>...
-
-Prints the existing streams, durable consumers and buckets as a file for the option "declarations".
-
-    <url>     The monitoring port of a tnatsd or nats-server, such as http://127.0.0.1:8222.
-              Each server reports only its own data, so list all servers of a cluster.
-    --json    Print JSON instead of the configuration file format
-`;
-
-export async function declarationsCommand(
-  args: readonly string[],
-  program: string,
-): Promise<number> {
-  const flags = args.filter((arg) => arg.startsWith('-')).map((arg) => arg.replace(/^--/, '-'));
-  const urls = args.filter((arg) => !arg.startsWith('-'));
-  if (flags.includes('-h') || flags.includes('-help')) {
-    print(1, usageOf(program));
-    return 0;
-  }
-  if (urls.length === 0 || flags.some((flag) => flag !== '-json')) {
-    print(2, usageOf(program));
-    return 2;
-  }
-  const complain = (line: string): void => print(2, `${program}: ${printable(line)}\n`);
+export async function declarationsCommand(line: CommandLine, program: string): Promise<number> {
+  expectWords(line, 'some', 'the monitoring port of at least one server');
+  const { flags, words: urls } = line;
+  const complain = (text: string): void => print(2, `${program}: ${printable(text)}\n`);
   const client = new NodeHttpClient(undefined);
   try {
-    const file = await collect(client, urls, (line) => complain(`warning: ${line}`));
-    print(1, declarationsText(file, flags.includes('-json')));
+    const file = await collect(client, urls, (text) => complain(`warning: ${text}`));
+    print(1, declarationsText(file, flags.has('json')));
     return 0;
   } catch (error) {
     complain(errorText(error));

@@ -1,36 +1,20 @@
 /** `tnatsd demo`: a cluster of three servers on this machine, each in a process of its own, so that one can be killed. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isSea } from 'node:sea';
-import { parseArgs } from 'node:util';
 import { errorText } from '../base/error-text.ts';
 import { nodeTimers } from '../platform/node/node-timers.ts';
 import { sleep } from '../platform/waits.ts';
 import { NodeHttpClient } from '../transport/http/http-client.ts';
+import { type CommandLine, expectWords, UsageError } from './command-line.ts';
 import { type DemoPorts, demoConfig, demoNames, demoSummary } from './demo-config.ts';
 import { print } from './print.ts';
 
 const readyMsMax = 120_000;
 const askAgainMs = 200;
-
-const usageOf = (program: string): string => `Usage: ${program} demo [options]
-
-Starts three servers on 127.0.0.1, with JetStream, a system account and the dashboard. Ctrl-C stops them and deletes their data.
-
-    --port <port>            The first of three ports for clients (4222)
-    --http_port <port>       The first of three monitoring ports (8222)
-    --cluster_port <port>    The first of three ports for routes (6222)
-    --restart_after <s>      Seconds to wait before a server that has exited is restarted (30)
-
-For tests in any language, --control starts servers on free ports instead, with an HTTP interface that moves their clock and causes
-faults. It prints the addresses as one line of JSON, and ends when its standard input is closed.
-
-    --control                Start servers for a test
-    --servers <count>        How many, from 1 to 9 (3)
-    -c, --config <file>      Their configuration. Its store, ports and peers are not used
-`;
 
 interface Settings extends DemoPorts {
   readonly restartMs: number;
@@ -39,48 +23,30 @@ interface Settings extends DemoPorts {
   readonly configFile: string | undefined;
 }
 
-/** Throws an error that can be shown. Undefined: the user has asked for help. */
-function settingsOf(args: readonly string[]): Settings | undefined {
-  const text = (value: string) => ({ type: 'string', default: value }) as const;
-  const { values, tokens } = parseArgs({
-    tokens: true,
-    args: [...args],
-    options: {
-      help: { type: 'boolean', short: 'h' },
-      control: { type: 'boolean' },
-      config: { type: 'string', short: 'c' },
-      servers: text('3'),
-      port: text('4222'),
-      http_port: text('8222'),
-      cluster_port: text('6222'),
-      restart_after: text('30'),
-    },
-  });
-  const number = (
-    name: Exclude<keyof typeof values, 'help' | 'control' | 'config'>,
-    most = 65_533,
-  ): number => {
-    const value = Number(values[name]);
+function settingsOf(line: CommandLine): Settings {
+  expectWords(line, 0);
+  const { flags } = line;
+  const number = (name: string, byDefault: number, most = 65_533): number => {
+    const value = Number(flags.get(name) ?? byDefault);
     if (Number.isInteger(value) && value >= 1 && value <= most) return value;
-    throw new Error(`--${name} takes a number from 1 to ${most}, not "${values[name]}"`);
+    throw new UsageError(`--${name} takes a number from 1 to ${most}, not "${flags.get(name)}"`);
   };
-  if (values.help === true) return undefined;
-  for (const token of tokens) {
-    if (token.kind !== 'option' || token.name === 'control') continue;
-    const isForTests = token.name === 'servers' || token.name === 'config';
-    if (values.control === true && !isForTests)
-      throw new Error(
-        `--${token.name} cannot be used with --control, which chooses free ports and restarts no server by itself`,
+  const isControlled = flags.has('control');
+  for (const name of flags.keys()) {
+    const isForTests = ['control', 'servers', 'config'].includes(name);
+    if (isControlled && !isForTests)
+      throw new UsageError(
+        `--${name} cannot be used with --control, which chooses free ports and restarts no server by itself`,
       );
-    if (values.control !== true && isForTests) throw new Error(`--${token.name} needs --control`);
+    if (!isControlled && isForTests) throw new UsageError(`--${name} needs --control`);
   }
   return {
-    controlled: values.control === true ? number('servers', 9) : undefined,
-    configFile: values.config,
-    client: number('port'),
-    http: number('http_port'),
-    cluster: number('cluster_port'),
-    restartMs: number('restart_after') * 1000,
+    controlled: isControlled ? number('servers', 3, 9) : undefined,
+    configFile: flags.get('config'),
+    client: number('port', 4222),
+    http: number('http_port', 8222),
+    cluster: number('cluster_port', 6222),
+    restartMs: number('restart_after', 30) * 1000,
   };
 }
 
@@ -195,16 +161,9 @@ class DemoCluster {
   }
 }
 
-export async function demoCommand(args: readonly string[], program: string): Promise<number> {
-  let settings: Settings | undefined;
-  try {
-    settings = settingsOf(args);
-  } catch (error) {
-    print(2, `${program}: ${errorText(error)}\n\n${usageOf(program)}`);
-    return 1;
-  }
-  if (settings === undefined) print(1, usageOf(program));
-  if (settings?.controlled !== undefined) {
+export async function demoCommand(line: CommandLine, program: string): Promise<number> {
+  const settings = settingsOf(line);
+  if (settings.controlled !== undefined) {
     const { runControlled } = await import('./demo-control.ts');
     const code = await runControlled(settings.controlled, settings.configFile).catch(
       (error: unknown) => {
@@ -215,5 +174,5 @@ export async function demoCommand(args: readonly string[], program: string): Pro
     return process.exit(code);
   }
   // Timers for restarts may still be running.
-  return settings === undefined ? 0 : process.exit(await new DemoCluster(settings).run());
+  return process.exit(await new DemoCluster(settings).run());
 }

@@ -1,7 +1,9 @@
 /** `tnatsd doctor`: the findings of one or more servers, for the terminal and for scripts. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorText } from '../base/error-text.ts';
 import { NodeHttpClient } from '../transport/http/http-client.ts';
+import { type CommandLine, expectWords } from './command-line.ts';
 import {
   type Checkup,
   decodeCheckup,
@@ -20,25 +22,9 @@ const askAgainMs = 1200;
 /** The server decides within ten seconds. */
 const askAgainMax = 12;
 
-const usageOf = (program: string): string => `Usage: ${program} doctor [--json] <url>...
-
-    <url>     The monitoring port of a server, such as http://127.0.0.1:8222
-    --json    Print the findings as JSON
-
-Exit code: 0 no findings, 1 warnings, 2 critical findings, 3 a server could not be queried.
-`;
-
-export async function doctorCommand(args: readonly string[], program: string): Promise<number> {
-  const flags = args.filter((arg) => arg.startsWith('-')).map((arg) => arg.replace(/^--/, '-'));
-  const urls = args.filter((arg) => !arg.startsWith('-'));
-  if (flags.includes('-h') || flags.includes('-help')) {
-    print(1, usageOf(program));
-    return 0;
-  }
-  if (urls.length === 0 || flags.some((flag) => flag !== '-json')) {
-    print(2, usageOf(program));
-    return exitCodes.unknown;
-  }
+export async function doctorCommand(line: CommandLine, program: string): Promise<number> {
+  expectWords(line, 'some', 'the monitoring port of at least one server');
+  const { flags, words: urls } = line;
   const client = new NodeHttpClient(undefined);
   const results = await Promise.allSettled(urls.map((url) => examine(client, url)));
   client.close();
@@ -50,7 +36,7 @@ export async function doctorCommand(args: readonly string[], program: string): P
   if (checkups.length === 0) return exitCodes.unknown;
   const verdict = joinCheckups(checkups);
   const json = () => `${printable(JSON.stringify(verdict))}\n`;
-  print(1, flags.includes('-json') ? json() : verdictText(verdict));
+  print(1, flags.has('json') ? json() : verdictText(verdict));
   const isPartial = checkups.length < urls.length && verdict.status === 'ok';
   return exitCodes[isPartial ? 'unknown' : verdict.status];
 }

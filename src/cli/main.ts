@@ -13,13 +13,11 @@ import { type CommandName, commandRows } from './command-rows.ts';
 import { asksForTable, type ConfigureParts, configure, type Outcome } from './configure.ts';
 import { print } from './print.ts';
 import { nameProcess } from './process-name.ts';
+import type { Command } from './run-command.ts';
 import { serve } from './serve.ts';
 import { programName } from './version.ts';
 
 type RunOutcome = Extract<Outcome, { kind: 'run' }>;
-
-/** Takes the words after its name; gives the exit code. */
-type Command = (args: readonly string[], program: string) => number | Promise<number>;
 
 const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   demo: async () => (await import('./demo-command.ts')).demoCommand,
@@ -95,8 +93,13 @@ async function main(scriptPath: string | undefined, args: readonly string[]): Pr
   const program = programName(scriptPath);
   const command = commandRows.find(({ name }) => name === args[0]);
   if (command !== undefined) {
-    const runCommand = await commandLoaders[command.name]();
-    process.exitCode = await runCommand(args.slice(1), program);
+    const { runCommand } = await import('./run-command.ts');
+    process.exitCode = await runCommand(
+      command,
+      commandLoaders[command.name],
+      args.slice(1),
+      program,
+    );
     return;
   }
   nameProcess(program, args);

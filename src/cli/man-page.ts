@@ -1,9 +1,13 @@
 /** `tnatsd man`: the page in the language of man(7), made from the tables of flags, commands and options. */
+
 import { natsVersion, tnatsdVersion } from '../base/version.ts';
 import { type FlagRow, flagGroups } from '../options/flags.ts';
 import { reloadWords, shapeText } from '../options/reference/options-doc.ts';
 import { optionGroups } from '../options/table.ts';
 import { unsupportedNote } from '../options/validate/unsupported-options.ts';
+import type { CommandRow } from './command-flag.ts';
+import { flagHead, sectionsOf } from './command-help.ts';
+import { type CommandLine, expectWords } from './command-line.ts';
 import { commandRows } from './command-rows.ts';
 import { print } from './print.ts';
 import { spelling } from './usage.ts';
@@ -37,6 +41,14 @@ function optionItem(row: (typeof optionGroups)[number]['rows'][number]): string 
   return item(`${bold(row.keys)}: ${shapeText(row.shape)}`, facts.filter(Boolean).join(' '));
 }
 
+function commandLines(row: CommandRow): string[] {
+  const paragraphs = sectionsOf(row).flatMap(({ doc, flags = [] }, at) => [
+    at === 0 ? roff(doc) : `.PP\n${roff(doc)}`,
+    ...flags.map((one) => item(bold([flagHead(one)]), one.doc)),
+  ]);
+  return [`.SS ${roff(`${row.name} ${row.synopsis}`)}`, ...paragraphs];
+}
+
 const signals = [
   item(
     '`SIGTERM`, `SIGINT`, `SIGQUIT`',
@@ -62,7 +74,7 @@ function manPage(program: string): string[] {
     '.SH OPTIONS',
     ...flagGroups.flatMap(({ title, rows }) => [`.SS ${title}`, ...rows.map(flagItem)]),
     '.SH COMMANDS',
-    ...commandRows.map(({ name, synopsis, doc }) => item(`\`${name}\` ${synopsis}`, doc)),
+    ...commandRows.flatMap(commandLines),
     '.SH SIGNALS',
     ...signals,
     '.SH CONFIGURATION',
@@ -74,11 +86,8 @@ function manPage(program: string): string[] {
   ];
 }
 
-export function manCommand(args: readonly string[], program: string): number {
-  if (args.length > 0) {
-    print(2, `Usage: ${program} man > ${program}.1\n`);
-    return 2;
-  }
+export function manCommand(line: CommandLine, program: string): number {
+  expectWords(line, 0);
   print(1, `${manPage(program).join('\n')}\n`);
   return 0;
 }

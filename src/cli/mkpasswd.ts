@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import * as bcrypt from 'bcryptjs';
 import { errorText } from '../base/error-text.ts';
-import { goQuote } from '../base/go-quote.ts';
+import { type CommandLine, expectWords, UsageError } from './command-line.ts';
 import { print } from './print.ts';
 
 /*
@@ -19,38 +19,11 @@ const COST_MAX = 31;
 /** bcrypt ignores what is longer; silently cutting a password is refused instead. */
 const PASSWORD_BYTES_MAX = 72;
 
-const usage = `Usage: tnatsd mkpasswd [-p] [-c <cost>]
-
-    -p           Read the password from standard input instead of generating one
-    -c <cost>    Cost of the hash, 4 to 31 (default: ${DEFAULT_COST})
-`;
-
-export interface PasswordRequest {
-  readonly fromInput: boolean;
-  readonly cost: number;
-}
-
-/** Parses the arguments after `mkpasswd`. */
-export function parsePasswordArgs(
-  args: readonly string[],
-): PasswordRequest | { readonly help: true } | { readonly problem: string } {
-  let fromInput = false;
-  let cost = DEFAULT_COST;
-  for (let i = 0; i < args.length; i++) {
-    const [flag, joined] = (args[i] ?? '').replace(/^--/, '-').split('=', 2);
-    if (flag === '-h' || flag === '-help') return { help: true };
-    if (flag === '-p') fromInput = true;
-    else if (flag === '-c') {
-      const text = joined ?? args[++i] ?? '';
-      if (!/^\d+$/.test(text))
-        return { problem: `invalid value ${goQuote(text)} for flag -c: parse error` };
-      cost = Number(text);
-    } else return { problem: `flag provided but not defined: ${flag}` };
-  }
-  if (cost < COST_MIN || cost > COST_MAX) {
-    return { problem: `cost ${cost} is outside allowed range (${COST_MIN},${COST_MAX})` };
-  }
-  return { fromInput, cost };
+function costFlag({ flags }: CommandLine): number {
+  const text = flags.get('c') ?? String(DEFAULT_COST);
+  const cost = Number(text);
+  if (/^\d+$/.test(text) && cost >= COST_MIN && cost <= COST_MAX) return cost;
+  throw new UsageError(`-c takes a cost from ${COST_MIN} to ${COST_MAX}, not "${text}"`);
 }
 
 /** 22 random characters, about 135 bits. */
@@ -116,21 +89,14 @@ async function readPassword(): Promise<string> {
 }
 
 /** Runs the command; resolves to the exit code. */
-export async function mkpasswd(args: readonly string[]): Promise<number> {
-  const request = parsePasswordArgs(args);
-  if ('help' in request) {
-    print(1, usage);
-    return 0;
-  }
-  if ('problem' in request) {
-    print(2, `${request.problem}\n${usage}`);
-    return 2;
-  }
+export async function mkpasswd(line: CommandLine): Promise<number> {
+  expectWords(line, 0);
+  const [fromInput, cost] = [line.flags.has('p'), costFlag(line)];
   try {
-    const password = request.fromInput ? await readPassword() : generatePassword();
+    const password = fromInput ? await readPassword() : generatePassword();
     if (password === '') throw new Error('the password is empty');
-    if (!request.fromInput) print(1, `pass: ${password}\n`);
-    print(1, `bcrypt hash: ${await hashPassword(password, request.cost)}\n`);
+    if (!fromInput) print(1, `pass: ${password}\n`);
+    print(1, `bcrypt hash: ${await hashPassword(password, cost)}\n`);
     return 0;
   } catch (error) {
     print(2, `tnatsd mkpasswd: ${errorText(error)}\n`);

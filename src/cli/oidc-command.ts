@@ -7,7 +7,8 @@ import { errorText } from '../base/error-text.ts';
 import { emptyTls } from '../options/default-options.ts';
 import type { Options } from '../options/types.ts';
 import { NodeHttpClient } from '../transport/http/http-client.ts';
-import { configPathOf, readOptions } from './check-config.ts';
+import { readOptions } from './check-config.ts';
+import { type CommandLine, configFlag, expectWords, UsageError } from './command-line.ts';
 import { printable } from './doctor-verdict.ts';
 import { print } from './print.ts';
 
@@ -18,30 +19,16 @@ const exitCodes: Record<Verdict | 'misused', number> = {
   unavailable: 3,
 };
 
-const usageOf = (program: string): string => `Usage: ${program} oidc check -c <file> < token
-
-    -c, --config <file>    The configuration file with the oidc block
-
-Reads a token from standard input, and prints the checks, the rule and the permissions.
-Exit code: 0 accepted, 1 refused, 2 invalid command or configuration, 3 the keys could not be fetched.
-`;
-
 const io: KeyIo = {
   readFile: (path) => readFile(path),
   openHttp: async (caFile) =>
     new NodeHttpClient(caFile === '' ? undefined : { ...emptyTls(), caFile }),
 };
 
-export async function oidcCommand(args: readonly string[], program: string): Promise<number> {
-  if (args.some((arg) => /^--?h(elp)?$/.test(arg))) {
-    print(1, usageOf(program));
-    return 0;
-  }
-  const path = configPathOf(args);
-  if (path === undefined || process.stdin.isTTY) {
-    print(2, usageOf(program));
-    return exitCodes.misused;
-  }
+export async function oidcCommand(line: CommandLine, program: string): Promise<number> {
+  expectWords(line, 0);
+  const path = configFlag(line);
+  if (process.stdin.isTTY) throw new UsageError('pass the token on standard input');
   let options: Options;
   try {
     options = readOptions(path);
@@ -52,6 +39,6 @@ export async function oidcCommand(args: readonly string[], program: string): Pro
   }
   const sent = await readAll(process.stdin);
   const { lines, verdict } = await explainToken(sent, options, io, Date.now());
-  print(1, lines.map((line) => `${printable(line)}\n`).join(''));
+  print(1, lines.map((text) => `${printable(text)}\n`).join(''));
   return exitCodes[verdict];
 }

@@ -5,18 +5,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { journalDirectoryName } from '../store/commit/open-committer.ts';
-import { parseStoreArgs } from './store-command.ts';
-
-test('store arguments are Go flags', () => {
-  assert.deepEqual(parseStoreArgs(['fold', '-sd', 'x']), { directory: 'x', configFile: '' });
-  assert.deepEqual(parseStoreArgs(['fold', '--store_dir=x']), { directory: 'x', configFile: '' });
-  assert.deepEqual(parseStoreArgs(['fold', '--help']), { help: true });
-  assert.deepEqual(parseStoreArgs([]), { help: true });
-  assert.deepEqual(parseStoreArgs(['fold']), {
-    problem: 'specify the store directory with -sd <dir>',
-  });
-  assert.deepEqual(parseStoreArgs(['drop']), { problem: 'unknown command: store "drop"' });
-});
 
 test('tnatsd store fold tells what it did', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'tnatsd-fold-'));
@@ -29,18 +17,11 @@ test('tnatsd store fold tells what it did', (t) => {
   assert.equal(run('fold', '-sd', folder).stdout, 'There is no journal.\n');
   assert.match(run('--help').stdout, /^Usage: tnatsd store fold/);
   assert.equal(run('other').status, 2);
-});
-
-test('each store command takes its own words', () => {
-  const problemOf = (...args: string[]) => parseStoreArgs([...args, '-sd', 'x']);
-  assert.deepEqual(problemOf('fold', 'more'), { problem: 'store fold takes no arguments' });
-  assert.deepEqual(problemOf('delete'), { problem: 'store delete takes entries' });
-  assert.deepEqual(problemOf('detach', 'A'), {
-    problem: 'store detach takes an account and a stream',
-  });
-  assert.deepEqual(problemOf('list', '--replace'), {
-    problem: 'flag provided but not defined: -replace',
-  });
+  assert.match(run('list', `-sd=${folder}/a=b`).stderr, /no such directory: .*a=b/);
+  assert.match(run('fold').stderr, /specify the store directory with -sd <dir>/);
+  assert.match(run('fold', 'more', '-sd', 'x').stderr, /fold takes no arguments/);
+  assert.match(run('delete', '-sd', 'x').stderr, /delete takes entries/);
+  assert.match(run('detach', 'A', '-sd', 'x').stderr, /detach takes an account and a stream/);
 });
 
 test('tnatsd store lists, restores and deletes what is in quarantine', (t) => {
@@ -99,6 +80,10 @@ test('tnatsd store lists, restores and deletes what is in quarantine', (t) => {
   )!;
   assert.ok(run('list').includes(`  ${replaced}\n`));
   assert.match(run('restore', consumer), /^Restored to .*\n$/);
+  for (const id of [stream, consumer]) assert.match(run('restore', id), /^An earlier command has/);
+  assert.match(run('restore', 'strays/3/A/streams/S'), /^failed: .*not in quarantine/);
+  put('jetstream/A/streams/KV_B/meta.inf', 'bucket');
+  assert.match(run('detach', 'A', 'B'), /^Stream 'A > KV_B' now belongs to no cluster/);
   assert.deepEqual(
     ['meta.inf', 'obs/C/meta.inf', 'owner.tnatsd'].map((name) => textOf(`A/streams/S/${name}`)),
     ['kept', 'kept', '{\t"checksum":\t"3ef15f79","detached":true}'],

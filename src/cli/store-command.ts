@@ -1,112 +1,25 @@
 import { basename, dirname, resolve } from 'node:path';
 import { errorText } from '../base/error-text.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
-import { goQuote } from '../base/go-quote.ts';
 import { defaultOptions } from '../options/default-options.ts';
 import { processConfigFile } from '../options/process-config.ts';
 import { type Logger, silentLogger } from '../platform/logger.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
 import { storeDirectory } from '../server/jetstream/jetstream-start.ts';
+import { type CommandLine, expectWords, UsageError } from './command-line.ts';
 import { foldStore } from './fold-store.ts';
 import { print } from './print.ts';
 import { type QuarantineEntry, StoreFolder } from './store-folder.ts';
 
 /* `tnatsd store`: what an operator does to a store directory without a server. */
 
-const usage = `Usage: tnatsd store fold -sd <dir>
-       tnatsd store list -sd <dir>
-       tnatsd store restore -sd <dir> [--replace] <entry>
-       tnatsd store restore --context <context> <entry>
-       tnatsd store delete -sd <dir> <entry>...
-       tnatsd store detach -sd <dir> <account> <stream>
-       tnatsd store adopt -sd <dir> [--leave-cluster]
-
-fold     Applies the journal that a crash left behind to the store files, and removes the journal. nats-server then
-         finds all acknowledged data. There is no journal after a clean shutdown.
-list     Lists the quarantine: streams, consumers and Raft logs that their cluster does not know, and copies of
-         damaged files. Deleted streams are there for the time of keep_deleted, or for 24 hours if the server was down.
-restore  Moves a stream or consumer from quarantine back into the store. A restored stream is detached.
-         With --context it is "tnatsd restore --entry", which brings a stream into a running server or cluster.
-delete   Permanently deletes entries from quarantine.
-detach   Detaches a stream from its cluster, so that a standalone server can serve it. If the server starts in a
-         cluster, the files are used only if this server has the only replica of the stream with that name.
-         Otherwise they are moved to quarantine.
-adopt    Marks all streams and consumers for adoption. The next cluster that the server starts in adopts them with
-         one replica. A stream is refused if the cluster already has a stream with the same name.
-
-Without --context, only list and delete can be used while a server is running on the directory.
-
-  -sd, --store_dir <dir>    The store directory, as configured (the streams are in <dir>/jetstream)
-  -c, --config <file>       fold: the configuration file, for the key of the store, and for its directory without -sd
-  --replace                 restore: move an existing stream or consumer with the same name to quarantine
-  --leave-cluster           adopt: leave the cluster that the server was a member of
-  -h, --help                Show this text
-`;
-
-/** How many words each takes beside its flags, and how they are called. */
-const commands = {
-  fold: { least: 0, most: 0, words: 'no arguments' },
-  list: { least: 0, most: 0, words: 'no arguments' },
-  restore: { least: 1, most: 1, words: 'one entry' },
-  delete: { least: 1, most: Number.POSITIVE_INFINITY, words: 'entries' },
-  detach: { least: 2, most: 2, words: 'an account and a stream' },
-  adopt: { least: 0, most: 0, words: 'no arguments' },
-} as const;
-type Command = keyof typeof commands;
-
-interface StoreArgs {
-  directory: string;
-  configFile: string;
-  context?: string;
-  words?: string[];
-  replaces?: true;
-  leavesCluster?: true;
-}
-
-type StoreRequest = StoreArgs | { readonly help: true } | { readonly problem: string };
-
-const flags: Record<string, 'directory' | 'configFile' | undefined> = {
-  '-sd': 'directory',
-  '-store_dir': 'directory',
-  '-c': 'configFile',
-  '-config': 'configFile',
+/** The words that a subcommand takes, if it takes any. */
+const wanted: Record<string, [count: number | 'some', what: string]> = {
+  restore: [1, 'one entry'],
+  delete: ['some', 'entries'],
+  detach: [2, 'an account and a stream'],
 };
-
-const isCommand = (word: string): word is Command => Object.hasOwn(commands, word);
-
-/** Parses the words after `store`. */
-export function parseStoreArgs(args: readonly string[]): StoreRequest {
-  const [command, ...rest] = args;
-  if (command === undefined || isHelp(command)) return { help: true };
-  if (!isCommand(command)) return { problem: `unknown command: store ${goQuote(command)}` };
-  const given: StoreArgs = { directory: '', configFile: '' };
-  for (let i = 0; i < rest.length; i++) {
-    const word = rest[i] ?? '';
-    const [flag = '', joined] = word.replace(/^--/, '-').split('=', 2);
-    const field = flags[flag];
-    if (isHelp(word)) return { help: true };
-    if (!word.startsWith('-')) (given.words ??= []).push(word);
-    else if (command === 'restore' && /^--?replace$/.test(word)) given.replaces = true;
-    else if (command === 'adopt' && /^--?leave-cluster$/.test(word)) given.leavesCluster = true;
-    else if (command === 'restore' && flag === '-context')
-      given.context = joined === undefined ? (rest[++i] ?? '') : word.slice(word.indexOf('=') + 1);
-    else if (field === undefined) return { problem: `flag provided but not defined: ${flag}` };
-    else given[field] = joined ?? rest[++i] ?? '';
-  }
-  const isConfigured = command === 'fold' && given.configFile !== '';
-  if (given.context !== undefined && given.replaces)
-    return { problem: '--replace needs a stopped server: with --context, delete the stream first' };
-  if (given.directory === '' && !isConfigured && given.context === undefined)
-    return { problem: 'specify the store directory with -sd <dir>' };
-  const { least, most, words } = commands[command];
-  const count = given.words?.length ?? 0;
-  return count < least || count > most ? { problem: `store ${command} takes ${words}` } : given;
-}
-
-function isHelp(word: string): boolean {
-  return /^--?h(elp)?$/.test(word);
-}
 
 const lines: Logger = {
   ...silentLogger,
@@ -114,44 +27,44 @@ const lines: Logger = {
 };
 
 /** Runs the command; resolves to the exit code. */
-export async function storeCommand(args: readonly string[]): Promise<number> {
-  const request = parseStoreArgs(args);
-  if ('help' in request) {
-    print(1, usage);
-    return 0;
-  }
-  if ('problem' in request) {
-    print(2, `${request.problem}\n${usage}`);
-    return 2;
-  }
-  const command = args[0] as Command;
-  if (request.context !== undefined) {
-    const [entry = ''] = request.words ?? [];
-    const { restoreCommand } = await import('./restore/restore-command.ts');
-    return restoreCommand(
-      [basename(entry), '--entry', entry, '--context', request.context],
-      'tnatsd',
-    );
-  }
+export async function storeCommand(line: CommandLine, program: string): Promise<number> {
+  const { verb, flags } = line;
+  const [count, what] = wanted[verb] ?? [0];
+  expectWords(line, count, what);
+  if (flags.has('context')) return restoreIntoRunning(line, program);
+  const [directory = '', configFile = ''] = [flags.get('store_dir'), flags.get('config')];
+  if (directory === '' && configFile === '')
+    throw new UsageError('specify the store directory with -sd <dir>');
   try {
-    if (command === 'fold') return await fold(request.directory, request.configFile);
-    await manage(command, request);
+    if (verb === 'fold') return await fold(directory, configFile);
+    await manage(new StoreFolder(nodePlatform(), resolve(directory)), line);
     return 0;
   } catch (error) {
-    print(2, `tnatsd store ${command}: ${errorText(error)}\n`);
+    print(2, `tnatsd store ${verb}: ${errorText(error)}\n`);
     return 1;
   }
 }
 
-async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promise<void> {
-  const { directory, words = [], replaces = false, leavesCluster = false } = args;
+async function restoreIntoRunning(line: CommandLine, program: string): Promise<number> {
+  if (line.flags.has('replace'))
+    throw new UsageError(
+      '--replace needs a stopped server: with --context, delete the stream first',
+    );
+  const [entry = ''] = line.words;
+  const flags = new Map([...line.flags, ['entry', entry]]);
+  flags.delete('store_dir');
+  const { restoreCommand } = await import('./restore/restore-command.ts');
+  return restoreCommand({ verb: '', flags, words: [basename(entry)] }, program);
+}
+
+async function manage(store: StoreFolder, { verb, flags, words }: CommandLine): Promise<void> {
   const [first = '', second = ''] = words;
-  const store = new StoreFolder(nodePlatform(), resolve(directory));
-  switch (command) {
+  switch (verb) {
     case 'list':
       return print(1, tableOf(await store.list()));
     case 'restore': {
-      const { path, replaced } = await store.restore(first, replaces);
+      const { path, replaced, wasRestored } = await store.restore(first, flags.has('replace'));
+      if (wasRestored) return print(1, `An earlier command has restored it to ${path}\n`);
       print(1, `Restored to ${path}\n`);
       if (replaced === undefined) return;
       const advice = 'If you do not need them, remove that entry with "tnatsd store delete".';
@@ -164,14 +77,16 @@ async function manage(command: Exclude<Command, 'fold'>, args: StoreArgs): Promi
       }
       return;
     case 'adopt': {
-      const offered = (await store.adopt(leavesCluster)).map(
+      const offered = (await store.adopt(flags.has('leave-cluster'))).map(
         (label) => `Stream '${label}' is marked for adoption by the cluster.\n`,
       );
       return print(1, `${offered.join('')}Now start the server as a member of the cluster.\n`);
     }
     case 'detach':
-      await store.detach(first, second);
-      return print(1, `Stream '${first} > ${second}' now belongs to no cluster.\n`);
+      return print(
+        1,
+        `Stream '${first} > ${await store.detach(first, second)}' now belongs to no cluster.\n`,
+      );
   }
 }
 

@@ -4,6 +4,7 @@ import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { ownerFile } from '../jetstream/context/owner-file.ts';
 import { findStreamPath, storedStreams } from '../jetstream/context/stored-streams.ts';
+import { restoredNote } from '../jetstream/recovery/restored-note.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import {
   orphanPlace,
@@ -17,6 +18,7 @@ import type { Platform } from '../platform/platform.ts';
 import { lockStoreOf } from '../server/jetstream/jetstream-start.ts';
 import { journalDirectoryName } from '../store/commit/open-committer.ts';
 import { storeNames, streamFolders } from '../store/format/meta-files.ts';
+import { meantStream } from './stream-names.ts';
 
 export interface QuarantineEntry {
   /** Its path below the quarantine. */
@@ -100,9 +102,14 @@ export class StoreFolder {
 
   /**
    * Resolves with its path in the store. With `replaces`, whatever has its name there goes to quarantine, and `replaced` is
-   * the id of that new entry.
+   * the id of that new entry. `wasRestored`: an earlier call has done it.
    */
-  async restore(id: string, replaces: boolean): Promise<{ path: string; replaced?: string }> {
+  async restore(
+    id: string,
+    replaces: boolean,
+  ): Promise<{ path: string; replaced?: string; wasRestored?: true }> {
+    const earlier = await this.restoredPathOf(id);
+    if (earlier !== undefined) return { path: earlier, wasRestored: true };
     const { kind } = await this.find(id);
     const home = homeOf(id);
     if (home === undefined || (kind !== 'stream' && kind !== 'consumer'))
@@ -128,15 +135,30 @@ export class StoreFolder {
         replaced = place.slice(this.quarantine.length + 1);
       }
       if (kind === 'stream') await ownerFile.replace(disk, from, { owner: 'detached' });
+      await restoredNote.replace(disk, from, { entry: id });
       await moveTree(disk, from, to);
     });
     await removeEmptyParents(this.disk, this.quarantine, id);
     return { path: to, ...(replaced !== undefined && { replaced }) };
   }
 
-  /** The next server that opens it applies the rest of its Raft log first. */
-  async detach(account: string, stream: string): Promise<void> {
+  /** Undefined unless the entry has left the quarantine for the store. */
+  private async restoredPathOf(id: string): Promise<string | undefined> {
+    const home = homeOf(id);
+    if (home === undefined || (await this.disk.stat(`${this.quarantine}/${id}`))) return undefined;
+    const path = `${this.directory}/${home}`;
+    return (await restoredNote.read(this.disk, path)).entry === id ? path : undefined;
+  }
+
+  /** The next server that opens it applies the rest of its Raft log first. `name` may be that of a bucket. Resolves with the stream's. */
+  async detach(account: string, name: string): Promise<string> {
     const isListed = (await namesIn(this.disk, this.directory)).includes(account);
+    const inFolder = (folder: string): Promise<string[]> =>
+      namesIn(this.disk, `${this.directory}/${account}/${folder}`);
+    const stream = meantStream(
+      name,
+      isListed ? (await Promise.all(streamFolders.map(inFolder))).flat() : [],
+    );
     const home =
       isListed && isAssetName(stream)
         ? await findStreamPath(this.disk, this.directory, { account, stream })
@@ -147,6 +169,7 @@ export class StoreFolder {
       const { logName } = await ownerFile.read(disk, path);
       await ownerFile.replace(disk, path, { owner: 'detached', logName });
     });
+    return stream;
   }
 
   /**

@@ -2,7 +2,6 @@
 import { errorText } from '../base/error-text.ts';
 import { spanText } from '../monitor/findings/wording.ts';
 import { nodeTimers } from '../platform/node/node-timers.ts';
-import { asksForHelp } from './command-line.ts';
 import { printable } from './doctor-verdict.ts';
 import { print } from './print.ts';
 import { ProgressLine } from './progress-line.ts';
@@ -40,24 +39,8 @@ export async function withProgress<T>(
   }
 }
 
-/** Runs a command, and resolves with its exit code. `jobOf` throws if the command line is wrong. */
-export async function runJob(
-  args: readonly string[],
-  program: string,
-  usage: string,
-  jobOf: (args: readonly string[]) => Job,
-): Promise<number> {
-  if (asksForHelp(args)) {
-    print(1, usage);
-    return 0;
-  }
-  let job: Job;
-  try {
-    job = jobOf(args);
-  } catch (error) {
-    print(2, `${program}: ${printable(errorText(error))}\n\n${usage}`);
-    return 2;
-  }
+/** Resolves with the exit code. */
+export async function runJob(program: string, job: Job): Promise<number> {
   const errors = await job().catch((error: unknown) => errorText(error).split('\n'));
   for (const error of errors) print(2, `${program}: ${printable(error)}\n`);
   return errors.length === 0 ? 0 : 1;

@@ -47,7 +47,7 @@ class BackupSite extends Site {
   }
 }
 
-const finished = /^(Restored .*\n)+.*is finished\.\nexit 0/;
+const finished = /^(Server: .*\n)+(Restored .*\n)+.*is finished\.\nexit 0/;
 const complete = /is complete\.\nexit 0/;
 
 async function clientOf(t: TestContext, machine: Machine) {
@@ -103,7 +103,10 @@ test('a restore reports success only for what it has compared', async (t) => {
   await t.test('a skipped stream may be ahead, but must not lack anything', async () => {
     for (let n = 0; n < 3; n++) await request('S');
     await api('STREAM.MSG.DELETE.S', { seq: 102 });
-    await site.backup('restore --skip-existing b app', /^Skipped.*\n.*is finished\.\nexit 0/);
+    await site.backup(
+      'restore --skip-existing b app',
+      /^Server: .*\nSkipped.*\n.*is finished\.\nexit 0/,
+    );
     await api('STREAM.DELETE.S');
     await api('STREAM.CREATE.S', { name: 'S' });
     await request('S');

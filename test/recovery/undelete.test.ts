@@ -33,7 +33,7 @@ describe('a deleted stream', { concurrency: 3 }, () => {
       assert.doesNotMatch(await rig.run('restore S', restored(19, servers)), /Warning/);
       assert.deepEqual((await rig.info()).config, config);
       await rig.assertDelivers(2, 5);
-      await rig.run('restore S', /exists and has had messages, so nothing was changed.*exit 1$/s);
+      await rig.run('restore S', /An earlier command has restored A > S.*\nexit 0$/);
       assert.equal(await rig.client.store('S', payloadOf(21)), 21);
       await rig.restart('kill');
       await rig.untilHealthy();
@@ -135,7 +135,7 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     await rig.assertDelivers(2, 2);
     await n3.start();
     await rig.cluster.ready();
-    assert.match(await rig.run('restore S', restored(3, 3)), /^Continuing/);
+    assert.match(await rig.run('restore S', restored(3, 3)), /^Continuing/m);
     await rig.nodes[0]!.stop();
     await rig.assertDelivers(3, 4);
   });
@@ -172,7 +172,7 @@ describe('a deleted stream', { concurrency: 3 }, () => {
       child.kill('SIGKILL');
       if (round === 2) await rig.restart('kill');
       assert.match(await output, /exit SIGKILL$/);
-      assert.match(await rig.run('restore S', restored(100, 3)), /^Continuing/);
+      assert.match(await rig.run('restore S', restored(100, 3)), /^Continuing/m);
     }
     await rig.assertDelivers(2, 100, 100_000);
   });

@@ -29,6 +29,10 @@ const cases = {
   mkp: 'mkpasswd',
   'completion z': 'completion|zsh',
   'store f': 'store|fold',
+  'backup restore --app': 'backup|restore|--append',
+  'backup verify my-': 'backup|verify|my-store',
+  'restore S --backup my-': 'restore|S|--backup|my-store',
+  'doctor --j': 'doctor|--json',
   'store fold -sd my': 'store|fold|-sd|my-store',
 };
 
@@ -56,7 +60,8 @@ for (const [shell, [command, load]] of Object.entries(shells)) {
 
 test('an unknown shell is refused, with the known ones', () => {
   const { status, stdout, stderr } = attempt([...tnatsd, 'completion', 'csh']);
-  assert.deepEqual([status, stdout, stderr], [2, '', 'Usage: tnatsd completion bash|zsh|fish\n']);
+  assert.deepEqual([status, stdout], [2, '']);
+  assert.match(stderr, /needs one of these as its first word: bash, zsh, fish\n$/);
 });
 
 test('the man page is well formed, and has every flag and option', () => {

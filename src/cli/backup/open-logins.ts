@@ -39,6 +39,6 @@ async function openBeside(
   if (twin === undefined) return login;
   await login.close();
   throw new Error(
-    `context "${login.context}": "${twin.context}" is also in the account ${placeText(login)}: name only one`,
+    `${login.origin}: ${twin.origin} is also in the account ${placeText(login)}: name only one`,
   );
 }

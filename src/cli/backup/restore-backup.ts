@@ -2,45 +2,38 @@
  * Restores the accounts of a backup. Logins, checksums and names are checked before the first stream is created. At the
  * end, every stream is compared with the backup, including those that were skipped.
  */
+
 import { errorText } from '../../base/error-text.ts';
 import { countOf } from '../../base/foreign-json.ts';
+import { streams as mqttStreams } from '../../mqtt/stored/names.ts';
 import { type Login, placeText } from '../client/login.ts';
+import { appendStream } from '../restore/append/append-stream.ts';
 import { bringStream } from '../restore/bring-stream.ts';
+import { deleteAbandonedQueues, isMqttStream, restoreMqttStream } from '../restore/mqtt-streams.ts';
 import { archiveSource } from '../restore/send-archive.ts';
-import { isUnused, removeIfUnused } from '../restore/unused-stream.ts';
+import { removeIfUnused } from '../restore/unused-stream.ts';
+import { meantStream } from '../stream-names.ts';
 import { say, withProgress } from '../terminal.ts';
 import { findBackup, lastBackupsOf } from './backup-folders.ts';
+import { holdsSavedMessage } from './existing-stream.ts';
 import { streamsLostBetween } from './lost-streams.ts';
-import {
-  damageOf,
-  type OffloadedStream,
-  readManifest,
-  type SavedStream,
-  streamFolder,
-} from './manifest.ts';
+import { damageOf, type OffloadedStream, readManifest } from './manifest.ts';
 import { bucketCommand, completeOffloaded } from './offloaded-streams.ts';
 import type { Logins } from './open-logins.ts';
-import { differencesOf, scaleConsumers, type Target } from './restored-stream.ts';
+import {
+  obstacles,
+  type Placed,
+  placeStreams,
+  planSteps,
+  type RestoreOptions,
+  type Step,
+} from './restore-plan.ts';
+import { type Outcome, Receipts } from './restore-receipts.ts';
+import { differencesOf, scaleConsumers } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
 
-export interface RestoreOptions {
-  readonly path: string;
-  /** Undefined: all streams. */
-  readonly only?: string;
-  /** Streams that exist are left as they are, instead of preventing the restore. */
-  readonly skipsExisting: boolean;
-  /** Accounts without a context, and offloaded streams that do not exist, are left out instead of failing the restore. */
-  readonly isPartial: boolean;
-  /** Undefined: as in the backup. */
-  readonly replicas: number | undefined;
-}
-
-interface Step extends SavedStream, Target {
-  readonly label: string;
-  /** A stream that is about to be replaced does not count. */
-  readonly exists: boolean;
-  readonly isReplaced?: boolean;
-}
+/** What this command has done with each stream. One that it has skipped has no entry. */
+type Outcomes = Map<Step, Outcome>;
 
 /** A backup has the position of a source only in the headers of its messages. */
 const mayLackPositions =
@@ -51,12 +44,15 @@ export async function restoreBackup(
   options: RestoreOptions,
   { logins, errors }: Logins,
 ): Promise<string[]> {
+  for (const login of logins) say(login.serverText);
   const backup = await findBackup(options.path);
   const manifest = await readManifest(backup);
   const all = [...manifest.streams, ...manifest.offloaded];
-  const isWanted = ({ stream }: SavedStream): boolean => stream === (options.only ?? stream);
-  const planned = await planSteps(backup, manifest.streams.filter(isWanted), all, logins);
-  const offloaded = await planSteps(backup, manifest.offloaded.filter(isWanted), all, logins);
+  const names = placeStreams(backup, all, all, logins).map(({ stream }) => stream);
+  const only = options.only && meantStream(options.only, names);
+  const isWanted = ({ stream }: Placed): boolean => stream === (only ?? stream);
+  const planned = placeStreams(backup, manifest.streams, all, logins).filter(isWanted);
+  const offloaded = placeStreams(backup, manifest.offloaded, all, logins).filter(isWanted);
   const lost = backup === options.path ? [] : await lastBackupsOf(streamsLostBetween, backup);
   for (const [label, path] of lost) {
     if (!planned.some((step) => step.label === label)) continue;
@@ -64,45 +60,93 @@ export async function restoreBackup(
     if (options.only === undefined) say(`Warning: ${text}`);
     else errors.push(`${text}: name one of these two backups`);
   }
-  const steps: Step[] = [];
-  for (const step of planned)
-    steps.push(
-      (await mayReplace(step, options)) ? { ...step, exists: false, isReplaced: true } : step,
-    );
+  const receipts = await Receipts.read(backup);
+  const keepsUnused = options.ifUsed !== 'refuse';
+  const evidence = { receipts, backupMs: Date.parse(manifest.time), keepsUnused };
+  const steps = await withProgress('Looking at the streams', () =>
+    planSteps(planned, options, evidence),
+  );
   if (errors.length === 0) errors.push(...obstacles(all, steps, offloaded, options));
   errors.push(
-    ...(await withProgress('Checking the files', () => damageOf(backup, [...steps, ...offloaded]))),
+    ...(await withProgress('Checking the files', () =>
+      damageOf(backup, [...planned, ...offloaded]),
+    )),
   );
   if (errors.length > 0) return [...errors, 'nothing was restored'];
   for (const error of manifest.errors) say(`Warning: this backup is incomplete: ${error}`);
-  // All go first, or an empty mirror would begin to copy its restored origin.
-  const ready = await forEach(steps, 'was not replaced', errors, async (step) => {
-    if (step.isReplaced) await removeIfUnused(step.login, step.stream);
-  });
-  const present = await forEach(ready, 'was not restored', errors, (step) =>
-    restore(step, options.replicas),
-  );
-  await forEach(present, 'could not be compared with the backup', errors, async (step) => {
-    errors.push(...(await withProgress(`Comparing ${step.label}`, () => compare(step, options))));
-  });
+  await restoreStreams(steps, options, receipts, errors);
   await forEach(offloaded, 'was not restored', errors, (step) => complete(step, options));
-  const how = options.only === undefined ? 'with --skip-existing' : 'the command';
-  if (errors.length > 0) return [...errors, `fix the cause, and repeat ${how}`];
+  if (errors.length > 0) return [...errors, 'fix the cause, and repeat the command'];
   say(`The restore of ${backup} is finished.`);
   return [];
 }
 
-/** A stream that was saved without ever having had a message may be the result of an earlier attempt. */
-async function mayReplace(step: Step, { skipsExisting }: RestoreOptions): Promise<boolean> {
-  if (!step.exists) return false;
-  // A stream that does not respond stays, and so does one whose backup is damaged. Both are reported later.
-  const info = await step.login.streamInfo(step.stream).catch(() => undefined);
-  if (info === undefined || !isUnused(info)) return false;
-  return !skipsExisting || !isUnused(await readDescription(step.folder).catch(() => ({})));
+async function restoreStreams(
+  steps: readonly Step[],
+  options: RestoreOptions,
+  receipts: Receipts,
+  errors: string[],
+): Promise<void> {
+  // All go first, or an empty mirror would begin to copy its restored origin.
+  const ready = await forEach(
+    steps,
+    'was not replaced',
+    errors,
+    async ({ login, stream, relation }) => {
+      if (relation === 'unused' && !isMqttStream(stream)) await removeIfUnused(login, stream);
+    },
+  );
+  const outcomes: Outcomes = new Map();
+  const present = await forEach(ready, 'was not restored', errors, async (step) => {
+    const outcome = await restore(step, options);
+    if (outcome !== undefined) {
+      outcomes.set(step, outcome);
+      await receipts.add(step, outcome);
+    }
+    await finish(step, outcome, options.replicas);
+  });
+  const isAppended = (step: Step): boolean => (outcomes.get(step) ?? step.relation) === 'appended';
+  const isBack = (step: Step): boolean =>
+    outcomes.has(step) || step.relation === 'same' || step.relation === 'appended';
+  const hasAny = steps.some(isBack);
+  const comparable = present.filter(
+    (step) => !isAppended(step) && (!isMqttStream(step.stream) || outcomes.has(step)),
+  );
+  await forEach(comparable, 'could not be compared with the backup', errors, async (step) => {
+    const mayLackAll = isBack(step) || (step.relation === 'older' && hasAny);
+    errors.push(
+      ...(await withProgress(`Comparing ${step.label}`, () => compare(step, mayLackAll))),
+    );
+  });
+  const sessions = present.filter(
+    (step) => step.stream === mqttStreams.sessions && isAppended(step),
+  );
+  const queues = present.filter(
+    ({ stream, login }) =>
+      stream === mqttStreams.messages && sessions.some((one) => one.login === login),
+  );
+  await forEach(queues, 'could not be compared with the sessions', errors, deleteAbandonedQueues);
+  if (
+    errors.length === 0 &&
+    steps.length > 0 &&
+    !hasAny &&
+    options.only === undefined &&
+    (await hasMessages(steps))
+  )
+    errors.push(
+      'nothing was restored, because all streams exist: check that these are the right servers',
+    );
+}
+
+async function hasMessages(steps: readonly Step[]): Promise<boolean> {
+  for (const { folder } of steps) {
+    if (countOf((await readDescription(folder)).state.messages) > 0) return true;
+  }
+  return false;
 }
 
 /** Resolves with the steps that can go on. It gives up on servers that do not respond, instead of waiting for each stream. */
-async function forEach<One extends Step>(
+async function forEach<One extends Placed>(
   steps: readonly One[],
   failure: string,
   errors: string[],
@@ -129,14 +173,41 @@ async function forEach<One extends Step>(
   return done.filter(({ login }) => !silent.has(login));
 }
 
-async function restore(step: Step, replicas: number | undefined): Promise<void> {
-  const { login, stream, folder } = step;
-  const isRestored =
-    !step.exists && (await bringStream({ login, stream, replicas }, archiveSource(folder)));
-  const note = step.isReplaced ? ', in place of a stream that never had a message' : '';
+/** Resolves with undefined if the stream that exists was left as it is. */
+async function restore(
+  step: Step,
+  { replicas, ifUsed }: RestoreOptions,
+): Promise<Outcome | undefined> {
+  const { login, stream, folder, relation, conversion } = step;
+  if (relation !== 'absent' && relation !== 'unused' && relation !== 'other') return undefined;
+  if (isMqttStream(stream)) return restoreMqttStream(step, replicas);
+  const source = archiveSource(folder, conversion);
+  if (relation !== 'other' && (await bringStream({ login, stream, replicas }, source)))
+    return 'restored';
+  if (ifUsed !== 'append') return undefined;
+  // The stream has appeared since the plan, and an interrupted restore may have created it.
+  if (relation !== 'other' && (await holdsSavedMessage(step))) return undefined;
+  await appendStream(step);
+  return 'appended';
+}
+
+async function finish(
+  step: Step,
+  outcome: Outcome | undefined,
+  replicas: number | undefined,
+): Promise<void> {
+  const { label, relation } = step;
+  if (outcome === 'appended') return;
+  if (relation === 'appended')
+    return say(`Skipped ${label}, to which the saved messages were added earlier`);
   if (replicas !== undefined) await scaleConsumers(step, replicas);
-  say(isRestored ? `Restored ${step.label}${note}` : `Skipped ${step.label}, which exists`);
-  if (!step.hasSources || !isRestored) return;
+  if (outcome === undefined) {
+    if (relation === 'unknown' && isMqttStream(step.stream)) throw new Error('it does not respond');
+    return say(`Skipped ${label}, which exists`);
+  }
+  const replaced = relation === 'unused' ? 'never had a message' : 'held no message';
+  say(`Restored ${label}${relation === 'absent' ? '' : `, in place of a stream that ${replaced}`}`);
+  if (!step.hasSources) return;
   const { state } = await readDescription(step.folder);
   if (countOf(state.messages) < countOf(state.last_seq))
     say(`Warning: ${step.label} ${mayLackPositions}`);
@@ -144,80 +215,37 @@ async function restore(step: Step, replicas: number | undefined): Promise<void> 
 
 /** It never creates the stream, which would be empty and look restored. */
 async function complete(
-  step: Step & OffloadedStream,
+  step: Placed & OffloadedStream,
   { isPartial, replicas, only }: RestoreOptions,
 ): Promise<void> {
-  if (step.exists) return completeOffloaded(step, replicas, say);
+  if (await step.login.streamInfo(step.stream)) return completeOffloaded(step, replicas, say);
   const text = `it is offloaded, and the backup does not have its messages. Get them from the bucket with ${bucketCommand(step.stream, step.offloadId)}`;
   if (only !== undefined) throw new Error(text);
   if (!isPartial) throw new Error(`${text}, or leave the stream out with --partial`);
   say(`Warning: ${step.label} was not restored: ${text}`);
 }
 
-/** Resolves with the errors. */
-async function compare(step: Step, { only }: RestoreOptions): Promise<string[]> {
+/** Resolves with the errors. `mayLackAll`: the stream is known to have had the saved messages. */
+async function compare(step: Step, mayLackAll: boolean): Promise<string[]> {
   const head = `stream ${step.label} differs from the backup`;
   const errors: string[] = [];
   for (const { isError, text, lacksAll } of await differencesOf(step)) {
-    if (isError) errors.push(`${head}: ${text}`);
-    else if (lacksAll && step.exists && only !== undefined)
+    // Devices change the streams of MQTT at any moment.
+    if (isError && !isMqttStream(step.stream)) errors.push(`${head}: ${text}`);
+    else if (lacksAll && !mayLackAll)
       errors.push(
-        `${head}: it has none of the saved messages, and this command has restored nothing`,
+        `${head}: it has none of the saved messages, and this command has restored nothing of it`,
       );
     else say(`Warning: ${head}: ${text}`);
   }
   if (errors.length === 0) return [];
+  const command = `tnatsd restore ${step.stream} --backup <dir>`;
+  const append =
+    mayLackAll && step.relation !== 'older'
+      ? ''
+      : `add the saved messages with "${command} --append", `;
   return [
     ...errors,
-    `to replace ${step.label} with its backup, delete it, which loses what it holds now`,
+    `${append}restore a copy with "${command} --as <name>", or delete ${step.label}, which loses what it holds now`,
   ];
-}
-
-async function planSteps<Saved extends SavedStream>(
-  backup: string,
-  saved: readonly Saved[],
-  all: readonly SavedStream[],
-  logins: readonly Login[],
-): Promise<(Saved & Step)[]> {
-  if (saved.length === 0) return [];
-  const names = new Map<Login, Set<string>>();
-  for (const login of logins) names.set(login, new Set(await login.streamNames()));
-  return saved.flatMap((one) => {
-    const login = loginFor(one, all, logins);
-    if (login === undefined) return [];
-    const label = `${placeText(login)} > ${one.stream}`;
-    const exists = names.get(login)?.has(one.stream) === true;
-    return { ...one, login, label, exists, folder: streamFolder(backup, one) };
-  });
-}
-
-/** An account that was saved in one domain, and has one context, may be restored into a domain of another name. */
-function loginFor(
-  { account, domain }: SavedStream,
-  saved: readonly SavedStream[],
-  logins: readonly Login[],
-): Login | undefined {
-  const own = logins.filter((login) => login.account === account);
-  const exact = own.find((login) => login.domain === domain);
-  if (exact !== undefined || own.length !== 1) return exact;
-  return saved.some((one) => one.account === account && one.hasDomainFolder) ? undefined : own[0];
-}
-
-function* obstacles(
-  saved: readonly SavedStream[],
-  steps: readonly Step[],
-  offloaded: readonly Step[],
-  { isPartial, skipsExisting, only }: RestoreOptions,
-): Generator<string> {
-  const leftOut = new Set(saved.map(placeText));
-  for (const step of [...steps, ...offloaded]) leftOut.delete(placeText(step));
-  if (isPartial && steps.length + offloaded.length === 0)
-    yield only === undefined
-      ? 'the backup has no streams of these accounts'
-      : `the backup has no stream ${only} in the account of this context: if an older backup has it, name that backup's folder`;
-  for (const account of isPartial ? [] : leftOut)
-    yield `no context is in the account ${account}: add one, or leave the account out with --partial`;
-  for (const { label, exists } of skipsExisting ? [] : steps) {
-    if (exists) yield `stream ${label} exists: delete it, or keep it with --skip-existing`;
-  }
 }

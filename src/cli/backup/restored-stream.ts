@@ -1,6 +1,8 @@
 /** Scales the consumers of a restored stream, and fetches what is needed to compare it with its backup. */
+
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import type { Login } from '../client/login.ts';
+import type { Conversion } from '../restore/converted-archive.ts';
 import { compareStream, type Difference } from './compare-stream.ts';
 import { removesMessages } from './missing-messages.ts';
 import { readContents, type SavedContents } from './saved-contents.ts';
@@ -9,6 +11,8 @@ export interface Target {
   readonly login: Login;
   readonly stream: string;
   readonly folder: string;
+  /** It is set for a copy under another name. */
+  readonly conversion?: Conversion;
 }
 
 /**
@@ -37,16 +41,23 @@ export async function scaleConsumers(
   }
 }
 
-export async function differencesOf({ login, stream, folder }: Target): Promise<Difference[]> {
+export async function differencesOf(target: Target): Promise<Difference[]> {
+  const { login, stream, folder, conversion } = target;
   const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
   const info = await login.whenAvailable(() => login.api(`STREAM.INFO.${stream}`));
   const live = { info, consumers, nowMs: Date.parse(textOf(info.ts)) || Date.now() };
   const state = objectOf(info.state);
-  const saved = await readContents(folder, countOf(state.first_seq));
+  const saved = converted(await readContents(folder, countOf(state.first_seq)), conversion);
   // The list of gaps can be long, so it is only fetched if it decides the result.
   if (state.num_deleted && state.last_seq !== saved.lastSequence && !removesMessages(saved, live)) {
     const detailed = await login.api(`STREAM.INFO.${stream}`, { deleted_details: true });
     state.deleted = objectOf(detailed.state).deleted;
   }
   return [...compareStream(saved, live)];
+}
+
+function converted(saved: SavedContents, how: Conversion | undefined): SavedContents {
+  if (how === undefined) return saved;
+  const consumers = [...saved.consumers].filter(([, { config }]) => how.keepsConsumer(config));
+  return { ...saved, config: how.config(saved.config), consumers: new Map(consumers) };
 }

@@ -35,7 +35,9 @@ export async function connectContext(given: Json, timeoutMs: number): Promise<Na
       if (proxy) return await connectThrough(proxy, options);
       return await (isWebSocket(url) ? wsconnect(options) : connect(options));
     } catch (error) {
-      failures.push(`${url.host} (${errorText(error)})`);
+      failures.push(
+        `${url.port || isWebSocket(url) ? url.host : `${url.host}:4222`} (${errorText(error)})`,
+      );
     }
   }
   throw new Error(`cannot connect to ${failures.join(' or ')}: check the address and the login`);
@@ -70,7 +72,7 @@ async function optionsFor(url: URL, settings: Json, timeout: number): Promise<Co
 async function tlsOf(url: URL, settings: Json): Promise<object | undefined> {
   const tls: Json = {};
   for (const field of ['ca', 'cert', 'key']) {
-    const path = process.env[`NATS_${field.toUpperCase()}`] || textOf(settings[field]);
+    const path = textOf(settings[field]);
     if (path !== '') tls[field] = (await secretFile(path)).toString();
   }
   if (settings.tls_first === true) tls.handshakeFirst = true;

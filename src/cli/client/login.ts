@@ -1,7 +1,7 @@
 /** A context of the `nats` CLI, and the JetStream that it reaches. An account has one JetStream in each domain. */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { createInbox, type NatsConnection } from '@nats-io/transport-node';
+import { createInbox, headers, type NatsConnection } from '@nats-io/transport-node';
 import { errorText } from '../../base/error-text.ts';
 import {
   countOf,
@@ -12,6 +12,8 @@ import {
   textOf,
 } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
+import { parseFreeDuration } from '../../options/read/quantities.ts';
+import { type CommandLine, timeoutFlag, UsageError } from '../command-line.ts';
 import {
   checked,
   isApiError,
@@ -20,7 +22,7 @@ import {
   SilenceError,
 } from './client-errors.ts';
 import { connectContext } from './connect-context.ts';
-import { contextLabel, readContext } from './context-file.ts';
+import { type Context, resolveContext } from './context-file.ts';
 import { parseExactly } from './exact-json.ts';
 
 export interface Place {
@@ -35,39 +37,50 @@ export const placeText = ({ account, domain }: Place): string =>
 /** A server without a leader may not respond at all, so a question is repeated after this time. */
 const askAgainMs = 5000;
 
+/** How long to wait for each response, in milliseconds. The flag goes before NATS_TIMEOUT. */
+export function serverTimeoutOf(line: CommandLine): number {
+  const text = process.env.NATS_TIMEOUT;
+  if (!text || line.flags.has('timeout')) return timeoutFlag(line);
+  const ns = parseFreeDuration(text);
+  if (ns === undefined)
+    throw new UsageError(`NATS_TIMEOUT takes a time such as 30s, not "${text}"`);
+  return Math.min(Math.max(Number(ns / 1_000_000n), 1000), 3_600_000);
+}
+
 export class Login implements Place {
-  /** For messages. It contains no password. */
-  readonly context: string;
+  /** Names the context and the variables, for messages. It contains no password. */
+  readonly origin: string;
   readonly timeoutMs: number;
-  /** These two are set by `open`. */
+  /** These three are set by `open`. */
   account = '';
   domain = '';
+  /** The line that a command prints before it changes anything. */
+  serverText = '';
   /** The last permission that the server has found missing. */
   denial: Error | undefined;
   private readonly settings: Json;
   private connection: Promise<NatsConnection> | undefined;
 
-  private constructor(context: string, settings: Json, timeoutMs: number) {
-    this.context = contextLabel(context);
+  private constructor({ origin, settings }: Context, timeoutMs: number) {
+    this.origin = origin;
     this.settings = settings;
     this.timeoutMs = timeoutMs;
   }
 
   /** For a user without JetStream. The caller closes it. */
   static async read(context: string, timeoutMs: number): Promise<Login> {
-    return new Login(context, await readContext(context), timeoutMs);
+    return new Login(await resolveContext(context, process.env), timeoutMs);
   }
 
-  /** The caller closes it. An error names the context. */
+  /** The caller closes it. An empty `context` is the selected one. An error names the context. */
   static async open(context: string, timeoutMs: number): Promise<Login> {
-    let login: Login | undefined;
+    const login = await Login.read(context, timeoutMs);
     try {
-      login = await Login.read(context, timeoutMs);
       await login.findPlace();
       return login;
     } catch (error) {
-      await login?.close();
-      throw new Error(`context "${contextLabel(context)}": ${errorText(error)}`);
+      await login.close();
+      throw new Error(`${login.origin}: ${errorText(error)}`);
     }
   }
 
@@ -76,6 +89,10 @@ export class Login implements Place {
     this.account = textOf(objectOf(user?.data).account);
     if (this.account === '') throw new Error('the server did not name the account of the user');
     this.domain = textOf((await this.api('INFO')).domain);
+    const connection = await this.connected();
+    const { server_name: name = '', cluster } = connection.info ?? {};
+    const where = `${connection.getServer()}${cluster ? ` in the cluster ${cluster}` : ''}`;
+    this.serverText = `Server: ${name} at ${where}, account ${placeText(this)}, from ${this.origin}`;
   }
 
   /** Connects again if the connection was lost. */
@@ -119,10 +136,29 @@ export class Login implements Place {
     }
   }
 
-  private requestApi(subject: string, body: Json, timeoutMs?: number): Promise<Buffer> {
+  /** It is empty unless the context names another JetStream than that of its server. */
+  private get apiPrefix(): string {
     const domain = textOf(this.settings.jetstream_domain);
-    const prefix = domain ? `$JS.${domain}.API` : textOf(this.settings.jetstream_api_prefix);
-    return this.request(`${prefix || '$JS.API'}.${subject}`, goJson(body), timeoutMs);
+    return domain ? `$JS.${domain}.API` : textOf(this.settings.jetstream_api_prefix);
+  }
+
+  private requestApi(subject: string, body: Json, timeoutMs?: number): Promise<Buffer> {
+    return this.request(`${this.apiPrefix || '$JS.API'}.${subject}`, goJson(body), timeoutMs);
+  }
+
+  /** Publishes a message, and resolves with the acknowledgement of its stream. */
+  async store(subject: string, lines: readonly [string, string][], payload: Buffer): Promise<Json> {
+    const options = { timeout: this.timeoutMs, headers: headers() };
+    for (const [name, value] of lines) options.headers.append(name, value);
+    const to =
+      this.apiPrefix && subject.startsWith('$KV.') ? `${this.apiPrefix}.${subject}` : subject;
+    const connection = await this.connected();
+    const response = await connection.request(to, payload, options).catch((error: unknown) => {
+      throw requestError(error, to, this.timeoutMs);
+    });
+    const ack = checked(parseObject(response.string()) ?? {});
+    if (countOf(ack.seq) > 0) return ack;
+    throw new Error(`something other than a stream has responded on ${to}: stop that service`);
   }
 
   /** Rejects with the error of the API. */

@@ -1,4 +1,5 @@
 /** The stream that a command is about, and the requests that it sends to single servers about it. */
+
 import { errorText } from '../../base/error-text.ts';
 import { type Json, listOf } from '../../base/foreign-json.ts';
 import { isAssetName } from '../../jetstream/config/asset-names.ts';
@@ -8,11 +9,11 @@ import {
   type RecoveryServer,
   recoveryMember,
 } from '../../jetstream/recovery/recovery-protocol.ts';
-import { type CommandLine, timeoutFlag } from '../command-line.ts';
+import { type CommandLine, UsageError } from '../command-line.ts';
+import { meantStream } from '../stream-names.ts';
 import type { Job } from '../terminal.ts';
 import { isApiError } from './client-errors.ts';
-import { selectedContext } from './context-file.ts';
-import { Login, placeText } from './login.ts';
+import { Login, placeText, serverTimeoutOf } from './login.ts';
 
 export interface NamedStream {
   readonly login: Login;
@@ -37,14 +38,19 @@ export function jobOnStream(
   work: (named: NamedStream) => Promise<string[]>,
 ): Job {
   const [stream, ...others] = line.words;
-  if (stream === undefined || others.length > 0) throw new Error('name one stream');
-  if (!isAssetName(stream)) throw new Error(`"${stream}" cannot be the name of a stream`);
-  const timeoutMs = timeoutFlag(line);
+  if (stream === undefined || others.length > 0) throw new UsageError('name one stream');
+  if (!isAssetName(stream)) throw new UsageError(`"${stream}" cannot be the name of a stream`);
+  const timeoutMs = serverTimeoutOf(line);
   return async () => {
-    const context = line.flags.get('context') ?? (await selectedContext());
-    const login = await Login.open(context, timeoutMs);
+    const login = await Login.open(line.flags.get('context') ?? '', timeoutMs);
     return login.closeAfter(work({ login, stream }));
   };
+}
+
+/** Replaces the name of a bucket with that of its stream. */
+export async function withStoredName({ login, stream }: NamedStream): Promise<NamedStream> {
+  const names = await login.whenAvailable(() => login.streamNames());
+  return { login, stream: meantStream(stream, names) };
 }
 
 export function askServer(

@@ -1,6 +1,6 @@
 /** `tnatsd reload`: makes a server on this machine reload its configuration, and waits for the result. */
 import { errorText } from '../../base/error-text.ts';
-import { asksForHelp, parseCommandLine, timeoutFlag } from '../command-line.ts';
+import { type CommandLine, timeoutFlag } from '../command-line.ts';
 import { printable } from '../doctor-verdict.ts';
 import { print } from '../print.ts';
 import { machineProcesses, pidsOf, sendSignalCommand } from '../signal-command.ts';
@@ -9,24 +9,9 @@ import { failedPrefix, reloaded } from './reload-report.ts';
 
 const exitCodes = { reloaded: 0, failed: 1, unknown: 2 } as const;
 
-const usageOf = (program: string): string => `Usage: ${program} reload [options] [<pid>]
-
-Makes a server on this machine reload its configuration and certificates, and waits for the result.
-
-    <pid>               The process id of the server, or its pid file. Not needed if only one server runs
-    --timeout <time>    How long to wait for the result (default: 30s)
-
-Exit code: 0 reloaded, 1 the reload failed, 2 the result is unknown or the command is wrong.
-`;
-
-export async function reloadCommand(args: readonly string[], program: string): Promise<number> {
-  if (asksForHelp(args)) {
-    print(1, usageOf(program));
-    return 0;
-  }
+export async function reloadCommand(line: CommandLine, program: string): Promise<number> {
+  const timeoutMs = timeoutFlag(line);
   try {
-    const line = parseCommandLine(args, { switches: [], valued: ['timeout'] });
-    const timeoutMs = timeoutFlag(line);
     const pid = serverPid(line.words);
     const sendSignal = (): void => sendSignalCommand(`reload=${pid}`, machineProcesses);
     if (process.stderr.isTTY) print(2, `Waiting for process ${pid} to reload.\n`);

@@ -20,10 +20,14 @@ export const stopCreatorAdvice =
 const nameFreeMs = 45_000;
 
 /** Resolves with false if a stream with messages has the name, as it does when an interrupted restore had sent everything. */
-export function bringStream(to: Destination, source: Source): Promise<boolean> {
+export function bringStream(
+  to: Destination,
+  source: Source,
+  makeRoom = (): Promise<boolean> => removeIfUnused(to.login, to.stream),
+): Promise<boolean> {
   return withProgress(`Restoring ${labelOf(to)}`, async (onProgress) => {
     const endMs = performance.now() + nameFreeMs;
-    while (await removeIfUnused(to.login, to.stream)) {
+    while (await makeRoom()) {
       try {
         await source(to, onProgress);
         return true;

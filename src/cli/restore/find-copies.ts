@@ -1,9 +1,11 @@
 /** Asks all servers which copies of a stream their quarantines have. */
-import { listOf } from '../../base/foreign-json.ts';
+
+import { listOf, textOf } from '../../base/foreign-json.ts';
 import { decodeCopy } from '../../jetstream/recovery/recovery-protocol.ts';
 import { digits } from '../../monitor/findings/wording.ts';
 import { type NamedStream, serversOf, surveyServers } from '../client/named-stream.ts';
 import { timeText } from '../offload/list-streams.ts';
+import { bucketStreamsOf, meantStream } from '../stream-names.ts';
 import { tableLines } from '../table-lines.ts';
 import { say, withProgress } from '../terminal.ts';
 import type { FoundCopy } from './choose-copy.ts';
@@ -12,20 +14,52 @@ export interface FoundCopies {
   readonly copies: readonly FoundCopy[];
   /** The server on which an earlier command has begun to restore the stream. */
   readonly arrivingOn: string | undefined;
+  /** The entry of the quarantine from which the stream that exists was restored. */
+  readonly restoredFrom: string | undefined;
+  readonly failures: readonly string[];
 }
 
 export async function findCopies(named: NamedStream): Promise<FoundCopies> {
   const { responses, failures } = await withProgress('Asking the servers', async () =>
     surveyServers(named, await serversOf(named), 'copies'),
   );
-  for (const failure of failures) say(`Warning: ${failure}`);
-  if (failures.length > 0) say('A server that was not asked may have a later copy of the stream.');
   return {
     copies: responses.flatMap(({ server, json }) =>
       listOf(json.copies).map((copy) => ({ ...decodeCopy(copy), server })),
     ),
     arrivingOn: responses.find(({ json }) => json.isArriving === true)?.server,
+    restoredFrom: responses.map(({ json }) => textOf(json.restoredFrom)).find(Boolean),
+    failures,
   };
+}
+
+export interface Located extends FoundCopies {
+  readonly stream: string;
+  /** The servers have the stream or a copy of it. */
+  readonly isKnown: boolean;
+}
+
+/** The same for a name that may be that of a bucket. It warns of servers that did not respond. */
+export async function locateCopies({ login, stream: name }: NamedStream): Promise<Located> {
+  const locate = async (stream: string): Promise<Located> => {
+    const found = await findCopies({ login, stream });
+    const isKnown =
+      found.copies.length > 0 ||
+      found.arrivingOn !== undefined ||
+      (await login.streamInfo(stream).then(Boolean, () => true));
+    return { ...found, stream, isKnown };
+  };
+  const exact = await locate(name);
+  const buckets = exact.isKnown ? [] : await Promise.all(bucketStreamsOf(name).map(locate));
+  const meant = meantStream(
+    name,
+    buckets.filter((one) => one.isKnown).map((one) => one.stream),
+  );
+  const found = buckets.find(({ stream }) => stream === meant) ?? exact;
+  for (const failure of found.failures) say(`Warning: ${failure}`);
+  if (found.failures.length > 0)
+    say('A server that was not asked may have a later copy of the stream.');
+  return found;
 }
 
 export function printCopies(copies: readonly FoundCopy[]): void {

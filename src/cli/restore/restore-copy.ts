@@ -11,21 +11,34 @@ import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
 import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
 import { chooseCopy, doubtsAbout, type FoundCopy } from './choose-copy.ts';
-import { findCopies, printCopies } from './find-copies.ts';
+import { type FoundCopies, printCopies } from './find-copies.ts';
 import { isUnused, removeIfUnused } from './unused-stream.ts';
 
-/** Chooses or makes the copy to restore. It gets those that the quarantines have. */
-export type Provider = (copies: readonly FoundCopy[]) => FoundCopy | Promise<FoundCopy>;
+export interface Provider {
+  /** Chooses or makes the copy to restore. It gets those that the quarantines have. */
+  provide(copies: readonly FoundCopy[]): FoundCopy | Promise<FoundCopy>;
+  /** Whether it could have provided this entry. */
+  offers(entry: string): boolean;
+}
 
-export async function restoreCopy(to: Destination, provide: Provider): Promise<void> {
+export async function restoreCopy(
+  to: Destination,
+  found: FoundCopies,
+  provider: Provider,
+): Promise<void> {
   const { login, stream } = to;
   const label = labelOf(to);
-  const { copies, arrivingOn } = await findCopies(to);
+  const { copies, arrivingOn, restoredFrom } = found;
   const existing = arrivingOn === undefined ? await login.streamInfo(stream) : undefined;
   if (arrivingOn !== undefined || wantedReplicasOf(existing) > 0)
     say(`Continuing the earlier restore of ${label}.`);
+  else if (existing !== undefined && restoredFrom !== undefined && provider.offers(restoredFrom))
+    return say(
+      `An earlier command has restored ${label} from ${restoredFrom}, so nothing was changed.`,
+    );
   else if (existing !== undefined && !isUnused(existing)) throw existsError(to, chooseCopy(copies));
-  else if (!(await bringStream(to, copySource(await provide(copies))))) throw existsError(to);
+  else if (!(await bringStream(to, copySource(await provider.provide(copies)))))
+    throw existsError(to);
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
     if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
     return addReplicas(to, onProgress);
@@ -38,17 +51,17 @@ export async function restoreCopy(to: Destination, provide: Provider): Promise<v
 }
 
 function existsError(to: Destination, copy?: FoundCopy): Error {
-  const choice = copy
-    ? ` That may put it in quarantine too, so then add --server ${copy.server} --entry '${copy.entry}' to get the earlier one.`
-    : '';
+  const choice = copy ? ` with --server ${copy.server} --entry '${copy.entry}'` : '';
   return new Error(
-    `stream ${labelOf(to)} exists and has had messages, so nothing was changed\nIf an earlier attempt has restored it, you are done. To replace it, save what you need of it, and delete it first.${choice}`,
+    `stream ${labelOf(to)} exists and has had messages, so nothing was changed
+To keep its messages too, stop its publishers, save it with "tnatsd backup create <dir>", delete it, and repeat this command${choice}.
+Then add them with "tnatsd restore ${to.stream} --backup <dir> --append".`,
   );
 }
 
 /** `entry` and `server` narrow the choice. */
 export function fromQuarantine(to: Destination, entry?: string, server?: string): Provider {
-  return (all) => {
+  const provide = (all: readonly FoundCopy[]): FoundCopy => {
     if (all.length === 0)
       throw new Error(
         `no server has a copy of ${labelOf(to)} in its quarantine\nA deleted stream is kept only with the option keep_deleted, and while the disk has space. Check the name and the context, or use --backup or --bucket.`,
@@ -67,6 +80,7 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
     for (const doubt of doubtsAbout(copy, all)) say(`Warning: ${doubt}`);
     return copy;
   };
+  return { provide, offers: (one) => one === (entry ?? one) };
 }
 
 function copySource({ server, entry }: FoundCopy): Source {

@@ -9,16 +9,18 @@ import { checked } from '../client/client-errors.ts';
 import { parseExactly } from '../client/exact-json.ts';
 import type { Login } from '../client/login.ts';
 import type { Source } from './bring-stream.ts';
+import { type Conversion, convertArchive } from './converted-archive.ts';
 
 const chunkBytesMax = 128 << 10;
 /** After the last chunk, the servers are expected to be at least this fast. */
 const slowest = { bytesPerMs: 2000, messagesPerMs: 10, msPerConsumer: 100 } as const;
 const lastChunkMsMax = 3_600_000;
 
-export function archiveSource(folder: string): Source {
+export function archiveSource(folder: string, conversion?: Conversion): Source {
   return async ({ login, stream, replicas }, onProgress) => {
     const saved = parseExactly(await readFile(join(folder, descriptionName)));
-    const [config, state] = [objectOf(saved.config), objectOf(saved.state)];
+    const config = conversion?.config(objectOf(saved.config)) ?? objectOf(saved.config);
+    const state = objectOf(saved.state);
     config.num_replicas = replicas ?? config.num_replicas;
     const archive = await archiveIn(folder);
     const { size } = await stat(archive);
@@ -27,10 +29,14 @@ export function archiveSource(folder: string): Source {
     const { deliver_subject } = await login.api(`STREAM.RESTORE.${stream}`, { config, state });
     const subject = textOf(deliver_subject);
     let sent = 0;
-    for await (const chunk of createReadStream(archive, { highWaterMark })) {
-      checkResponse(await login.request(subject, chunk as Buffer));
-      sent += (chunk as Buffer).length;
-      onProgress(`${Math.floor((100 * sent) / size)} % of ${sizeText(size)}`);
+    const pieces: AsyncIterable<Buffer> = conversion
+      ? convertArchive(folder, conversion)
+      : createReadStream(archive, { highWaterMark });
+    for await (const piece of pieces) {
+      for (let at = 0; at < piece.length; at += highWaterMark)
+        checkResponse(await login.request(subject, piece.subarray(at, at + highWaterMark)));
+      sent += piece.length;
+      onProgress(`${Math.min(100, Math.floor((100 * sent) / size))} % of ${sizeText(size)}`);
     }
     onProgress('waiting for the replicas and consumers');
     checkResponse(await login.request(subject, '', lastChunkMs(login, state)));

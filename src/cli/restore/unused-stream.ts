@@ -14,21 +14,30 @@ export function isUnused({ config, state }: Json): boolean {
   return countOf(objectOf(state).last_seq) < Math.max(1, countOf(objectOf(config).first_seq));
 }
 
-/** Resolves with whether the name is free now. A stream that has had a message stays as it is, and so does one that is being restored. */
-export async function removeIfUnused(login: Login, stream: string): Promise<boolean> {
+/**
+ * Resolves with whether the name is free now. A stream that has had a message stays as it is, and so does one that is being restored.
+ * `isSpare` replaces the first of these rules.
+ */
+export async function removeIfUnused(
+  login: Login,
+  stream: string,
+  isSpare = isUnused,
+  beforeDelete?: () => Promise<void>,
+): Promise<boolean> {
   const info = await login.streamInfo(stream);
   if (info === undefined) return true;
-  if (!isUnused(info) || wantedReplicasOf(info) > 0) return false;
+  if (!isSpare(info) || wantedReplicasOf(info) > 0) return false;
   const config = objectOf(info.config);
   if (listOf(config.subjects).length > 0 && config.sealed !== true) {
     // It loses its subjects first. Otherwise a message could be acknowledged between the check and the delete.
     const subjects = [`_REPLACED_BY_RESTORE.${randomUUID()}`];
     const closed = { ...config, subjects, republish: undefined, subject_transform: undefined };
-    if (!isUnused(await setSubjects(login, closed))) {
+    if (!isSpare(await setSubjects(login, closed))) {
       await setSubjects(login, config);
       return false;
     }
   }
+  await beforeDelete?.();
   await login.api(`STREAM.DELETE.${stream}`).catch((error: unknown) => {
     if (!isApiError(error, 'JSStreamNotFound')) throw error;
   });

@@ -8,7 +8,7 @@ import { describeCopies } from './quarantined-copies.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 import type { RecoveryRequest } from './recovery-protocol.ts';
 import { acceptCopy, discardCopy, reportReplica } from './replica-choice.ts';
-import { isArriving, takeCopy } from './take-copy.ts';
+import { isArriving, restoredFrom, takeCopy } from './take-copy.ts';
 
 /** Rejects with an ApiError. */
 export function processRecovery(
@@ -44,6 +44,7 @@ async function carryOut(
       return {
         copies: await describeCopies(account, name),
         isArriving: await isArriving(account, name),
+        restoredFrom: await restoredFrom(account, name),
         adoptionError: cluster?.adoptionError(),
       };
     case 'replica':

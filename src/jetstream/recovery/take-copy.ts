@@ -4,6 +4,7 @@
  * The files are prepared where they lie, and enter the store by one rename. So it needs no free space, and after a crash the stream
  * is either still in quarantine, or is opened and offered by the next start.
  */
+
 import { basename } from 'node:path';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { replaceFile } from '../../platform/files/replace-file.ts';
@@ -28,6 +29,7 @@ import { deletedNote } from './deleted-folder.ts';
 import { findEntries, folderOf, partsOf, readDefinition } from './quarantined-copies.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 import { bucketFolderPrefix, wantedReplicasKey } from './recovery-protocol.ts';
+import { restoredNote } from './restored-note.ts';
 
 export interface Taking {
   readonly account: JsAccount;
@@ -48,6 +50,14 @@ export async function isArriving(account: JsAccount, name: string): Promise<bool
   if (account.restoring.has(name)) return true;
   const { disk, directory } = account.storeParts(name);
   return account.js.isClustered && (await ownerFile.read(disk, directory)).owner === 'offered';
+}
+
+/** The entry from which this server has taken the stream that it has now, unless another copy is in that place. */
+export async function restoredFrom(account: JsAccount, name: string): Promise<string | undefined> {
+  const { disk, directory } = account.storeParts(name);
+  if (!account.streams.has(name)) return undefined;
+  const { entry } = await restoredNote.read(disk, directory);
+  return entry && !(await findEntries(account, name)).includes(entry) ? entry : undefined;
 }
 
 export function takeCopy(taking: Taking): Promise<void> {
@@ -78,6 +88,7 @@ async function take(taking: Taking): Promise<void> {
   if (keys !== undefined)
     await convertFolder({ disk, random, keys }, streamFolder(keys.account, name, directory));
   const { config, createdNs } = newDefinition(taking, await readDefinition(parts));
+  await restoredNote.replace(disk, directory, { entry });
   await prepareFiles(parts, { config, createdNs }, cluster !== undefined);
   await moveIn(account, config, directory);
   await reopenStream({ account, config, createdNs, name });

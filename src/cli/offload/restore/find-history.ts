@@ -1,7 +1,9 @@
 /** Finds the id of a stream in the bucket by its name, and the other way round. */
+
 import { mapConcurrently } from '../../../base/concurrently.ts';
 import { namesIn } from '../../../platform/files/read-if-there.ts';
 import { isOffloadId } from '../../../store/lineage.ts';
+import { meantStream } from '../../stream-names.ts';
 import { newestDescription } from '../description.ts';
 import { Fault, SourceBucket } from '../source-bucket.ts';
 import { readHistory } from '../source-history.ts';
@@ -12,29 +14,30 @@ const readTogether = 8;
 const triesMax = 5;
 
 /** Rejects unless exactly one history with messages has the name, or the restore of one was begun here. */
-export async function findHistory(context: RestoreContext): Promise<string> {
+export async function findHistory(
+  context: RestoreContext,
+): Promise<{ id: string; stream: string }> {
   const { host, settings, request } = context;
-  const { account, liveStream } = request;
+  const { account, liveStream = '' } = request;
   const bucket = new SourceBucket(settings, host, request.timeoutMs);
   host.showProgress('Listing the bucket');
   const folders = await bucket.listAll();
   const all = [...folders.keys()].filter(isOffloadId);
-  const matches = await mapConcurrently(all, readTogether, async (id) => {
+  const names = await mapConcurrently(all, readTogether, async (id) => {
     const { objects, record } = await readHistory(bucket, id, (one) => folders.get(one) ?? []);
-    if (objects.length === 0) return false;
+    if (objects.length === 0) return '';
     const found = await newestDescription(bucket, objects, record, triesMax);
-    return (
-      !(found instanceof Fault) && found.account === account && found.config.name === liveStream
-    );
+    return found instanceof Fault || found.account !== account ? '' : found.config.name;
   });
-  const ids = all.filter((_, at) => matches[at]);
+  const stream = meantStream(liveStream, names);
+  const ids = all.filter((_, at) => names[at] === stream);
   const workFolders = await namesIn(host.disk, `${storeOf(context)}.restore`);
   const begun = ids.filter((id) => workFolders.includes(id));
   const [id, ...others] = begun.length > 0 ? begun : ids;
-  if (id !== undefined && others.length === 0) return id;
+  if (id !== undefined && others.length === 0) return { id, stream };
   const what = id === undefined ? 'no readable history' : `${ids.length} histories`;
   throw new Error(
-    `the bucket has ${what} of ${account} > ${liveStream}: run "tnatsd offload list", and pass the right one with --id`,
+    `the bucket has ${what} of ${account} > ${stream}: run "tnatsd offload list", and pass the right one with --id`,
   );
 }
 

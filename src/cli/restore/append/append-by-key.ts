@@ -1,0 +1,158 @@
+/**
+ * Adds saved messages to a stream in which a message replaces earlier ones of its subject, such as a bucket. A subject that
+ * applications have written since keeps what it has. Each message is published with the sequence that it expects on its subject, so
+ * the server decides a race with them. It also names its place in the backup, from where a repeated command goes on.
+ */
+import { mapConcurrently } from '../../../base/concurrently.ts';
+import { countOf, type Json, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
+import { utf8FromLatin1 } from '../../../base/go-json.ts';
+import { nanosToBigInt } from '../../../base/nanos.ts';
+import { headerEntries, headerValue } from '../../../deliver/message-header.ts';
+import { counted } from '../../../monitor/findings/wording.ts';
+import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
+import { parseMessageTtl } from '../../../store/message-ttl.ts';
+import type { Target } from '../../backup/restored-stream.ts';
+import { isApiError } from '../../client/client-errors.ts';
+import { bucketPrefixes } from '../../stream-names.ts';
+import type { OnProgress } from '../../terminal.ts';
+import { entriesOf } from '../converted-archive.ts';
+
+/** Its value is the time and the sequence that the message had. */
+const originHeader = 'Tnatsd-Restored';
+const subjectsAtOnce = 64;
+/** These were instructions for the first time that the message was stored. */
+const spentHeader = /^(Nats-(Expected-|Batch-|Msg-Id$|Stream-Source$|TTL$)|Tnatsd-Restored$)/i;
+
+const timeNsOf = ({ timeHi, timeLo }: ArchiveEntry): bigint => nanosToBigInt(timeHi, timeLo);
+const originOf = (entry: ArchiveEntry): string => `${timeNsOf(entry)} ${entry.sequence}`;
+
+/** The last message of a subject in the stream. */
+interface Last {
+  readonly sequence: number;
+  /** Undefined: an application has written it. */
+  readonly origin: string | undefined;
+}
+
+/** Resolves with a sentence for the operator. `config` is that of the stream. */
+export async function appendByKey(
+  target: Target,
+  config: Json,
+  onProgress: OnProgress,
+): Promise<string> {
+  const isWanted = await filterOf(target);
+  const appender = new KeyAppender(target, Number(config.max_age ?? 0) / 1e6);
+  // An object is described after its chunks, and must not appear before them.
+  const atOnce = target.stream.startsWith(bucketPrefixes.objects) ? 1 : subjectsAtOnce;
+  for await (const entries of entriesOf(target.folder)) {
+    const bySubject = new Map<string, ArchiveEntry[]>();
+    for (const entry of entries.filter((one) => one.sequence > 0 && isWanted(one))) {
+      if (!bySubject.get(entry.name)?.push(entry)) bySubject.set(entry.name, [entry]);
+    }
+    await mapConcurrently([...bySubject.values()], atOnce, async (ofSubject) => {
+      for (const entry of ofSubject) await appender.add(entry);
+      onProgress(counted(appender.added, 'message'));
+    });
+  }
+  const kept = counted(appender.newer.size, 'subject');
+  return `${counted(appender.added, 'message')} had been missing, and ${kept} had newer ones, which were kept.`;
+}
+
+/** Leaves out the earlier values of keys, which a reader would take for current ones, and the chunks of objects that were put again. */
+async function filterOf(target: Target): Promise<(entry: ArchiveEntry) => boolean> {
+  const isKeyValue = target.stream.startsWith(bucketPrefixes.keyValue);
+  if (!isKeyValue && !target.stream.startsWith(bucketPrefixes.objects)) return () => true;
+  const latest = new Map<string, number>();
+  const replacedChunks = new Set<string>();
+  for await (const entries of entriesOf(target.folder)) {
+    for (const { name, sequence, payload } of entries) {
+      if (isKeyValue) latest.set(name, sequence);
+      const [, store] = /^(\$O\.[^.]+)\.M\./.exec(name) ?? [];
+      const last = store === undefined ? undefined : await lastOf(target, name);
+      if (last !== undefined && last.origin === undefined)
+        replacedChunks.add(`${store}.C.${textOf(parseObject(payload.toString())?.nuid)}`);
+    }
+  }
+  return ({ name, sequence }) =>
+    isKeyValue ? latest.get(name) === sequence : !replacedChunks.has(name);
+}
+
+async function lastOf({ login, stream }: Target, subject: string): Promise<Last | undefined> {
+  try {
+    const request = { last_by_subj: utf8FromLatin1(subject) };
+    const { seq, hdrs } = objectOf(
+      (await login.insist(`STREAM.MSG.GET.${stream}`, request)).message,
+    );
+    const origin = headerValue(Buffer.from(textOf(hdrs), 'base64'), originHeader);
+    return { sequence: countOf(seq), origin };
+  } catch (error) {
+    if (isApiError(error, 'JSNoMessageFound')) return undefined;
+    throw error;
+  }
+}
+
+class KeyAppender {
+  added = 0;
+  /** The subjects whose last message is not from this backup. */
+  readonly newer = new Set<string>();
+  private readonly last = new Map<string, Last>();
+  private readonly target: Target;
+  /** 0: there is no limit. */
+  private readonly ageMsMax: number;
+
+  constructor(target: Target, ageMsMax: number) {
+    this.target = target;
+    this.ageMsMax = ageMsMax;
+  }
+
+  /** The messages of a subject must come one after the other. */
+  async add(entry: ArchiveEntry): Promise<void> {
+    const { login, stream } = this.target;
+    const headers = this.headersOf(entry);
+    if (headers === undefined || !this.isMissing(entry)) return;
+    const expected = String(this.last.get(entry.name)?.sequence ?? 0);
+    headers.push(
+      ['Nats-Expected-Stream', stream],
+      ['Nats-Expected-Last-Subject-Sequence', expected],
+    );
+    try {
+      const { seq } = await login.store(utf8FromLatin1(entry.name), headers, entry.payload);
+      this.last.set(entry.name, { sequence: countOf(seq), origin: originOf(entry) });
+      this.added++;
+    } catch (error) {
+      if (!/wrong last sequence/.test(String(error))) throw error;
+      const last = await lastOf(this.target, entry.name);
+      // Then an application's message is on its way, or has removed the subject.
+      if (last === undefined || String(last.sequence) === expected) this.newer.add(entry.name);
+      else this.last.set(entry.name, last);
+      await this.add(entry);
+    }
+  }
+
+  private isMissing(entry: ArchiveEntry): boolean {
+    const last = this.last.get(entry.name);
+    const [, timeNs, sequence] = /^(\d+) (\d+)$/.exec(last?.origin ?? '') ?? [];
+    if (last !== undefined && timeNs === undefined) this.newer.add(entry.name);
+    if (this.newer.has(entry.name)) return false;
+    if (timeNs === undefined) return true;
+    const laterNs = timeNsOf(entry) - BigInt(timeNs);
+    return laterNs > 0n || (laterNs === 0n && entry.sequence > Number(sequence));
+  }
+
+  /** Undefined: the message has expired. */
+  private headersOf(entry: ArchiveEntry): [string, string][] | undefined {
+    const ageMs = Date.now() - Number(timeNsOf(entry) / 1_000_000n);
+    const ttl = parseMessageTtl(headerValue(entry.header, 'Nats-TTL') ?? '') ?? 0;
+    const secondsLeft = Math.ceil(ttl - ageMs / 1000);
+    const hasExpired =
+      ttl === 0 ? this.ageMsMax > 0 && ageMs >= this.ageMsMax : ttl > 0 && secondsLeft < 1;
+    if (hasExpired) return undefined;
+    const headers = headerEntries(entry.header)
+      .filter(
+        ([name, value]) =>
+          !spentHeader.test(name) && !/^Nats-Rollup:all$/i.test(`${name}:${value}`),
+      )
+      .map(([name, value]): [string, string] => [name, utf8FromLatin1(value)]);
+    if (ttl !== 0) headers.push(['Nats-TTL', ttl < 0 ? 'never' : String(secondsLeft)]);
+    return [...headers, [originHeader, originOf(entry)]];
+  }
+}

@@ -1,0 +1,113 @@
+/**
+ * Adds saved messages through a _carrier_: they are restored as a work queue of their own, which the stream gets as a source until
+ * that queue is empty. So the servers remember what is copied, also when the command is killed or the copies are consumed, and no
+ * subscriber sees an old message being published again.
+ */
+import { createHash } from 'node:crypto';
+import { countOf, type Json, listOf, objectOf } from '../../../base/foreign-json.ts';
+import { counted } from '../../../monitor/findings/wording.ts';
+import type { Target } from '../../backup/restored-stream.ts';
+import { readDescription } from '../../backup/saved-contents.ts';
+import { waitFor } from '../../client/wait-for.ts';
+import type { OnProgress } from '../../terminal.ts';
+import { bringStream } from '../bring-stream.ts';
+import type { Conversion } from '../converted-archive.ts';
+import { archiveSource } from '../send-archive.ts';
+
+/** A copied message gets a header with its subject and the name of the carrier. This is an estimate of its size. */
+const sourceHeaderBytes = 200;
+
+const prefixOf = (stream: string): string => `${stream.slice(0, 200)}-appended-`;
+export const isCarrierOf = (stream: string, name: string): boolean =>
+  name.startsWith(prefixOf(stream));
+
+export const carrierName = (stream: string, identity: readonly unknown[]): string =>
+  prefixOf(stream) + createHash('sha256').update(identity.join()).digest('hex').slice(0, 12);
+
+/** Resolves with a sentence for the operator. The empty carrier stays, because it is the proof that a repetition has nothing to add. */
+export async function appendBySource(
+  target: Target,
+  info: Json,
+  onProgress: OnProgress,
+): Promise<string> {
+  const { login, stream, folder } = target;
+  const { state } = await readDescription(folder);
+  const name = carrierName(stream, [info.created, state.first_seq, state.last_seq, state.last_ts]);
+  const carrier = await login.streamInfo(name);
+  checkRoom(info, carrier === undefined ? state : objectOf(carrier.state));
+  if (carrier === undefined) await fillCarrier(target, name, objectOf(info.config));
+  await drainCarrier(target, name, onProgress);
+  return `The empty stream ${name} records that, so delete it when you will not repeat this restore.`;
+}
+
+/** Throws if the limits of the stream would remove its newer messages, or refuse the added ones. */
+export function checkRoom(info: Json, added: Json): void {
+  const [config, state] = [objectOf(info.config), objectOf(info.state)];
+  const count = countOf(added.messages);
+  const needed = {
+    max_msgs: countOf(state.messages) + count,
+    max_bytes: countOf(state.bytes) + countOf(added.bytes) + count * sourceHeaderBytes,
+  };
+  for (const [limit, total] of Object.entries(needed)) {
+    if (count > 0 && total > (countOf(config[limit]) || total))
+      throw new Error(
+        `the saved messages do not fit beside the new ones: raise its ${limit} to at least ${total}`,
+      );
+  }
+}
+
+/** `live` is the configuration of the stream. */
+export async function fillCarrier(
+  { login, folder }: Target,
+  name: string,
+  live: Json,
+  message: Conversion['message'] = (entry) => entry,
+): Promise<void> {
+  const { storage, num_replicas, placement, compression, max_age, max_bytes, allow_msg_ttl } = live;
+  const inherited = {
+    storage,
+    num_replicas,
+    placement,
+    compression,
+    max_age,
+    max_bytes,
+    allow_msg_ttl,
+  };
+  const conversion: Conversion = {
+    config: () => ({ ...inherited, name, retention: 'workqueue', discard: 'new' }),
+    keepsConsumer: () => false,
+    message,
+  };
+  await bringStream(
+    { login, stream: name, replicas: undefined },
+    archiveSource(folder, conversion),
+  );
+}
+
+export async function drainCarrier(
+  target: Target,
+  name: string,
+  onProgress: OnProgress,
+): Promise<void> {
+  const { login } = target;
+  const ask = async (): Promise<string | undefined> => {
+    const left = countOf(objectOf((await login.insist(`STREAM.INFO.${name}`)).state).messages);
+    // An application that updates the stream removes the source, so it is checked each time.
+    await setSource(target, name, left > 0);
+    return left > 0 ? `${counted(left, 'message')} left in ${name}` : undefined;
+  };
+  await waitFor(ask, 2 * login.timeoutMs, onProgress);
+}
+
+export async function setSource(
+  { login, stream }: Target,
+  name: string,
+  isWanted: boolean,
+): Promise<void> {
+  const config = objectOf((await login.insist(`STREAM.INFO.${stream}`)).config);
+  const present = listOf(config.sources);
+  const others = present.filter((one) => objectOf(one).name !== name);
+  const sources = isWanted ? [...others, { name }] : others;
+  if (sources.length === present.length) return;
+  await login.updateStream({ ...config, sources: sources.length > 0 ? sources : undefined });
+}

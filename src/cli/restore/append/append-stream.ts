@@ -1,0 +1,80 @@
+/** Adds the messages of a backup to a stream that was created again. It removes and replaces none of the messages that are there. */
+import { errorText } from '../../../base/error-text.ts';
+import { countOf, type Json, listOf, objectOf, textOf } from '../../../base/foreign-json.ts';
+import type { Target } from '../../backup/restored-stream.ts';
+import { readContents, readDescription } from '../../backup/saved-contents.ts';
+import { ResponseError } from '../../client/client-errors.ts';
+import { labelOf } from '../../client/named-stream.ts';
+import { say, withProgress } from '../../terminal.ts';
+import { appendByKey } from './append-by-key.ts';
+import { appendBySource, checkRoom, isCarrierOf } from './append-by-source.ts';
+
+/** A message of such a stream replaces earlier ones of its subject. */
+const isKeyed = (config: Json): boolean =>
+  countOf(config.max_msgs_per_subject) > 0 || config.allow_rollup_hdrs === true;
+
+export async function appendStream(target: Target): Promise<void> {
+  const { login, stream, folder } = target;
+  const label = labelOf(target);
+  const info = await login.insist(`STREAM.INFO.${stream}`);
+  const config = objectOf(info.config);
+  const saved = await readDescription(folder);
+  const reason = refusalOf(stream, config) ?? refusalOf(stream, saved.config);
+  if (reason !== undefined)
+    throw new Error(
+      `messages cannot be added to a stream that ${reason}: restore a copy with "tnatsd restore ${stream} --backup <dir> --as <name>"`,
+    );
+  const result = await withProgress(`Adding to ${label}`, async (onProgress) => {
+    // With interest retention, a message stays only if its consumer is there.
+    await addMissingConsumers(target, await savedConsumersOf(folder));
+    if (countOf(saved.state.messages) === 0) return 'The backup has none.';
+    if (!isKeyed(config)) return appendBySource(target, info, onProgress);
+    if (config.discard !== 'new') checkRoom(info, saved.state);
+    return appendByKey(target, config, onProgress);
+  });
+  say(`Added the saved messages to ${label}. ${result}`);
+}
+
+function refusalOf(stream: string, config: Json): string | undefined {
+  const copies = listOf(config.sources).some(
+    (one) => !isCarrierOf(stream, textOf(objectOf(one).name)),
+  );
+  if (config.mirror || copies) return 'copies other streams';
+  if (config.sealed) return 'is sealed';
+  if (config.subject_transform) return 'transforms its subjects';
+  if (config.allow_msg_counter || config.allow_msg_schedules) return 'has counters or schedules';
+  return undefined;
+}
+
+/** Their positions are sequences of the saved stream, which mean nothing in the new one. */
+async function savedConsumersOf(folder: string): Promise<Json[]> {
+  return [...(await readContents(folder)).consumers.values()].map(({ config }) => {
+    if (!textOf(config.deliver_policy).startsWith('by_start')) return config;
+    return {
+      ...config,
+      deliver_policy: 'all',
+      opt_start_seq: undefined,
+      opt_start_time: undefined,
+    };
+  });
+}
+
+/** Creates those of the durable consumers that the stream lacks. It warns of each that the servers refuse. */
+export async function addMissingConsumers(target: Target, configs: Iterable<Json>): Promise<void> {
+  const { login, stream } = target;
+  const infos = await login.whenAvailable(() => login.consumerInfos(stream));
+  const present = new Set(infos.map(({ name }) => name));
+  for (const config of configs) {
+    const name = textOf(config.durable_name);
+    if (name === '' || config.direct || config.sourcing || present.has(name)) continue;
+    const request = {
+      stream_name: stream,
+      action: 'create',
+      config: { ...config, num_replicas: 0 },
+    };
+    await login.insist(`CONSUMER.CREATE.${stream}.${name}`, request).catch((error: unknown) => {
+      if (!(error instanceof ResponseError)) throw error;
+      say(`Warning: consumer ${name} of ${labelOf(target)} was not created: ${errorText(error)}`);
+    });
+  }
+}

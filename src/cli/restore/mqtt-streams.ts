@@ -1,0 +1,140 @@
+/**
+ * The servers create the streams of MQTT again as soon as one device connects, so a restore must expect them to be in use. Such a stream
+ * is replaced while it holds no message, and keeps the consumers of the devices. Otherwise the saved sessions and retained messages
+ * are added to it. Queued messages cannot be added, because sessions refer to them by their sequences.
+ */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
+import { mapConcurrently } from '../../base/concurrently.ts';
+import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { counted } from '../../monitor/findings/wording.ts';
+import { streams } from '../../mqtt/stored/names.ts';
+import type { Target } from '../backup/restored-stream.ts';
+import { readContents } from '../backup/saved-contents.ts';
+import { isApiError } from '../client/client-errors.ts';
+import { labelOf } from '../client/named-stream.ts';
+import { type OnProgress, say, withProgress } from '../terminal.ts';
+import {
+  carrierName,
+  drainCarrier,
+  fillCarrier,
+  isCarrierOf,
+  setSource,
+} from './append/append-by-source.ts';
+import { addMissingConsumers, appendStream } from './append/append-stream.ts';
+import { bringStream } from './bring-stream.ts';
+import { archiveSource } from './send-archive.ts';
+import { removeIfUnused } from './unused-stream.ts';
+
+/** Messages for connected devices leave their stream within moments. */
+const deliveryWait = { tries: 20, pauseMs: 250 } as const;
+const requestsAtOnce = 32;
+
+export const isMqttStream = (name: string): boolean =>
+  Object.values(streams).some((one) => one === name);
+
+const isEmpty = ({ state }: Json): boolean => countOf(objectOf(state).messages) === 0;
+
+export async function restoreMqttStream(
+  target: Target,
+  replicas: number | undefined,
+): Promise<'restored' | 'appended'> {
+  const { stream } = target;
+  const mayAppend = stream === streams.sessions || stream === streams.retained;
+  for (let tries = mayAppend ? 1 : deliveryWait.tries; tries > 0; tries--) {
+    if (await replaceIfEmpty(target, replicas)) return 'restored';
+    await pause(deliveryWait.pauseMs);
+  }
+  if (!mayAppend)
+    throw new Error(
+      `it holds new messages for devices: wait until they are delivered, or give them up with "nats stream purge '${stream}'"`,
+    );
+  if (stream === streams.retained) await appendStream(target);
+  else await withProgress(`Adding to ${labelOf(target)}`, (show) => appendSessions(target, show));
+  return 'appended';
+}
+
+async function replaceIfEmpty(target: Target, replicas: number | undefined): Promise<boolean> {
+  const { login, stream, folder } = target;
+  const consumers: Json[] = [];
+  const makeRoom = (): Promise<boolean> =>
+    removeIfUnused(login, stream, isEmpty, async () => {
+      const infos = await login.whenAvailable(() => login.consumerInfos(stream));
+      for (const { config } of infos) consumers.push(objectOf(config));
+    });
+  const isRestored = await bringStream(
+    { login, stream, replicas },
+    archiveSource(folder),
+    makeRoom,
+  );
+  if (consumers.length > 0) await addMissingConsumers(target, consumers);
+  return isRestored;
+}
+
+/** No client may publish a session, so they come through a carrier. That of an interrupted attempt may have outdated ones. */
+async function appendSessions(target: Target, onProgress: OnProgress): Promise<void> {
+  const { login, stream } = target;
+  for (const name of (await login.streamNames()).filter((one) => isCarrierOf(stream, one))) {
+    await setSource(target, name, false);
+    await login.api(`STREAM.DELETE.${name}`);
+  }
+  const { config } = await login.insist(`STREAM.INFO.${stream}`);
+  const present = await subjectsOf(target);
+  const name = carrierName(stream, [randomUUID()]);
+  await fillCarrier(target, name, objectOf(config), (one) =>
+    present.has(one.name) ? undefined : one,
+  );
+  // More devices have connected during that transfer.
+  for (const filter of await subjectsOf(target)) {
+    if (!present.has(filter)) await login.insist(`STREAM.PURGE.${name}`, { filter });
+  }
+  await drainCarrier(target, name, onProgress);
+  await login.api(`STREAM.DELETE.${name}`);
+  say(`Added the saved sessions to ${labelOf(target)}. Devices that have a new one keep it.`);
+}
+
+async function subjectsOf({ login, stream }: Target): Promise<Set<string>> {
+  const subjects = new Set<string>();
+  for (let offset = 0; ; ) {
+    const page = await login.insist(`STREAM.INFO.${stream}`, { subjects_filter: '>', offset });
+    const more = Object.keys(objectOf(objectOf(page.state).subjects));
+    for (const subject of more) subjects.add(subject);
+    offset += more.length;
+    if (more.length === 0 || offset >= countOf(page.total)) return subjects;
+  }
+}
+
+/** A device that came back before its session has begun a new one. Its saved consumer would collect messages for ever. */
+export async function deleteAbandonedQueues(queues: Target): Promise<void> {
+  const { login, stream, folder } = queues;
+  const { config } = await login.insist(`STREAM.INFO.${streams.sessions}`);
+  const prefix = textOf(listOf(objectOf(config).subjects)[0]).slice(0, -1);
+  const infos = await login.whenAvailable(() => login.consumerInfos(stream));
+  const saved = (await readContents(folder)).consumers;
+  let [count, messages] = [0, 0];
+  await mapConcurrently(infos, requestsAtOnce, async (info) => {
+    const name = textOf(info.name);
+    const [, hash] = /^([0-9A-Za-z]+)_/.exec(name) ?? [];
+    if (hash === undefined || !saved.has(name)) return;
+    if ((await recordOf(queues, prefix + hash)).includes(`"${name}"`)) return;
+    await login.api(`CONSUMER.DELETE.${stream}.${name}`);
+    count++;
+    messages += countOf(info.num_pending) + countOf(info.num_ack_pending);
+  });
+  if (count > 0)
+    say(
+      `Warning: ${counted(count, 'saved MQTT queue')} with ${counted(messages, 'message')} will not be delivered, because the devices have begun new sessions`,
+    );
+}
+
+/** It is empty if there is no such session. */
+async function recordOf({ login }: Target, subject: string): Promise<Buffer> {
+  try {
+    const request = { last_by_subj: subject };
+    const { message } = await login.insist(`STREAM.MSG.GET.${streams.sessions}`, request);
+    return Buffer.from(textOf(objectOf(message).data), 'base64');
+  } catch (error) {
+    if (isApiError(error, 'JSNoMessageFound')) return Buffer.alloc(0);
+    throw error;
+  }
+}

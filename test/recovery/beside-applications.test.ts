@@ -1,0 +1,216 @@
+/** Restores into servers whose applications have created their streams again, and are using them. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { describe, type TestContext, test } from 'node:test';
+import { Kvm } from '@nats-io/kv';
+import { Objm } from '@nats-io/obj';
+import { connect } from '@nats-io/transport-node';
+import { payloadOf, Rig } from './recovery-rig.ts';
+
+const finished = /is finished\.\nexit 0$/;
+const queue = { retention: 'workqueue' };
+
+async function loseAfterBackup(rig: Rig, ...streams: string[]): Promise<void> {
+  await rig.run('backup create b', /exit 0$/);
+  for (const name of streams) await rig.client.api(`STREAM.DELETE.${name}`);
+}
+
+/** As if the backup had been downloaded again. */
+function forgetRestores({ folder }: Rig): void {
+  rmSync(`${folder}/b/${readdirSync(`${folder}/b`)[0]}/.restores`, { force: true });
+}
+
+/** Does the jobs of the queue S until it is empty, and resolves with them. */
+async function work(rig: Rig, most = Number.POSITIVE_INFINITY): Promise<string[]> {
+  const jobs: string[] = [];
+  while (jobs.length < most && (await rig.info()).state.messages > 0) {
+    const batch = await rig.client.fetch('S', 'C', 500, 200);
+    jobs.push(...batch.map(({ payload }) => payload.toString()));
+    assert.ok((await Promise.all(batch.map((job) => rig.client.ack(job)))).every(Boolean));
+  }
+  return jobs;
+}
+
+async function bucketsOf(t: TestContext, rig: Rig) {
+  const nc = await connect({ servers: rig.nodes[0]!.url });
+  t.after(() => nc.close());
+  return { kvm: new Kvm(nc), objm: new Objm(nc) };
+}
+
+describe('a restore', { concurrency: 2 }, () => {
+  test('it goes to NATS_URL instead of the selected context, and says so first', async (t) => {
+    const [production, trial] = [
+      await Rig.start(t, { servers: 1 }),
+      await Rig.start(t, { servers: 1 }),
+    ];
+    const folder = `${production.folder}/.config/nats`;
+    mkdirSync(`${folder}/context`, { recursive: true });
+    writeFileSync(`${folder}/context/p.json`, JSON.stringify({ url: production.nodes[0]!.url }));
+    writeFileSync(`${folder}/context.txt`, 'p');
+    await production.fill(5, queue);
+    await loseAfterBackup(production, 'S');
+    await production.client.api('STREAM.CREATE.S', { name: 'S', ...queue });
+    const { url } = trial.nodes[0]!;
+    const named = `^Server: n1 at ${new URL(url).host}, account A, from context "p" and NATS_URL\n`;
+    const env = { NATS_CONTEXT: '', NATS_URL: url };
+    await production.run('restore S --backup b', RegExp(`${named}Restored A > S`), env);
+    assert.equal((await trial.info()).state.messages, 4);
+    assert.equal((await production.info()).state.last_seq, 0);
+  });
+
+  test('it does not take a new work queue for the saved one, but knows the one that it has restored', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    await rig.fill(3, queue);
+    await loseAfterBackup(rig, 'S');
+    await rig.fill(5, queue);
+    await work(rig);
+    await rig.run('backup restore b', /--append.*nothing was restored\nexit 1$/s);
+    await rig.run('backup restore --skip-existing b', /none of the saved messages.*exit 1$/s);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run('backup restore b', finished);
+    // The application creates its stream at each start.
+    await rig.client.api('STREAM.CREATE.S', { name: 'S', num_replicas: 1, ...queue });
+    await rig.client.store('S', 'new');
+    assert.deepEqual(await work(rig), [payloadOf(2), payloadOf(3), 'new']);
+    for (const words of ['backup restore b', 'backup restore --append b', 'restore S --backup b'])
+      await rig.run(words, finished);
+    assert.deepEqual(await work(rig), []);
+  });
+
+  test('it does not repeat the jobs of a queue that was never lost', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    await rig.fill(3, queue);
+    await rig.client.api('STREAM.CREATE.T', { name: 'T' });
+    await loseAfterBackup(rig);
+    await rig.client.store('S', 'new');
+    await rig.client.store('T', 'new');
+    await work(rig);
+    await rig.run('backup restore --skip-existing b', /restored nothing.*exit 1$/s);
+    await rig.client.api('STREAM.DELETE.T');
+    await rig.run('backup restore --append b', /Skipped A > S.*Restored A > T.*exit 0$/s);
+    assert.deepEqual(await work(rig), []);
+  });
+
+  for (const servers of [1, 3]) {
+    test(`--append adds each job once, although it is killed and jobs are done meanwhile: ${servers}`, async (t) => {
+      const rig = await Rig.start(t, { servers });
+      const { client } = rig;
+      await rig.fill(1, queue);
+      const saved = Array.from({ length: 1500 }, (_, n) => payloadOf(n, 2000));
+      await Promise.all(saved.map((job) => client.store('S', job, { timeoutMs: 30_000 })));
+      await loseAfterBackup(rig, 'S');
+      await client.api('STREAM.CREATE.S', { name: 'S', num_replicas: servers, ...queue });
+      await client.store('S', 'new');
+      const { config } = await rig.info();
+      const published = client.collect('S');
+      const { child, output } = rig.spawn('backup restore --append b');
+      await rig.cluster.until(
+        'the first copy',
+        async () => (await rig.info()).state.last_seq > 1,
+        30_000,
+        1,
+      );
+      child.kill('SIGKILL');
+      assert.match(await output, /exit SIGKILL$/);
+      const done = await work(rig, 500);
+      await rig.run('restore S --backup b --append', /Added the saved messages to A > S.*exit 0$/s);
+      done.push(...(await work(rig)));
+      await rig.run('backup restore b', /were added earlier.*exit 0$/s);
+      forgetRestores(rig);
+      await rig.run('backup restore --append b', finished);
+      done.push(...(await work(rig)));
+      assert.deepEqual(done, ['new', ...saved]);
+      assert.deepEqual((await rig.info()).config, config);
+      assert.equal(published.length, 0);
+    });
+  }
+
+  test('--append pushes out no newer message, and --as makes a copy beside the stream', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    const { client } = rig;
+    await rig.fill(3, { max_msgs: 4 });
+    const config = { durable_name: 'P', deliver_subject: 'pushed', ack_policy: 'explicit' };
+    await client.api('CONSUMER.CREATE.S.P', { stream_name: 'S', config });
+    await loseAfterBackup(rig, 'S');
+    await rig.fill(2, { max_msgs: 4 });
+    await rig.run('restore S --backup b --append', /raise its max_msgs to at least 5.*exit 1$/s);
+    await client.api('STREAM.CREATE.T', { name: 'T' });
+    await rig.run('restore S --backup b --as T', /A > T exists: give --as another name.*exit 1$/s);
+    await rig.run('restore S --backup b --as OLD', /Restored A > OLD\n.*is finished\.\nexit 0$/);
+    await rig.run('restore S --backup b --as OLD', finished);
+    const { state } = await rig.info('OLD');
+    assert.deepEqual([state.messages, state.consumer_count], [3, 1]);
+    assert.equal(`${(await client.fetch('OLD', 'C'))[0]?.payload}`, payloadOf(2));
+    assert.equal(await client.store('S'), 3);
+  });
+
+  test('a key-value bucket is found by its name, and keeps the values that were put since', async (t) => {
+    const rig = await Rig.start(t, { servers: 1, jetstream: 'keep_deleted: 1h' });
+    const { kvm } = await bucketsOf(t, rig);
+    const kv = await kvm.create('RATES', { history: 3 });
+    for (const [key, value] of ['a 1', 'a 2', 'b 1', 'c 1', 'd 1'].map((pair) => pair.split(' ')))
+      await kv.put(key!, value!);
+    await kv.update('a', '3', 2);
+    await loseAfterBackup(rig, 'KV_RATES');
+    await rig.run('restore RATES', /Restored A > KV_RATES with 6 messages.*exit 0$/s);
+    await rig.run('repair RATES', /KV_RATES needs no repair\.\nexit 0$/);
+    await kv.destroy();
+    await kvm.create('RATES', { history: 3 });
+    await kv.put('b', 'new');
+    await kv.delete('c');
+    const valuesIn = async (name: string) => {
+      const bucket = await kvm.open(name);
+      return Promise.all([...'abcd'].map(async (key) => (await bucket.get(key))?.string()));
+    };
+    for (const added of [2, 0]) {
+      forgetRestores(rig);
+      const expected = RegExp(
+        `${added} messages had been missing, and 2 subjects had newer.*exit 0$`,
+        's',
+      );
+      await rig.run('restore RATES --backup b --append', expected);
+      assert.deepEqual(await valuesIn('RATES'), ['3', 'new', '', '1']);
+    }
+    await rig.run('restore RATES --backup b --as OLD', /Restored A > KV_OLD\n.*exit 0$/s);
+    assert.deepEqual(await valuesIn('OLD'), ['3', '1', '1', '1']);
+  });
+
+  test('an object store gets its missing objects, also after half of one', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    const { objm } = await bucketsOf(t, rig);
+    const store = await objm.create('FILES');
+    const large = Buffer.from(Array.from({ length: 400_000 }, (_, n) => n % 251));
+    for (const name of ['a', 'b']) await store.putBlob({ name }, large);
+    await loseAfterBackup(rig, 'OBJ_FILES');
+    await objm.create('FILES', { max_bytes: 300_000 });
+    await store.putBlob({ name: 'b' }, Buffer.from('new'));
+    await rig.run('restore FILES --backup b --append', /maximum bytes exceeded.*exit 1$/s);
+    assert.equal(await store.info('a'), null);
+    const { config, state } = await rig.info('OBJ_FILES');
+    assert.equal(state.messages, 2 + 2);
+    await rig.client.api('STREAM.UPDATE.OBJ_FILES', { ...config, max_bytes: -1 });
+    await rig.run('restore FILES --backup b --append', finished);
+    assert.ok(large.equals((await store.getBlob('a'))!));
+    assert.equal(Buffer.from((await store.getBlob('b'))!).toString(), 'new');
+    assert.equal((await rig.info('OBJ_FILES')).state.messages, 2 + 5);
+    await rig.run('restore FILES --backup b --as OLD', finished);
+    const copy = await objm.open('OLD');
+    assert.ok(large.equals((await copy.getBlob('b'))!));
+    assert.equal((await copy.info('b'))?.bucket, 'OLD');
+  });
+
+  test('its advice keeps the messages of a deleted stream and those of its successor', async (t) => {
+    const rig = await Rig.start(t, { servers: 1, jetstream: 'keep_deleted: 1h' });
+    await rig.fill(3, queue);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.client.api('STREAM.CREATE.S', { name: 'S', ...queue });
+    await rig.client.store('S', 'new');
+    const advice = await rig.run('restore S', /nothing was changed.*--append.*exit 1$/s);
+    const [, choice = ''] = /repeat this command with (.*)\.\n/.exec(advice) ?? [];
+    await loseAfterBackup(rig, 'S');
+    for (const _ of ['first', 'again'])
+      await rig.run(`restore S ${choice.replaceAll("'", '')}`, /exit 0$/);
+    await rig.run('restore S --backup b --append', finished);
+    assert.deepEqual(await work(rig), [payloadOf(2), payloadOf(3), 'new']);
+  });
+});

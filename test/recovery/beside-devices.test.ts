@@ -1,0 +1,94 @@
+/** Restores into servers to which MQTT devices have connected again. */
+import assert from 'node:assert/strict';
+import { describe, type TestContext, test } from 'node:test';
+import { freePort } from '../free-port.ts';
+import { Device, tcp } from '../mqtt/harness/device.ts';
+import { kept } from '../mqtt/harness/packets.ts';
+import { Rig } from './recovery-rig.ts';
+
+const finished = /is finished\.\nexit 0$/;
+
+/** The backup has the stream S, a retained message, and the sessions `meter` and `lamp` with a queued message each. */
+async function backedUp(t: TestContext, servers = 1) {
+  const ports = [await freePort(), await freePort(), await freePort()];
+  const rig = await Rig.start(t, {
+    servers,
+    own: (at) => `mqtt { listen: "127.0.0.1:${ports[at]}" }`,
+  });
+  const device = (clientId: string, isKept = true): Promise<Device> => {
+    const one = new Device(tcp(ports[0]!));
+    t.after(() => one.socket.destroy());
+    return one.login(isKept ? kept(clientId) : { clientId, clean: true });
+  };
+  await rig.fill(3);
+  const sender = await device('sender', false);
+  for (const id of ['meter', 'lamp']) {
+    await (await (await device(id)).subscribe(`to/${id}`, 1)).leave();
+    await sender.publish(`to/${id}`, 'saved', 1);
+    await sender.publish(`state/${id}`, 'saved', 1, { retain: true });
+  }
+  await sender.leave();
+  await rig.run('backup create b', /exit 0$/);
+  return { rig, device };
+}
+
+describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
+  test('a device that has come and gone does not block it', async (t) => {
+    const { rig, device } = await backedUp(t);
+    await rig.restart('wipe');
+    await (await (await device('early', false)).subscribe('news')).leave();
+    await rig.run('backup restore b', finished);
+    await rig.assertDelivers(2, 3);
+    const meter = await device('meter');
+    await meter.getsOnly('to/meter=saved q1');
+    await rig.run('backup restore b', finished);
+    await meter.getsNothing();
+  });
+
+  for (const servers of [1, 3]) {
+    test(`devices that stay keep their sessions, and the others get their saved ones: ${servers}`, async (t) => {
+      const { rig, device } = await backedUp(t, servers);
+      await rig.restart('wipe');
+      const lamp = await (await device('lamp')).subscribe('new/lamp', 1);
+      const sender = await device('sender', false);
+      await sender.publish('state/lamp', 'new', 1, { retain: true });
+      await sender.publish('new/lamp', 'before', 1);
+      await lamp.getsOnly('new/lamp=before q1');
+      const output = await rig.run('backup restore b', finished);
+      assert.match(output, /1 saved MQTT queue with 1 message will not be delivered/);
+      await sender.publish('new/lamp', 'after', 1);
+      await lamp.getsOnly('new/lamp=after q1');
+      await (await device('meter')).getsOnly('to/meter=saved q1');
+      await (await sender.subscribe('state/+')).getsOnly(
+        'state/lamp=new q0 retain',
+        'state/meter=saved q0 retain',
+      );
+      await rig.run('backup restore b', finished);
+      assert.equal((await rig.info('$MQTT_msgs')).state.consumer_count, 2);
+      assert.equal((await rig.client.api('STREAM.NAMES')).total, 6);
+    });
+  }
+
+  test('messages that are queued for a device are never given up for the saved ones', async (t) => {
+    const { rig, device } = await backedUp(t);
+    await rig.restart('wipe');
+    await (await (await device('fan')).subscribe('to/fan', 1)).leave();
+    await (await device('sender', false)).publish('to/fan', 'new', 1);
+    await rig.run('backup restore b', /Restored A > S\n.*holds new messages for devices.*exit 1$/s);
+    await (await device('fan')).getsOnly('to/fan=new q1');
+    await rig.run('backup restore b', finished);
+    await (await device('meter')).getsOnly('to/meter=saved q1');
+  });
+
+  test('servers that have lost nothing do not deliver a message again', async (t) => {
+    const { rig, device } = await backedUp(t);
+    const sender = await device('sender', false);
+    await sender.publish('to/meter', 'new', 1);
+    const [meter, lamp] = [await device('meter'), await device('lamp')];
+    await meter.getsOnly('to/meter=saved q1', 'to/meter=new q1');
+    await lamp.getsOnly('to/lamp=saved q1');
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run('backup restore b', /Skipped A > \$MQTT_msgs.*Restored A > S.*exit 0$/s);
+    await meter.getsNothing();
+  });
+});

@@ -85,7 +85,7 @@ function zshFlags({ spellings, argument, doc }: Flag): string[] {
 
 function zshForm(form: Form): string {
   const { length } = form.words;
-  const others = `'*:argument:${form.takesPaths ? '_files' : ' '}'`;
+  const others = `'*:argument:${form.takesPaths ? '_files' : '()'}'`;
   const words = form.choices.length > 0 ? `'1::command:(${namesOf(form)})'` : others;
   return `  ${patternOf(form)})
     shift ${length} words; ((CURRENT -= ${length}))

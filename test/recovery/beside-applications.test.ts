@@ -100,13 +100,15 @@ describe('a restore', { concurrency: 2 }, () => {
       await Promise.all(saved.map((job) => client.store('S', job, { timeoutMs: 30_000 })));
       await loseAfterBackup(rig, 'S');
       await client.api('STREAM.CREATE.S', { name: 'S', num_replicas: servers, ...queue });
-      await client.store('S', 'new');
+      for (const job of ['dropped', 'new']) await client.store('S', job);
+      // A source of such a stream would begin at its last message by default.
+      await client.api('STREAM.MSG.DELETE.S', { seq: 1 });
       const { config } = await rig.info();
       const published = client.collect('S');
       const { child, output } = rig.spawn('backup restore --append b');
       await rig.cluster.until(
         'the first copy',
-        async () => (await rig.info()).state.last_seq > 1,
+        async () => (await rig.info()).state.last_seq > 2,
         30_000,
         1,
       );

@@ -37,11 +37,11 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
     const { rig, device } = await backedUp(t);
     await rig.restart('wipe');
     await (await (await device('early', false)).subscribe('news')).leave();
-    await rig.run('backup restore b', finished);
+    await rig.run('backup restore --timeout 10s b', finished);
     await rig.assertDelivers(2, 3);
     const meter = await device('meter');
     await meter.getsOnly('to/meter=saved q1');
-    await rig.run('backup restore b', finished);
+    await rig.run('backup restore --timeout 10s b', finished);
     await meter.getsNothing();
   });
 
@@ -54,7 +54,7 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
       await sender.publish('state/lamp', 'new', 1, { retain: true });
       await sender.publish('new/lamp', 'before', 1);
       await lamp.getsOnly('new/lamp=before q1');
-      const output = await rig.run('backup restore b', finished);
+      const output = await rig.run('backup restore --timeout 10s b', finished);
       assert.match(output, /1 saved MQTT queue with 1 message will not be delivered/);
       await sender.publish('new/lamp', 'after', 1);
       await lamp.getsOnly('new/lamp=after q1');
@@ -63,7 +63,7 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
         'state/lamp=new q0 retain',
         'state/meter=saved q0 retain',
       );
-      await rig.run('backup restore b', finished);
+      await rig.run('backup restore --timeout 10s b', finished);
       assert.equal((await rig.info('$MQTT_msgs')).state.consumer_count, 2);
       assert.equal((await rig.client.api('STREAM.NAMES')).total, 6);
     });
@@ -74,9 +74,12 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
     await rig.restart('wipe');
     await (await (await device('fan')).subscribe('to/fan', 1)).leave();
     await (await device('sender', false)).publish('to/fan', 'new', 1);
-    await rig.run('backup restore b', /Restored A > S\n.*holds new messages for devices.*exit 1$/s);
+    await rig.run(
+      'backup restore --timeout 10s b',
+      /Restored A > S\n.*holds new messages for devices.*exit 1$/s,
+    );
     await (await device('fan')).getsOnly('to/fan=new q1');
-    await rig.run('backup restore b', finished);
+    await rig.run('backup restore --timeout 10s b', finished);
     await (await device('meter')).getsOnly('to/meter=saved q1');
   });
 

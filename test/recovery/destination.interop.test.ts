@@ -43,7 +43,8 @@ test('a command goes where the nats CLI goes', async (t) => {
   const places = new Set<string>();
   for (const [context, variables] of cases) {
     const flags = context === '' ? [] : ['--context', context];
-    const env = { HOME: rig.folder, NATS_CONTEXT: '', ...variables };
+    // The CLI does not look at HOME.
+    const env = { XDG_CONFIG_HOME: `${rig.folder}/.config`, NATS_CONTEXT: '', ...variables };
     const cli = `${__PROJECT_ROOT__}/.cache/go-bin/nats`;
     const { stdout, stderr } = spawnSync(cli, [...flags, 'stream', 'ls', '--names'], {
       env,

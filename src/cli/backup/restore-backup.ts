@@ -105,37 +105,47 @@ async function restoreStreams(
     }
     await finish(step, outcome, options.replicas);
   });
-  const isAppended = (step: Step): boolean => (outcomes.get(step) ?? step.relation) === 'appended';
-  const isBack = (step: Step): boolean =>
-    outcomes.has(step) || step.relation === 'same' || step.relation === 'appended';
-  const hasAny = steps.some(isBack);
-  const comparable = present.filter(
-    (step) => !isAppended(step) && (!isMqttStream(step.stream) || outcomes.has(step)),
+  await checkResult(present, outcomes, errors);
+  const isIdle = errors.length === 0 && !steps.some((step) => isBack(step, outcomes));
+  if (isIdle && options.only === undefined && (await hasMessages(steps)))
+    errors.push(
+      'nothing was restored, because all streams exist: check that these are the right servers',
+    );
+}
+
+/** Whether the stream is known to have got the saved messages. */
+const isBack = (step: Step, outcomes: Outcomes): boolean =>
+  outcomes.has(step) || step.relation === 'same' || step.relation === 'appended';
+
+async function checkResult(
+  present: readonly Step[],
+  outcomes: Outcomes,
+  errors: string[],
+): Promise<void> {
+  const hasAny = present.some((step) => isBack(step, outcomes));
+  const comparable = present.filter((step) =>
+    outcomes.has(step)
+      ? outcomes.get(step) === 'restored'
+      : step.relation !== 'appended' && !isMqttStream(step.stream),
   );
   await forEach(comparable, 'could not be compared with the backup', errors, async (step) => {
-    const mayLackAll = isBack(step) || (step.relation === 'older' && hasAny);
+    const mayLackAll = isBack(step, outcomes) || (step.relation === 'older' && hasAny);
     errors.push(
       ...(await withProgress(`Comparing ${step.label}`, () => compare(step, mayLackAll))),
     );
   });
-  const sessions = present.filter(
-    (step) => step.stream === mqttStreams.sessions && isAppended(step),
-  );
+  const withEarlyDevices = present
+    .filter(
+      (step) =>
+        step.stream === mqttStreams.sessions &&
+        step.relation !== 'absent' &&
+        isBack(step, outcomes),
+    )
+    .map(({ login }) => login);
   const queues = present.filter(
-    ({ stream, login }) =>
-      stream === mqttStreams.messages && sessions.some((one) => one.login === login),
+    ({ stream, login }) => stream === mqttStreams.messages && withEarlyDevices.includes(login),
   );
   await forEach(queues, 'could not be compared with the sessions', errors, deleteAbandonedQueues);
-  if (
-    errors.length === 0 &&
-    steps.length > 0 &&
-    !hasAny &&
-    options.only === undefined &&
-    (await hasMessages(steps))
-  )
-    errors.push(
-      'nothing was restored, because all streams exist: check that these are the right servers',
-    );
 }
 
 async function hasMessages(steps: readonly Step[]): Promise<boolean> {
@@ -160,7 +170,7 @@ async function forEach<One extends Placed>(
       await work(step);
       done.push(step);
     } catch (error) {
-      errors.push(`stream ${step.label} ${failure}: ${errorText(error)}`);
+      errors.push(...`stream ${step.label} ${failure}: ${errorText(error)}`.split('\n'));
       if (step === steps.at(-1)) break;
       await step.login.streamNames().catch(() => {
         silent.add(step.login);

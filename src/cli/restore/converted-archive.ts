@@ -1,6 +1,8 @@
 /** Reads the messages in the backup of a stream, and makes the archive of another stream from them. */
+
 import { createReadStream } from 'node:fs';
-import { type Json, objectOf, parseObject } from '../../base/foreign-json.ts';
+import { type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { goJson } from '../../base/go-json.ts';
 import {
   type ArchiveEntry,
   archiveNames,
@@ -12,6 +14,8 @@ import { archiveIn } from '../backup/saved-contents.ts';
 export interface Conversion {
   config(saved: Json): Json;
   keepsConsumer(config: Json): boolean;
+  /** The configurations of more consumers, which begin behind the saved messages. Of two with one name, the saved or the first one counts. */
+  readonly addedConsumers?: readonly Json[];
   /** Undefined: it is left out. */
   message(saved: ArchiveEntry): ArchiveEntry | undefined;
 }
@@ -69,7 +73,16 @@ function writeHead(writer: SnapshotWriter, head: readonly ArchiveEntry[], how: C
       one.name.startsWith(archiveNames.consumers) &&
       how.keepsConsumer(objectOf(jsonOf(one).config)),
   );
-  const state = { ...jsonOf(head[0]!), consumer_count: consumers.length };
-  writer.add({ ...head[0]!, payload: Buffer.from(JSON.stringify(state)) });
-  for (const consumer of consumers) writer.add(consumer);
+  const [first] = head as [ArchiveEntry];
+  const byName = new Map(consumers.map((one) => [one.name, one]));
+  const end = { consumer_seq: 0, stream_seq: jsonOf(first).last_seq };
+  for (const config of how.addedConsumers ?? []) {
+    const name =
+      archiveNames.consumers + Buffer.from(textOf(config.durable_name)).toString('latin1');
+    const payload = Buffer.from(goJson({ config, state: { delivered: end, ack_floor: end } }));
+    if (!byName.has(name)) byName.set(name, { ...first, name, payload });
+  }
+  const state = { ...jsonOf(first), consumer_count: byName.size };
+  writer.add({ ...first, payload: Buffer.from(JSON.stringify(state)) });
+  for (const consumer of byName.values()) writer.add(consumer);
 }

@@ -3,6 +3,7 @@
  * is replaced while it holds no message, and keeps the consumers of the devices. Otherwise the saved sessions and retained messages
  * are added to it. Queued messages cannot be added, because sessions refer to them by their sequences.
  */
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { mapConcurrently } from '../../base/concurrently.ts';
@@ -21,8 +22,9 @@ import {
   isCarrierOf,
   setSource,
 } from './append/append-by-source.ts';
-import { addMissingConsumers, appendStream } from './append/append-stream.ts';
-import { bringStream } from './bring-stream.ts';
+import { appendStream } from './append/append-stream.ts';
+import { bringStream, type Source } from './bring-stream.ts';
+import type { Conversion } from './converted-archive.ts';
 import { archiveSource } from './send-archive.ts';
 import { removeIfUnused } from './unused-stream.ts';
 
@@ -41,10 +43,16 @@ export async function restoreMqttStream(
 ): Promise<'restored' | 'appended'> {
   const { stream } = target;
   const mayAppend = stream === streams.sessions || stream === streams.retained;
+  // A device may create the stream again just after its removal, so these outlast an attempt.
+  const consumers: Json[] = [];
   for (let tries = mayAppend ? 1 : deliveryWait.tries; tries > 0; tries--) {
-    if (await replaceIfEmpty(target, replicas)) return 'restored';
+    if (await replaceIfEmpty(target, replicas, consumers)) return 'restored';
     await pause(deliveryWait.pauseMs);
   }
+  if (!mayAppend && !(await readContents(target.folder)).listsMessages)
+    throw new Error(
+      'devices use it, and a nats-server before 2.15 has saved it: stop the devices, and delete the stream',
+    );
   if (!mayAppend)
     throw new Error(
       `it holds new messages for devices: wait until they are delivered, or give them up with "nats stream purge '${stream}'"`,
@@ -54,21 +62,34 @@ export async function restoreMqttStream(
   return 'appended';
 }
 
-async function replaceIfEmpty(target: Target, replicas: number | undefined): Promise<boolean> {
+/** The consumers of devices go into the archive, so the restored stream has them before it takes a message. */
+async function replaceIfEmpty(
+  target: Target,
+  replicas: number | undefined,
+  addedConsumers: Json[],
+): Promise<boolean> {
   const { login, stream, folder } = target;
-  const consumers: Json[] = [];
-  const makeRoom = (): Promise<boolean> =>
-    removeIfUnused(login, stream, isEmpty, async () => {
-      const infos = await login.whenAvailable(() => login.consumerInfos(stream));
-      for (const { config } of infos) consumers.push(objectOf(config));
-    });
-  const isRestored = await bringStream(
-    { login, stream, replicas },
-    archiveSource(folder),
-    makeRoom,
+  const noteConsumers = async (): Promise<void> => {
+    const infos = await login.whenAvailable(() => login.consumerInfos(stream));
+    for (const config of infos.map((info) => objectOf(info.config)))
+      if (config.durable_name) addedConsumers.unshift(config);
+  };
+  const conversion: Conversion = {
+    config: (saved) => saved,
+    keepsConsumer: () => true,
+    message: (saved) => saved,
+    addedConsumers,
+  };
+  const { listsMessages } = await readContents(folder);
+  // An archive of the older format cannot be converted, so it replaces only a stream without consumers.
+  const isSpare = (info: Json): boolean =>
+    isEmpty(info) &&
+    (listsMessages || stream === streams.retained || !objectOf(info.state).consumer_count);
+  const source: Source = (to, onProgress) =>
+    archiveSource(folder, addedConsumers.length > 0 ? conversion : undefined)(to, onProgress);
+  return bringStream({ login, stream, replicas }, source, () =>
+    removeIfUnused(login, stream, isSpare, noteConsumers),
   );
-  if (consumers.length > 0) await addMissingConsumers(target, consumers);
-  return isRestored;
 }
 
 /** No client may publish a session, so they come through a carrier. That of an interrupted attempt may have outdated ones. */

@@ -107,7 +107,8 @@ export async function setSource(
   const config = objectOf((await login.insist(`STREAM.INFO.${stream}`)).config);
   const present = listOf(config.sources);
   const others = present.filter((one) => objectOf(one).name !== name);
-  const sources = isWanted ? [...others, { name }] : others;
+  // Without a start, a stream that has removed messages would skip all that are older than its last one.
+  const sources = isWanted ? [...others, { name, opt_start_seq: 1 }] : others;
   if (sources.length === present.length) return;
   await login.updateStream({ ...config, sources: sources.length > 0 ? sources : undefined });
 }

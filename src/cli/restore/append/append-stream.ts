@@ -60,7 +60,7 @@ async function savedConsumersOf(folder: string): Promise<Json[]> {
 }
 
 /** Creates those of the durable consumers that the stream lacks. It warns of each that the servers refuse. */
-export async function addMissingConsumers(target: Target, configs: Iterable<Json>): Promise<void> {
+async function addMissingConsumers(target: Target, configs: Iterable<Json>): Promise<void> {
   const { login, stream } = target;
   const infos = await login.whenAvailable(() => login.consumerInfos(stream));
   const present = new Set(infos.map(({ name }) => name));

@@ -102,6 +102,9 @@ async function take(taking: Taking): Promise<void> {
 /** Throws an ApiError if the account cannot have the stream. */
 function newDefinition(taking: Taking, old: Definition): Definition {
   const { account, name, entry, cluster } = taking;
+  // A cluster may have assigned the name while the files were read. The command then makes room again, which it does not for an overlap.
+  if (account.js.cluster?.streamConfig(account.name, name) !== undefined)
+    throw apiError('JSStreamNameExistRestoreFailed');
   const replicas = taking.replicas || (cluster ? old.config.num_replicas : 1);
   if (replicas > 1 && cluster === undefined) throw apiError('JSStreamReplicasNotSupported');
   const config = { ...old.config, num_replicas: 1 };

@@ -24,9 +24,17 @@ function forgetRestores({ folder }: Rig): void {
 async function work(rig: Rig, most = Number.POSITIVE_INFINITY): Promise<string[]> {
   const jobs: string[] = [];
   while (jobs.length < most && (await rig.info()).state.messages > 0) {
-    const batch = await rig.client.fetch('S', 'C', 500, 200);
+    // A pull that expires under load would leave jobs behind, which come again out of order.
+    const pending = (await rig.client.api('CONSUMER.INFO.S.C')).num_pending;
+    if (pending === 0) await rig.cluster.sleep(20);
+    const batch =
+      pending === 0 ? [] : await rig.client.fetch('S', 'C', Math.min(pending, 500), 20_000);
     jobs.push(...batch.map(({ payload }) => payload.toString()));
-    assert.ok((await Promise.all(batch.map((job) => rig.client.ack(job)))).every(Boolean));
+    assert.ok(
+      (await Promise.all(batch.map((job) => rig.client.ack(job, { timeoutMs: 20_000 })))).every(
+        Boolean,
+      ),
+    );
   }
   return jobs;
 }

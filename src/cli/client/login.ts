@@ -22,7 +22,7 @@ import {
   SilenceError,
 } from './client-errors.ts';
 import { connectContext } from './connect-context.ts';
-import { type Context, resolveContext } from './context-file.ts';
+import { type Context, contextLabel, resolveContext } from './context-file.ts';
 import { parseExactly } from './exact-json.ts';
 
 export interface Place {
@@ -74,7 +74,10 @@ export class Login implements Place {
 
   /** The caller closes it. An empty `context` is the selected one. An error names the context. */
   static async open(context: string, timeoutMs: number): Promise<Login> {
-    const login = await Login.read(context, timeoutMs);
+    const login = await Login.read(context, timeoutMs).catch((error: unknown) => {
+      const label = context === '' ? 'the selected context' : `context "${contextLabel(context)}"`;
+      throw new Error(`${label}: ${errorText(error)}`);
+    });
     try {
       await login.findPlace();
       return login;

@@ -21,6 +21,8 @@ export const slowTests = [
   'recovery/from-bucket.test.ts',
   'recovery/undelete.test.ts',
   'recovery/backups.test.ts',
+  'recovery/beside-applications.test.ts',
+  'recovery/beside-devices.test.ts',
   'recovery/disk-faults.test.ts',
   'http/across.test.ts',
   'http/behind-proxy.test.ts',

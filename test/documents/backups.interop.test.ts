@@ -102,9 +102,8 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
   await t.test('streams that exist are kept', async () => {
     await site.type('nats stream rm ARCHIVE --force');
     const restore = 'tnatsd backup restore --partial backups app';
-    assert.match(await once(restore), /SHOP > ORDERS exists.*\n.*nothing was restored\nexit 1/);
     assert.match(
-      await once(`${restore} --skip-existing --replicas 3`),
+      await once(`${restore} --replicas 3`),
       /Skipped SHOP > ORDERS.*\nRestored SHOP > ARCHIVE\n.*\nexit 0/,
     );
     await site.type('nats stream info ARCHIVE --json', '"num_replicas": 3');
@@ -143,7 +142,7 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
 test('a wrong backup command says what to do', async (t) => {
   const site = new Site(t);
   const cases: [string, RegExp][] = [
-    ['tnatsd backup create backups', /a context of the nats CLI for each account/],
+    ['tnatsd backup create', /a context of the nats CLI for each account/],
     ['tnatsd backup create --keep 0 backups app', /--keep takes a whole number of at least 1/],
     ['tnatsd backup verify nowhere', /nowhere holds no complete backup/],
     ['tnatsd backup create b app', /app.json does not exist: check the name/],

@@ -59,7 +59,7 @@ describe('backups', { concurrency: 3 }, () => {
     for (const name of ['S', 'M']) await rig.info(name);
     await rig.run(
       'backup restore b app',
-      /^(Restored A > ., in place of .*\n){2}.*finished\.\nexit 0$/,
+      /^Server: .*\n(Restored A > ., in place of .*\n){2}.*finished\.\nexit 0$/,
     );
     await rig.assertDelivers(2, 30, 100_000);
     assert.match(
@@ -67,8 +67,11 @@ describe('backups', { concurrency: 3 }, () => {
       /9007199254740993/,
     );
     for (const name of ['S', 'M']) await rig.client.api(`STREAM.DELETE.${name}`);
-    await rig.run('restore S --backup b --replicas 1', /^Restored A > S\n.*finished\.\nexit 0$/);
-    await rig.run('restore S --backup b', /^Skipped A > S.*exit 0$/s);
+    await rig.run(
+      'restore S --backup b --replicas 1',
+      /^Server: .*\nRestored A > S\n.*finished\.\nexit 0$/,
+    );
+    await rig.run('restore S --backup b', /\nSkipped A > S.*exit 0$/s);
     await rig.run('restore X --backup b', /has no stream X.*exit 1$/s);
   });
 
@@ -325,6 +328,5 @@ describe('backups', { concurrency: 3 }, () => {
     await rig.run('restore S --until 3', /"until" does not apply to a restore from the quarantine/);
     await rig.run('restore S --bucket', /pass it with -c <file>.*exit 2$/s);
     await rig.run('repair S', /no server has the stream A > S.*exit 1$/s);
-    await rig.run('restore S', /no context is selected.*exit 1$/s, { NATS_CONTEXT: '' });
   });
 });

@@ -187,6 +187,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
     leaves: 2,
   },
   'stream owner': { isVital: true },
+  'restore note': 'only a repeated restore reads it',
   'configuration index': { prepare: limitForAWhile, finish: limitForAWhile, leaves: 2 },
   correction: { prepare: catchUpBySnapshot, leaves: 4 },
   'repair marks': { plants: ['damaged.tnatsd', 'outvoted.tnatsd'] },

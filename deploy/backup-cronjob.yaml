@@ -5,7 +5,8 @@ metadata:
   name: nats-backups
 spec:
   accessModes: [ReadWriteOnce]
-  # It must hold eight backups, because the oldest is deleted after the new one is complete.
+  # It must hold eight backups, because the oldest is deleted after the new one is complete, and the last backups of deleted streams.
+  # Incomplete backups give way when it is full.
   resources:
     requests: { storage: 100Gi }
 ---

@@ -18,6 +18,19 @@ export function addDeclared(
     text.add('tnatsd_declared_assets', 'gauge', help, count, [...labels, ['state', state]]);
 }
 
+/** It appears with the first backup that is reported to this server after its start. */
+export function addBackup(text: MetricsText, atMs: number | undefined, labels: Labels): void {
+  if (atMs === undefined) return;
+  const help = 'When the last complete backup of the account ended, in seconds since 1970';
+  text.add(
+    'tnatsd_backup_completed_timestamp_seconds',
+    'gauge',
+    help,
+    Math.floor(atMs / 1000),
+    labels,
+  );
+}
+
 const holdHelp = {
   held: 'Messages that have waited on this server for a new leader',
   refused: 'Requests that were refused because they could not wait any longer for a new leader',

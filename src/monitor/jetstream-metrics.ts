@@ -14,6 +14,7 @@ import { clusterOf } from '../jetstream/meta/cluster-of.ts';
 import type { StreamSourceInfo } from '../jetstream/sourcing/source-info.ts';
 import type { MonitorContext } from './context.ts';
 import {
+  addBackup,
   addConsumerFeatures,
   addConsumerLosses,
   addDeclared,
@@ -126,6 +127,7 @@ function* addAccount(
     stats.memory,
     labels,
   );
+  addBackup(text, account.backupCompletedMs, labels);
   for (const stream of account.streams.values()) {
     if (--room.streams < 0) return;
     const named: Labels = [

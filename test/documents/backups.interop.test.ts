@@ -115,19 +115,15 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
     await site.type('nats consumer info ARCHIVE audit --json', '"num_replicas": 3');
   });
 
-  await t.test('a stream with sources gets a warning only if it had removed messages', async () => {
-    const restoreFrom = async (folder: string): Promise<string> => {
-      await site.type('nats --context billing stream rm ALL --force');
-      return once(`tnatsd backup restore --partial --skip-existing ${folder} billing`);
-    };
-    assert.match(await restoreFrom('backups'), /Restored BILLING > ALL\n(?!Warning)/);
+  await t.test('a stream with sources does not copy again what it had removed', async () => {
     await site.type('nats --context billing stream get ALL 1', 'RATES');
     await site.type('nats --context billing stream purge ALL --force');
     await site.type('tnatsd backup create purged billing', 'is complete');
-    assert.match(
-      await restoreFrom('purged'),
-      /Warning: BILLING > ALL has sources, and had removed/,
-    );
+    await site.type('nats --context billing stream rm ALL --force');
+    const output = await once('tnatsd backup restore --partial --skip-existing purged billing');
+    assert.match(output, /Restored BILLING > ALL\n(?!Warning)/);
+    await site.type('nats --context billing kv put RATES tip 10');
+    await site.type('nats --context billing stream get ALL 2', 'RATES.tip');
   });
 
   await site.type('nats stream rm ORDERS --force');

@@ -186,26 +186,11 @@ describe('backups', { concurrency: 3 }, () => {
       for (let i = 0; i < count; i++) await rig.client.store('S', 'new');
       await rig.run(
         'backup create --keep 1 b app',
-        new RegExp(`${good} has its earlier messages.*exit 0$`, 's'),
+        new RegExp(`${good}-kept has its earlier messages.*exit 0$`, 's'),
       );
-      assert.deepEqual(readdirSync(`${rig.folder}/b`).sort().slice(0, -1), [good]);
+      assert.deepEqual(readdirSync(`${rig.folder}/b`).sort().slice(0, -1), [`${good}-kept`]);
     }
     await rig.run('restore S --backup b --context app', /name one of these two backups.*exit 1$/s);
-  });
-
-  test('each backup warns of a deleted stream until its last backup is gone', async (t) => {
-    const rig = await Rig.start(t, { servers: 1 });
-    addContext(rig, 'app', { user: 'a', password: 'a' });
-    await rig.fill(3);
-    await rig.client.api('STREAM.CREATE.T', { name: 'T' });
-    const create = (expected: RegExp) => rig.run('backup create --keep 2 b app', expected);
-    await create(complete);
-    const [good] = readdirSync(`${rig.folder}/b`);
-    await rig.client.api('STREAM.DELETE.S');
-    await create(new RegExp(`> S is not in this backup.*${good}, so copy that.*exit 0$`, 's'));
-    await rig.run('restore S --backup b --context app', /if an older backup has it.*exit 1$/s);
-    await create(new RegExp(`${good}, which --keep has deleted.*exit 0$`, 's'));
-    await create(/^(?!.*Warning).*exit 0$/s);
   });
 
   test('a watcher on a server that is down does not prevent a backup', async (t) => {

@@ -27,7 +27,7 @@ test('each finding that metrics can have has its rule, with its severity', () =>
   );
   assert.match(
     run(['promtool', 'check', 'rules', rulesFile]),
-    new RegExp(`SUCCESS: ${rules.length + 1} rules`),
+    new RegExp(`SUCCESS: ${rules.length + 2} rules`),
   );
 });
 
@@ -101,6 +101,32 @@ test('a finding of a server fires its alert after a minute, and ends it when it 
       ),
     },
   ];
+  writeFileSync(file, JSON.stringify({ rule_files: [rulesFile], tests }));
+  assert.match(run(['promtool', 'test', 'rules', file]), /SUCCESS/);
+});
+
+test('a backup that is too old fires its alert, also after the server has forgotten it', async (t) => {
+  const { url, server, close } = await startTestServer({ jetstream: true, http: -1 });
+  const client = await connect({ servers: url });
+  t.after(() => client.close().then(close));
+  await (await jetstreamManager(client)).streams.add({ name: 'S' });
+  await client.request('$JS.API.STREAM.SNAPSHOT.S', '{"tnatsd_backup_complete":true}');
+  const metrics = await (await fetch(`${server.monitoringUrl}/metrics`)).text();
+  const [series = ''] = /^tnatsd_backup_\w+\{.*\}/m.exec(metrics) ?? [];
+  const alert = {
+    exp_labels: { severity: 'warning', account: '$G' },
+    exp_annotations: {
+      summary: 'The last complete backup of the account $G is more than 26 hours old',
+      description: 'Read the log of the scheduled backup, fix the cause, and start it again.',
+    },
+  };
+  const alert_rule_test = Object.entries({ '25h': [], '28h': [alert], '31h': [] }).map(
+    ([eval_time, exp_alerts]) => ({ eval_time, alertname: 'NatsBackupTooOld', exp_alerts }),
+  );
+  // The server restarts after two hours, and the next complete backup comes after thirty.
+  const input_series = [{ series, values: `0 0 stale _x27 ${30 * 3600}` }];
+  const tests = [{ interval: '1h', input_series, alert_rule_test }];
+  const file = join(temporaryFolder(t), 'test.yaml');
   writeFileSync(file, JSON.stringify({ rule_files: [rulesFile], tests }));
   assert.match(run(['promtool', 'test', 'rules', file]), /SUCCESS/);
 });

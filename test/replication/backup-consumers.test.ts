@@ -28,3 +28,22 @@ for (const retention of ['limits', 'interest']) {
     }
   });
 }
+
+test('a consumer with more pending messages than one response holds keeps its acknowledgements', async () => {
+  const { cluster, n1, client } = await withStream({ subjects: ['S'] });
+  await addConsumer(client, 'S', 'C', { ack_wait: 3600e9, max_ack_pending: -1 });
+  while ((await cluster.leaderOf('S', 'C')) === n1)
+    await client.api('CONSUMER.LEADER.STEPDOWN.S.C');
+  const total = 10_500;
+  for (let count = 1; count <= total; count++)
+    if (count % 500 === 0) await client.store('S');
+    else client.publish('S');
+  const messages = await client.fetch('S', 'C', total, 60_000);
+  for (const at of [1, 10_200]) assert.ok(await client.ack(messages[at]!));
+  const backup = await backUp(cluster, client, 'S');
+  await client.api('STREAM.DELETE.S');
+  await restore(cluster, client, backup);
+  await cluster.leaderOf('S', 'C');
+  const { delivered, num_ack_pending } = await client.api('CONSUMER.INFO.S.C');
+  assert.deepEqual([delivered.stream_seq, num_ack_pending], [total, total - 2]);
+});

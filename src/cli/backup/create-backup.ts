@@ -1,28 +1,17 @@
-/** Saves and validates every stream of the accounts. One that fails does not keep the others from being saved. */
-import { rm } from 'node:fs/promises';
+/** Takes one backup, and deletes the old ones that it displaces. */
 import { errorText } from '../../base/error-text.ts';
 import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { isOutOfSpace } from '../../store/commit/write-all.ts';
 import { contextLabel } from '../client/context-file.ts';
 import { Login, placeText } from '../client/login.ts';
-import { type OnProgress, say, withProgress } from '../terminal.ts';
-import { beginBackup, completeBackup, deleteOldBackups, lastBackupsOf } from './backup-folders.ts';
+import { say } from '../terminal.ts';
+import { beginBackup, lastBackupsOf, nextBackup, renameBackup } from './backup-folders.ts';
+import { BackupRun } from './backup-run.ts';
 import { streamsGoneBetween, streamsLostBetween } from './lost-streams.ts';
-import {
-  checksums,
-  type OffloadedStream,
-  type SavedStream,
-  streamFolder,
-  writeManifest,
-} from './manifest.ts';
-import {
-  bucketIdOf,
-  leftOutText,
-  saveOffloaded,
-  withoutOffloadedText,
-} from './offloaded-streams.ts';
+import { type SavedStream, writeManifest } from './manifest.ts';
+import { withoutOffloadedText } from './offloaded-streams.ts';
+import { deleteOldBackups, makeRoom } from './old-backups.ts';
 import type { Logins } from './open-logins.ts';
-import { saveArchive } from './save-archive.ts';
-import { type Configured, originsFirst } from './stream-order.ts';
 
 export interface CreateOptions {
   readonly directory: string;
@@ -34,13 +23,8 @@ export interface CreateOptions {
   readonly includesOffloaded: boolean;
 }
 
-interface Found extends Configured {
-  readonly login: Login;
-}
-
 /** How long all servers have to list their accounts. */
 const surveyMs = 5000;
-const memoryAdvice = 'a nats-server before 2.15 cannot save a stream in memory';
 
 /** Resolves with the errors; without any, the backup is complete. */
 export async function createBackup(
@@ -48,123 +32,57 @@ export async function createBackup(
   { logins, errors }: Logins,
 ): Promise<string[]> {
   if (logins.length === 0) return errors;
-  const { folder, time } = await beginBackup(directory);
+  const { folder, time } = await nextBackup(directory);
+  const run = new BackupRun({ folder, logins, includesOffloaded, errors });
+  const isGone = (saved: SavedStream): boolean => run.isGone(saved);
+  const room = async (): Promise<boolean> =>
+    keep !== undefined && makeRoom({ latest: folder, isGone, lost: new Map(), say });
+  await withRoom(room, () => beginBackup(folder));
   if (system !== undefined) errors.push(...(await leftOutAccounts(system, logins)));
-  const found: Found[] = [];
-  for (const login of logins) found.push(...(await findStreams(login, errors)));
-  const streams: SavedStream[] = [];
-  const offloaded: OffloadedStream[] = [];
-  const silent = new Set<Login>();
-  for (const { login, stream, config } of originsFirst(found).reverse()) {
-    if (silent.has(login)) continue;
-    const { account, domain } = login;
-    const hasDomainFolder =
-      domain !== '' && logins.some((other) => other !== login && other.account === account);
-    const hasSources = listOf(config.sources).length > 0;
-    const place = { account, domain, hasDomainFolder, stream, hasSources };
-    const offloadId = includesOffloaded ? undefined : bucketIdOf(config);
-    const name = `${placeText(login)} > ${stream}`;
-    const responds = await forStream(login, stream, errors, async () => {
-      if (offloadId !== undefined) {
-        const { files, history } = await withProgress(`Uploading ${name}`, () =>
-          saveOffloaded(login, stream, streamFolder(folder, place)),
-        );
-        const note = leftOutText(stream, history ?? offloadId);
-        offloaded.push({ ...place, files, offloadId: history ?? offloadId, note });
-        if (history === undefined)
-          say(
-            `Warning: the newest messages of ${name} may not be in the bucket. Upgrade its servers, which cannot upload them on request.`,
-          );
-        return say(`Warning: ${name} is offloaded. ${note}`);
-      }
-      const files = await withProgress(`Saving ${name}`, (onProgress) =>
-        saveStream(login, stream, streamFolder(folder, place), onProgress),
-      );
-      if (files === undefined) return say(`Warning: ${name} is left out: ${memoryAdvice}`);
-      streams.unshift({ ...place, files });
-      say(`Saved and validated ${name}`);
-    });
-    if (!responds) silent.add(login);
-  }
+  await run.saveAll(room);
+  const { streams, offloaded } = run.contents;
   // An empty cluster must not displace the backups from which it is about to be restored.
   if (streams.length + offloaded.length + errors.length === 0)
     errors.push('these accounts have no streams to save');
-  await writeManifest(folder, { time, streams, offloaded, errors });
-  const backup = errors.length === 0 ? await completeBackup(folder) : folder;
-  const lost = await lastBackupsOf(streamsLostBetween, backup);
-  for (const [label, path] of lost)
-    say(
-      `Warning: ${label} has lost messages or was created again. ${path} has its earlier messages, and is kept. Restore the stream from it, or delete it.`,
+  await withRoom(room, () => writeManifest(folder, { time, streams, offloaded, errors })).catch(
+    (error: unknown) => {
+      run.lacksSpace ||= isOutOfSpace(error);
+      errors.push(`the manifest was not written: ${errorText(error)}`);
+    },
+  );
+  const latest = errors.length === 0 ? await renameBackup(folder, 'complete') : folder;
+  if (errors.length === 0) await run.reportCompletion();
+  const lost = await lastBackupsOf(streamsLostBetween, latest);
+  if (keep !== undefined) await deleteOldBackups({ latest, isGone, lost, say }, keep);
+  await warnOfLastBackups(latest, errors.length === 0);
+  if (run.lacksSpace)
+    errors.push(
+      `${directory} is full: enlarge its volume, or delete the oldest backups and the folders ending in -kept that you do not need`,
     );
-  const gone = errors.length === 0 ? await lastBackupsOf(streamsGoneBetween, backup) : [];
-  const deleted =
-    keep === undefined ? [] : await deleteOldBackups(backup, keep, [...lost.values()]);
-  for (const [label, path] of gone) {
-    const fate = deleted.includes(path)
-      ? 'which --keep has deleted'
-      : 'so copy that folder if you still need the stream';
-    say(`Warning: ${label} is not in this backup. Its last backup is ${path}, ${fate}.`);
-  }
-  for (const path of deleted) say(`Deleted the old backup ${path}`);
-  if (errors.length > 0) return [...errors, `the backup ${backup} is incomplete`];
-  say(`The backup ${backup} is complete${withoutOffloadedText(offloaded)}.`);
+  if (errors.length > 0) return [...errors, `the backup ${latest} is incomplete`];
+  say(`The backup ${latest} is complete${withoutOffloadedText(offloaded)}.`);
   return [];
 }
 
-async function findStreams(login: Login, errors: string[]): Promise<Found[]> {
-  const found: Found[] = [];
-  const names = await login.streamNames().catch((error: unknown) => {
-    errors.push(`the streams of ${placeText(login)} cannot be listed: ${errorText(error)}`);
-    return [];
-  });
-  for (const stream of names) {
-    const responds = await forStream(login, stream, errors, async () => {
-      const info = await login.api(`STREAM.INFO.${stream}`);
-      found.push({ login, stream, config: objectOf(info.config) });
-    });
-    if (!responds) return [];
-  }
-  return found;
-}
-
-/** Notes a failure of `work`, unless the stream was deleted meanwhile. Resolves with whether the servers still respond. */
-async function forStream(
-  login: Login,
-  stream: string,
-  errors: string[],
-  work: () => Promise<void>,
-): Promise<boolean> {
-  try {
-    await work();
-    return true;
-  } catch (error) {
-    const place = placeText(login);
-    const names = await login.streamNames().catch(() => undefined);
-    if (names?.includes(stream) !== false)
-      errors.push(`stream ${place} > ${stream} was not saved: ${errorText(error)}`);
-    if (names === undefined)
-      errors.push(
-        `the servers of ${place} do not respond, so its remaining streams were not saved`,
-      );
-    return names !== undefined;
+/** Repeats a write that finds the disk full, for as long as room can be made. */
+async function withRoom(room: () => Promise<boolean>, write: () => Promise<void>): Promise<void> {
+  for (;;) {
+    try {
+      return await write();
+    } catch (error) {
+      if (!isOutOfSpace(error) || !(await room())) throw error;
+    }
   }
 }
 
-/** Resolves with the checksums, or with undefined if the server cannot save this kind of stream. */
-async function saveStream(
-  login: Login,
-  stream: string,
-  folder: string,
-  onProgress: OnProgress,
-): Promise<SavedStream['files'] | undefined> {
-  try {
-    await saveArchive(login, stream, folder, onProgress);
-    return await checksums(folder);
-  } catch (error) {
-    await rm(folder, { recursive: true, force: true });
-    if (errorText(error).endsWith('no impl')) return undefined;
-    throw error;
-  }
+async function warnOfLastBackups(latest: string, isComplete: boolean): Promise<void> {
+  const advice = 'Restore the stream from there if you need it. --keep does not delete it.';
+  for (const [label, path] of await lastBackupsOf(streamsLostBetween, latest))
+    say(
+      `Warning: ${label} has lost messages or was created again, and ${path} has its earlier messages. ${advice}`,
+    );
+  for (const [label, path] of isComplete ? await lastBackupsOf(streamsGoneBetween, latest) : [])
+    say(`Warning: ${label} is not in this backup. Its last backup is in ${path}. ${advice}`);
 }
 
 /** An error for each account that has streams in some domain, and no login there. */

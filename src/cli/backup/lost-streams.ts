@@ -1,11 +1,10 @@
 /** Finds the streams that are gone since an earlier backup, or have gone back, as one with a single replica does when its disk is lost. */
 import { countOf, textOf } from '../../base/foreign-json.ts';
 import { placeText } from '../client/login.ts';
-import { type OffloadedStream, readManifest, type SavedStream, streamFolder } from './manifest.ts';
+import { readManifest, type StreamPlace, streamFolder } from './manifest.ts';
 import { readDescription } from './saved-contents.ts';
 
-const labelOf = (saved: SavedStream | OffloadedStream): string =>
-  `${placeText(saved)} > ${saved.stream}`;
+export const labelOf = (saved: StreamPlace): string => `${placeText(saved)} > ${saved.stream}`;
 
 /** Streams in memory are left out, because they begin again with every restart. */
 export async function streamsLostBetween(earlier: string, later: string): Promise<string[]> {

@@ -1,7 +1,7 @@
 /** manifest.json, which lists the streams of a backup with the checksums of their files. It is written last. */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { open, readdir, readFile, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
 import { isTexts, listOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
@@ -17,6 +17,8 @@ export interface StreamPlace {
 
 export interface SavedStream extends StreamPlace {
   readonly hasSources: boolean;
+  /** The archive says how far the mirror or the sources had read, and not only in the headers of its messages. */
+  readonly hasPositions?: boolean;
   /** The SHA-256 of each file, by its name. */
   readonly files: Readonly<Record<string, string>>;
 }
@@ -87,13 +89,16 @@ export async function writeManifest(backup: string, manifest: Manifest): Promise
     offloaded.length === 0
       ? { format: formats.plain, time, streams, errors }
       : { format: formats.withOffloaded, time, streams, offloaded, errors };
-  await writeFile(file, `${JSON.stringify(json, null, 2)}\n`);
+  const draft = `${file}.new`;
+  await writeFile(draft, `${JSON.stringify(json, null, 2)}\n`);
+  await syncPath(draft);
+  await rename(draft, file);
   const paths = [...streams, ...offloaded].flatMap((saved) => {
     const folder = streamFolder(backup, saved);
     const files = Object.keys(saved.files).map((name) => join(folder, name));
     return [...files, folder, dirname(folder), dirname(dirname(folder))];
   });
-  for (const path of new Set([...paths, file, backup])) await syncPath(path);
+  for (const path of new Set([...paths, backup])) await syncPath(path);
 }
 
 /** Throws if it is missing or damaged. */
@@ -119,7 +124,8 @@ function decodeOffloaded(value: unknown): OffloadedStream {
 }
 
 function decodeStream(value: unknown): SavedStream {
-  const { account, domain, hasDomainFolder, stream, hasSources, files } = objectOf(value);
+  const { account, domain, hasDomainFolder, stream, hasSources, hasPositions, files } =
+    objectOf(value);
   const sums = Object.entries(objectOf(files)).map(([name, sum]) => [name, textOf(sum)] as const);
   return {
     account: textOf(account),
@@ -127,6 +133,7 @@ function decodeStream(value: unknown): SavedStream {
     hasDomainFolder: hasDomainFolder === true,
     stream: textOf(stream),
     hasSources: hasSources === true,
+    hasPositions: hasPositions === true,
     files: Object.fromEntries(sums),
   };
 }

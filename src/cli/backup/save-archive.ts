@@ -2,6 +2,7 @@
 import { type FileHandle, mkdir, open, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
+import { countOf, objectOf } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
 import { sizeText, spanText } from '../../monitor/findings/wording.ts';
 import { nodeTimers } from '../../platform/node/node-timers.ts';
@@ -13,30 +14,45 @@ import { descriptionName, readContents } from './saved-contents.ts';
 const archiveNames = { current: 'stream.arc.s2', before215: 'stream.tar.s2' };
 const chunkBytes = 128 << 10;
 
+export interface SnapshotPace {
+  /** How much the server may send ahead. Undefined: its default. */
+  readonly windowBytes: number | undefined;
+  /** Called with the stream's last sequence when nothing that happens later can get into the archive. */
+  onFixed(lastSequence: number): void;
+}
+
 /** Rejects unless the archive on disk can be read to its end. */
 export async function saveArchive(
-  login: Login,
-  stream: string,
-  folder: string,
+  { login, stream, folder }: { login: Login; stream: string; folder: string },
+  pace: SnapshotPace,
   onProgress: OnProgress,
-): Promise<void> {
+): Promise<{ hasPositions: boolean }> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const path = join(folder, archiveNames.current);
   const connection = await login.connected();
   const file = await open(path, 'w', 0o600);
   const chunks = connection.subscribe(login.newInbox());
   try {
-    const request = { deliver_subject: chunks.getSubject(), chunk_size: chunkBytes };
+    const request = {
+      deliver_subject: chunks.getSubject(),
+      chunk_size: chunkBytes,
+      window_size: pace.windowBytes,
+    };
     const { config, state } = await login.exactApi(`STREAM.SNAPSHOT.${stream}`, request);
-    await receive({ login, connection, chunks }, file, onProgress);
+    // The consumers come first in an archive, so the server has read them when a chunk arrives.
+    await receive({ login, connection, chunks }, file, (bytes) => {
+      pace.onFixed(countOf(objectOf(state).last_seq));
+      onProgress(sizeText(bytes));
+    });
     await writeFile(join(folder, descriptionName), goJson({ config, state }, 2));
   } finally {
     chunks.unsubscribe();
     await file.close();
   }
   onProgress('validating');
-  const { listsMessages } = await readContents(folder);
+  const { listsMessages, hasPositions = false } = await readContents(folder);
   if (!listsMessages) await rename(path, join(folder, archiveNames.before215));
+  return { hasPositions };
 }
 
 interface Transfer {
@@ -49,7 +65,7 @@ interface Transfer {
 async function receive(
   { login, connection, chunks }: Transfer,
   file: FileHandle,
-  onProgress: OnProgress,
+  onReceived: (bytes: number) => void,
 ): Promise<void> {
   let isSilent = false;
   const giveUp = (): void => {
@@ -66,7 +82,7 @@ async function receive(
       if (chunk.data.length === 0) return;
       await file.appendFile(chunk.data);
       if (!connection.isClosed()) chunk.respond();
-      onProgress(sizeText((bytes += chunk.data.length)));
+      onReceived((bytes += chunk.data.length));
       silence = nodeTimers.after(login.timeoutMs, giveUp);
     }
     if (!isSilent) throw connectionLost();

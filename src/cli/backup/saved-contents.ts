@@ -34,6 +34,8 @@ export interface SavedContents {
   readonly listsMessages: boolean;
   /** The time of the message that was asked for. Undefined if the backup does not say. */
   readonly sampleTimeMs: number | undefined;
+  /** The archive has the positions of the mirror or the sources. */
+  readonly hasPositions?: boolean;
   readonly consumers: ReadonlyMap<string, SavedConsumer>;
 }
 
@@ -76,6 +78,7 @@ class Contents implements SavedContents, ArchiveTarget {
   readonly lastTimeMs: number;
   listsMessages = false;
   sampleTimeMs: number | undefined;
+  hasPositions = false;
   readonly consumers = new Map<string, SavedConsumer>();
   private readonly sampleSequence: number;
   /** The files of consumers in the older format, by path. */
@@ -112,6 +115,7 @@ class Contents implements SavedContents, ArchiveTarget {
       this.messages = 0;
       this.messageBytesMax = 0;
       this.listsMessages = true;
+      this.hasPositions = Array.isArray(parseObject(payload.toString())?.tnatsd_positions);
     } else if (name.startsWith(archiveNames.consumers)) {
       const { config, state } = parseObject(payload.toString()) ?? {};
       const consumer = Buffer.from(name.slice(archiveNames.consumers.length), 'latin1').toString();

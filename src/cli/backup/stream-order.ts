@@ -1,10 +1,14 @@
-/** A mirror that is ahead of its origin skips messages. So copies are saved before their origins, and restored after them. */
+/** A copy that is restored before its origin would find none, so origins come first in a manifest. */
 import { type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 
 export interface Configured {
   readonly stream: string;
   readonly config: Json;
 }
+
+/** The mirror or the sources of a stream. */
+export const linksOf = ({ mirror, sources }: Json): Json[] =>
+  [mirror ?? [], listOf(sources)].flat().map(objectOf);
 
 /** An origin may be in another account, so every stream with its name counts. Cycles are cut anywhere. */
 export function originsFirst<Item extends Configured>(items: readonly Item[]): Item[] {
@@ -15,10 +19,8 @@ export function originsFirst<Item extends Configured>(items: readonly Item[]): I
   const visit = (item: Item): void => {
     if (seen.has(item)) return;
     seen.add(item);
-    for (const origin of [item.config.mirror ?? [], listOf(item.config.sources)].flat()) {
-      const name = textOf(objectOf(origin).name);
-      for (const other of byName.get(name) ?? []) visit(other);
-    }
+    for (const { name } of linksOf(item.config))
+      for (const other of byName.get(textOf(name)) ?? []) visit(other);
     ordered.push(item);
   };
   for (const item of items) visit(item);

@@ -1,6 +1,8 @@
 /**
  * STREAM.SNAPSHOT.<stream>: `{"deliver_subject","no_consumers","chunk_size","window_size","jsck"}` → configuration
  * and state; then the backup goes to the deliver subject in chunks (backup/send-snapshot.ts).
+ *
+ * With `{"tnatsd_backup_complete":true}`, `tnatsd backup create` reports a complete backup of the account, for /metrics.
  */
 
 import { formatDuration } from '../../base/duration.ts';
@@ -11,12 +13,14 @@ import { everything } from '../../store/stream-store.ts';
 import { isClosedDestination } from '../../subject/reserved-destination.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
+import { isCopy, positionsOf } from '../backup/saved-positions.ts';
 import { type BackupSource, type SnapshotRequest, sendSnapshot } from '../backup/send-snapshot.ts';
 import { withOffloadId } from '../config/asset-metadata.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { Stream } from '../local/stream.ts';
 import { addFirstTime, type StreamStateInfo, streamState } from '../local/stream-info.ts';
+import { afterLongChanges } from '../stream/settled-soon.ts';
 import { type ApiCall, advisedClient } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { uploadThrough } from './offload-requests.ts';
@@ -33,14 +37,21 @@ export const streamSnapshot: ApiHandler = {
     const body = call.decode(requestShape) as RequestBody;
     if (body.tnatsd_upload_through !== undefined)
       return uploadThrough(stream, Number(body.tnatsd_upload_through));
+    if (body.tnatsd_backup_complete === true) {
+      call.account.backupCompletedMs = call.js.host.clock.nowMs();
+      return { success: true };
+    }
     const request = snapshotRequestOf(body);
+    // Behind a long change, the positions of a replica are ahead of its messages.
+    if (isCopy(stream) && stream.store.isLagging) await afterLongChanges(stream);
     if (call.account.snapshots >= snapshotsMax) {
       throw apiError('JSStreamSnapshot', 'too many concurrent backups');
     }
     const state = streamState(stream);
     const messages = stream.store.snapshot(everything, state.last_seq);
+    const positions = positionsOf(stream);
     call.account.snapshots++;
-    call.afterwards = () => void backUp(call, stream, request, { state, messages });
+    call.afterwards = () => void backUp(call, stream, request, { state, messages, positions });
     await addFirstTime(stream, state);
     return { config: withOffloadId(stream.config, undefined), state };
   },
@@ -55,6 +66,7 @@ const requestShape = {
     field('window_size', 'int'),
     field('jsck', 'bool'),
     field('tnatsd_upload_through', 'uint64'),
+    field('tnatsd_backup_complete', 'bool'),
   ],
 };
 
@@ -64,6 +76,7 @@ interface RequestBody {
   readonly chunk_size?: number;
   readonly window_size?: number;
   readonly tnatsd_upload_through?: bigint;
+  readonly tnatsd_backup_complete?: boolean;
 }
 
 /** Throws ApiError. */

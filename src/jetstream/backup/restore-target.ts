@@ -15,6 +15,7 @@ import {
 } from '../../store/format/snapshot-archive.ts';
 import { parseMessageTtl } from '../../store/message-ttl.ts';
 import type { NewMsg, StreamStore } from '../../store/stream-store.ts';
+import { decodePositions, type SavedPosition } from './saved-positions.ts';
 
 /** A file of version 1. */
 export interface ArchiveFile {
@@ -45,6 +46,8 @@ export interface RestoreLimits {
 export class RestoreTarget implements ArchiveTarget {
   /** Of version 2: set once state.json was read. */
   state: RestoredState | undefined;
+  /** Of version 2: those of the mirror or the sources, if the archive has them. */
+  positions: readonly SavedPosition[] = [];
   /** Of version 2: the consumers' names and JSON. */
   readonly consumers: [name: string, json: Buffer][] = [];
   /** Of version 1: files that are complete and were not written yet. */
@@ -68,7 +71,8 @@ export class RestoreTarget implements ArchiveTarget {
 
   private readState({ name, payload }: ArchiveEntry): void {
     if (name !== archiveNames.state) throw new RestoreError('expected state.json first');
-    const given: Partial<RestoredState> | undefined = parseObject(payload.toString('utf8'));
+    const given: (Partial<RestoredState> & { tnatsd_positions?: unknown }) | undefined =
+      parseObject(payload.toString('utf8'));
     if (given === undefined)
       throw new RestoreError('invalid stream state: it is not a JSON object');
     const state = {
@@ -79,6 +83,10 @@ export class RestoreTarget implements ArchiveTarget {
     };
     const error = stateError(state);
     if (error !== undefined) throw new RestoreError(`invalid stream state: ${error}`);
+    const positions = decodePositions(given.tnatsd_positions);
+    if (positions === undefined)
+      throw new RestoreError('invalid stream state: the positions of its sources are damaged');
+    this.positions = positions;
     this.state = state;
     this.store = this.openStore(state);
     if (state.first_seq > 1) this.skipTo(state.first_seq);

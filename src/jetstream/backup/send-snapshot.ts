@@ -15,7 +15,9 @@ import { OffloadedReadError, type StoreSnapshot } from '../../store/stream-store
 import type { BackedUpConsumer } from '../local/cluster-hooks.ts';
 import type { Stream } from '../local/stream.ts';
 import type { StreamStateInfo } from '../local/stream-info.ts';
+import { withoutBackupPause } from './backup-pause.ts';
 import { ChunkError, type ChunkRules, ChunkSender } from './chunk-sender.ts';
+import type { SavedPosition } from './saved-positions.ts';
 
 export interface SnapshotRequest extends Omit<ChunkRules, 'stream'> {
   readonly consumers: boolean;
@@ -26,6 +28,7 @@ export interface BackupSource {
   /** As it stands in stream info, for `state.json`. */
   readonly state: StreamStateInfo;
   readonly messages: StoreSnapshot;
+  readonly positions?: readonly SavedPosition[] | undefined;
 }
 
 /** The number of messages that are sent before other work gets a turn. */
@@ -68,7 +71,7 @@ export async function sendSnapshot(
 async function sendEntries(
   stream: Stream,
   withConsumers: boolean,
-  { state, messages }: BackupSource,
+  { state, messages, positions }: BackupSource,
   sender: ChunkSender,
 ): Promise<void> {
   const { account } = stream;
@@ -76,7 +79,8 @@ async function sendEntries(
   const writer = new SnapshotWriter();
   const consumers = withConsumers ? await consumerEntries(stream, lastSequence) : [];
   const nowNs = account.host.clock.nowNs();
-  addJson(writer, archiveNames.state, { ...state, consumer_count: consumers.length }, nowNs);
+  const saved = { ...state, consumer_count: consumers.length, tnatsd_positions: positions };
+  addJson(writer, archiveNames.state, saved, nowNs);
   for (const [name, entry] of consumers) {
     addJson(writer, archiveNames.consumers + Buffer.from(name).latin1Slice(), entry, nowNs);
   }
@@ -141,7 +145,13 @@ function addJson(writer: SnapshotWriter, name: string, document: object, timeNs:
 async function consumerEntries(stream: Stream, lastSequence: number): Promise<[string, object][]> {
   const { cluster } = stream.account.js;
   const all = cluster ? await cluster.consumersOf(stream) : [...stream.consumers];
-  return all.map((consumer) => [consumer.name, consumerEntry(consumer, lastSequence)]);
+  const nowNs = stream.host.clock.nowNs();
+  return all.map((consumer) => {
+    const { name } = consumer;
+    const config = withoutBackupPause(consumer.config, nowNs);
+    const saved = { name, config, encodeState: () => consumer.encodeState() };
+    return [name, consumerEntry(saved, lastSequence)];
+  });
 }
 
 /** As nats-server's SnapshotConsumerState; stream sequences do not pass the end of the backup. */

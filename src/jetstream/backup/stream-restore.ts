@@ -43,6 +43,7 @@ import { ArchiveFiles } from './archive-files.ts';
 import { createdType, type RestorePlan } from './restore-session.ts';
 import { RestoreError, RestoreTarget } from './restore-target.ts';
 import { restoredConsumer, withFittingReplicas } from './restored-consumer.ts';
+import { restorePositions } from './saved-positions.ts';
 
 /** What is staged of a restore at most, before more is taken. */
 const stagedBytesMax = 8 << 20;
@@ -174,6 +175,7 @@ export class StreamRestore implements RestorePlan {
 
   private async finish(): Promise<void> {
     await prepareStream(this.stream);
+    await restorePositions(this.stream, this.target.positions);
     if (this.config.storage === 'file') await markFinished(this.account, this.config.name);
   }
 

@@ -65,6 +65,8 @@ export class JsAccount implements AccountContext {
   readonly restoring = new Set<string>();
   /** Backups under way. */
   snapshots = 0;
+  /** When `tnatsd backup create` has last reported a complete backup to this server. */
+  backupCompletedMs: number | undefined = undefined;
   readonly ids: Nuid;
   readonly usage: AccountUsage;
   /** API requests of this account. */

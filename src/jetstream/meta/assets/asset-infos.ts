@@ -2,16 +2,14 @@
 
 import { Buffer } from 'node:buffer';
 import { mapConcurrently } from '../../../base/concurrently.ts';
-import { objectOf, parseObject } from '../../../base/foreign-json.ts';
+import { parseObject } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import { rfc3339, zeroTimeText } from '../../../base/rfc3339.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
-import { consumerStateOf } from '../../backup/restored-consumer.ts';
-import { consumerEntry } from '../../backup/send-snapshot.ts';
+import { collectState, statePage } from '../../backup/state-pages.ts';
 import { streamConfigOf } from '../../config/decode-config.ts';
-import type { Consumer } from '../../consumer/consumer.ts';
 import { listedInfo } from '../../consumer/reported-info.ts';
 import type { BackedUpConsumer } from '../../local/cluster-hooks.ts';
 import { type StreamInfo, streamInfo, streamState } from '../../local/stream-info.ts';
@@ -37,16 +35,7 @@ const askAgainMs = 1000;
 const openingMs = 20;
 /** Questions that wait for a leader. */
 const waitingMax = 10_000;
-const forBackup = { together: 64, timeoutMs: 4000, entriesMax: 10_000 } as const;
-/** For the whole state of a consumer. Servers that do not know the question answer with the info alone. */
-const backupQuestion = Buffer.from('{"backup":true}');
-
-/** Undefined: the state has too many entries for one message between servers. */
-function backupOf(consumer: Consumer): object | undefined {
-  const { pending, redelivered } = consumer.viewState();
-  if (pending.size + redelivered.size > forBackup.entriesMax) return undefined;
-  return consumerEntry(consumer, Number.MAX_SAFE_INTEGER);
-}
+const forBackup = { together: 64, timeoutMs: 4000 } as const;
 
 function subjectOf(assignment: Assignment): string {
   const stream = `${accountOf(assignment)}.${assignment.stream}`;
@@ -179,8 +168,7 @@ export class AssetInfos {
   }
 
   /**
-   * For a backup. The leader of each consumer is asked for its state. If it sends only the info, as nats-server does,
-   * the restored consumer delivers again what is above its floor of acknowledgements. Rejects when a durable one does not
+   * For a backup. The leader of each consumer is asked for its state (backup/state-pages.ts). Rejects when a durable one does not
    * respond. Others are left out then, because a watcher on a crashed server must not prevent the backup.
    */
   async consumersOf({ account, name: stream }: StreamView): Promise<BackedUpConsumer[]> {
@@ -192,21 +180,14 @@ export class AssetInfos {
         const { name, config } = assignment;
         const local = assets.of(assignment)?.consumer;
         if (local?.leads) return local;
-        const info = parseObject(
-          await this.askWith(backupQuestion, assignment, forBackup.timeoutMs, false),
+        const state = await collectState(async (question) =>
+          parseObject(await this.askWith(question, assignment, forBackup.timeoutMs, false)),
         );
-        if (info === undefined && !config.durable_name && config.inactive_threshold) return [];
-        if (info === undefined)
+        if (state === undefined && !config.durable_name && config.inactive_threshold) return [];
+        if (state === undefined)
           throw new Error(
             `failed to get consumer state for '${stream} > ${name}': start the servers of that consumer, or delete it`,
           );
-        const { ack_floor, delivered, num_ack_pending } = info;
-        const state = consumerStateOf(
-          objectOf(info.backup).state ?? {
-            ack_floor,
-            delivered: num_ack_pending ? ack_floor : delivered,
-          },
-        );
         return { name, config, encodeState: () => state };
       },
     );
@@ -219,13 +200,14 @@ export class AssetInfos {
     if (!isValidLiteralSubject(subjectOf(named))) return undefined;
     return system.subscribe(subjectOf(named), (_subject, reply, _header, payload) => {
       if (!isValidLiteralSubject(reply)) return;
-      const asked: { state?: unknown; in_effect?: unknown; backup?: unknown } | undefined =
-        payload.length > 0 ? parseObject(payload.toString()) : undefined;
+      const asked:
+        | { state?: unknown; in_effect?: unknown; backup?: unknown; from?: unknown }
+        | undefined = payload.length > 0 ? parseObject(payload.toString()) : undefined;
       const stream = assets.of(named)?.stream;
       if (asked?.state !== true)
         void this.respond(named, reply, {
           confirms: asked?.in_effect === true,
-          isForBackup: asked?.backup === true,
+          backup: asked?.backup === true ? asked : undefined,
         });
       else if (stream !== undefined)
         this.send(reply, {
@@ -240,7 +222,7 @@ export class AssetInfos {
   private async respond(
     named: Assignment,
     reply: string,
-    { confirms, isForBackup }: { confirms: boolean; isForBackup: boolean },
+    { confirms, backup: page }: { confirms: boolean; backup: { from?: unknown } | undefined },
   ): Promise<void> {
     const { cluster } = this;
     const { assets, changes, meta } = cluster;
@@ -267,7 +249,7 @@ export class AssetInfos {
     const offline_reason = assets.offlineReasonOf(assignment);
     if (isWithheld) this.send(reply, {});
     else if (asset?.consumer !== undefined) {
-      const backup = isForBackup ? backupOf(asset.consumer) : undefined;
+      const backup = page && statePage(asset.consumer, page.from);
       this.send(reply, { ...listedInfo(asset.consumer), backup });
     } else if (asset !== undefined)
       this.send(reply, { ...streamInfo(asset.stream, asset.stream.config), domain: undefined });

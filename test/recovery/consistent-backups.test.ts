@@ -1,0 +1,160 @@
+/** The streams of a backup fit together, although messages move between them while it is taken. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { eachSeed } from '../../src/base/test-support/seeds.ts';
+import type { Json } from '../replication/harness/js-client.ts';
+import { assertPromise, BusyPipeline, type Promised } from './busy-pipeline.ts';
+import { Rig } from './recovery-rig.ts';
+
+const complete = /is complete\.\nexit 0$/;
+const urlOf = ({ nodes }: Rig): string => nodes[0]!.url;
+
+async function restoreAfresh(rig: Rig, folder: string): Promise<string> {
+  await rig.restart('wipe');
+  return rig.run(`backup restore ${folder} ${urlOf(rig)}`, /finished\.\nexit 0$/);
+}
+
+for (const servers of [1, 3]) {
+  test(`backups of a busy pipeline lose nothing and repeat nothing: ${servers} servers`, async (t) => {
+    await eachSeed(1, async (seed) => {
+      const rig = await Rig.start(t, { servers });
+      const pipeline = new BusyPipeline(rig, seed);
+      const backups: Promised[] = [];
+      try {
+        await pipeline.start();
+        for (const at of [0, 1]) {
+          await rig.cluster.sleep(pipeline.random.below(500));
+          const backup = () => rig.run(`backup create b${at} ${urlOf(rig)}`, complete);
+          backups.push(await pipeline.during(backup));
+        }
+      } finally {
+        await pipeline.stop();
+      }
+      for (const [at, promised] of backups.entries()) {
+        await restoreAfresh(rig, `b${at}`);
+        await assertPromise(rig, promised);
+      }
+      await Promise.all(rig.nodes.map((node) => node.stop()));
+    });
+  });
+
+  test(`a drained queue keeps the position of its source, also over a crash: ${servers} servers`, async (t) => {
+    const rig = await Rig.start(t, { servers });
+    await rig.client.api('STREAM.CREATE.O', { name: 'O', num_replicas: servers });
+    await rig.fill(1, { retention: 'workqueue', subjects: ['S'], sources: [{ name: 'O' }] });
+    const nextJob = async (): Promise<string> => {
+      const job = await rig.cluster.until(
+        'a job',
+        async () => (await rig.client.fetch('S', 'C', 1))[0],
+        30_000,
+      );
+      assert.ok(await rig.client.ack(job));
+      return job.payload.toString();
+    };
+    for (const job of ['a', 'b', 'c']) {
+      await rig.client.store('O', job);
+      assert.equal(await nextJob(), job);
+    }
+    await rig.run(`backup create b ${urlOf(rig)}`, complete);
+    assert.doesNotMatch(await restoreAfresh(rig, 'b'), /has sources/);
+    await rig.restart('kill');
+    await rig.info('O');
+    await rig.client.store('O', 'new');
+    assert.equal(await nextJob(), 'new');
+    if (servers === 1) return;
+    await rig.client.api('STREAM.LEADER.STEPDOWN.S');
+    await rig.client.store('O', 'newer');
+    assert.equal(await nextJob(), 'newer');
+  });
+}
+
+/** ARCHIVE has the work queue S as its source. Resolves with the name of the consumer between them. */
+async function startHandover(rig: Rig): Promise<string> {
+  await rig.client.api('STREAM.CREATE.S', { name: 'S', retention: 'workqueue' });
+  await rig.client.api('STREAM.CREATE.ARCHIVE', { name: 'ARCHIVE', sources: [{ name: 'S' }] });
+  return rig.cluster.until(
+    'the consumer of the source',
+    async () => (await rig.client.api('CONSUMER.NAMES.S')).consumers?.[0],
+  );
+}
+
+const untilArchived = (rig: Rig, count: number): Promise<unknown> =>
+  rig.cluster.until(
+    `${count} messages in ARCHIVE`,
+    async () => (await rig.info('ARCHIVE')).state.messages >= count,
+    30_000,
+  );
+
+test('a backlog that moves from a queue to its copy during the backup is saved once', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  const { client } = rig;
+  const consumer = await startHandover(rig);
+  const total = 20_000;
+  await client.api(`CONSUMER.PAUSE.S.${consumer}`, { pause_until: '2200-01-01T00:00:00Z' });
+  const payload = randomBytes(500);
+  for (let n = 1; n <= total; n++)
+    if (n % 1000 === 0) await client.store('S', payload);
+    else client.publish('S', payload);
+  const stop = client.subscribe('$JS.API.STREAM.NAMES', () => {
+    stop();
+    client.publish(`$JS.API.CONSUMER.PAUSE.S.${consumer}`, '', {}, 'resumed');
+  });
+  await client.flush();
+  await rig.run(`backup create b ${urlOf(rig)}`, complete);
+  await restoreAfresh(rig, 'b');
+  assert.equal((await rig.client.api(`CONSUMER.INFO.S.${consumer}`)).config.pause_until, undefined);
+  await rig.cluster.until('an empty queue', async () => (await rig.info()).state.messages === 0);
+  assert.equal((await rig.info('ARCHIVE')).state.messages, total);
+});
+
+/** Forwards each request of the API after `before`. Resolves with a context that uses it. */
+async function relay(rig: Rig, before: (subject: string) => Promise<void>): Promise<string> {
+  const { client } = rig;
+  client.subscribe('relay.>', ({ subject, reply, payload }) => {
+    const body = Buffer.from(payload);
+    void before(subject).then(() =>
+      client.publish(subject.replace('relay', '$JS.API'), body, {}, reply),
+    );
+  });
+  await client.flush();
+  const context = `${rig.folder}/relay.json`;
+  writeFileSync(context, JSON.stringify({ url: urlOf(rig), jetstream_api_prefix: 'relay' }));
+  return context;
+}
+
+test('a source goes on by itself after the command was killed in the middle of its pause', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  const consumer = await startHandover(rig);
+  const context = await relay(rig, async (subject) => {
+    if (subject.includes('SNAPSHOT')) backup.child.kill('SIGKILL');
+  });
+  const backup = rig.spawn(`backup create b ${context}`);
+  assert.match(await backup.output, /SIGKILL/);
+  assert.equal((await rig.client.api(`CONSUMER.INFO.S.${consumer}`)).paused, true);
+  await rig.client.store('S');
+  await untilArchived(rig, 1);
+});
+
+test('a backup fails if its pause was lifted, and leaves the pause of an operator alone', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  const consumer = await startHandover(rig);
+  const pause = (body: Json) => rig.client.api(`CONSUMER.PAUSE.S.${consumer}`, body);
+  const info = () => rig.client.api(`CONSUMER.INFO.S.${consumer}`);
+  await rig.run(`backup create b ${urlOf(rig)}`, complete);
+  assert.equal((await info()).config.pause_until, undefined);
+  const context = await relay(rig, async (subject) => {
+    if (!subject.endsWith('SNAPSHOT.ARCHIVE')) return;
+    await pause({});
+    await rig.client.store('S');
+    await untilArchived(rig, 1);
+  });
+  await rig.run(`backup create b ${context}`, /> S may not fit with its mirrors.*exit 1$/s);
+  const pause_until = '2200-01-01T00:00:00Z';
+  await pause({ pause_until });
+  await rig.run(`backup create b ${urlOf(rig)}`, complete);
+  assert.equal((await info()).config.pause_until, pause_until);
+  await restoreAfresh(rig, 'b');
+  assert.equal((await info()).config.pause_until, pause_until);
+});

@@ -1,11 +1,11 @@
 /** The streams of a backup fit together, although messages move between them while it is taken. */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { eachSeed } from '../../src/base/test-support/seeds.ts';
 import type { Json } from '../replication/harness/js-client.ts';
 import { assertPromise, BusyPipeline, type Promised } from './busy-pipeline.ts';
+import { assertBacklogArrives, backUpMovingBacklog, startHandover } from './moving-backlog.ts';
 import { Rig } from './recovery-rig.ts';
 
 const complete = /is complete\.\nexit 0$/;
@@ -70,16 +70,6 @@ for (const servers of [1, 3]) {
   });
 }
 
-/** ARCHIVE has the work queue S as its source. Resolves with the name of the consumer between them. */
-async function startHandover(rig: Rig): Promise<string> {
-  await rig.client.api('STREAM.CREATE.S', { name: 'S', retention: 'workqueue' });
-  await rig.client.api('STREAM.CREATE.ARCHIVE', { name: 'ARCHIVE', sources: [{ name: 'S' }] });
-  return rig.cluster.until(
-    'the consumer of the source',
-    async () => (await rig.client.api('CONSUMER.NAMES.S')).consumers?.[0],
-  );
-}
-
 const untilArchived = (rig: Rig, count: number): Promise<unknown> =>
   rig.cluster.until(
     `${count} messages in ARCHIVE`,
@@ -89,24 +79,10 @@ const untilArchived = (rig: Rig, count: number): Promise<unknown> =>
 
 test('a backlog that moves from a queue to its copy during the backup is saved once', async (t) => {
   const rig = await Rig.start(t, { servers: 1 });
-  const { client } = rig;
-  const consumer = await startHandover(rig);
-  const total = 20_000;
-  await client.api(`CONSUMER.PAUSE.S.${consumer}`, { pause_until: '2200-01-01T00:00:00Z' });
-  const payload = randomBytes(500);
-  for (let n = 1; n <= total; n++)
-    if (n % 1000 === 0) await client.store('S', payload);
-    else client.publish('S', payload);
-  const stop = client.subscribe('$JS.API.STREAM.NAMES', () => {
-    stop();
-    client.publish(`$JS.API.CONSUMER.PAUSE.S.${consumer}`, '', {}, 'resumed');
-  });
-  await client.flush();
-  await rig.run(`backup create b ${urlOf(rig)}`, complete);
+  const consumer = await backUpMovingBacklog(rig);
   await restoreAfresh(rig, 'b');
   assert.equal((await rig.client.api(`CONSUMER.INFO.S.${consumer}`)).config.pause_until, undefined);
-  await rig.cluster.until('an empty queue', async () => (await rig.info()).state.messages === 0);
-  assert.equal((await rig.info('ARCHIVE')).state.messages, total);
+  await assertBacklogArrives(rig);
 });
 
 /** Forwards each request of the API after `before`. Resolves with a context that uses it. */

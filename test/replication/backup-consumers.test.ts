@@ -47,3 +47,21 @@ test('a consumer with more pending messages than one response holds keeps its ac
   const { delivered, num_ack_pending } = await client.api('CONSUMER.INFO.S.C');
   assert.deepEqual([delivered.stream_seq, num_ack_pending], [total, total - 2]);
 });
+
+test('a restored source that had copied nothing gets the messages that were on their way', async () => {
+  const { cluster, client } = await withStream({ subjects: ['S'] });
+  await client.store('S', 'on its way');
+  const origin = await backUp(cluster, client, 'S');
+  await client.api('STREAM.DELETE.S');
+  await client.api('STREAM.CREATE.S', { name: 'S' });
+  const config = { name: 'COPY', subjects: ['COPY'], sources: [{ name: 'S' }], max_msgs: 1 };
+  await client.api('STREAM.CREATE.COPY', config);
+  await cluster.sleep(2000);
+  for (let count = 0; count < 2; count++) await client.store('COPY');
+  const copy = await backUp(cluster, client, 'COPY');
+  for (const name of ['COPY', 'S']) await client.api(`STREAM.DELETE.${name}`);
+  for (const backup of [origin, copy]) await restore(cluster, client, backup);
+  await cluster.sleep(20_000);
+  const { message } = await client.api('STREAM.MSG.GET.COPY', { seq: 3 });
+  assert.equal(atob(message.data), 'on its way');
+});

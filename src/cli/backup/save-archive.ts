@@ -9,6 +9,7 @@ import { nodeTimers } from '../../platform/node/node-timers.ts';
 import { connectionLost, permissionError } from '../client/client-errors.ts';
 import type { Login } from '../client/login.ts';
 import type { OnProgress } from '../terminal.ts';
+import { ArchiveHead } from './archive-head.ts';
 import { descriptionName, readContents } from './saved-contents.ts';
 
 const archiveNames = { current: 'stream.arc.s2', before215: 'stream.tar.s2' };
@@ -17,7 +18,7 @@ const chunkBytes = 128 << 10;
 export interface SnapshotPace {
   /** How much the server may send ahead. Undefined: its default. */
   readonly windowBytes: number | undefined;
-  /** Called with the stream's last sequence when nothing that happens later can get into the archive. */
+  /** Called with the stream's last sequence, perhaps several times, when nothing that happens later can get into the archive. */
   onFixed(lastSequence: number): void;
 }
 
@@ -39,11 +40,15 @@ export async function saveArchive(
       window_size: pace.windowBytes,
     };
     const { config, state } = await login.exactApi(`STREAM.SNAPSHOT.${stream}`, request);
-    // The consumers come first in an archive, so the server has read them when a chunk arrives.
-    await receive({ login, connection, chunks }, file, (bytes) => {
-      pace.onFixed(countOf(objectOf(state).last_seq));
-      onProgress(sizeText(bytes));
+    const head = new ArchiveHead(objectOf(config).retention);
+    const fix = (): void => pace.onFixed(countOf(objectOf(state).last_seq));
+    let bytes = 0;
+    await receive({ login, connection, chunks }, file, (chunk) => {
+      head.push(chunk);
+      if (head.isFixed) fix();
+      onProgress(sizeText((bytes += chunk.length)));
     });
+    fix();
     await writeFile(join(folder, descriptionName), goJson({ config, state }, 2));
   } finally {
     chunks.unsubscribe();
@@ -65,7 +70,7 @@ interface Transfer {
 async function receive(
   { login, connection, chunks }: Transfer,
   file: FileHandle,
-  onReceived: (bytes: number) => void,
+  onReceived: (chunk: Buffer) => void,
 ): Promise<void> {
   let isSilent = false;
   const giveUp = (): void => {
@@ -73,7 +78,6 @@ async function receive(
     chunks.unsubscribe();
   };
   let silence = nodeTimers.after(login.timeoutMs, giveUp);
-  let bytes = 0;
   try {
     for await (const chunk of chunks) {
       silence.clear();
@@ -82,7 +86,7 @@ async function receive(
       if (chunk.data.length === 0) return;
       await file.appendFile(chunk.data);
       if (!connection.isClosed()) chunk.respond();
-      onReceived((bytes += chunk.data.length));
+      onReceived(Buffer.from(chunk.data.buffer, chunk.data.byteOffset, chunk.data.length));
       silence = nodeTimers.after(login.timeoutMs, giveUp);
     }
     if (!isSilent) throw connectionLost();

@@ -1,6 +1,6 @@
 /**
- * Saves linked streams in the order of their plan (save-plan.ts). The server fixes the contents of a snapshot before it sends the first
- * chunk, so the next stream need not wait for the whole transfer. That keeps the moments close together, and the pauses short.
+ * Saves linked streams in the order of their plan (save-plan.ts). The contents of a snapshot are usually fixed when it begins
+ * (archive-head.ts), so the next stream need not wait for the whole transfer. That keeps the moments close together, and the pauses short.
  */
 import type { Login } from '../client/login.ts';
 import { CopyPause } from './copy-pause.ts';

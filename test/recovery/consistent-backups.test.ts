@@ -134,3 +134,21 @@ test('a backup fails if its pause was lifted, and leaves the pause of an operato
   await restoreAfresh(rig, 'b');
   assert.equal((await info()).config.pause_until, pause_until);
 });
+
+test('a queue and its copy fit together, however long the second one takes to begin', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  await startHandover(rig);
+  let snapshots = 0;
+  const context = await relay(rig, async (subject) => {
+    if (!subject.includes('SNAPSHOT') || ++snapshots !== 2) return;
+    await rig.client.store('S');
+    // A source that is not paused copies and acknowledges the message within this time.
+    await rig.cluster.sleep(3500);
+  });
+  await rig.run(`backup create b ${context}`, complete);
+  await untilArchived(rig, 1);
+  await restoreAfresh(rig, 'b');
+  const last = await rig.client.store('S');
+  await rig.cluster.until('an empty queue', async () => (await rig.info()).state.messages === 0);
+  assert.equal((await rig.info('ARCHIVE')).state.messages, last);
+});

@@ -416,3 +416,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer on its monitoring port"
           description: Start the server, or check the network between Prometheus and it.
+  - name: tnatsd-backups
+    rules:
+      # For nightly backups; see docs/BACKUPS.md. A server forgets the time when it restarts, so the rule looks back for two weeks.
+      - alert: NatsBackupTooOld
+        expr: >-
+          time() - max by (job, namespace, account) (max_over_time(tnatsd_backup_completed_timestamp_seconds[14d])) > 26 * 3600
+        labels: { severity: warning }
+        annotations:
+          summary: "The last complete backup of the account {{ $labels.account }} is more than 26 hours old"
+          description: Read the log of the scheduled backup, fix the cause, and start it again.

@@ -23,6 +23,8 @@ export const slowTests = [
   'recovery/backups.test.ts',
   'recovery/beside-applications.test.ts',
   'recovery/beside-devices.test.ts',
+  'recovery/consistent-backups.test.ts',
+  'recovery/scheduled-backups.test.ts',
   'recovery/disk-faults.test.ts',
   'http/across.test.ts',
   'http/behind-proxy.test.ts',

@@ -194,6 +194,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['A consumer whose filters are removed', 'src/jetstream/consumer/consumer-truth.test.ts', 'a consumer whose filters are taken away gets everything that comes'],
   ['With `replay_policy: original`, pull requests expire', 'test/jetstream/option-effects/in-the-middle.test.ts', 'a replay keeps its pace across requests that expire, and across redeliveries'],
   ['A message that waits for a', 'test/jetstream/option-effects/in-the-middle.test.ts', 'a reset or a purge ends the wait of a replay'],
+  ['A backup has the positions of', 'test/recovery/consistent-backups.test.ts', 'a drained queue keeps the position of its source, also over a crash: ${servers} servers'],
   ['A restore brings back all consumers,', 'test/recovery/backups.test.ts', 'a stream comes back with more consumers than its limit, which was lowered'],
   ['A consumer that is ahead of', 'src/jetstream/consumer/state/recovered-state.test.ts', 'a consumer that is ahead of its stream does not get acknowledged messages again'],
   ['A consumer that is resumed delivers', 'src/jetstream/consumer/consumer-truth.test.ts', 'a consumer that is resumed delivers at once to who waits'],

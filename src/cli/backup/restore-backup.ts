@@ -35,7 +35,7 @@ import { readDescription } from './saved-contents.ts';
 /** What this command has done with each stream. One that it has skipped has no entry. */
 type Outcomes = Map<Step, Outcome>;
 
-/** A backup has the position of a source only in the headers of its messages. */
+/** A backup of nats-server or of version 0.9.0 has the position of a source only in the headers of its messages. */
 const mayLackPositions =
   'has sources, and had removed messages before the backup. If the newest copy from a source was among them, it may copy messages of that source again, or skip those that it had not copied yet';
 
@@ -217,7 +217,7 @@ async function finish(
   }
   const replaced = relation === 'unused' ? 'never had a message' : 'held no message';
   say(`Restored ${label}${relation === 'absent' ? '' : `, in place of a stream that ${replaced}`}`);
-  if (!step.hasSources) return;
+  if (!step.hasSources || step.hasPositions) return;
   const { state } = await readDescription(step.folder);
   if (countOf(state.messages) < countOf(state.last_seq))
     say(`Warning: ${step.label} ${mayLackPositions}`);

@@ -49,13 +49,24 @@ test('so does a consumer on a leader that does not know that it was replaced', a
   assert.deepEqual(await pendingByServer(client), everywhere(2));
 });
 
-test('without a leader it begins after ten seconds', async (t) => {
-  const { cluster, client, n1, n2, n3 } = await withStream();
+async function withoutLeader(t: TestContext, config: object = {}) {
+  const { cluster, client, n1, n2, n3 } = await withStream(config);
   await client.store('S.a');
   await cluster.sleep(2000);
   deafen(t, n1, n2, n3);
   await cluster.until('no leader', () => !streamOn(n1).leads, 60_000);
   await cluster.sleep(15_000);
+  return { cluster, client };
+}
+
+test('without a leader it is refused', async (t) => {
+  const { client } = await withoutLeader(t);
+  await assert.rejects(pendingByServer(client), /"err_code":10008/);
+});
+
+test('without a leader it begins after ten seconds, if the stream allows stale reads', async (t) => {
+  const metadata = { 'tnatsd.read_consistency': 'stale' };
+  const { cluster, client } = await withoutLeader(t, { metadata });
   const beganMs = cluster.time.nowMs();
   assert.deepEqual(await pendingByServer(client), everywhere(1));
   assert.equal(Math.round((cluster.time.nowMs() - beganMs) / 1000), 10);

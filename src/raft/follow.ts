@@ -189,6 +189,7 @@ function storeAndConfirm(state: RaftState, arrived: Arrived): void {
 function noteComplete(state: RaftState): void {
   state.conflict = undefined;
   state.isInDoubt = false;
+  state.wasComplete = true;
   if (!state.isJoining || !state.members.has(state.self)) return;
   state.isJoining = false;
   state.awaitLeader();

@@ -61,6 +61,7 @@ export function becomeLeader(state: RaftState): void {
   state.leader = self;
   state.isSuccessor = false;
   state.isInDoubt = false;
+  state.wasComplete = true;
   state.isJoining = false;
   state.hurriesUntilMs = 0;
   state.leadership = new Leadership(state.log.lastIndex + 1, state.nowMs);

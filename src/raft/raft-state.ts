@@ -119,6 +119,8 @@ export class RaftState {
   isNew: boolean;
   isJoining: boolean;
   isInDoubt: boolean;
+  /** Since the start, it has led or has had the whole log of a leader. */
+  wasComplete = false;
   /** First leader of a new group, as its creator wishes. */
   isPreferred = false;
   /** So long it counts votes of empty logs. Later the others may have elected, and one of them lost its disk since. */

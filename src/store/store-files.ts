@@ -56,6 +56,10 @@ export const storeFiles = {
     effect: 'After a crash, the members that have confirmed entries early are in doubt. An older copy from the same run is not noticed.' },
   'remembered peers': { folder: 'system', names: ['members.tnatsd'], holds: 'the names and features of the other servers', format: 'JSON', hasChecksum: true,
     effect: 'A server that is down has no name and no features until it returns.' },
+  progress: { folder: 'system', names: ['progress.tnatsd'], holds: 'how far this store and those of the other servers have come', format: 'JSON', hasChecksum: true,
+    effect: 'The other servers take the store for [an older copy](SAFETY.md#a-store-that-is-an-older-copy) or another one, so the members of all groups are in doubt.' },
+  'possible losses': { folder: 'system', names: ['losses.tnatsd'], holds: 'the streams that [may have lost data](SAFETY.md#when-data-may-be-lost)', format: 'JSON', hasChecksum: true,
+    effect: 'If it is damaged, the finding names no streams. If it is missing or an older copy, findings are lost.' },
 
   'Raft log': { folder: 'group', names: ['msgs/<n>.blk'], holds: 'the Raft log', format: 'nats-server', hasChecksum: true, effect: inDoubt },
   'term and vote': { folder: 'group', names: ['tav.idx'], holds: 'the term and the vote', format: 'nats-server', hasChecksum: false,

@@ -70,9 +70,11 @@ test('the archive of a lost disk is restored into its running cluster', async (t
   });
   await holder.wipe();
   await holder.start();
-  await world.untilHealthy();
-  await cluster.leaderOf('S');
+  await cluster.until('the loss', () =>
+    holder.log.some((line) => line.includes('only replica are missing')),
+  );
   await world.client.api('STREAM.DELETE.S');
+  await world.untilHealthy();
   await holder.stop();
   const restoring = runProgram(
     t,

@@ -147,6 +147,8 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   ledger: {},
   'early log': 'test/replication/durability.test.ts plays it.',
   'remembered peers': {},
+  progress: {},
+  'possible losses': 'Only a loss makes it, and test/replication/possible-loss.test.ts damages it.',
   'Raft log': { isVital: true, end: 'kill' },
   'term and vote': { isVital: true },
   snapshot: { isVital: true },

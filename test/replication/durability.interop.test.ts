@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { dismissLossesSubject } from '../../src/jetstream/recovery/recovery-protocol.ts';
 import { buildRelease, hasHistory } from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { create, lead, messagesOf, sameEverywhere } from './stream-works.ts';
@@ -93,8 +94,14 @@ test('nothing is lost when all processes are killed, and two servers lose what t
   assert.deepEqual(doubted, [true, true]);
 
   const hasFinding = async () =>
-    /power_failure/.test(await page(await cluster.leaderOf('S'), '/findings'));
-  assert.equal(await hasFinding(), false);
+    (await Promise.all(cluster.nodes.map((node) => page(node, '/findings')))).some((text) =>
+      text.includes('possible_loss'),
+    );
+  await cluster.until('the finding after two have lost power', hasFinding);
+  await cluster
+    .client(undefined, 'SYS')
+    .requestMany(dismissLossesSubject, '', (_, count) => count === 3);
+  await cluster.until('the end of the finding', async () => !(await hasFinding()));
   const publisher = keepPublishing(cluster, await cluster.leaderOf('S'), acknowledged);
   await publisher.after(200);
   await Promise.all(cluster.nodes.map((node) => node.kill()));

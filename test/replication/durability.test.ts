@@ -16,6 +16,8 @@ const syncMs = 20;
 const earlyFiles = [0, 1].map((n) => `${store}/SYS/early.${n}.tnatsd`);
 const groupOf = (node: SimJsNode) => streamOf(node, 'S')!.replica!.group;
 const earlyOf = (node: SimJsNode) => clusterOf(node.jetstream)!.groups.early!;
+const isReported = ({ running }: SimJsCluster): boolean =>
+  running.some(({ jetstream }) => clusterOf(jetstream)!.losses.has('A', 'S'));
 
 class World {
   cluster!: SimJsCluster;
@@ -289,6 +291,18 @@ for (const jetstream of ['', 'key: hidden']) {
   });
 }
 
+test('volumes that are attached again without a reboot count as a power failure, and that is reported', async () => {
+  const world = await World.start();
+  const { nodes } = world.cluster;
+  await world.publish(30);
+  await Promise.all(nodes.map((node) => node.kill()));
+  // The files look whole, because only their unsynced ends would be gone.
+  for (const node of nodes) node.mounts++;
+  assert.deepEqual(await world.start(nodes), [true, true, true]);
+  assert.deepEqual(await world.lost(), []);
+  assert.ok(isReported(world.cluster));
+});
+
 test('a start does not recover a group whose removal the crash has interrupted', async () => {
   const world = await World.start();
   const node = world.followers[0]!;
@@ -364,7 +378,8 @@ test('two machines lose power: the group waits for the third, and nothing is los
   assert.match(await healthOf(world.cluster, world.followers[0]!), new RegExp(world.leader.name));
   await world.start([world.leader]);
   assert.deepEqual(await world.lost(), []);
-  for (const node of world.cluster.nodes) assert.equal(earlyOf(node).possibleLosses, undefined);
+  // The leader cannot know that its voters have lost only what they had not synced.
+  assert.ok(isReported(world.cluster));
 });
 
 test('sabotage: without the doubt after a reboot, that loses messages', async (t) => {
@@ -466,7 +481,7 @@ test('all lose power at once: only the last moment is lost, no consumer is ahead
     assert.ok(
       world.leader.log.some((line) => line.includes('may have lost what was acknowledged')),
     );
-    assert.ok(earlyOf(world.leader).possibleLosses);
+    assert.ok(isReported(world.cluster));
   }
   assert.ok(lostCount > 0);
 });
@@ -482,7 +497,7 @@ test('that is reported also if the servers were restarted while they waited for 
   }
   await world.start(nodes);
   await world.lost();
-  assert.ok(nodes.some((node) => earlyOf(node).possibleLosses !== undefined));
+  assert.ok(isReported(world.cluster));
 });
 
 test('a store does not get ahead of a log whose write has failed', async () => {

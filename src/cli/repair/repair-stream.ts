@@ -28,7 +28,7 @@ export interface Decision {
 }
 
 const advice = {
-  lost: 'damaged files have cost the stream data: restore a backup, or keep what is left with --accept-loss',
+  lost: 'the stream has lost data, or may have: restore a backup, or keep what is left with --accept-loss',
   faulty:
     'no replica is sound: restore a backup, go on with the most complete one with --accept-loss, or choose one with --use <server>',
   disputed: 'the replicas differ, and no majority agrees: choose one with --use <server>',

@@ -38,6 +38,8 @@ type ClusterView = Pick<
   | 'assets'
   | 'peers'
   | 'infos'
+  | 'creations'
+  | 'losses'
   | 'changes'
   | 'responses'
   | 'isStopped'

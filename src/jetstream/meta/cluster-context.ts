@@ -17,12 +17,14 @@ import type { AssetInfos } from './assets/asset-infos.ts';
 import type { JetStreamClusterHost } from './cluster-host.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import type { ClusterResponses } from './cluster-responses.ts';
-import type { Assignment } from './group/assignment.ts';
+import type { Assignment, StreamAssignment } from './group/assignment.ts';
 import type { MetaGroup } from './group/meta-group.ts';
+import type { PossibleLosses } from './loss/possible-losses.ts';
 import type { PeerTable } from './place/peer-table.ts';
 import type { Planner } from './place/place-group.ts';
 import type { RememberedPeers } from './place/remembered-peers.ts';
 import type { Questions } from './questions.ts';
+import type { Tenure } from './reconcile/facts.ts';
 import type { GroupFolders } from './reconcile/group-folders.ts';
 import type { ClusterInfo } from './status/cluster-info.ts';
 
@@ -54,6 +56,15 @@ export interface ClusterContext {
   readonly clockWatch: { readonly allowsStreams: boolean; isWrongOn(peer: PeerId): boolean };
   /** See group/unknown-streams.ts. */
   readonly unknownStreams: { readonly hasOtherHistory: boolean };
+  /** See loss/stream-creations.ts. */
+  readonly creations: {
+    isKnownAsCreated(stream: StreamAssignment): boolean;
+    mayBeUncreated(stream: StreamAssignment, tenure: Tenure | undefined): boolean;
+    beginAgain(stream: StreamAssignment): Promise<void>;
+  };
+  readonly losses: PossibleLosses;
+  /** See loss/store-progress.ts. */
+  readonly progress: { readonly isFirstRun: boolean };
   /** See handovers.ts. */
   readonly handovers: {
     of(asset: LocalAsset): Handover;
@@ -71,6 +82,10 @@ export interface ClusterContext {
 export interface AssetDirectory {
   readonly adoptionError: string | undefined;
   readonly groupFolders: GroupFolders;
+  /** No reconciliation is due or under way. */
+  readonly isIdle: boolean;
+  /** The streams that are offline because only this server had them, and their files are gone. */
+  missingStreams(): Iterable<StreamAssignment>;
   of(assignment: Assignment): LocalAsset | undefined;
   all(): Iterable<LocalAsset>;
   /** Why this server has failed to follow the assignment. */

@@ -12,6 +12,8 @@ export interface LocalAsset {
   readonly consumer: Consumer | undefined;
   /** Undefined while it runs alone. Another one with each new group name. */
   readonly replica: Replica | undefined;
+  /** It existed before, and was not created empty for its assignment. */
+  readonly wasThere: boolean;
   /** It serves clients: alone, or as the leader of its group. */
   readonly leads: boolean;
   /** It replaced another leader a moment ago, so other servers may not know its subscriptions yet. */

@@ -11,6 +11,7 @@ import { errorText } from '../../base/error-text.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { Waits } from '../../platform/waits.ts';
+import { cacheIdOf } from '../../store/raft/early-format.ts';
 import { Condition } from '../context/condition.ts';
 import type { ClusterHooks } from '../local/cluster-hooks.ts';
 import type { JetStream } from '../local/jetstream.ts';
@@ -42,6 +43,9 @@ import { MetaGroup } from './group/meta-group.ts';
 import { UnknownStreams } from './group/unknown-streams.ts';
 import { Handovers } from './handovers.ts';
 import { LeaderLog } from './leader-log.ts';
+import { PossibleLosses } from './loss/possible-losses.ts';
+import { StoreProgress } from './loss/store-progress.ts';
+import { StreamCreations } from './loss/stream-creations.ts';
 import { ClusterPeers } from './peers/cluster-peers.ts';
 import { reportUntilCurrent } from './peers/comeback.ts';
 import { RememberedPeers } from './place/remembered-peers.ts';
@@ -65,6 +69,9 @@ export class JetStreamCluster implements ClusterContext {
   readonly changes: Condition;
   readonly checks: CheckExchange;
   readonly unknownStreams: UnknownStreams;
+  readonly creations: StreamCreations;
+  readonly losses: PossibleLosses;
+  readonly progress: StoreProgress;
   readonly handovers: Handovers;
   readonly usage: SharedUsage;
   readonly fullDisks: FullDisks;
@@ -108,13 +115,14 @@ export class JetStreamCluster implements ClusterContext {
           this.peers?.table.hasFeature(peer, 'sleep') &&
           this.meta.group.core.members.peers.includes(peer),
       },
+      awaitsPeer: (peer) => this.progress.awaits(peer),
       self: this.self,
       accountName: systemAccount.name,
       earlySetting:
         host.bootId === undefined
           ? undefined
           : {
-              boot: host.bootId,
+              boot: cacheIdOf(host.bootId, host.mountId?.(storeDir)),
               isOn: () => js.host.options.jetstream.durability === 'replicated',
             },
     });
@@ -128,6 +136,9 @@ export class JetStreamCluster implements ClusterContext {
     this.assets = new LocalAssets(this);
     this.infos = new AssetInfos(this);
     this.unknownStreams = this.add(new UnknownStreams(this));
+    this.creations = this.add(new StreamCreations(this));
+    this.losses = this.add(new PossibleLosses(this));
+    this.progress = this.add(new StoreProgress(this));
     this.handovers = this.add(new Handovers(this));
     this.usage = this.add(new SharedUsage(this));
     this.fullDisks = this.add(new FullDisks(this));
@@ -155,6 +166,8 @@ export class JetStreamCluster implements ClusterContext {
       await cluster.groups.recover();
       await cluster.assets.groupFolders.find();
       await cluster.remembered.open(js.host.disk, js.storeDir);
+      await cluster.losses.open();
+      await cluster.progress.open();
       await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
       await cluster.extension?.open();
     } catch (error) {
@@ -215,6 +228,8 @@ export class JetStreamCluster implements ClusterContext {
       logger.notice('Turning JetStream metadata controller Observer Mode on');
     this.js.host.deliverer.holds?.listen();
     group.drain = () => this.handovers.drainMeta();
+    this.creations.start();
+    this.progress.start();
     group.start();
     void reportUntilCurrent(this);
     this.clockWatch.start();

@@ -8,4 +8,10 @@ export interface RecoveryCluster {
   /** Has the files of this name compared with the assignments, which offers them to the meta leader. */
   revisit(account: string, stream: string): void;
   adoptionError(): string | undefined;
+  /** Whether the only replica of the stream is assigned to this server, and its files are gone. */
+  isMissing(account: string, stream: string): boolean;
+  /** Whether this server reports that the stream may have lost data. */
+  mayHaveLost(account: string, stream: string): boolean;
+  /** Ends both. A stream without files begins again empty. Rejects with the reason why that has failed. */
+  acceptLoss(account: string, stream: string): Promise<void>;
 }

@@ -5,6 +5,7 @@
  */
 
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import type { DeletedCopy } from '../local/stream-keeper.ts';
 
 export const recoveryMember = 'tnatsd_recovery';
@@ -12,6 +13,13 @@ export const recoveryMember = 'tnatsd_recovery';
 export const wantedReplicasKey = '_tnatsd.restore_replicas';
 /** The folder in `strays` of a copy that was made from the bucket begins with this. */
 export const bucketFolderPrefix = 'bucket-';
+/** Begins the reason for which a stream is offline when the server of its only replica has no files of it. */
+export const missingDataText = 'the files of its only replica are missing';
+/** A user of the system account asks all servers there to forget the possible losses that they report. */
+export const dismissLossesSubject = '$SYS.JSC.TNATSD.DISMISS_LOSSES';
+
+export const acceptLossCommand = (stream: string): string =>
+  `tnatsd repair ${shellWord(stream)} --accept-loss`;
 
 export interface RecoveryRequest {
   /** `servers`, `copies`, `take`, `replica`, `accept` or `discard`. */

@@ -1,10 +1,22 @@
 /** What `tnatsd repair` does to the copy of a stream on this server: it accepts the copy as it is, or has it replaced. */
+import type { ApiCall } from '../api/api-call.ts';
 import type { Stream } from '../local/stream.ts';
+import type { RecoveryCluster } from './recovery-cluster.ts';
 import type { ReplicaReport } from './recovery-protocol.ts';
 
-export function reportReplica(stream: Stream): ReplicaReport {
+export function reportReplica(
+  call: ApiCall,
+  name: string,
+  cluster?: RecoveryCluster,
+): ReplicaReport {
+  const account = call.account.name;
+  if (cluster?.isMissing(account, name))
+    return { state: 'lost', leads: false, messages: 0, lastSequence: 0 };
+  const stream = call.stream(name);
   const { msgs: messages, lastSequence } = stream.store.state();
-  return { state: stateOf(stream), leads: stream.leads, messages, lastSequence };
+  const state = stateOf(stream);
+  const mayHaveLost = state === 'sound' && cluster?.mayHaveLost(account, name) === true;
+  return { state: mayHaveLost ? 'lost' : state, leads: stream.leads, messages, lastSequence };
 }
 
 function stateOf({ replica, hasLostMessages, damage }: Stream): string {
@@ -14,8 +26,15 @@ function stateOf({ replica, hasLostMessages, damage }: Stream): string {
 }
 
 /** Rejects with the error of the disk. */
-export async function acceptCopy(stream: Stream): Promise<void> {
-  await (stream.replica?.acceptCopy() ?? stream.dropDamage(stream.store));
+export async function acceptCopy(
+  call: ApiCall,
+  name: string,
+  cluster?: RecoveryCluster,
+): Promise<void> {
+  await cluster?.acceptLoss(call.account.name, name);
+  const stream = call.stream(name);
+  if (stateOf(stream) !== 'sound')
+    await (stream.replica?.acceptCopy() ?? stream.dropDamage(stream.store));
   await recorded(stream);
   stream.host.logger.warn(
     `JetStream stream ${stream.label} continues with the copy on this server, as "tnatsd repair" has asked`,

@@ -1,6 +1,11 @@
 /** Messages that are lost, refused or given up, and data that has fewer good copies than it should. */
+import { lossText } from '../../jetstream/recovery/loss-causes.ts';
+import {
+  acceptLossCommand,
+  dismissLossesSubject,
+} from '../../jetstream/recovery/recovery-protocol.ts';
 import { refusalTexts } from '../../jetstream/stream/publish-errors.ts';
-import type { Streak } from '../survey/facts.ts';
+import type { ServerFacts, Streak } from '../survey/facts.ts';
 import type { ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Finding, finding, type Place } from './finding.ts';
 import type { Lasting } from './lasting.ts';
@@ -12,6 +17,9 @@ const rememberedFactor = 10;
 const givenUpMin = 5;
 /** The same with acknowledged messages in between. */
 const givenUpAmongOthersMin = 10;
+
+/** A later time, which another server may send, is no valid date. */
+const dateMsMax = 8.64e15;
 
 const isRecent = (atMs: number, nowMs: number, stalledAfterMs: number): boolean =>
   nowMs - atMs < rememberedFactor * stalledAfterMs;
@@ -25,6 +33,38 @@ export function streamDamaged(place: Place, isReplica: boolean): Finding {
       ? 'The replica is repaired as soon as another replica is the leader, so start the servers that are down. If all replicas are damaged, run tnatsd repair. Then check the disk.'
       : `Read the log of that server to see what was lost, check its disk, and restore a backup. To accept the loss, run: tnatsd repair ${place.stream} --accept-loss`,
   );
+}
+
+export function streamMissing(server: string, account: string, stream: string): Finding {
+  const found = finding(
+    'stream_missing',
+    { server, account, stream },
+    `The ${assetText({ account, stream })} is offline, because ${server} had its only replica and has started without its files.`,
+    'Start that server with the volume that has the files, restore the stream with tnatsd restore, delete it, or go on with an empty stream by this command.',
+  );
+  found.commands = [acceptLossCommand(stream)];
+  return found;
+}
+
+export function possibleLoss(
+  server: string,
+  loss: ServerFacts['suspectedLosses'][number],
+): Finding {
+  const { account, stream, cause, atMs } = loss;
+  const isOfStream = stream !== '';
+  const time = new Date(Math.min(Math.ceil(atMs / 1000) * 1000, dateMsMax)).toISOString();
+  const what = isOfStream ? `The ${assetText({ account, stream })}` : 'JetStream';
+  const found = finding(
+    'possible_loss',
+    isOfStream ? { server, account, stream } : { server },
+    `${what} may have lost acknowledged data before ${time.replace('.000', '')}: ${lossText(cause)}.`,
+    isOfStream
+      ? 'Check the stream with its publishers and consumers, restore a backup if you need to, and dismiss the finding with one of these commands.'
+      : `Read the log of ${server}, check your streams and consumers, and dismiss the finding with this command.`,
+  );
+  const ofAll = `nats request '${dismissLossesSubject}' '' --replies 0  # in the system account; dismisses all`;
+  found.commands = isOfStream ? [acceptLossCommand(stream), ofAll] : [ofAll];
+  return found;
 }
 
 export function replicaUnverified(place: Place): Finding {

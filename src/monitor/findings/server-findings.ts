@@ -5,7 +5,7 @@ import type { ServerFacts } from '../survey/facts.ts';
 import type { ServerRow } from '../survey/rows.ts';
 import { type Finding, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
-import { streamQuarantined, streamUnknown } from './loss-findings.ts';
+import { possibleLoss, streamMissing, streamQuarantined, streamUnknown } from './loss-findings.ts';
 import { memoryFindings } from './memory-findings.ts';
 import { mqttDropFindings } from './mqtt-findings.ts';
 import { counted, digits, namesText, spanText } from './wording.ts';
@@ -40,18 +40,6 @@ export function routeMissing(server: string, addresses: string[]): Finding {
   );
 }
 
-const powerFailureShownMs = 24 * 3_600_000;
-
-function* powerFailure(server: string, { possibleLosses, nowMs }: ServerFacts): Generator<Finding> {
-  if (possibleLosses === undefined || nowMs - possibleLosses.atMs >= powerFailureShownMs) return;
-  yield finding(
-    'power_failure',
-    { server },
-    `A power failure, or a crash that cannot be told from one, hit all replicas of some streams or consumers, so the changes that they acknowledged just before it may be lost. The server ${server} became the leader of ${digits(possibleLosses.groups)} of them.`,
-    'Check the newest messages with their publishers. The log of that server names the Raft groups.',
-  );
-}
-
 export function* serverFindings(
   server: string,
   facts: ServerFacts,
@@ -76,7 +64,9 @@ export function* serverFindings(
     yield finding('disk_hangs', { server }, cause, remedy);
   }
   if (facts.reloadFailedMs > 0) yield reloadFailed(server, facts.nowMs - facts.reloadFailedMs);
-  yield* powerFailure(server, facts);
+  for (const loss of facts.suspectedLosses) yield possibleLoss(server, loss);
+  for (const { account, stream } of facts.missingStreams)
+    yield streamMissing(server, account, stream);
   if (facts.temporaryStore !== '') yield storeTemporary(server, facts.temporaryStore);
   for (const { cause, remedy } of facts.openPorts)
     yield finding(

@@ -186,7 +186,11 @@ export const decodeServer = record<ServerFacts>({
   clockError: text,
   hangError: text,
   confirmsEarly: flag,
-  possibleLosses: optional(record({ groups: amount, atMs: amount })),
+  suspectedLosses: list(
+    record({ account: text, stream: text, cause: text, atMs: amount }),
+    asideMax,
+  ),
+  missingStreams: list(record({ account: text, stream: text }), asideMax),
   reloadFailedMs: amount,
   temporaryStore: text,
   openPorts: list(record({ cause: text, remedy: text })),

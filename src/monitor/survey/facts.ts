@@ -233,8 +233,10 @@ export interface ServerFacts {
   hangError: string;
   /** It has `durability: replicated` in force. */
   confirmsEarly: boolean;
-  /** The groups that it was elected to lead after all their members had lost power, and the last time that happened. */
-  possibleLosses: { groups: number; atMs: number } | undefined;
+  /** The streams that went on although they may have lost data. The names are empty if a loss is not about a single stream. */
+  suspectedLosses: { account: string; stream: string; cause: string; atMs: number }[];
+  /** The streams that only it had, and whose files are gone. */
+  missingStreams: { account: string; stream: string }[];
   /** When its last reload failed; 0: it did not. The error is left out, because it may quote a password. */
   reloadFailedMs: number;
   /** The path of its store if that is in a temporary folder by default, or else empty. */

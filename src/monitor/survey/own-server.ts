@@ -55,7 +55,15 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
     clockError: clockWatch?.isChecked === true ? (clockWatch.error ?? '') : '',
     hangError: js?.hangError ?? '',
     confirmsEarly: confirmsEarly(js),
-    possibleLosses: clusterOf(js)?.groups.early?.possibleLosses,
+    suspectedLosses: (clusterOf(js)?.losses.all ?? []).map(({ account, stream, cause, atMs }) => ({
+      account,
+      stream,
+      cause,
+      atMs,
+    })),
+    missingStreams: [...(clusterOf(js)?.assets.missingStreams() ?? [])]
+      .slice(0, asideMax)
+      .map((one) => ({ account: accountOf(one), stream: one.stream })),
     reloadFailedMs: context.reloadFailedMs ?? 0,
     temporaryStore: context.temporaryStore?.() ?? '',
     openPorts: openPorts(context.options),

@@ -385,6 +385,7 @@ export class ServerJetStream {
     return {
       clock,
       bootId: this.platform.machine.bootId?.(),
+      mountId: (path) => this.platform.machine.mountId?.(path),
       busyMs: () => this.platform.processStats.busyMs?.() ?? 0,
       get clusterName() {
         return server.clusterName;

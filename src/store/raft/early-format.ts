@@ -30,7 +30,7 @@ const bufferBytes = { first: 64 << 10, kept: 4 << 20 } as const;
 
 /** Names a period in which a member confirms entries before it has synced them. The member's marks have it as text. */
 export interface Era {
-  /** The identity of the machine's boot. */
+  /** What must stay the same for unsynced writes to survive; see `cacheIdOf`. */
   readonly boot: string;
   readonly run: string;
   readonly number: number;
@@ -40,6 +40,12 @@ export interface Era {
 
 /** Replaces the era in the marks when its entries are lost, until the member has caught up. */
 export const lostEra = 'lost';
+
+/** Unsynced writes are in the cache of one mount in one boot. Versions up to 0.9.0 name only the boot. */
+export const cacheIdOf = (boot: string, mount: string | undefined): string =>
+  mount === undefined ? boot : `${boot}+${mount}`;
+
+export const bootOf = (cacheId: string): string => cacheId.split('+')[0]!;
 
 export const encodeEra = ({ boot, run, number, isSealed }: Era): string =>
   `${boot}/${run}/${number}/${isSealed ? 'sealed' : 'plain'}`;

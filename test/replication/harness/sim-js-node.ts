@@ -55,6 +55,8 @@ export class SimJsNode implements JsNode {
   dns: Readonly<Record<string, string[]>> | undefined;
   /** Its boot id follows from this number. */
   boots = 0;
+  /** The same for the mount of its disk. */
+  mounts = 0;
   /** Undefined while it is down. */
   program: ProgramServer | undefined;
   private readonly world: SimServerParts;
@@ -94,6 +96,7 @@ export class SimJsNode implements JsNode {
     // Tests change the shared machine while servers run.
     const machine = Object.assign(Object.create(platform.machine), {
       bootId: () => `boot-${this.boots}`,
+      mountId: () => `mount-${this.mounts}`,
       hostName: () => this.hostName,
     });
     const own = { ...platform, ...this.timeOf(life), disk, machine, random: this.newRandom() };

@@ -7,6 +7,7 @@
  *
  * A third of the seeds has only faults that lose nothing. Then no stream may fork, and a purge has to empty the bucket.
  */
+
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { fillMsg, sizeAt } from '../../../src/store/file/record.ts';
 import { endOf, ObjectTable } from '../../../src/store/offload/object-format.ts';
@@ -19,6 +20,7 @@ import { down, isBookkeeping, type Service } from '../../offload/sim-s3.ts';
 import { logged } from '../../replication/balance-world.ts';
 import type { Json } from '../../replication/harness/js-client.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
+import { acceptMissingStreams } from '../../replication/loss-steps.ts';
 import { streamOf } from '../../replication/reconcile-world.ts';
 import { copiesOf } from './replicas.ts';
 
@@ -153,6 +155,7 @@ class HistoryRun {
     const { cluster } = this;
     await Promise.all(cluster.nodes.filter(({ isUp }) => !isUp).map((node) => node.start()));
     await cluster.ready();
+    await acceptMissingStreams(cluster);
     for (const name of [...names, 'ORIGIN']) await cluster.leaderOf(name);
     await cluster.until('whole replicas', () =>
       ['THREE', 'ORIGIN'].every(

@@ -6,6 +6,7 @@ import { type MetaPosition, noPosition } from '../../replication/replica.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
 import type { OpOrigin } from '../group/assignment-follower.ts';
+import { MissingData } from '../loss/missing-data.ts';
 import { History } from '../reconcile/history.ts';
 import { PendingResponses } from './pending-responses.ts';
 import type { RunningAsset } from './running-asset.ts';
@@ -25,6 +26,8 @@ export class AssetRecord<A extends Assignment = Assignment> {
   readonly history: History;
   running: RunningAsset | undefined;
   error: string | undefined;
+  /** The last attempt has found no files of a stream that only this server had. */
+  isMissing = false;
   /** Of the last op about it, or of a snapshot that has that op. */
   assignedAt: MetaPosition = noPosition;
   /** The name of a group that was assigned a moment ago, and has not been opened here. */
@@ -81,6 +84,7 @@ export class AssetRecord<A extends Assignment = Assignment> {
       if (!(await work())) return false;
       this.listen();
       this.error = undefined;
+      this.isMissing = false;
       this.responses.onFollowed(pending, this.running);
     } catch (error) {
       this.fail(error);
@@ -101,6 +105,7 @@ export class AssetRecord<A extends Assignment = Assignment> {
         `JetStream cluster could not apply the assignment of '${parts.label}': ${failure}`,
       );
     this.error = failure;
+    this.isMissing = error instanceof MissingData;
     parts.retryLater();
   }
 

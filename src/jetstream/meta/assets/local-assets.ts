@@ -19,6 +19,7 @@ import {
   isReplicated,
   logNameOf,
   type MetaOp,
+  type StreamAssignment,
 } from '../group/assignment.ts';
 import type { AssignmentFollower, OpOrigin } from '../group/assignment-follower.ts';
 import type { Assignments } from '../group/assignments.ts';
@@ -104,7 +105,20 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
 
   offlineReasonOf(assignment: Assignment): string | undefined {
     const ofStream = this.cluster.js.account(accountOf(assignment))?.offline.get(assignment.stream);
-    return assignment.unsupported ?? ofStream ?? this.errorOf(assignment);
+    const record = this.reconcilerOf(assignment)?.streamRecord;
+    const missing = record?.isMissing === true ? record.error : undefined;
+    return assignment.unsupported ?? ofStream ?? missing ?? this.errorOf(assignment);
+  }
+
+  *missingStreams(): Generator<StreamAssignment> {
+    for (const { streamRecord } of this.reconcilers.values()) {
+      const wanted = streamRecord.isMissing ? streamRecord.wanted : undefined;
+      if (wanted !== undefined) yield wanted;
+    }
+  }
+
+  get isIdle(): boolean {
+    return this.working === 0 && this.due.size === 0;
   }
 
   awaitsBackup(assignment: Assignment): boolean {
@@ -283,6 +297,7 @@ function viewOf(cluster: ClusterContext): ClusterKnowledge {
     mayAct: () => mayFollow(meta.state) && !cluster.isStopped,
     isCaughtUp: () => isConfirmed(meta.state),
     hasGroupFolder: (name) => cluster.assets.groupFolders.wasFound(name),
+    mayBeUncreated: (stream, tenure) => cluster.creations.mayBeUncreated(stream, tenure),
     tombstoneOf: (scope, id) => meta.keeper.tombstones.find(scope, id, self),
     hasAskedForTombstones: () => meta.keeper.hasAsked,
     askForTombstones: () => meta.keeper.ask(),

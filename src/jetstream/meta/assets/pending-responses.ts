@@ -19,6 +19,7 @@ import { reportFailure } from '../assign/member-requests.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
 import { type Assignment, accountOf, type MetaOp } from '../group/assignment.ts';
+import { MissingData } from '../loss/missing-data.ts';
 import { whenInEffect } from './consumer-in-effect.ts';
 
 type ClusterView = Pick<
@@ -111,7 +112,8 @@ export class PendingResponses {
         reportFailure(
           this.cluster,
           assignment,
-          isFirst ? 'create' : 'update',
+          // The meta leader would remove a young stream that could not be created.
+          isFirst && !(error instanceof MissingData) ? 'create' : 'update',
           toApiError(assignment, error),
         );
     }

@@ -39,8 +39,7 @@ export class RunningAsset implements LocalAsset {
   /** That log, once its group has ended here. */
   private formerLog: FormerLog | undefined;
   private readonly record: AssetRecord;
-  /** It existed before, and was not created empty for this assignment. */
-  private readonly wasThere: boolean;
+  readonly wasThere: boolean;
   private tookOverMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -196,9 +195,21 @@ export class RunningAsset implements LocalAsset {
       mayLead: (peer) => this.maySucceed(peer),
       allowsEarly: () => this.allowsEarly(),
       isSingle: () => isSingle(this.assignment.group),
+      onElectedInDoubt: (hasHistory) => this.onElectedInDoubt(hasHistory),
       areAll: (members) => this.areAll(members),
       transport: isOnly ? this.quietUntilSnapshot(transport) : transport,
     };
+  }
+
+  /** What is kept in memory is expected to end with its servers. */
+  private onElectedInDoubt(hasHistory: boolean): void {
+    const { assignment } = this;
+    const { creations, losses } = this.record.cluster;
+    if (assignment.group.store === 'memory') return;
+    const isStream = assignment.kind === 'stream';
+    const hasRun =
+      isStream && assignment.group.desired === undefined && creations.isKnownAsCreated(assignment);
+    if (hasHistory || hasRun) losses.add(isStream ? 'election' : 'consumer election', assignment);
   }
 
   private maySucceed(peer: string): boolean {

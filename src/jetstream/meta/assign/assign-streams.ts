@@ -21,6 +21,7 @@ import {
 import type { ClusterContext } from '../cluster-context.ts';
 import { isOffline, offlineError } from '../disposition.ts';
 import { isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
+import { markedAsCreating } from '../loss/stream-creations.ts';
 import { regroupStream } from '../peers/regroup.ts';
 import { checkAddedFeatures } from '../place/needed-features.ts';
 import { placeStream } from '../place/place-group.ts';
@@ -66,7 +67,9 @@ export function proposeStream(
       );
     }
   }
-  const assignment = known ? { ...known, ...requester } : newAssignment(cluster, call, config);
+  const assignment = known
+    ? { ...known, ...requester }
+    : markedAsCreating(cluster.peers.table, newAssignment(cluster, call, config));
   cluster.meta.propose({ op: 'assign', assignment });
   return undefined;
 }

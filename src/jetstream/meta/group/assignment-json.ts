@@ -103,6 +103,7 @@ export const streamAssignmentShape: GoShape = {
     field('sync', 'string'),
     field('restore_state', rawJson),
     field('tnatsd_restoring', peerIdType),
+    field('tnatsd_creating', 'bool'),
     field('Consumers', { list: { struct: consumerAssignmentShape } }),
   ],
 };
@@ -127,6 +128,7 @@ export interface StreamJson extends SharedJson {
   readonly sync?: string;
   readonly restore_state?: JsonText;
   readonly tnatsd_restoring?: string;
+  readonly tnatsd_creating?: boolean;
   /** In snapshots. */
   readonly Consumers?: readonly ConsumerJson[];
 }
@@ -135,7 +137,7 @@ export interface StreamJson extends SharedJson {
 const originals = new WeakMap<object, JsonText>();
 
 export function streamAssignmentOf(json: StreamJson): StreamAssignment {
-  const { sync = '', restore_state, tnatsd_restoring } = json;
+  const { sync = '', restore_state, tnatsd_restoring, tnatsd_creating } = json;
   const decoded = decodeConfig(json.stream, streamConfigShape, streamConfigOf);
   return {
     kind: 'stream',
@@ -145,6 +147,7 @@ export function streamAssignmentOf(json: StreamJson): StreamAssignment {
     sync,
     restore_state,
     tnatsd_restoring,
+    tnatsd_creating: omitEmpty(tnatsd_creating),
   };
 }
 
@@ -225,7 +228,7 @@ export function assignmentJson(assignment: Assignment): object {
   const group = orderedGroup(assignment.group);
   const original = originals.get(assignment.config);
   if (assignment.kind === 'stream') {
-    const { config, sync, restore_state, tnatsd_restoring } = assignment;
+    const { config, sync, restore_state, tnatsd_restoring, tnatsd_creating } = assignment;
     return {
       ...head,
       stream: original ?? streamConfigOf(config),
@@ -234,6 +237,7 @@ export function assignmentJson(assignment: Assignment): object {
       ...asked,
       restore_state,
       tnatsd_restoring,
+      tnatsd_creating,
     };
   }
   const { name, stream, config, state } = assignment;

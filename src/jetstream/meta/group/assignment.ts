@@ -78,6 +78,8 @@ export interface StreamAssignment extends Assigned {
   readonly restore_state?: JsonText | undefined;
   /** The server that receives its backup, until the restore has finished (assign/unfinished-restores.ts). */
   readonly tnatsd_restoring?: string | undefined;
+  /** No server has reported yet that it runs the stream, so a server without its files has lost nothing (loss/stream-creations.ts). */
+  readonly tnatsd_creating?: boolean | undefined;
 }
 
 export interface ConsumerAssignment extends Assigned {

@@ -61,6 +61,7 @@ export interface MetaGroupParts {
       remember(): void;
     };
   };
+  readonly losses: { add(cause: 'meta election'): void };
   readonly changes: Condition;
   readonly isStopped: boolean;
   notify(event: (part: ClusterPart) => void): void;
@@ -118,6 +119,9 @@ export class MetaGroup implements StateMachine {
         isNew: false,
         peers,
         servers: () => this.presentServers(),
+        onElectedInDoubt: (hasHistory) => {
+          if (hasHistory) this.cluster.losses.add('meta election');
+        },
         mayLead: (peer) =>
           this.cluster.peers.table.isInside(peer) && !this.cluster.peers.table.isLeaving(peer),
       },

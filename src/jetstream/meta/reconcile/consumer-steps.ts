@@ -32,6 +32,8 @@ export interface ConsumerStepsParts {
   readonly record: AssetRecord<ConsumerAssignment>;
   readonly quarantine: Quarantine;
   readonly groupFolders: GroupFolders;
+  /** Called before a consumer is made without files. */
+  readonly onBeginsEmpty: (wanted: ConsumerAssignment) => void;
   readonly clusterInfo: (assignment: Assignment) => ClusterInfo;
 }
 
@@ -87,6 +89,7 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
   async run(wanted: ConsumerAssignment): Promise<void> {
     const { stream, record, clusterInfo } = this.parts;
     const found = this.consumer;
+    if (found === undefined) this.parts.onBeginsEmpty(wanted);
     const consumer = found ?? (await this.make(wanted));
     const running = record.running ?? (await this.adopt(consumer, wanted, found !== undefined));
     consumer.clusterInfo = () => clusterInfo(running.assignment);

@@ -28,6 +28,10 @@ export interface Assigned {
   readonly isShared: boolean;
   /** The start has found a folder of its Raft group. */
   readonly hasGroupFolder: boolean;
+  /** It is a stream on disk, and only this server holds its data. */
+  readonly isOnlyCopy?: boolean;
+  /** Of such a stream: as far as anybody knows, no server has created it yet. */
+  readonly mayBeUncreated?: boolean;
 }
 
 /** The time for which one stream or consumer was assigned to this server. */
@@ -39,6 +43,8 @@ export interface Tenure {
   readonly began: 'beforeStart' | 'afterStart' | 'created';
   /** Its files may have the time of the stream that was backed up. */
   readonly isRestored: boolean;
+  /** It was assigned while this process ran, so no earlier process can have had its files. */
+  readonly isOfThisRun?: boolean;
   /** `unexplained`: a snapshot lacks it, or it has lost all who held its data. */
   readonly end?: {
     readonly how: Departure | 'unexplained';

@@ -65,6 +65,7 @@ export class History {
       id,
       firstCreatedNs: id.createdNs,
       began: origin.isBeforeStart ? 'beforeStart' : later,
+      isOfThisRun: origin.age === 'news' || origin.isAfterConfirmed,
       isRestored: assignment.kind === 'stream' && assignment.restore_state !== undefined,
     });
   }

@@ -67,6 +67,17 @@ const starting = { isCaughtUp: false, hasAskedForTombstones: false };
 /** The own log ends with a stream that has replaced another. */
 const replaced = [ended(first, 'removed', true), held(second)];
 
+test('an only copy without files is created only if it cannot have had any', () => {
+  const only: Assigned = { ...single(first), isOnlyCopy: true };
+  const facts: Facts = { ...nothing, assigned: only, tenures: [held(first, 'afterStart')] };
+  const uncreated = { ...facts, assigned: { ...only, mayBeUncreated: true } };
+  assert.deepEqual(plan(facts), { action: 'offline', because: 'missing' });
+  assert.deepEqual(plan(uncreated), { action: 'create' });
+  assert.deepEqual(plan({ ...uncreated, ...starting }), { action: 'wait' });
+  const tenures = [{ ...held(first, 'created'), isOfThisRun: true }];
+  assert.deepEqual(plan({ ...facts, ...starting, tenures }), { action: 'create' });
+});
+
 type Case = [
   what: string,
   step: string,

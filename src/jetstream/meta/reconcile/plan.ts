@@ -5,6 +5,7 @@
  * - Files are deleted only when an op of the meta log has deleted their owner, or moved it off this server.
  *   Even then a stream stays in quarantine for a day if an operator may have put it back (put-back.ts).
  * - Nothing begins empty in the place of files that may be its own. Then it is offline, and an operator decides.
+ * - Nor does a stream begin empty when the files of its only replica are missing.
  * - Files of one stream or consumer never serve as those of another.
  */
 import { isSameId } from '../group/asset-id.ts';
@@ -24,7 +25,7 @@ export type Step =
   | { readonly action: 'quarantine' }
   /** Asks the meta leader to assign it, as it is, to this server. */
   | { readonly action: 'offer' }
-  | { readonly action: 'offline'; readonly because: 'unreadable' | 'doubt' }
+  | { readonly action: 'offline'; readonly because: 'unreadable' | 'doubt' | 'missing' }
   /** Until this server has caught up with a meta leader. */
   | { readonly action: 'wait' }
   | { readonly action: 'ask'; readonly about: 'tombstones' | 'holders' };
@@ -32,7 +33,7 @@ export type Step =
 export function plan(facts: Facts): Step {
   const { stored, assigned } = facts;
   const wanted = assigned?.isHere ? assigned : undefined;
-  if (stored === undefined) return { action: wanted === undefined ? 'none' : 'create' };
+  if (stored === undefined) return planAbsent(wanted, facts);
   if (stored.isFromBackup) return planFromBackup(stored, assigned);
   if (stored.recorded === 'offered') return planOffered(stored, wanted, facts);
   const owner = ownerOf(stored, wanted, facts);
@@ -44,6 +45,17 @@ export function plan(facts: Facts): Step {
   if (!stored.isRunning && !facts.isCaughtUp) return { action: 'wait' };
   if (isOwn) return planPresumed(stored, wanted, facts);
   return planForeign(stored, { owner, wanted }, facts);
+}
+
+function planAbsent(wanted: Assigned | undefined, { tenures, isCaughtUp }: Facts): Step {
+  if (wanted === undefined) return { action: 'none' };
+  if (wanted.isOnlyCopy !== true || tenures.at(-1)?.isOfThisRun === true)
+    return { action: 'create' };
+  // The assignment in the own log may be from before the stream was created, or deleted.
+  if (!isCaughtUp) return { action: 'wait' };
+  return wanted.mayBeUncreated === true
+    ? { action: 'create' }
+    : { action: 'offline', because: 'missing' };
 }
 
 /** The meta leader is about to assign it, here or elsewhere. */

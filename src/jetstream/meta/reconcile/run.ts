@@ -5,10 +5,11 @@
 import { invariant } from '../../../base/invariant.ts';
 import type { AssetId } from '../../context/owner-file.ts';
 import { idOf } from '../group/asset-id.ts';
-import type { Assignment } from '../group/assignment.ts';
+import type { Assignment, StreamAssignment } from '../group/assignment.ts';
 import type { Departure } from '../group/tombstones.ts';
-import { holdersOf } from '../place/peer-sets.ts';
-import type { Assigned, Facts, Stored } from './facts.ts';
+import { MissingData } from '../loss/missing-data.ts';
+import { holdersOf, isSameSet } from '../place/peer-sets.ts';
+import type { Assigned, Facts, Stored, Tenure } from './facts.ts';
 import type { History } from './history.ts';
 import { type Deletion, plan, type Step } from './plan.ts';
 import { mayBePutBack } from './put-back.ts';
@@ -42,6 +43,7 @@ export interface ClusterKnowledge {
   mayAct(): boolean;
   isCaughtUp(): boolean;
   hasGroupFolder(name: string): boolean;
+  mayBeUncreated(stream: StreamAssignment, tenure: Tenure | undefined): boolean;
   tombstoneOf(scope: string, id: AssetId): Departure | undefined;
   hasAskedForTombstones(): boolean;
   askForTombstones(): Promise<void>;
@@ -76,6 +78,7 @@ export async function reconcile<A extends Assignment>(
         await steps.run(assignment!);
         return 'done';
       case 'offline':
+        if (step.because === 'missing') throw new MissingData(assignment!.stream);
         throw new Error(step.because === 'doubt' ? steps.advice : stored?.unreadable);
       case 'delete':
         if (steps.keepDeleted && mayBePutBack(facts, step.because))
@@ -120,7 +123,7 @@ function factsOf<A extends Assignment>(
 ): Omit<Facts, 'stored' | 'runsElsewhere'> {
   return {
     kind,
-    assigned: assignment && assignedOf(assignment, view),
+    assigned: assignment && assignedOf(assignment, history.tenures.at(-1), view),
     tenures: history.tenures,
     isCaughtUp: view.isCaughtUp(),
     tombstoneOf: (id) => view.tombstoneOf(scope, id),
@@ -128,12 +131,23 @@ function factsOf<A extends Assignment>(
   };
 }
 
-function assignedOf(assignment: Assignment, view: ClusterKnowledge): Assigned {
+function assignedOf(
+  assignment: Assignment,
+  tenure: Tenure | undefined,
+  view: ClusterKnowledge,
+): Assigned {
   const { group } = assignment;
+  const isOnlyCopy =
+    assignment.kind === 'stream' &&
+    assignment.unsupported === undefined &&
+    group.store === 'file' &&
+    isSameSet(holdersOf(group), [view.self]);
   return {
     id: idOf(assignment),
     isHere: group.peers.includes(view.self),
     isShared: holdersOf(group).some((peer) => peer !== view.self),
     hasGroupFolder: view.hasGroupFolder(group.name),
+    isOnlyCopy,
+    mayBeUncreated: isOnlyCopy && view.mayBeUncreated(assignment, tenure),
   };
 }

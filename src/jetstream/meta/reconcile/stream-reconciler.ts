@@ -20,7 +20,13 @@ import { offerStream } from '../assign/adoption.ts';
 import { reportRestore } from '../assign/unfinished-restores.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { idOf, isSameId } from '../group/asset-id.ts';
-import type { Assignment, ConsumerAssignment, StreamAssignment } from '../group/assignment.ts';
+import {
+  type Assignment,
+  type ConsumerAssignment,
+  isReplicated,
+  type StreamAssignment,
+} from '../group/assignment.ts';
+import { holdersOf, isSameSet } from '../place/peer-sets.ts';
 import { ConsumerSteps } from './consumer-steps.ts';
 import type { GroupFolders } from './group-folders.ts';
 import { type ClusterKnowledge, reconcile, type Steps } from './run.ts';
@@ -249,10 +255,26 @@ export class StreamReconciler {
       record,
       quarantine,
       groupFolders,
+      onBeginsEmpty: (wanted) => this.noteLostState(wanted, record),
       clusterInfo: (assignment) => cluster.peers.clusterInfo(assignment),
     });
     const mayAct = (): boolean => view.mayAct() && !this.isStreamMarked;
     return (await reconcile(steps, { ...view, mayAct })) !== 'interrupted';
+  }
+
+  /** The replica of a stream comes back from the other servers, but a consumer that only this server had begins again. */
+  private noteLostState(wanted: ConsumerAssignment, consumer: AssetRecord): void {
+    const { self, losses } = this.parts.cluster;
+    const { config, group } = wanted;
+    const { streamRecord } = this;
+    const isOld = ({ history }: AssetRecord): boolean =>
+      history.tenures.at(-1)?.isOfThisRun !== true;
+    const hasLostFolder = streamRecord.running?.wasThere === false && isOld(streamRecord);
+    const isOnlyCopy = group.store === 'file' && isSameSet(holdersOf(group), [self]);
+    // A stream with one replica that begins empty is new, and so are its consumers.
+    const isShared = streamRecord.wanted && isReplicated(streamRecord.wanted.group);
+    if (config.durable_name && isOnlyCopy && hasLostFolder && isShared && isOld(consumer))
+      losses.add('consumer state', wanted);
   }
 
   private noteComplete(stream: Stream): void {

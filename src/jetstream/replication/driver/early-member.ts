@@ -3,7 +3,7 @@
  * its leader asks for that.
  *
  * It does so only within an _era_. The member's marks name the era, durably, before the first early confirmation, and say
- * that the member is in doubt. Only a start in the same boot of the machine lifts that doubt, after it has taken the era's
+ * that the member is in doubt. Only a start with the same boot and mount lifts that doubt, after it has taken the era's
  * entries from the early log (recover-early-entries.ts). An era ends when the member is idle, and with every change other
  * than an append. So the entries of an era have one term, and none of them is ever cut off.
  */

@@ -15,6 +15,9 @@ import type { GroupLink } from './raft-transport.ts';
 
 type Member = Pick<RaftGroup, 'core' | 'queue' | 'snapshots' | 'standing' | 'act' | 'send'>;
 
+/** The log of a new group may have a first snapshot or the entry of a leader that failed, and then that of its new leader. */
+const newLogMax = 2;
+
 const isConfirmation = ({ message }: Outgoing): boolean =>
   message.kind === 'appendEntryResponse' && message.success;
 
@@ -29,12 +32,17 @@ export class EffectWriter {
   private truncations = 0;
   /** The start found that it had confirmed entries before a sync, and could not get them back. */
   private lacksEarlyEntries: boolean;
+  /** The start found that its files have had more than they have now. */
+  private readonly hasLostEntries: boolean;
+  /** The last term in which it was elected. */
+  private ledTerm = 0;
 
   constructor(host: RaftGroupHost, { found, ...opened }: OpenedGroup, member: Member) {
     this.host = host;
     this.opened = opened;
     this.member = member;
     this.lacksEarlyEntries = found.early !== undefined;
+    this.hasLostEntries = this.lacksEarlyEntries || found.isDamaged || found.hasForgotten === true;
   }
 
   private makeEarlyMember(): EarlyMember | undefined {
@@ -152,10 +160,11 @@ export class EffectWriter {
   /** Call it at the end of each step of the core. */
   onStep(): void {
     const { core } = this.member;
-    if (this.lacksEarlyEntries && !core.isInDoubt) {
-      this.lacksEarlyEntries = false;
+    if (this.lacksEarlyEntries && !core.isInDoubt) this.lacksEarlyEntries = false;
+    if (core.role === 'leader' && core.term !== this.ledTerm) {
+      this.ledTerm = core.term;
       if (core.isElectedInDoubt)
-        this.host.early?.reportPossibleLoss(this.opened.rules.name, this.host.clock.nowMs());
+        this.opened.rules.onElectedInDoubt?.(this.hasLostEntries || core.lastIndex > newLogMax);
     }
     this.early?.onStep();
   }

@@ -33,6 +33,11 @@ export interface RaftGroupRules extends RaftRules {
   readonly mayLead?: (peer: PeerId) => boolean;
   /** It is to have one member. A server that is leaving leads it until it stops, because only a leader can move it. */
   readonly isSingle?: () => boolean;
+  /**
+   * Called when this member was elected by a majority that was in doubt. `hasHistory` is false if nothing in its files shows that
+   * the group has ever stored anything, as in the first election of a new group.
+   */
+  readonly onElectedInDoubt?: (hasHistory: boolean) => void;
   /** Replaces the transport of the system account. */
   readonly transport?: RaftTransport;
   /**

@@ -28,6 +28,7 @@ import { WakeTurns } from './sleep/wake-turns.ts';
 import { SnapshotTurns } from './snapshot-turns.ts';
 import { StallLog } from './stall-log.ts';
 import type { StateMachine } from './state-machine.ts';
+import { VoteGate } from './vote-gate.ts';
 
 export interface RaftGroupsParts extends GroupStore {
   readonly self: PeerId;
@@ -37,6 +38,8 @@ export interface RaftGroupsParts extends GroupStore {
   readonly pulsing?: Pick<PulseParts, 'system' | 'sendsPulses'>;
   /** Undefined: this machine cannot have `durability: replicated`. */
   readonly earlySetting?: EarlySetting | undefined;
+  /** Whether the votes of this peer have to wait (vote-gate.ts). Without it none do. */
+  readonly awaitsPeer?: (peer: PeerId) => boolean;
 }
 
 /** What the groups of a server share. */
@@ -53,6 +56,7 @@ export interface RaftGroupHost
   readonly wakeTurns: WakeTurns;
   readonly groups: { readonly size: number };
   readonly early: EarlyDurability | undefined;
+  readonly votes: VoteGate;
   onClosed(group: RaftGroup): void;
 }
 
@@ -75,6 +79,9 @@ export class RaftGroups {
   readonly all = new Map<string, RaftGroup>();
   readonly stalls: StallLog;
   readonly early: EarlyDurability | undefined;
+  readonly votes: VoteGate;
+  /** The store has turned out to be an older copy. */
+  private isDoubted = false;
   /** Only `transferLeadership` sets it. */
   isLeaving = false;
   private leftByMs: number | undefined;
@@ -95,8 +102,10 @@ export class RaftGroups {
         directory,
         isSealed: parts.encryption !== undefined,
       });
+    this.votes = new VoteGate(parts.awaitsPeer ?? (() => false));
     this.host = {
       ...parts,
+      votes: this.votes,
       early: this.early,
       stalls: this.stalls,
       budgets: new GroupBudgets(),
@@ -147,6 +156,17 @@ export class RaftGroups {
     if (hasEarlyLog(parts)) await recoverEarlyEntries(parts, parts.earlySetting?.boot);
   }
 
+  /** Puts the members in doubt that have not caught up since the start, including those that are opened later. */
+  doubtAll(): void {
+    this.isDoubted = true;
+    for (const group of this.all.values()) group.act((core) => core.doubt());
+  }
+
+  /** It grows with everything that a group stores. */
+  get writeCount(): number {
+    return this.host.writes.addedCount + this.metaHost.writes.addedCount;
+  }
+
   /** Syncs the entries that were confirmed early, without waiting for the next background sync. */
   syncNow(): void {
     if (this.early?.setting.isOn() === true) this.host.writes.hurry();
@@ -182,6 +202,7 @@ export class RaftGroups {
     const group = new RaftGroup(host, { rules, files: opened.files, found, machine, sources });
     if (found.isDamaged) logDamagedGroup(this.parts, name);
     this.all.set(name, group);
+    if (this.isDoubted && !rules.isNew) group.act((core) => core.doubt());
     if (this.isGivenUp(group)) void group.abstain('leaving');
     return group;
   }

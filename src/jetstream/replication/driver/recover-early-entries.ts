@@ -1,8 +1,8 @@
 /**
  * After a crash of the process, the early log (store/raft/early-log.ts) has entries that were confirmed and are not in the
- * journal. A start adds them to their logs and syncs them, before any group runs. In the same boot of the machine, their
- * members are not in doubt any more. In another boot they stay in doubt, because the files may have lost their end. The entries are
- * taken all the same: some containers get a new boot id at each start, and then the files have everything.
+ * journal. A start adds them to their logs and syncs them, before any group runs. In the same boot of the machine and the
+ * same mount of the store, their members are not in doubt any more. Otherwise they stay in doubt, because the files may have lost
+ * their end. The entries are taken all the same: some containers get new ids at each start, and then the files have everything.
  */
 import { errorText } from '../../../base/error-text.ts';
 import { readIfThere, visibleFoldersIn } from '../../../platform/files/read-if-there.ts';
@@ -10,6 +10,7 @@ import { decodeAppendEntry } from '../../../raft/append-entry.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import {
+  bootOf,
   decodeEarlyFiles,
   decodeEra,
   type EarlyEntries,
@@ -60,7 +61,7 @@ async function recoverGroups(
     const { early } = await marksFile.read(disk, `${folder}/${name}`);
     const era = early === undefined ? undefined : decodeEra(early);
     if (era === undefined) continue;
-    const isSameBoot = era.boot === boot;
+    const isSameBoot = boot !== undefined && bootOf(era.boot) === bootOf(boot);
     const { entries, isComplete } =
       byRun.get(era.run) ?? decodeEarlyFiles(era.run, files, isSameBoot);
     byRun.set(era.run, { entries, isComplete });
@@ -73,7 +74,8 @@ async function recoverGroups(
     const plain = era.isSealed ? unsealAll(group.files, own) : own;
     if (plain === undefined) continue;
     appendMissing(group.files, group.found, plain);
-    if (isComplete && isSameBoot) group.files.saveMarks({ isJoining: false, isInDoubt: false });
+    if (isComplete && era.boot === boot)
+      group.files.saveMarks({ isJoining: false, isInDoubt: false });
   }
 }
 

@@ -1,0 +1,217 @@
+/** Streams that go on although they may have lost data: the finding `possible_loss`, and stores that are older copies. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
+import { lossLimits } from '../../src/jetstream/meta/loss/possible-losses.ts';
+import { StoreProgress } from '../../src/jetstream/meta/loss/store-progress.ts';
+import { StreamSteps } from '../../src/jetstream/meta/reconcile/stream-steps.ts';
+import { dismissLossesSubject } from '../../src/jetstream/recovery/recovery-protocol.ts';
+import { imageOf } from '../offload/disk-image.ts';
+import { copyStore, damageFile, filesOfKind } from '../sim/replication/damage.ts';
+import { SimJsCluster } from './harness/sim-js-cluster.ts';
+import { type SimJsNode, simStoreDir } from './harness/sim-js-node.ts';
+import { logged, patchesOf, untilHealthy, withStream } from './healing-steps.ts';
+import { lossesOf, lossFindings, removeFolder, repair } from './loss-steps.ts';
+import { addConsumer, addStream } from './meta-steps.ts';
+import { messagesOf } from './reconcile-world.ts';
+
+const dismissAll = (cluster: SimJsCluster) =>
+  cluster.client(undefined, 'SYS').requestMany(dismissLossesSubject, '', (_, count) => count === 3);
+
+/** n1 and n2 lose their disks, and n3 has missed nine of ten messages. */
+async function withMajorityLost(others: readonly string[] = []) {
+  const world = await withStream();
+  const { cluster, n1, n2, n3, client } = world;
+  for (const name of others) await addStream(client, name);
+  await client.store('S.x');
+  await cluster.sleep(1000);
+  await n3.stop();
+  for (let i = 0; i < 9; i++) await client.store('S.x');
+  for (const node of [n1, n2]) await node.wipe();
+  await cluster.startAll();
+  for (const name of ['S', ...others]) await cluster.leaderOf(name);
+  return world;
+}
+
+test('an election by a majority in doubt is a critical finding across restarts, until it is dismissed', async () => {
+  const { cluster, n3 } = await withMajorityLost();
+  assert.equal(messagesOf(n3, 'S'), 1);
+  const found = await lossFindings(cluster);
+  const ofStream = found.find(({ stream }) => stream === 'S')!;
+  assert.equal(ofStream.severity, 'critical');
+  assert.match(
+    ofStream.cause,
+    /^The stream A > S may have lost acknowledged data before 2\d{3}-.*Z: a majority/,
+  );
+  for (const end of ['kill', 'stop'] as const) {
+    await n3[end]();
+    await n3.start();
+    await cluster.sleep(15_000);
+    assert.deepEqual(
+      (await lossFindings(cluster)).map(({ cause }) => cause),
+      found.map(({ cause }) => cause),
+    );
+  }
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss ', 'possible_loss S']);
+  assert.equal((await repair(cluster, n3, 'S', 'replica')).replica.state, 'lost');
+  await repair(cluster, n3, 'S', 'accept');
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss ']);
+  assert.equal((await dismissAll(cluster)).length, 3);
+  await n3.kill();
+  await n3.start();
+  await cluster.sleep(15_000);
+  assert.deepEqual(await lossesOf(cluster), []);
+});
+
+test('the list of streams has a bound, and neither that nor damage hides the loss', async (t) => {
+  patchesOf(t).assign(lossLimits, { notesMax: 2 });
+  const { cluster, n3 } = await withMajorityLost(['T', 'U', 'V']);
+  const unlisted = async () =>
+    (await lossFindings(cluster)).filter(({ cause }) => cause.includes('only the log'));
+  assert.equal((await lossesOf(cluster)).length, 3);
+  assert.equal((await unlisted()).length, 1);
+  await n3.stop();
+  damageFile(n3, filesOfKind(n3, 'possible losses')[0]!, 'truncated', copyStore(n3));
+  await n3.start();
+  await cluster.sleep(15_000);
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss ']);
+});
+
+test('a stream that has lost all its replicas is a finding until it is deleted', async () => {
+  const { cluster, n1, client } = await withStream();
+  await client.store('S.x');
+  const group = clusterOf(n1.jetstream)!.meta.applied.stream('A', 'S')!.group.name;
+  for (const node of cluster.nodes) {
+    await node.stop();
+    for (const path of ['A/streams/S', `SYS/_js_/${group}`])
+      await removeFolder(cluster, node, path);
+  }
+  await cluster.startAll();
+  await cluster.leaderOf('S');
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss S']);
+  await cluster.client().api('STREAM.DELETE.S');
+  await addStream(cluster.client(), 'S');
+  assert.deepEqual(await lossesOf(cluster), []);
+});
+
+test('a durable consumer that has lost its only replica is a finding, and one lost replica of a stream is none', async () => {
+  const { cluster, client } = await withStream();
+  await addConsumer(client, 'S', 'shared');
+  await addConsumer(client, 'S', 'single', { num_replicas: 1 });
+  const owner = await cluster.leaderOf('S', 'single');
+  for (const node of [cluster.others(owner)[0]!, owner]) {
+    assert.deepEqual(await lossesOf(cluster), []);
+    await node.wipe();
+    await node.start();
+    await cluster.sleep(15_000);
+  }
+  assert.match(
+    (await lossFindings(cluster)).map(({ cause }) => cause).join('\n'),
+    /^The stream A > S .* a consumer with one replica has lost its files[^\n]*$/,
+  );
+});
+
+test('new groups whose first election a crash of all servers has interrupted raise nothing, nor do streams in memory', async (t) => {
+  const cluster = await SimJsCluster.start();
+  await addStream(cluster.client(), 'M', { storage: 'memory' });
+  await cluster.client().store('M');
+  const patches = patchesOf(t);
+  patches.around(StreamSteps, 'run', () => new Promise<void>(() => {}));
+  await cluster.client().tryApi('STREAM.CREATE.S', { name: 'S', num_replicas: 3 });
+  for (const node of cluster.nodes) node.powerCut();
+  patches.undo();
+  await cluster.startAll();
+  for (const name of ['S', 'M']) await cluster.leaderOf(name);
+  assert.deepEqual(await lossesOf(cluster), []);
+});
+
+// ---- a store that is an older copy ----
+
+async function putBack(
+  cluster: SimJsCluster,
+  node: SimJsNode,
+  copy: ReturnType<typeof imageOf>,
+): Promise<void> {
+  await node.wipe();
+  await cluster.time.drive(copy(node.disk));
+}
+
+/** Only n1 and n2 have the second message. Then n2 is down, and n1 returns to a snapshot of its running machine. */
+async function withOlderCopy() {
+  const world = await withStream();
+  const { cluster, n1, n2, n3, client } = world;
+  await cluster.sleep(3000);
+  const copy = imageOf(n1.disk, simStoreDir);
+  await client.store('S.x');
+  await cluster.sleep(3000);
+  await n3.stop();
+  await client.store('S.x');
+  await n2.kill();
+  await putBack(cluster, n1, copy);
+  for (const node of [n1, n3]) await node.start();
+  await cluster.sleep(40_000);
+  return world;
+}
+
+test('a server with an older copy of its store does not elect a leader that lacks messages', async () => {
+  const { cluster, n1, n2 } = await withOlderCopy();
+  assert.equal(await cluster.client().ask('S.x'), undefined);
+  assert.equal(logged(n1, /an older copy of the store that n3 remembers/).length, 1);
+  await n1.kill();
+  await n1.start();
+  await cluster.sleep(40_000);
+  assert.equal(await cluster.client().ask('S.x'), undefined);
+  await n2.start();
+  await cluster.leaderOf('S');
+  assert.equal(await cluster.client().store('S.x'), 3);
+  await untilHealthy(cluster, n1);
+  assert.deepEqual(await lossesOf(cluster), []);
+});
+
+test('sabotage: if nobody remembers its progress, a sequence is used twice', async (t) => {
+  patchesOf(t).around(StoreProgress, 'start', () => {});
+  patchesOf(t).around(StoreProgress, 'awaits', () => false);
+  const { cluster } = await withOlderCopy();
+  assert.equal(await cluster.client().store('S.x'), 2);
+});
+
+test('a stream with one replica in an older copy is a finding, which stays dismissed', async () => {
+  const cluster = await SimJsCluster.start();
+  await addStream(cluster.client(), 'S', { num_replicas: 1 });
+  const owner = await cluster.leaderOf('S');
+  await cluster.sleep(3000);
+  const copy = imageOf(owner.disk, simStoreDir);
+  await cluster.client().store('S');
+  await cluster.sleep(3000);
+  const [late] = cluster.others(owner);
+  await late!.stop();
+  await putBack(cluster, owner, copy);
+  await owner.start();
+  await cluster.sleep(5000);
+  await late!.start();
+  await cluster.sleep(20_000);
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss S']);
+  await repair(cluster, owner, 'S', 'accept');
+  await owner.stop();
+  await owner.start();
+  await cluster.sleep(20_000);
+  assert.deepEqual(await lossesOf(cluster), []);
+});
+
+test('crashes and power failures do not look like an older copy, and an idle server records nothing', async () => {
+  const { cluster, n1 } = await withStream();
+  for (let round = 0; round < 6; round++) {
+    const client = cluster.client(await cluster.leaderOf('S'));
+    await client.store('S.x');
+    await cluster.sleep(round * 333);
+    for (const node of cluster.nodes) node.powerCut();
+    await cluster.startAll();
+  }
+  await cluster.leaderOf('S');
+  for (const node of cluster.nodes) assert.deepEqual(logged(node, /remembers/), []);
+  await cluster.sleep(120_000);
+  const position = () => clusterOf(n1.jetstream)!.progress['durable'];
+  const before = position();
+  await cluster.sleep(60_000);
+  assert.deepEqual(position(), before);
+});

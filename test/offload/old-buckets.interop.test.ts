@@ -132,7 +132,17 @@ test('clusters of 0.8.0', { skip: !hasHistory }, async (t) => {
       const id = old[0]!.split('/')[1]!;
       const run = (...words: string[]) =>
         runProgram(t, ['offload', ...words], `server_name: n\n${holder.config}`).output;
+      for (const node of cluster.others(holder)) await restart(node);
       await holder.wipe();
+      holder.under = [];
+      await holder.start();
+      const accept = { tnatsd_recovery: { action: 'accept', server: holder.name } };
+      await cluster.until('an empty stream', async () => {
+        const client = cluster.client();
+        const response = await client.tryApi('STREAM.RESTORE.S', accept);
+        client.close();
+        return response?.success;
+      });
       await restart(holder);
       world.last = 0;
       await publish(510);

@@ -158,6 +158,14 @@ test('a meta group of tnatsd and nats-server', async (t) => {
         assert.ok(
           (await client.api('CONSUMER.NAMES.n3')).consumers.includes(`without-${gone.name}`),
         );
+        if (gone === ours) {
+          await cluster.until('the loss', async () =>
+            (await client.tryApi('STREAM.INFO.n1'))?.error?.description.includes('are missing'),
+          );
+          await client.api('STREAM.RESTORE.n1', {
+            tnatsd_recovery: { action: 'accept', server: 'n1' },
+          });
+        }
         await cluster.leaderOf(gone.name, 'C');
       },
     );

@@ -67,6 +67,20 @@ groups:
         annotations:
           summary: "The meta leader does not know {{ $labels.account }} > {{ $labels.stream_name }} on {{ $labels.server_name }}"
           description: "Two clusters have met. Keep the store of that server, which still has the stream."
+      - alert: NatsStreamMissing
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_missing"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.account }} > {{ $labels.stream_name }} is offline, because its files on {{ $labels.server_name }} are missing"
+          description: "Start that server with its volume, restore or delete the stream, or run tnatsd repair with --accept-loss."
+      - alert: NatsPossibleLoss
+        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="possible_loss"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ if $labels.stream_name }}{{ $labels.account }} > {{ $labels.stream_name }}{{ else }}JetStream{{ end }} may have lost acknowledged data"
+          description: "Run tnatsd doctor, which gives the time, the cause, and the command that dismisses the finding."
       - alert: NatsStreamDamaged
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="stream_damaged"})
         for: 1m
@@ -116,13 +130,6 @@ groups:
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} has fewer replicas than it should"
           description: "Add servers that its placement allows, or lower its number of replicas."
-      - alert: NatsPowerFailure
-        expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="power_failure"})
-        for: 1m
-        labels: { severity: warning }
-        annotations:
-          summary: "Streams or consumers that {{ $labels.server_name }} leads may have lost their last changes in a power failure"
-          description: "Check the newest messages with their publishers. The log of that server names the Raft groups."
       - alert: NatsReplicaUnverified
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="replica_unverified"})
         for: 1m

@@ -52,6 +52,10 @@ const features = [
   'safe_moves',
   /** Idle groups sleep, and servers send each other pulses (jetstream/replication/driver/sleep/). */
   'sleep',
+  /** The meta group records whether a stream has been created on its servers (jetstream/meta/loss/stream-creations.ts). */
+  'creation_mark',
+  /** Servers remember how far each other's stores have come (jetstream/meta/loss/store-progress.ts). */
+  'store_progress',
 ] as const;
 
 export type Feature = (typeof features)[number];

@@ -2,6 +2,7 @@
 import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
 import { type FolderIdentity, identifyFolder } from './files/folder-identity.ts';
+import { mountIdOf } from './files/mount-id.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
 import { collectSmallHeap } from './memory/node-memory.ts';
@@ -17,6 +18,8 @@ export interface Machine {
   bootId?(): string | undefined;
   /** What tells a folder from its copies. Undefined: it does not exist. */
   identifyFolder?(path: string): FolderIdentity | undefined;
+  /** A text that changes when the file system of an existing path is mounted again. Undefined: the system does not say. */
+  mountId?(path: string): string | undefined;
   /** The folder for temporary files. */
   tempDir(): string;
   /** Where a store without `store_dir` goes, if the machine has a better place than `temporaryStore`. */
@@ -52,6 +55,7 @@ export const nodeMachine: Machine = {
     }
   },
   identifyFolder: (path) => identifyFolder(path, nodeMachine.bootId?.()),
+  mountId: (path) => mountIdOf(path),
   tempDir: () => goTempDir(process.env, process.platform),
   defaultStore: (temporaryStore) =>
     chooseDefaultStore(temporaryStore, process.env.TNATSD_STORE_VOLUME),

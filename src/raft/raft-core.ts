@@ -499,9 +499,15 @@ export class RaftCore {
     return writtenBy(this.state, count);
   }
 
-  /** It leads, and none of the members that elected it could vouch for its log. */
+  /** It leads, and a majority of the members could not vouch for their logs when they elected it. */
   get isElectedInDoubt(): boolean {
-    return this.state.role === 'leader' && [...this.state.votes.values()].every(Boolean);
+    const { role, votes, members } = this.state;
+    return role === 'leader' && [...votes.values()].filter(Boolean).length >= members.majority;
+  }
+
+  /** Its files have turned out to be an older copy. That does not matter if it has caught up since the start. */
+  doubt(): void {
+    if (!this.state.wasComplete && !this.state.isNew) this.state.isInDoubt = true;
   }
 
   onApplied(index: number, nowMs: number): void {

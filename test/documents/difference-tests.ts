@@ -269,6 +269,8 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['Before a peer or a running', 'test/replication/peers-change.test.ts', 'removing a peer or a running server moves its last copies away first'],
   ['Removing a running server from', 'test/replication/departure.test.ts', 'a watcher goes on when its running server is removed from ${from}'],
   ['A file stream whose last copy', 'test/replication/peers-change.test.ts', 'a stream whose last copy is on a removed server waits for it'],
+  ['A file stream whose only replica', 'test/replication/missing-stream.test.ts', 'a stream stays offline while its volume is not mounted, and goes on when the volume is back'],
+  ['A server with [an older copy', 'test/replication/possible-loss.test.ts', 'a server with an older copy of its store does not elect a leader that lacks messages'],
   ['A removed peer stays in `desired.removed`', 'test/replication/peers-change.test.ts', 'a group elects without a removed peer that is wanted back at once'],
   ['If a quorum of members has', 'test/replication/failover.test.ts', 'the same when either follower lacks the last entries'],
   ['Idle streams and consumers', 'test/replication/many-groups.test.ts', 'groups at rest send no heartbeats of their own, and stay led and current'],

@@ -14,6 +14,7 @@ import {
 import { goJson } from '../../base/go-json.ts';
 import { parseFreeDuration } from '../../options/read/quantities.ts';
 import { type CommandLine, timeoutFlag, UsageError } from '../command-line.ts';
+import { missingDataText } from '../../jetstream/recovery/recovery-protocol.ts';
 import {
   checked,
   isApiError,
@@ -224,9 +225,10 @@ export class Login implements Place {
     }
   }
 
-  /** Resolves with undefined if there is no such stream. */
+  /** Resolves with undefined if there is no such stream. One whose files are lost counts as one that never had a message. */
   streamInfo(stream: string): Promise<Json | undefined> {
     return this.insist(`STREAM.INFO.${stream}`).catch((error: unknown) => {
+      if (errorText(error).includes(missingDataText)) return { config: {}, state: {} };
       if (!isApiError(error, 'JSStreamNotFound')) throw error;
       return undefined;
     });

@@ -48,12 +48,12 @@ async function carryOut(
         adoptionError: cluster?.adoptionError(),
       };
     case 'replica':
-      return { replica: reportReplica(call.stream(name)) };
+      return { replica: reportReplica(call, name, cluster) };
     case 'take':
       await takeCopy({ account, name, entry, replicas, cluster });
       return { success: true };
     case 'accept':
-      await acceptCopy(call.stream(name));
+      await acceptCopy(call, name, cluster);
       return { success: true };
     case 'discard':
       await discardCopy(call.stream(name));

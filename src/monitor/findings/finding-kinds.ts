@@ -145,6 +145,28 @@ export const findingKinds = {
         'Two clusters have met. Keep the store of that server, which still has the stream.',
     },
   },
+  stream_missing: {
+    severity: 'critical',
+    title: 'files missing',
+    about: 'streams',
+    when: 'The server of a stream with one replica has started [without its files](REPLICATION.md#a-stream-has-lost-its-only-replica), so the stream is offline',
+    alert: {
+      summary: `${stream} is offline, because its files on ${server} are missing`,
+      description:
+        'Start that server with its volume, restore or delete the stream, or run tnatsd repair with --accept-loss.',
+    },
+  },
+  possible_loss: {
+    severity: 'critical',
+    title: 'possible loss',
+    about: 'streams',
+    when: 'A stream, a consumer or the meta group went on although it [may have lost acknowledged data](SAFETY.md#when-data-may-be-lost). The finding survives restarts, and stays until you dismiss it',
+    alert: {
+      summary: `{{ if $labels.stream_name }}${stream}{{ else }}JetStream{{ end }} may have lost acknowledged data`,
+      description:
+        'Run tnatsd doctor, which gives the time, the cause, and the command that dismisses the finding.',
+    },
+  },
   stream_damaged: {
     severity: 'critical',
     title: 'damaged',
@@ -214,17 +236,6 @@ export const findingKinds = {
     alert: {
       summary: `${stream} has fewer replicas than it should`,
       description: 'Add servers that its placement allows, or lower its number of replicas.',
-    },
-  },
-  power_failure: {
-    severity: 'warning',
-    title: 'power failure',
-    about: 'streams',
-    when: 'With [`durability: replicated`](SAFETY.md#choosing-the-durability-of-a-cluster), all replicas had lost power, or crashed and came back with a new boot id, so the last acknowledged changes may be lost. It stays for a day, or until the server restarts',
-    alert: {
-      summary: `Streams or consumers that ${server} leads may have lost their last changes in a power failure`,
-      description:
-        'Check the newest messages with their publishers. The log of that server names the Raft groups.',
     },
   },
   replica_unverified: {

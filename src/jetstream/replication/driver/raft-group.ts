@@ -324,6 +324,7 @@ export class RaftGroup implements Sleeper {
     // An entry of a catch-up names the leader that wrote it, and not the one that sends it.
     if (message.kind === 'appendEntry' && inbox === 0) this.host.pulses?.onHeard(message.leader);
     else if (message.kind === 'appendEntryResponse') this.host.pulses?.onHeard(message.peer);
+    else if (this.host.votes.holds(this, heard)) return;
     this.process(heard);
   }
 

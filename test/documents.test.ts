@@ -6,6 +6,7 @@ import { build } from 'esbuild';
 import { flagRows } from '../src/options/flags.ts';
 import { commandsOf, documents, read } from './documents/blocks.ts';
 import { differenceTests } from './documents/difference-tests.ts';
+import { titlesOf } from './documents/test-titles.ts';
 
 /* The documents name files, tests, commands and flags; what they name must exist. Their examples are tried in test/documents/. */
 
@@ -26,12 +27,6 @@ const paths = [...walk('.')];
 function exists(path: string): boolean {
   const wanted = path.replace(/\/$/, '');
   return paths.some((name) => name === wanted || name.endsWith(`/${wanted}`));
-}
-
-/** What a test file passes to test() and it() as a name. */
-function titlesOf(file: string): string[] {
-  const calls = read(file).matchAll(/\b(?:test|it)(?:\.\w+)?\(\s*(['"`])((?:\\.|(?!\1).)*)\1/gs);
-  return [...calls].map(([, , title = '']) => title);
 }
 
 /** Each table as its lines. */

@@ -16,6 +16,7 @@ import {
   textOf,
 } from '../../base/foreign-json.ts';
 import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import { offloadIdKey, offloadKey } from '../../jetstream/config/offload-keys.ts';
 import { counted } from '../../monitor/findings/wording.ts';
 import type { Login } from '../client/login.ts';
@@ -34,7 +35,7 @@ export function bucketIdOf({ metadata }: Json): string | undefined {
 }
 
 export const bucketCommand = (stream: string, id = ''): string =>
-  `"tnatsd restore ${stream} --bucket -c <file> --id ${id}"`;
+  `"tnatsd restore ${shellWord(stream)} --bucket -c <file> --id ${id}"`;
 
 export const leftOutText = (stream: string, id: string): string =>
   `Its messages are not in this backup, only its definition and its consumers. ${bucketCommand(stream, id)} gets them back from the bucket. "backup create --include-offloaded" saves all.`;

@@ -17,11 +17,15 @@ export function outage(row: AssetRow, place: Place, lasting: Lasting): Finding |
   const { group, presence, holders, lostHolders } = row;
   const asset = assetText(place);
   if (presence === 'offline' && holders.length === 1) {
+    const isStream = place.consumer === undefined;
+    const ifLost = isStream
+      ? 'remove it from the cluster, delete the stream, and restore a backup'
+      : 'remove it from the cluster, and the consumer delivers its messages again from another server';
     return finding(
-      place.consumer === undefined ? 'stream_offline' : 'consumer_offline',
+      isStream ? 'stream_offline' : 'consumer_offline',
       { ...place, server: holders[0] },
       `The ${asset} is offline: its only copy is on ${holders[0]}.`,
-      'Start that server, or restore a backup if the server is permanently lost. Use three replicas to stay available when one server fails.',
+      `Start that server. If it is permanently lost, ${ifLost}. Use three replicas to stay available when one server fails.`,
     );
   }
   const isLed = group === undefined || (group.leader !== '' && !lostHolders.includes(group.leader));

@@ -9,8 +9,9 @@ const fullShare = 0.9;
 const freeBytesMin = 128 * 2 ** 20;
 
 const renewals = new Map([
-  ['operator', 'add it to the configuration'],
-  ['user', 'give it to its clients'],
+  ['operator', 'put it into the configuration, and reload the servers'],
+  ['account', 'and push it to the servers, or put it into resolver_preload and reload them'],
+  ['user', 'and give it to its clients'],
 ]);
 
 /** If several servers report the same account, the first one counts. */
@@ -76,6 +77,6 @@ function ends(server: string, { kind, name, endMs }: EndFacts, nowMs: number): F
       'Renew the certificate, and reload the server.',
     );
   }
-  const remedy = `Issue a new JWT, and ${renewals.get(kind) ?? 'push it to the servers'}.`;
+  const remedy = `Issue a new JWT, ${renewals.get(kind) ?? 'and replace the old one'}.`;
   return finding('jwt_ends', {}, `The JWT of the ${kind} ${name} ${when}.`, remedy);
 }

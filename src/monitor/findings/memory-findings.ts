@@ -21,11 +21,14 @@ const limits = [
   },
 ] as const;
 
+const beforeRestart =
+  'A restart empties memory streams with one replica, so give them three replicas first, or move their messages to a stream in files.';
+
 export function* memoryFindings(server: string, facts: ServerFacts): Generator<Finding> {
   for (const { fact, share, name, remedy } of limits) {
     const { used = 0, max = 0 } = facts[fact] ?? {};
     if (max === 0 || used < max * share) continue;
     const cause = `The server ${server} uses ${Math.floor((used * 100) / max)} % of ${name}: ${sizeText(used)} of ${sizeText(max)}.`;
-    yield finding('memory_near_limit', { server }, cause, remedy);
+    yield finding('memory_near_limit', { server }, cause, `${remedy} ${beforeRestart}`);
   }
 }

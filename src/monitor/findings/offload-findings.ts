@@ -1,10 +1,14 @@
+import { shellWord } from '../../base/shell-word.ts';
 import type { StreamFacts } from '../survey/facts.ts';
 import { type Finding, finding } from './finding.ts';
 import { assetText, counted } from './wording.ts';
 
-/** The name of a stream may have characters that a shell would interpret. */
+/** A restore does not replace a stream that has messages. */
+const onSpare = 'on a spare server that is stopped and has the same offload block';
+
 function giveUpCommand(stream: string, { first, last }: { first: number; last: number }): string {
-  return `nats request '$JS.API.STREAM.MSG.DELETE.${stream.replaceAll("'", "'\\''")}' '{"tnatsd_give_up":[${first},${last}]}'`;
+  const subject = shellWord(`$JS.API.STREAM.MSG.DELETE.${stream}`);
+  return `nats request ${subject} '{"tnatsd_give_up":[${first},${last}]}'`;
 }
 
 /** Each replica offloads by itself, so each has its own findings. */
@@ -32,7 +36,7 @@ export function* offloadFindings(
       'offload_old_history',
       place,
       `The ${stream} has begun again, empty or from a copy of its store. The bucket keeps its old history, which may have messages that the stream lacks: ${offload?.oldHistories.join(', ')}.`,
-      `To get those messages, run "tnatsd offload restore -c <file> ${old}". If no other server uses that history and you do not need it, run "tnatsd offload discard -c <file> ${old}", which keeps the objects that this stream needs.`,
+      `To get those messages, run "tnatsd offload restore -c <file> ${old}" ${onSpare}. If no other server uses that history and you do not need it, run "tnatsd offload discard -c <file> ${old} --yes", which keeps the objects that this stream needs.`,
     );
   }
   if (offload?.kept) {
@@ -44,7 +48,7 @@ export function* offloadFindings(
       `The ${stream} has none of the messages in ${counted(count, 'object')} between the sequences ${first} and ${last}. They stay in the bucket, because ${why}.`,
       claimant
         ? 'That is a copy of this store, or a replica with an older version. If the copy is gone, delete its history with "tnatsd offload discard".'
-        : `If they were lost, "tnatsd offload restore" gets them back. If they were removed, for example by an older version, delete the objects with: ${giveUpCommand(name, offload.kept)}`,
+        : `If they were lost, get the id from "tnatsd offload list", and run "tnatsd offload restore -c <file> <id>" ${onSpare}. After that, or if they were removed, for example by an older version, delete the objects with: ${giveUpCommand(name, offload.kept)}`,
     );
   }
   if (offload?.error) {

@@ -1,5 +1,6 @@
 /** The fault of a running replica (context/replica-state.ts). It is recorded and logged here, whoever has found it. */
 
+import { shellWord } from '../../../base/shell-word.ts';
 import { type Fault, isGraver } from '../../context/replica-state.ts';
 import type { Stream } from '../../local/stream.ts';
 import { isOfMessages } from '../../stream/damage-mark.ts';
@@ -53,7 +54,7 @@ export class ReplicaFault {
     if (fault === 'damaged') {
       host.logger.error(
         `JetStream stream ${label} is damaged on this server, and will be repaired as soon as another replica is the leader. ` +
-          `If all replicas are damaged, choose one with "tnatsd repair ${name}"`,
+          `If all replicas are damaged, choose one with "tnatsd repair ${shellWord(name)}"`,
       );
     } else if (fault === 'lacking') {
       host.logger.warn(

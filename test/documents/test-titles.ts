@@ -1,0 +1,9 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** The names of the tests in a file, as its source writes them. */
+export function titlesOf(file: string): string[] {
+  const source = readFileSync(join(__PROJECT_ROOT__, file), 'utf8');
+  const calls = source.matchAll(/\b(?:test|it)(?:\.\w+)?\(\s*(['"`])((?:\\.|(?!\1).)*)\1/gs);
+  return [...calls].map(([, , title = '']) => title);
+}

@@ -67,3 +67,6 @@ export const adviceTests: Readonly<Record<string, AdviceTest>> = {
   server_draining: ['test/advice/balance.test.ts', 'a drain gets a server to move to, and the drained server is removed and stopped'],
   server_drained: ['test/advice/balance.test.ts', 'a drain gets a server to move to, and the drained server is removed and stopped'],
 };
+
+/** No test follows the advice of these kinds yet. A new kind gets a row above instead. */
+export const untestedKinds: readonly string[] = ['port_open', 'power_failure'];

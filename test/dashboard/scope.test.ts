@@ -110,7 +110,8 @@ test('a cluster of three', async (t) => {
           stream: 'FAR',
           consumer: oddName,
           cause: `The consumer A > FAR > ${oddName} has 1 message waiting, and no client is pulling.`,
-          remedy: 'Start its client and check its permissions, or delete the consumer.',
+          remedy:
+            'Start its client and check its permissions, or delete the consumer if nobody needs these messages.',
         },
       ]);
       for (const name of ['streams', 'consumers', 'receivers?account=A&stream=FAR&consumer=waits'])
@@ -127,7 +128,7 @@ test('a cluster of three', async (t) => {
       assert.equal(
         out,
         `WARNING   The consumer A > FAR > <b&"\\u001b[31m\\u202e has 1 message waiting, and no client is pulling.
-          Start its client and check its permissions, or delete the consumer.
+          Start its client and check its permissions, or delete the consumer if nobody needs these messages.
 1 finding on n1, n2, n3.\n`,
       );
       const json = (await doctor('--json', urlOf(n2))).out;

@@ -1,6 +1,6 @@
-import { errorText } from '../base/error-text.ts';
 import { goQuote } from '../base/go-quote.ts';
 import type { Logger } from '../platform/logger.ts';
+import { logReloadFailure } from '../server/reload/reload-failure.ts';
 
 /*
  * Unix signals of the program (never in library mode). Lines and exit codes are nats-server's
@@ -47,12 +47,7 @@ export function handleSignals(
     );
   };
   const reload = () => {
-    target.reload().catch((error: unknown) => {
-      // A file may have several faults: a line each, which nobody can forge.
-      const [first = '', ...others] = errorText(error).trimEnd().split('\n');
-      logger.error(`Failed to reload server configuration: ${first}`);
-      for (const line of others) logger.error(line);
-    });
+    target.reload().catch((error: unknown) => logReloadFailure(logger, error));
   };
   const actions: Partial<Record<NodeJS.Signals, () => void>> = {
     SIGINT: stop,

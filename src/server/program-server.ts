@@ -44,6 +44,7 @@ import { StartGate } from './listeners/start-gate.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
 import { ServerMonitorContext } from './monitor-context.ts';
 import { reloadLate } from './reload/late-reload.ts';
+import { logReloadFailure } from './reload/reload-failure.ts';
 import { reloadTurns } from './reload/reload-turns.ts';
 import { Server } from './server.ts';
 
@@ -122,11 +123,14 @@ export class ProgramServer {
   }
 
   /** A reload that the system account asks for; nats-server's text where there is nothing to read. */
-  private requestReload(): Promise<void> {
-    if (this.server.options.configFile !== '') return this.reload();
-    return Promise.reject(
-      new Error('can only reload config when a file is provided using -c or --config'),
-    );
+  private async requestReload(): Promise<void> {
+    if (this.server.options.configFile === '')
+      throw new Error('can only reload config when a file is provided using -c or --config');
+    await this.reload().catch((error: unknown) => {
+      // The finding reload_failed sends the operator to the log.
+      logReloadFailure(this.parts.logger, error);
+      throw error;
+    });
   }
 
   get stopped(): Promise<void> {

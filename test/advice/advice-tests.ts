@@ -24,7 +24,7 @@ export const adviceTests: Readonly<Record<string, AdviceTest>> = {
   server_unhealthy: ['test/advice/servers.test.ts', 'the log of an unhealthy server names the fault of its disk, which is mended'],
   oidc_no_keys: ['test/oidc/real-provider.test.ts', 'a server restarts while oidc-provider is down, and nats.js returns when it is back'],
   certificate_expired: ['test/security/certificate-renewal.test.ts', 'an expired certificate and a failed reload are findings until a valid certificate is loaded'],
-  reload_failed: ['test/advice/servers.test.ts', 'the log gives the reason of a failed reload, which is corrected'],
+  reload_failed: ['test/advice/processes.test.ts', 'the log gives the reason of a reload that the system account asked for, which is corrected'],
   replicas_missing: ['test/advice/replicas.test.ts', 'a stream with too few replicas: ${way}'],
   replica_unverified: ['test/advice/replicas.test.ts', 'an unverified replica is compared when the other servers are started'],
   stream_quarantined: ['test/advice/processes.test.ts', 'a copy in quarantine is listed and restored'],

@@ -36,10 +36,13 @@ test('the commands of the plan even out the load', async () => {
   const operator = new Operator(cluster);
   const endLoad = steadyLoad(cluster, names);
   await grow(cluster, 6);
-  const { commands } = await operator.reads('load_uneven', /^Run the commands of the plan/);
-  for (const command of commands!) {
-    await run(operator, command);
-    await cluster.sleep(5000);
+  for (let plan = 0; plan < 2; plan++) {
+    const advice = /^Run the commands of the plan and look again/;
+    for (const command of (await operator.reads('load_uneven', advice)).commands!) {
+      await run(operator, command);
+      await cluster.sleep(5000);
+    }
+    await cluster.sleep(40_000);
   }
   await operator.seesNoFinding();
   await endLoad();

@@ -1,7 +1,14 @@
 /** The advice that needs the program's commands, a device or a provider, followed on server processes. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import type { Finding, FindingKind } from '../../src/monitor/findings/finding.ts';
@@ -27,24 +34,32 @@ async function reads(rig: Rig, kind: FindingKind, advice: RegExp): Promise<Findi
 const seesEnd = (rig: Rig, kind: FindingKind) =>
   rig.cluster.until(`the end of ${kind}`, async () => !(await findingOn(rig, kind)), 60_000, 500);
 
+const afterShell = (words: string): string =>
+  execFileSync('sh', ['-c', `printf '%s ' ${words}`], { encoding: 'utf8' }).trim();
+
 describe('advice on server processes', { concurrency: 2 }, () => {
-  test('the command that accepts the loss of a damaged stream can be pasted into a shell', async (t) => {
+  test('a damaged stream is restored beside itself, and its loss is accepted, with commands for a shell', async (t) => {
     const rig = await Rig.start(t, { servers: 1 });
     const name = "it's$HOME";
     await rig.client.api(`STREAM.CREATE.${name}`, { name, subjects: ['S'] });
     for (let n = 1; n <= 3; n++) await rig.client.store('S', payloadOf(n));
+    await rig.run('backup create backups', /exit 0$/);
+    await rig.client.store('S', payloadOf(4));
     const block = join(rig.nodes[0]!.storeDir, 'jetstream/A/streams', name, 'msgs/1.blk');
     await rig.restart('stop', () => {
       writeFileSync(block, readFileSync(block, 'latin1').replace('age 2', 'age ?'), 'latin1');
     });
     const get = (seq: number) => rig.client.tryApi(`STREAM.MSG.GET.${name}`, { seq });
     await get(2);
-    const { remedy } = await reads(rig, 'stream_damaged', /To accept the loss, run: tnatsd /);
-    const echo = `printf '%s ' ${remedy.split('run: tnatsd ')[1]}`;
-    const words = execFileSync('sh', ['-c', echo], { encoding: 'utf8' }).trim();
-    await rig.run(words, /is repaired\.\nexit 0$/);
+    const advice = /: tnatsd (restore .*) --backup <dir> --as <name>\. .* run: tnatsd (.*)$/;
+    const { remedy } = await reads(rig, 'stream_damaged', advice);
+    const [, restore, repair] = advice.exec(remedy)!;
+    await rig.run(afterShell(`${restore} --backup backups --as OLD`), /exit 0$/);
+    const { message } = await rig.client.api('STREAM.MSG.GET.OLD', { seq: 2 });
+    assert.equal(atob(message.data), payloadOf(2));
+    await rig.run(afterShell(repair!), /is repaired\.\nexit 0$/);
     await seesEnd(rig, 'stream_damaged');
-    for (const n of [1, 3]) assert.equal(atob((await get(n)).message.data), payloadOf(n));
+    for (const n of [1, 3, 4]) assert.equal(atob((await get(n)).message.data), payloadOf(n));
   });
 
   test('a copy in quarantine is listed and restored', async (t) => {
@@ -60,6 +75,22 @@ describe('advice on server processes', { concurrency: 2 }, () => {
     await rig.run(`store list -sd ${storeDir}`, /A\/streams\/S.*exit 0$/s);
     await rig.run('restore S', /Restored A > S with 3 messages.*exit 0$/s);
     await seesEnd(rig, 'stream_quarantined');
+    await rig.assertDelivers(2, 3);
+  });
+
+  test('the log gives the reason of a reload that the system account asked for, which is corrected', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    await rig.fill(3);
+    const log = rig.nodes[0]!.log.join('\n');
+    const [file, id] = [/configuration file: (\S+)/, /ID: +(\w+)/].map((one) => one.exec(log)![1]!);
+    const reload = () => rig.cluster.client(undefined, 'SYS').ask(`$SYS.REQ.SERVER.${id}.RELOAD`);
+    appendFileSync(file!, '\nmax_paylod: 2MB\n');
+    await reload();
+    await reads(rig, 'reload_failed', /^Read the reason in the log .* correct it, and reload/);
+    await rig.untilLogged(/Failed to reload.*max_paylod/);
+    writeFileSync(file!, readFileSync(file!, 'utf8').replace('max_paylod', 'max_payload'));
+    await reload();
+    await seesEnd(rig, 'reload_failed');
     await rig.assertDelivers(2, 3);
   });
 

@@ -69,6 +69,8 @@ test('the server of an offline stream is started, or the stream is restored when
     'stream_offline',
     /remove it from the cluster, delete the stream, and restore a backup/,
   );
+  // Nobody responds to the delete while the meta leader still counts that server as online.
+  await cluster.sleep(60_000);
   await remove(operator, 'n3');
   await client.api('STREAM.DELETE.S');
   await restore(cluster, client, { ...backup, config: { ...backup.config, placement: undefined } });

@@ -54,17 +54,6 @@ test('a wrong clock is corrected without a restart, and no message expires early
   await operator.seesWholeStream();
 });
 
-test('the log gives the reason of a failed reload, which is corrected', async () => {
-  const operator = await Operator.ofServer();
-  await operator.fill();
-  await operator.reload(/$/, 'max_payload: large\n').catch(() => {});
-  await operator.reads('reload_failed', /^Read the reason in the log .* correct it, and reload/);
-  assert.match(operator.node().log.join('\n'), /Failed to reload.*max_payload/);
-  await operator.reload('large', '2MB');
-  await operator.seesNoFinding();
-  await operator.seesWholeStream();
-});
-
 test('a server in lame duck mode is started again after it has shut down', async () => {
   const operator = await filledCluster();
   const n3 = operator.node('n3');

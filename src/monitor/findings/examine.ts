@@ -162,9 +162,9 @@ function* ofConsumer(from: Examined, row: ConsumerRow): Generator<Finding> {
 function* ofDamaged({ damaged }: Survey): Generator<Finding> {
   for (const { server, facts } of damaged) {
     const place = { server, account: facts.account, stream: facts.name };
-    yield facts.isDamaged
-      ? streamDamaged(place, facts.group !== undefined)
-      : replicaUnverified(place);
+    // The group of a replica does not run while its server waits for the cluster.
+    const isReplica = facts.group !== undefined || facts.replicas > 1;
+    yield facts.isDamaged ? streamDamaged(place, isReplica) : replicaUnverified(place);
   }
 }
 

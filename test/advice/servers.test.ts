@@ -73,7 +73,7 @@ test('a server whose report is missing is allowed the requests of the system acc
   const n3 = operator.node('n3');
   const denial = 'permissions { import { deny: "$SYS.REQ.SERVER.*.JSZ" } }';
   await operator.reload('name: C', `name: C\n${denial}`, [n3]);
-  await operator.reads('report_missing', /\/findings on .* permissions .* \$SYS\.REQ\.SERVER/);
+  await operator.reads('report_missing', /^Check .* permissions .* allow \$SYS\.REQ\.SERVER/);
   await operator.reload(denial, '', [n3]);
   await operator.seesNoFinding();
   await operator.seesWholeStream();

@@ -27,6 +27,10 @@ const deliveriesMax = 5;
 /** A lag must have grown for this many `stalled_after` periods, and by this many messages. */
 const growthMin = { rises: 5, messages: 100 } as const;
 
+/** Without dead letters, `max_deliver` drops a message, and nobody is told which. */
+const keepFailed =
+  'To keep what is given up, first create a stream for _DLQ.>, and set the metadata tnatsd.dead_letter to "all".';
+
 export function consumerFinding(one: ConsumerCase): Finding | undefined {
   const { account, stream, name: consumer, lag, unacked, deadLetters } = one.facts;
   if (!lag && unacked === 0 && deadLetters === undefined) return undefined;
@@ -135,7 +139,7 @@ function ackPending(one: ConsumerCase): Diagnosis {
     `has been at its max_ack_pending of ${digits(facts.maxAckPending)} for ${spanText(quietMsOf(one))}; the oldest of its unacknowledged messages is ${oldestText(facts)}`,
     facts.waiting === 0
       ? 'No client is waiting for messages. Start its client if it has stopped, or make it acknowledge or terminate these messages.'
-      : 'Make its client acknowledge or terminate these messages, or set max_deliver.',
+      : `Make its client acknowledge or terminate these messages, or set max_deliver. ${keepFailed}`,
   ];
 }
 
@@ -152,7 +156,7 @@ function notPulled(one: ConsumerCase): Diagnosis | undefined {
   return [
     'consumer_not_pulled',
     `has ${counted(lag + unacked, 'message')} waiting, and ${nobody}`,
-    'Start its client and check its permissions, or delete the consumer.',
+    'Start its client and check its permissions, or delete the consumer if nobody needs these messages.',
   ];
 }
 
@@ -161,7 +165,7 @@ function keyBlocks({ sequence, held, isFull }: NonNullable<ConsumerFacts['blocki
   return [
     'consumer_key_blocks',
     `has ${counted(held, 'message')} waiting for message ${digits(sequence)}, which has the same key and is not acknowledged${others}`,
-    'Make its client acknowledge or terminate that message, or set max_deliver.',
+    `Make its client acknowledge or terminate that message, or set max_deliver. ${keepFailed}`,
   ];
 }
 
@@ -169,7 +173,7 @@ function redelivers(facts: ConsumerFacts): Diagnosis {
   return [
     'consumer_redelivers',
     `delivers ${counted(Math.min(facts.unacked, facts.redelivered), 'message')} repeatedly; the oldest is ${oldestText(facts)}`,
-    'Fix the client that fails on that message, increase ack_wait, or set max_deliver.',
+    `Fix the client that fails on that message, increase ack_wait, or set max_deliver. ${keepFailed}`,
   ];
 }
 

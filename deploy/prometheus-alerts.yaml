@@ -192,7 +192,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.account }} > {{ $labels.stream_name }} > {{ $labels.consumer_name }} loses messages because of the limits of its stream"
-          description: "Make its client faster, raise the limits of the stream, or set discard to new."
+          description: "Make its client faster, or raise the limits of the stream."
       - alert: NatsConsumerGivesUp
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="consumer_gives_up"})
         for: 1m

@@ -393,4 +393,12 @@ export const slowTests = [
   'test/sim/timing/early-message.test.ts',
   'test/http/description.test.ts',
   'test/cluster/leafnode-secured.test.ts',
+  'advice/balance.test.ts',
+  'advice/processes.test.ts',
+  'advice/replicas.test.ts',
+  'advice/servers.test.ts',
+  'advice/offload.test.ts',
+  'advice/streams.test.ts',
+  'advice/two-clusters.test.ts',
+  'advice/consumers.test.ts',
 ];

@@ -21,7 +21,7 @@ export function* balanceFindings(name: string, facts: ServerFacts): Generator<Fi
       'stream_saturates',
       place,
       `The main thread of ${place.server} is saturated, and ${assetText(place)} causes nearly all of its JetStream load.`,
-      'More servers do not help one stream, so split it into several with a subject mapping.',
+      'More servers do not help one stream, so split it into several with a subject mapping. Follow "One stream is too much" in BALANCE.md.',
     );
 }
 
@@ -32,7 +32,7 @@ function loadUneven(steps: readonly PlannedStep[], pause: string): Finding {
     { server: from },
     `Server ${from} has ${(percent / 100).toFixed(1)} times the average JetStream load of its cluster.`,
     pause === ''
-      ? 'Run the commands of the plan, or set balance: auto in the jetstream block.'
+      ? 'Run the commands of the plan and look again, because a plan is limited to a few moves. Or set balance: auto in the jetstream block.'
       : `Check the cluster before you run the commands of the plan, because ${pause}.`,
   );
   found.commands = steps.map(commandOf);

@@ -328,7 +328,7 @@ export const findingKinds = {
     when: '`max_age`, `max_msgs` or `max_bytes` removed messages that a durable consumer had not finished. With `max_msgs_per_subject` only `max_age` counts',
     alert: {
       summary: `${consumer} loses messages because of the limits of its stream`,
-      description: 'Make its client faster, raise the limits of the stream, or set discard to new.',
+      description: 'Make its client faster, or raise the limits of the stream.',
     },
   },
   consumer_gives_up: {

@@ -1,10 +1,11 @@
 /** Messages that are lost, refused or given up, and data that has fewer good copies than it should. */
+import { shellWord } from '../../base/shell-word.ts';
 import { lossText } from '../../jetstream/recovery/loss-causes.ts';
 import {
   acceptLossCommand,
   dismissLossesSubject,
 } from '../../jetstream/recovery/recovery-protocol.ts';
-import { refusalTexts } from '../../jetstream/stream/publish-errors.ts';
+import { publishErrors, refusalTexts } from '../../jetstream/stream/publish-errors.ts';
 import type { ServerFacts, Streak } from '../survey/facts.ts';
 import type { ConsumerRow, StreamRow } from '../survey/rows.ts';
 import { type Finding, finding, type Place } from './finding.ts';
@@ -25,13 +26,14 @@ const isRecent = (atMs: number, nowMs: number, stalledAfterMs: number): boolean 
   nowMs - atMs < rememberedFactor * stalledAfterMs;
 
 export function streamDamaged(place: Place, isReplica: boolean): Finding {
+  const name = shellWord(place.stream ?? '');
   return finding(
     'stream_damaged',
     place,
     `The ${isReplica ? 'replica of the ' : ''}${assetText(place)} on ${place.server} has lost messages because of damaged files.`,
     isReplica
       ? 'The replica is repaired as soon as another replica is the leader, so start the servers that are down. If all replicas are damaged, run tnatsd repair. Then check the disk.'
-      : `Read the log of that server to see what was lost, check its disk, and restore a backup. To accept the loss, run: tnatsd repair ${place.stream} --accept-loss`,
+      : `Read the log of that server to see what was lost, and check its disk. To get the lost messages, restore a backup beside the stream: tnatsd restore ${name} --backup <dir> --as <name>. To accept the loss in this stream, run: tnatsd repair ${name} --accept-loss`,
   );
 }
 
@@ -126,7 +128,9 @@ export function* streamLosses(
     'stream_refuses',
     place,
     `The ${asset} has refused the last ${refused.count === 1 ? 'message' : counted(refused.count, 'message')}: ${refused.error}.`,
-    'Remove messages, raise the limit, or stop its publishers.',
+    refused.error === publishErrors.sealed.message
+      ? 'A sealed stream cannot be changed. Stop its publishers, or let them publish to another stream.'
+      : 'Remove messages, raise the limit, or stop its publishers.',
   );
 }
 
@@ -141,7 +145,7 @@ export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Gener
       'consumer_loses_messages',
       place,
       `The ${assetText(place)} has lost ${counted(missed.count, 'message')} because of the limits of its stream, the last one ${spanText(reportedMs - missed.lastMs)} ago.`,
-      'Make its client faster, raise the limits of the stream, or set discard: new on the stream.',
+      'Make its client faster, or raise the limits of the stream. A work queue or interest stream can refuse messages while it is full instead, with discard: new.',
     );
   }
   const how = howGivenUp(row, stalledAfterMs);
@@ -150,7 +154,7 @@ export function* consumerLosses(row: ConsumerRow, stalledAfterMs: number): Gener
     'consumer_gives_up',
     place,
     `The ${assetText(place)} has given up on ${how}.`,
-    'Fix the client that fails on these messages, or increase ack_wait.',
+    'Fix the client that fails on these messages, or increase ack_wait. To get them again, send their dead letters back, or reset the consumer to the first of them, which also repeats the later messages.',
   );
 }
 

@@ -27,7 +27,7 @@ export function reportMissing(server: string, reason: string): Finding {
     'report_missing',
     { server },
     `The streams and consumers on ${server} were not examined: ${reason}.`,
-    'Check the monitoring port of that server.',
+    'Check the load of that server, and that the permissions of its routes and leaf connections allow $SYS.REQ.SERVER.>. Until then, read /findings on its own monitoring port.',
   );
 }
 

@@ -19,6 +19,8 @@ export const adviceTests: Readonly<Record<string, AdviceTest>> = {
   offload_old_history: ['test/advice/offload.test.ts', 'an old history is restored on a spare server, and then discarded'],
   offload_kept: ['test/advice/offload.test.ts', 'the messages of a kept object are restored on a spare server, and then it is deleted'],
   stream_unknown: ['test/advice/two-clusters.test.ts', 'a stream that the meta leader does not know is restored after its server has joined'],
+  stream_missing: ['test/replication/missing-stream.test.ts', 'a stream stays offline while its volume is not mounted, and goes on when the volume is back'],
+  possible_loss: ['test/replication/possible-loss.test.ts', 'an election by a majority in doubt is a critical finding across restarts, until it is dismissed'],
   stream_damaged: ['test/advice/replicas.test.ts', 'a damaged replica is repaired when the other servers are started'],
   clock_wrong: ['test/advice/servers.test.ts', 'a wrong clock is corrected without a restart, and no message expires early'],
   server_unhealthy: ['test/advice/servers.test.ts', 'the log of an unhealthy server names the fault of its disk, which is mended'],
@@ -66,7 +68,5 @@ export const adviceTests: Readonly<Record<string, AdviceTest>> = {
   move_failed: ['test/advice/balance.test.ts', 'the server to which a move failed is started'],
   server_draining: ['test/advice/balance.test.ts', 'a drain gets a server to move to, and the drained server is removed and stopped'],
   server_drained: ['test/advice/balance.test.ts', 'a drain gets a server to move to, and the drained server is removed and stopped'],
+  port_open: ['test/options/open-ports.test.ts', '-t, the log and the findings report a cluster port until it has a login'],
 };
-
-/** No test follows the advice of these kinds yet. A new kind gets a row above instead. */
-export const untestedKinds: readonly string[] = ['port_open', 'power_failure'];

@@ -186,6 +186,9 @@ test('an unverified replica is compared when the other servers are started', asy
   }
   await operator.reads('replica_unverified', /^Start the other servers of the stream/);
   await n1!.start();
+  // Two of the three replicas have lost their journals.
+  await operator.reads('possible_loss', /dismiss the finding/);
+  await operator.system.request('$SYS.JSC.TNATSD.DISMISS_LOSSES');
   await operator.seesNoFinding();
   assert.deepEqual(await operator.stored(), ['message 1', 'message 4']);
 });

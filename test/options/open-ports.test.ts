@@ -41,7 +41,7 @@ test('ports for WebSocket and MQTT are open if their guest may do everything', (
   assert.deepEqual(openIn(users, ports(), 'leafnodes { port: 7422 }'), []);
 });
 
-test('-t, the log and the findings report a cluster port without a login', async (t) => {
+test('-t, the log and the findings report a cluster port until it has a login', async (t) => {
   const warning = /The cluster port needs no login, so anybody/;
   const file = join(temporaryFolder(t), 'server.conf');
   writeFileSync(file, `${users}\ncluster { name: c, port: 6222 }`);
@@ -65,4 +65,18 @@ test('-t, the log and the findings report a cluster port without a login', async
       .sort(),
     ['n1', 'n2', 'n3'],
   );
+  assert.match(findings[0]!.remedy, /On all servers, add authorization with a user and a password/);
+
+  await cluster.client().api('STREAM.CREATE.S', { name: 'S', num_replicas: 3 });
+  await cluster.client().store('S');
+  for (const node of cluster.nodes) {
+    await node.stop();
+    node.config = node.config
+      .replace('name: C', 'name: C\nauthorization { user: route, password: secret }')
+      .replaceAll('nats://', 'nats://route:secret@');
+  }
+  await cluster.startAll();
+  await cluster.sleep(30_000);
+  assert.deepEqual((await findingsOf(cluster, cluster.node('n1'))).findings, []);
+  assert.equal((await cluster.client().api('STREAM.INFO.S')).state.messages, 1);
 });

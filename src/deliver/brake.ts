@@ -29,6 +29,7 @@ export class Brake {
   private readonly requesters = new Map<Connection, number>();
   private readonly leaves = new Set<Connection>();
   private readonly light = new Map<Connection, number>();
+  private order: BrakeOrder | undefined = undefined;
   private lightBytes = 0;
   private windowEndMs = 0;
   private pausedSinceMs = 0;
@@ -41,13 +42,19 @@ export class Brake {
 
   /** Hot. A message has come for the stream. */
   note(from: Connection, size: number, isRequest: boolean): void {
-    if (from.link) {
-      if (from.link.brake !== null) this.leaves.add(from);
-    } else if (this.allowedBytes > 0) this.allowedBytes -= size + overheadBytes;
+    if (from.link) this.noteLink(from);
+    else if (this.allowedBytes > 0) this.allowedBytes -= size + overheadBytes;
     else if (this.paused.has(from)) {
       if (!isRequest) this.requesters.delete(from);
     } else if ((this.isUrgent && !isRequest) || !this.isLight(from, size + overheadBytes))
       this.pause(from, isRequest);
+  }
+
+  /** A leaf node that joins in gets the order at once, because its clients may have a long backlog. */
+  private noteLink(from: Connection): void {
+    if (from.link!.brake === null || this.leaves.has(from)) return;
+    this.leaves.add(from);
+    if (this.order !== undefined) from.link!.brake(this.order);
   }
 
   private pause(client: Connection, isRequest: boolean): void {
@@ -80,6 +87,7 @@ export class Brake {
     for (const { link } of this.leaves) link?.brake?.(order);
     const isOver = order.subjects.length === 0;
     if (isOver) this.leaves.clear();
+    this.order = isOver ? undefined : order;
     this.isUrgent = !isOver && order.isUrgent === true;
     const nowMs = this.clock.monotonicMs();
     if (isOver || (!this.isUrgent && nowMs - this.pausedSinceMs >= pausedMsMax)) this.release();

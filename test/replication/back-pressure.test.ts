@@ -7,7 +7,7 @@ import { accountsWith, leafListener, ports } from '../security/internal-subjects
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { formWithHub } from './harness/with-hub.ts';
-import { create } from './stream-works.ts';
+import { create, lead } from './stream-works.ts';
 
 async function leafAt(cluster: SimJsCluster, { address }: SimJsNode) {
   const leaf = cluster.add();
@@ -94,7 +94,7 @@ test('a hub cannot pause the publishers of subjects that it does not receive', a
 });
 
 /** The stream is in a cluster of leaf nodes. Only the first three servers of the hub have a connection to one. */
-async function slowStreamBelowHub(leafnodes: string) {
+async function slowStreamBelowHub(leafnodes: string, leader = 0) {
   const cluster = new SimJsCluster({ jetstream: 'max_buffered_msgs: 400' });
   const members = [...cluster.nodes];
   const hub = await formWithHub(cluster, { servers: 4, domain: 'edge', leafnodes });
@@ -102,6 +102,7 @@ async function slowStreamBelowHub(leafnodes: string) {
   // The last subject does not fit into the first line of an order.
   const unused = Array.from({ length: 30 }, (_, i) => `${'long'.repeat(20)}.${i}`);
   await create(admin, 'S', { subjects: [...unused, 'S.>'] });
+  await lead(cluster, 'S', members[leader]!);
   for (const { disk } of members) disk.costMs = { read: 0, sync: 700 };
   const flood = async (...homes: SimJsNode[]): Promise<number> => {
     const publishers = homes.map((home) => cluster.client(home));
@@ -130,13 +131,17 @@ test('without it, a leaf node cannot pause the clients of its hub, even if it as
   assert.match(members.flatMap(({ log }) => log).join('\n'), /refuses messages/);
 });
 
-test('the orders end with the flood, also if both sides publish and subscribe', async (t) => {
-  const { cluster, members, hub, flood } = await slowStreamBelowHub('allow_back_pressure: true');
-  const clients = [...members, ...hub].map((node) => cluster.client(node));
-  for (const client of clients) client.subscribe('S.>', () => {});
-  assert.equal(await flood(hub[0]!, members[1]!), 2000);
-  const applied = t.mock.method(Brakes.prototype, 'apply');
-  for (const client of clients) client.publish('S.a', 'x');
-  await cluster.sleep(2000);
-  assert.equal(applied.mock.callCount(), 0);
-});
+for (const leader of [0, 2])
+  test(`the orders end with the flood, also if both sides publish and subscribe: leader ${leader}`, async (t) => {
+    const { cluster, members, hub, flood } = await slowStreamBelowHub(
+      'allow_back_pressure: true',
+      leader,
+    );
+    const clients = [...members, ...hub].map((node) => cluster.client(node));
+    for (const client of clients) client.subscribe('S.>', () => {});
+    assert.equal(await flood(hub[0]!, members[1]!), 2000);
+    const applied = t.mock.method(Brakes.prototype, 'apply');
+    for (const client of clients) client.publish('S.a', 'x');
+    await cluster.sleep(2000);
+    assert.equal(applied.mock.callCount(), 0);
+  });

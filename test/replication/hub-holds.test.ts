@@ -10,7 +10,7 @@ import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { formWithHub, type HubOptions } from './harness/with-hub.ts';
 import { stallHandover } from './stall-handover.ts';
-import { create, messagesOf } from './stream-works.ts';
+import { create, lead, messagesOf } from './stream-works.ts';
 
 const countsOf = (node: SimJsNode) => node.program!.server.deliverer.holds!.counts;
 const shown = (all: Received[]) => all.map(({ payload }) => `${payload}`);
@@ -100,8 +100,10 @@ test('nothing is held if one server of the hub would not know the marks', async 
   const patches = new Patches();
   t.after(() => patches.undo());
   patches.around(HubHolds, 'listen', (one, listen) => one['host'].serverName === 'n4' || listen());
-  const { cluster, hub, client, stall } = await scene();
-  await stall();
+  const { cluster, members, hub, client } = await scene();
+  // The leader asks its own server of the hub, which has to be one that knows the marks.
+  await lead(cluster, 'S', members[1]!);
+  await stallHandover(cluster, members[1]!);
   client.publish('S.a', '1');
   await cluster.sleep(100);
   assert.equal(countsOf(hub[2]!).held, 0);

@@ -92,7 +92,12 @@ export class BackPressure {
       held.add(from);
       return;
     }
-    if (from.link) this.hasDistantPublishers = true;
+    if (from.link && !this.hasDistantPublishers) {
+      this.hasDistantPublishers = true;
+      // The other servers get the order at once, and not with its next repetition.
+      this.braking?.clear();
+      this.braking = undefined;
+    }
     this.brake ??= new Brake(parts.clock);
     this.brake.isUrgent = this.isUrgent;
     this.brake.note(from, size, isRequest);

@@ -135,6 +135,56 @@ describe('a restore', { concurrency: 2 }, () => {
     });
   }
 
+  test('--append ends, and adds each job once, although the application updates its queue', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    await rig.fill(20, queue);
+    await loseAfterBackup(rig, 'S');
+    const config = { name: 'S', ...queue };
+    await rig.client.api('STREAM.CREATE.S', config);
+    await rig.client.store('S', 'new');
+    const { output } = rig.spawn('backup restore --timeout 10s --append b');
+    await rig.cluster.until('a copy', async () => (await rig.info()).state.last_seq > 1, 30_000, 1);
+    await rig.client.api('STREAM.UPDATE.S', config);
+    assert.match(await output, finished);
+    const saved = Array.from({ length: 19 }, (_, n) => payloadOf(n + 2));
+    assert.deepEqual(await work(rig), ['new', ...saved]);
+    assert.equal((await rig.info()).config.sources, undefined);
+  });
+
+  test('after --append a mirror follows its origin, or the command says that it cannot', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    const { client } = rig;
+    const create = (name: string, config: object) =>
+      client.api(`STREAM.CREATE.${name}`, { name, ...config });
+    const untilCopied = async (count: number, ...names: string[]): Promise<void> => {
+      for (const name of names)
+        await rig.cluster.until(name, async () => (await rig.info(name)).state.messages === count);
+    };
+    const mirror = { name: 'S' };
+    await rig.fill(3);
+    await create('LONGER', { mirror });
+    await untilCopied(3, 'LONGER');
+    await client.api('STREAM.MSG.DELETE.S', { seq: 2 });
+    for (const name of ['LOST', 'BACK']) await create(name, { mirror });
+    await create('SOURCED', { sources: [mirror] });
+    const config = { durable_name: 'R', ack_policy: 'explicit' };
+    await client.api('CONSUMER.CREATE.LOST.R', { stream_name: 'LOST', config });
+    await untilCopied(2, 'LOST', 'BACK', 'SOURCED');
+    await loseAfterBackup(rig, 'LONGER', 'LOST', 'BACK', 'SOURCED', 'S');
+    await rig.fill(1);
+    await create('BACK', { mirror });
+    await untilCopied(1, 'BACK');
+    for (const _ of ['first', 'again']) {
+      const output = await rig.run('backup restore --append b', finished);
+      assert.match(output, /mirror A > LONGER has its saved messages, but cannot follow S/);
+      assert.match(output, /SOURCED copies all messages that were added to its source S/);
+    }
+    await client.store('S');
+    await untilCopied(4, 'S', 'LOST', 'BACK');
+    assert.equal((await client.api('CONSUMER.INFO.LOST.R')).num_pending, 4);
+    assert.equal((await rig.info('LONGER')).state.messages, 3);
+  });
+
   test('--append pushes out no newer message, and --as makes a copy beside the stream', async (t) => {
     const rig = await Rig.start(t, { servers: 1 });
     const { client } = rig;

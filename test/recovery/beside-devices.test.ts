@@ -69,6 +69,47 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
     });
   }
 
+  test('a device that connects just after the queues were deleted publishes nothing that others miss', async (t) => {
+    const { rig, device } = await backedUp(t);
+    await rig.restart('wipe');
+    const lamp = await (await device('lamp')).subscribe('new/lamp', 1);
+    const sender = await device('sender', false);
+    const publishAgain = async (): Promise<void> => {
+      await assert.rejects(sender.publish('new/lamp', 'refused', 1), /closed/);
+      const login = () => device('sender', false).catch(() => undefined);
+      await (await rig.cluster.until('a login', login, 30_000)).publish('new/lamp', 'again', 1);
+    };
+    let published: Promise<void> | undefined;
+    const context = await rig.relay(async (subject) => {
+      if (!subject.endsWith('RESTORE.$MQTT_msgs')) return;
+      published ??= publishAgain();
+      await Promise.race([published, rig.cluster.sleep(1000)]);
+    });
+    await rig.run(`backup restore --timeout 10s b ${context}`, finished);
+    await published;
+    await lamp.getsOnly('new/lamp=again q1');
+    await (await device('meter')).getsOnly('to/meter=saved q1');
+  });
+
+  test('the queues are restored although some message is always on its way to a device', async (t) => {
+    const { rig, device } = await backedUp(t);
+    await rig.restart('wipe');
+    const lamp = await (await device('lamp')).subscribe('new/lamp', 1);
+    const sender = await device('sender', false);
+    // Each message is confirmed only after the next one is stored, until the restore disconnects the sender.
+    const publishAll = async (): Promise<void> => {
+      await sender.publish('new/lamp', 'first', 1);
+      for (let isConnected = true; isConnected; await rig.cluster.sleep(20)) {
+        const earlier = await lamp.next('publish');
+        isConnected = (await sender.publish('new/lamp', 'next', 1).catch(() => -1)) === 0;
+        await lamp.confirm(earlier);
+      }
+    };
+    await Promise.all([publishAll(), rig.run('backup restore --timeout 10s b', finished)]);
+    await lamp.getsNothing();
+    await (await device('meter')).getsOnly('to/meter=saved q1');
+  });
+
   test('messages that are queued for a device are never given up for the saved ones', async (t) => {
     const { rig, device } = await backedUp(t);
     await rig.restart('wipe');

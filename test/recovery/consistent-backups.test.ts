@@ -1,6 +1,5 @@
 /** The streams of a backup fit together, although messages move between them while it is taken. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { eachSeed } from '../../src/base/test-support/seeds.ts';
 import type { Json } from '../replication/harness/js-client.ts';
@@ -85,25 +84,10 @@ test('a backlog that moves from a queue to its copy during the backup is saved o
   await assertBacklogArrives(rig);
 });
 
-/** Forwards each request of the API after `before`. Resolves with a context that uses it. */
-async function relay(rig: Rig, before: (subject: string) => Promise<void>): Promise<string> {
-  const { client } = rig;
-  client.subscribe('relay.>', ({ subject, reply, payload }) => {
-    const body = Buffer.from(payload);
-    void before(subject).then(() =>
-      client.publish(subject.replace('relay', '$JS.API'), body, {}, reply),
-    );
-  });
-  await client.flush();
-  const context = `${rig.folder}/relay.json`;
-  writeFileSync(context, JSON.stringify({ url: urlOf(rig), jetstream_api_prefix: 'relay' }));
-  return context;
-}
-
 test('a source goes on by itself after the command was killed in the middle of its pause', async (t) => {
   const rig = await Rig.start(t, { servers: 1 });
   const consumer = await startHandover(rig);
-  const context = await relay(rig, async (subject) => {
+  const context = await rig.relay(async (subject) => {
     if (subject.includes('SNAPSHOT')) backup.child.kill('SIGKILL');
   });
   const backup = rig.spawn(`backup create b ${context}`);
@@ -120,7 +104,7 @@ test('a backup fails if its pause was lifted, and leaves the pause of an operato
   const info = () => rig.client.api(`CONSUMER.INFO.S.${consumer}`);
   await rig.run(`backup create b ${urlOf(rig)}`, complete);
   assert.equal((await info()).config.pause_until, undefined);
-  const context = await relay(rig, async (subject) => {
+  const context = await rig.relay(async (subject) => {
     if (!subject.endsWith('SNAPSHOT.ARCHIVE')) return;
     await pause({});
     await rig.client.store('S');
@@ -139,7 +123,7 @@ test('a queue and its copy fit together, however long the second one takes to be
   const rig = await Rig.start(t, { servers: 1 });
   await startHandover(rig);
   let snapshots = 0;
-  const context = await relay(rig, async (subject) => {
+  const context = await rig.relay(async (subject) => {
     if (!subject.includes('SNAPSHOT') || ++snapshots !== 2) return;
     await rig.client.store('S');
     // A source that is not paused copies and acknowledges the message within this time.
@@ -151,4 +135,14 @@ test('a queue and its copy fit together, however long the second one takes to be
   const last = await rig.client.store('S');
   await rig.cluster.until('an empty queue', async () => (await rig.info()).state.messages === 0);
   assert.equal((await rig.info('ARCHIVE')).state.messages, last);
+});
+
+test('a backup asks again if a request for a stream is lost, as in an election', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  await rig.fill(2);
+  let requests = 0;
+  const context = await rig.relay(async (subject) => {
+    if (subject.endsWith('STREAM.INFO.S') && ++requests === 1) await new Promise(() => {});
+  });
+  await rig.run(`backup create --timeout 10s b ${context}`, complete);
 });

@@ -1,5 +1,6 @@
 /** Server processes, and the program as an operator runs it. Its PATH is empty, so it finds no `nats` CLI. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { type Cleanup, temporaryFolder } from '../conformance/spawned-server.ts';
 import type { ProgramRun } from '../offload/client.ts';
 import { runBeside } from '../offload/restore-program.ts';
@@ -70,6 +71,22 @@ export class Rig {
     const output = await this.spawn(words, env).output;
     assert.match(output, expected, `${words}\n${output}\n${this.cluster.lastLines}`);
     return output;
+  }
+
+  /** Forwards each request of the API after `before`. Resolves with a context that uses it. */
+  async relay(before: (subject: string) => Promise<void>): Promise<string> {
+    const { client } = this;
+    client.subscribe('relay.>', ({ subject, reply, payload }) => {
+      const body = Buffer.from(payload);
+      void before(subject).then(() =>
+        client.publish(subject.replace('relay', '$JS.API'), body, {}, reply),
+      );
+    });
+    await client.flush();
+    const context = `${this.folder}/relay.json`;
+    const { url } = this.nodes[0]!;
+    writeFileSync(context, JSON.stringify({ url, jetstream_api_prefix: 'relay' }));
+    return context;
   }
 
   /** Creates the stream S, whose consumer C has acknowledged the first message. */

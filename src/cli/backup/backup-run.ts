@@ -106,7 +106,7 @@ export class BackupRun {
     for (const stream of names) {
       if (this.silent.has(login)) return;
       try {
-        const info = await login.api(`STREAM.INFO.${stream}`);
+        const info = await login.insist(`STREAM.INFO.${stream}`);
         const config = objectOf(info.config);
         const hasSources = listOf(config.sources).length > 0;
         const place = { account, domain, hasDomainFolder, stream, hasSources };

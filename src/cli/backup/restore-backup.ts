@@ -15,6 +15,7 @@ import { removeIfUnused } from '../restore/unused-stream.ts';
 import { meantStream } from '../stream-names.ts';
 import { say, withProgress } from '../terminal.ts';
 import { findBackup, lastBackupsOf } from './backup-folders.ts';
+import { mirrorAgain, warnOfNewOrigins } from './copies-of-new-origins.ts';
 import { holdsSavedMessage } from './existing-stream.ts';
 import { streamsLostBetween } from './lost-streams.ts';
 import { damageOf, type OffloadedStream, readManifest } from './manifest.ts';
@@ -97,8 +98,10 @@ async function restoreStreams(
     },
   );
   const outcomes: Outcomes = new Map();
+  const appended = steps.filter(({ relation }) => relation === 'appended');
   const present = await forEach(ready, 'was not restored', errors, async (step) => {
-    const outcome = await restore(step, options);
+    const outcome = await restore(step, options, appended);
+    if (outcome === 'appended') appended.push(step);
     if (outcome !== undefined) {
       outcomes.set(step, outcome);
       await receipts.add(step, outcome);
@@ -106,6 +109,11 @@ async function restoreStreams(
     await finish(step, outcome, options.replicas);
   });
   await checkResult(present, outcomes, errors);
+  const others = steps.filter((step) => step.relation === 'other' && !outcomes.has(step));
+  for (const step of others.length + appended.length > 0 ? present : []) {
+    if (outcomes.get(step) === 'restored' || step.relation === 'same')
+      await warnOfNewOrigins(step, others, appended);
+  }
   const isIdle = errors.length === 0 && !steps.some((step) => isBack(step, outcomes));
   if (isIdle && options.only === undefined && (await hasMessages(steps)))
     errors.push(
@@ -187,10 +195,13 @@ async function forEach<One extends Placed>(
 async function restore(
   step: Step,
   { replicas, ifUsed }: RestoreOptions,
+  appended: readonly Step[],
 ): Promise<Outcome | undefined> {
   const { login, stream, folder, relation, conversion } = step;
   if (relation !== 'absent' && relation !== 'unused' && relation !== 'other') return undefined;
   if (isMqttStream(stream)) return restoreMqttStream(step, replicas);
+  const mayChange = relation !== 'other' || ifUsed === 'append';
+  if (mayChange && (await mirrorAgain(step, appended, replicas))) return 'appended';
   const source = archiveSource(folder, conversion);
   if (relation !== 'other' && (await bringStream({ login, stream, replicas }, source)))
     return 'restored';

@@ -45,8 +45,9 @@ export async function restoreMqttStream(
   const mayAppend = stream === streams.sessions || stream === streams.retained;
   // A device may create the stream again just after its removal, so these outlast an attempt.
   const consumers: Json[] = [];
+  const isDraining = mayAppend ? undefined : watchDeliveries();
   for (let tries = mayAppend ? 1 : deliveryWait.tries; tries > 0; tries--) {
-    if (await replaceIfEmpty(target, replicas, consumers)) return 'restored';
+    if (await replaceIfEmpty(target, replicas, consumers, isDraining)) return 'restored';
     await pause(deliveryWait.pauseMs);
   }
   if (!mayAppend && !(await readContents(target.folder)).listsMessages)
@@ -62,11 +63,26 @@ export async function restoreMqttStream(
   return 'appended';
 }
 
+/**
+ * A busy stream is never empty. The function tells whether all messages that the stream had at an earlier call were delivered, which
+ * is not so while one waits for a device that is away.
+ */
+function watchDeliveries(): (info: Json) => boolean {
+  let awaited: number | undefined;
+  return ({ state }) => {
+    const { first_seq, last_seq } = objectOf(state);
+    const wereDelivered = awaited !== undefined && countOf(first_seq) > awaited;
+    if (awaited === undefined || wereDelivered) awaited = countOf(last_seq);
+    return wereDelivered;
+  };
+}
+
 /** The consumers of devices go into the archive, so the restored stream has them before it takes a message. */
 async function replaceIfEmpty(
   target: Target,
   replicas: number | undefined,
   addedConsumers: Json[],
+  isDraining: ((info: Json) => boolean) | undefined,
 ): Promise<boolean> {
   const { login, stream, folder } = target;
   const noteConsumers = async (): Promise<void> => {
@@ -88,7 +104,11 @@ async function replaceIfEmpty(
   const source: Source = (to, onProgress) =>
     archiveSource(folder, addedConsumers.length > 0 ? conversion : undefined)(to, onProgress);
   return bringStream({ login, stream, replicas }, source, () =>
-    removeIfUnused(login, stream, isSpare, noteConsumers),
+    removeIfUnused(login, stream, {
+      isSpare,
+      isDraining: listsMessages ? isDraining : undefined,
+      beforeDelete: noteConsumers,
+    }),
   );
 }
 

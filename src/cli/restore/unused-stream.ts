@@ -8,36 +8,54 @@ import type { Login } from '../client/login.ts';
 import { wantedReplicasOf } from './add-replicas.ts';
 
 const appliedWithinMs = 1000;
+const drainWait = { tries: 30, pauseMs: 100 } as const;
 
 /** It takes the info of a stream, or the description in its backup. */
 export function isUnused({ config, state }: Json): boolean {
   return countOf(objectOf(state).last_seq) < Math.max(1, countOf(objectOf(config).first_seq));
 }
 
+export interface RemovalRules {
+  isSpare(info: Json): boolean;
+  /** Whether a stream will be spare soon after it takes no more messages. */
+  readonly isDraining?: ((info: Json) => boolean) | undefined;
+  beforeDelete?(): Promise<void>;
+}
+
 /**
  * Resolves with whether the name is free now. A stream that has had a message stays as it is, and so does one that is being restored.
- * `isSpare` replaces the first of these rules.
+ * `rules` replaces the first of these rules.
  */
 export async function removeIfUnused(
   login: Login,
   stream: string,
-  isSpare = isUnused,
-  beforeDelete?: () => Promise<void>,
+  rules: RemovalRules = { isSpare: isUnused },
 ): Promise<boolean> {
   const info = await login.streamInfo(stream);
   if (info === undefined) return true;
-  if (!isSpare(info) || wantedReplicasOf(info) > 0) return false;
   const config = objectOf(info.config);
-  if (listOf(config.subjects).length > 0 && config.sealed !== true) {
+  const takesMessages = listOf(config.subjects).length > 0 && config.sealed !== true;
+  const mayGo = rules.isSpare(info) || (takesMessages && rules.isDraining?.(info));
+  if (!mayGo || wantedReplicasOf(info) > 0) return false;
+  if (takesMessages) {
     // It loses its subjects first. Otherwise a message could be acknowledged between the check and the delete.
     const subjects = [`_REPLACED_BY_RESTORE.${randomUUID()}`];
     const closed = { ...config, subjects, republish: undefined, subject_transform: undefined };
-    if (!isSpare(await setSubjects(login, closed))) {
+    let now = await setSubjects(login, closed);
+    for (
+      let left = rules.isDraining ? drainWait.tries : 0;
+      left > 0 && !rules.isSpare(now);
+      left--
+    ) {
+      await pause(drainWait.pauseMs);
+      now = (await login.streamInfo(stream)) ?? {};
+    }
+    if (!rules.isSpare(now)) {
       await setSubjects(login, config);
       return false;
     }
   }
-  await beforeDelete?.();
+  await rules.beforeDelete?.();
   await login.api(`STREAM.DELETE.${stream}`).catch((error: unknown) => {
     if (!isApiError(error, 'JSStreamNotFound')) throw error;
   });

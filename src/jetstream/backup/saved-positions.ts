@@ -4,7 +4,6 @@
  * removes its messages.
  */
 import { countOf, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
-import { sourceName } from '../config/source-name.ts';
 import type { Stream } from '../local/stream.ts';
 import { changeRecordName } from '../sourcing/change-record.ts';
 import type { Position } from '../sourcing/source-positions.ts';
@@ -23,20 +22,9 @@ export const isCopy = ({ config }: Pick<Stream, 'config'>): boolean =>
 export function positionsOf(stream: Stream): SavedPosition[] | undefined {
   if (!isCopy(stream)) return stream.config.retention === 'limits' ? undefined : [];
   // A restored mirror finds out for itself whether its origin has another history.
-  const known = [...stream.sources.positions.durable]
+  return [...stream.sources.positions.durable]
     .filter(([name]) => name !== changeRecordName)
     .map(([name, { sequence, identity }]) => ({ name, sequence, identity }));
-  return [...known, ...beginnings(stream)];
-}
-
-/** Sources that are reading from the first message, and have not got one. Without a position they would skip older messages. */
-function beginnings({ sources }: Stream): SavedPosition[] {
-  return sources.upstreams().flatMap(({ rules }) => {
-    const name = sourceName(rules.source);
-    const hasBegunLater = rules.start().opt_start_seq !== undefined;
-    if (rules.identity === '' || hasBegunLater || sources.positions.get(name)) return [];
-    return { name, sequence: 0, identity: rules.identity };
-  });
 }
 
 /** Returns undefined if the value is not a list of positions. */

@@ -5,8 +5,6 @@
  * A source begins behind its durable position (source-positions.ts), also after a commit that failed.
  */
 
-import { nanosWithin, secondsOf } from '../../base/nanos.ts';
-import { parseRfc3339, rfc3339Of } from '../../base/rfc3339.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { sourceName } from '../config/source-name.ts';
@@ -20,6 +18,7 @@ import { sourceHeader, sourceHeaderName, withoutForeignHeaders } from './source-
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
 import { type StreamSourceInfo, sourceInfoOf } from './source-info.ts';
 import { type Position, SourcePositions } from './source-positions.ts';
+import { SourceStart } from './source-start.ts';
 import { SourceTransforms, sourceFilters } from './source-transforms.ts';
 import { lastOfSource } from './stored-copies.ts';
 import { Upstream, type UpstreamMsg, type UpstreamRules } from './upstream.ts';
@@ -57,6 +56,7 @@ class Source implements UpstreamRules {
   /** Where the last consumer began: what is before is not wanted. */
   private begun = 0;
   private readonly owner: Sources;
+  private readonly firstStart: SourceStart;
   private readonly times: CopiedTimes;
   private readonly transforms: SourceTransforms;
 
@@ -68,6 +68,7 @@ class Source implements UpstreamRules {
     this.consumerName = sourceConsumerName(stream, source, all);
     this.transforms = new SourceTransforms(source, stream.host.random);
     this.times = new CopiedTimes(stream, owner.positions, this.name);
+    this.firstStart = new SourceStart(stream, owner.positions, this.name);
     this.upstream = new Upstream(stream, this);
     this.identity = owner.positions.get(this.name)?.identity ?? '';
   }
@@ -126,21 +127,11 @@ class Source implements UpstreamRules {
     if (sequence) {
       return { ...filters, deliver_policy: 'by_start_sequence', opt_start_seq: sequence };
     }
-    const from = this.startTime(time);
-    if (from === undefined) return filters;
-    return { ...filters, deliver_policy: 'by_start_time', opt_start_time: from };
-  }
-
-  /** Nothing is known of this source, but the stream has had messages: do not take old ones twice. */
-  private startTime(asked: string | undefined): string | undefined {
-    const { firstSequence, lastTimeHi: hi, lastTimeLo: lo } = this.owner.stream.store.state();
-    const last = hi + lo === 0 ? undefined : rfc3339Of(secondsOf(hi, lo), nanosWithin(hi, lo));
-    if (asked) {
-      const later = last !== undefined && parseRfc3339(asked)! < parseRfc3339(last)!;
-      return later ? last : asked;
-    }
+    this.firstStart.save();
     const isNew = this.isOtherStream || this.abandoned !== undefined;
-    return firstSequence > 1 && !isNew ? last : undefined;
+    const from = isNew ? time : this.firstStart.time(time);
+    if (!from) return filters;
+    return { ...filters, deliver_policy: 'by_start_time', opt_start_time: from };
   }
 
   onOpen(delivered: number, identity: string): number {

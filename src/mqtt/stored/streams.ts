@@ -11,6 +11,7 @@ import {
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { nameHash } from '../../base/name-hash.ts';
+import { sleep } from '../../platform/waits.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isInsertableSubject } from '../../subject/validate.ts';
 import { isSendable } from '../message/headers.ts';
@@ -32,14 +33,28 @@ export interface FoundStreams {
   readonly replicas: number;
 }
 
+/** A restore that has deleted a stream takes its name within this time. */
+const restoreWaitMs = 3000;
+
 export async function ensureStreams(js: JsClient): Promise<FoundStreams> {
   const one = { max_msgs_per_subject: 1 };
   const interest = { retention: 'interest' };
+  const foundSessions = ensureStream(
+    js,
+    streams.sessions,
+    utf8FromLatin1(sessionSubject(js.domain, '>')),
+    one,
+  );
+  // A new stream would lack the consumers of the sessions, and so acknowledge messages that nobody gets.
+  const awaitRestore = async (): Promise<void> => {
+    const { last_seq } = objectOf((await foundSessions).state);
+    if (countOf(last_seq) > 0) await sleep(js.host.timers, restoreWaitMs);
+  };
   const infos = await Promise.all([
-    ensureStream(js, streams.sessions, utf8FromLatin1(sessionSubject(js.domain, '>')), one),
+    foundSessions,
     ensureStream(js, streams.retained, `${prefixes.retained}>`, one),
-    ensureStream(js, streams.messages, `${prefixes.messages}>`, interest),
-    ensureStream(js, streams.releases, '$MQTT.out.>', interest),
+    ensureStream(js, streams.messages, `${prefixes.messages}>`, interest, awaitRestore),
+    ensureStream(js, streams.releases, '$MQTT.out.>', interest, awaitRestore),
     ensureStream(js, streams.unreleased, `${prefixes.unreleased}>`, {
       ...one,
       discard: 'new',
@@ -81,12 +96,14 @@ async function ensureStream(
   name: string,
   subject: string,
   rest: Json,
+  beforeCreate?: () => Promise<void>,
 ): Promise<Json> {
   const found = await js.api('STREAM.INFO', name).catch(tolerate(errorCodes.streamNotFound));
   if (found !== undefined) {
     warnOfReplicas(js, name, countOf(objectOf(found.config).num_replicas));
     return found;
   }
+  await beforeCreate?.();
   await createReplicated(js, name, { name, subjects: [subject], storage: 'file', ...rest });
   return await js.api('STREAM.INFO', name);
 }

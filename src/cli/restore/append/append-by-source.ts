@@ -91,12 +91,23 @@ export async function drainCarrier(
 ): Promise<void> {
   const { login } = target;
   const ask = async (): Promise<string | undefined> => {
+    await purgeCopied(target, name);
     const left = countOf(objectOf((await login.insist(`STREAM.INFO.${name}`)).state).messages);
     // An application that updates the stream removes the source, so it is checked each time.
     await setSource(target, name, left > 0);
     return left > 0 ? `${counted(left, 'message')} left in ${name}` : undefined;
   };
   await waitFor(ask, 2 * login.timeoutMs, onProgress);
+}
+
+/** A source that was removed and added again continues behind its last copy, and never acknowledges the messages before that. */
+async function purgeCopied({ login, stream }: Target, name: string): Promise<void> {
+  const { sources } = await login.insist(`STREAM.INFO.${stream}`);
+  const source = listOf(sources)
+    .map(objectOf)
+    .find((one) => one.name === name);
+  const copied = countOf(source?.seq);
+  if (copied > 0) await login.insist(`STREAM.PURGE.${name}`, { seq: copied + 1 });
 }
 
 export async function setSource(

@@ -26,7 +26,7 @@ export async function appendStream(target: Target): Promise<void> {
     );
   const result = await withProgress(`Adding to ${label}`, async (onProgress) => {
     // With interest retention, a message stays only if its consumer is there.
-    await addMissingConsumers(target, await savedConsumersOf(folder));
+    await addMissingConsumers(target);
     if (countOf(saved.state.messages) === 0) return 'The backup has none.';
     if (!isKeyed(config)) return appendBySource(target, info, onProgress);
     if (config.discard !== 'new') checkRoom(info, saved.state);
@@ -59,9 +59,10 @@ async function savedConsumersOf(folder: string): Promise<Json[]> {
   });
 }
 
-/** Creates those of the durable consumers that the stream lacks. It warns of each that the servers refuse. */
-async function addMissingConsumers(target: Target, configs: Iterable<Json>): Promise<void> {
-  const { login, stream } = target;
+/** Creates those of the saved durable consumers that the stream lacks. It warns of each that the servers refuse. */
+export async function addMissingConsumers(target: Target): Promise<void> {
+  const { login, stream, folder } = target;
+  const configs = await savedConsumersOf(folder);
   const infos = await login.whenAvailable(() => login.consumerInfos(stream));
   const present = new Set(infos.map(({ name }) => name));
   for (const config of configs) {

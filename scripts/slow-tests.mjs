@@ -112,6 +112,7 @@ export const slowTests = [
   'replication/healing.test.ts',
   'replication/inherited-ids.test.ts',
   'replication/copies-continue.test.ts',
+  'replication/source-start.test.ts',
   'replication/keys.test.ts',
   'dashboard/findings.test.ts',
   'dashboard/scope.test.ts',

@@ -217,6 +217,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['If an origin has [another history](TROUBLESHOOTING.md#an-origin-has-another-history)', 'test/replication/origin-history.test.ts', 'R${replicas}: a stopped mirror stays so after a restart, and goes on when its history is back'],
   ['Stream info shows an error when', 'test/jetstream/imported-streams.test.ts', 'mirrors and sources read through an imported API, and follow its coming and going'],
   ['When the import for flow control', 'test/jetstream/imported-streams.test.ts', 'where answers to flow control do not reach the origin a mirror goes on, slowly, and says so'],
+  ['A source that has copied nothing yet', 'test/replication/source-start.test.ts', 'an origin that was away is copied from its first message: ${variant}'],
   ['After a crash a source continues', 'test/jetstream/sourcing-faults.test.ts', 'through failing disks and power cuts a mirror stays a copy, and a source brings each message once'],
   ['When a mirror or source is', 'test/jetstream/sourcing-leftovers.test.ts', 'the deletion is repeated while the origin is away, and the log says when it never came back'],
   ['A heartbeat can make a mirror', 'test/jetstream/odd-input.test.ts', 'a heartbeat cannot make a mirror publish anywhere but to flow control'],

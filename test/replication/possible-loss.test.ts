@@ -111,6 +111,41 @@ test('a durable consumer that has lost its only replica is a finding, and one lo
   );
 });
 
+for (const num_replicas of [1, 3]) {
+  test(`so is one whose folder alone is gone, in a stream with ${num_replicas} replicas`, async () => {
+    const cluster = await SimJsCluster.start();
+    await addStream(cluster.client(), 'S', { num_replicas });
+    await addConsumer(cluster.client(), 'S', 'single', { num_replicas: 1 });
+    const owner = await cluster.leaderOf('S', 'single');
+    await cluster.sleep(3000);
+    // The owner stops last, so that it cannot move the consumer away.
+    for (const node of [...cluster.others(owner), owner]) await node.stop();
+    await removeFolder(cluster, owner, 'A/streams/S/obs/single');
+    await cluster.startAll();
+    await cluster.sleep(15_000);
+    assert.equal(await cluster.leaderOf('S', 'single'), owner);
+    assert.deepEqual(await lossesOf(cluster), ['possible_loss S']);
+  });
+}
+
+test('a consumer that was assigned to a server that was down, or deleted just before a crash, is none', async () => {
+  const cluster = await SimJsCluster.start();
+  await addStream(cluster.client(), 'S', { num_replicas: 1 });
+  for (const name of ['kept', 'deleted']) await addConsumer(cluster.client(), 'S', name);
+  const owner = await cluster.leaderOf('S');
+  const client = cluster.client(cluster.others(owner)[0]);
+  if ((await cluster.metaLeader()) === owner)
+    await cluster.client(undefined, 'SYS').api('META.LEADER.STEPDOWN');
+  await cluster.sleep(3000);
+  await client.api('CONSUMER.DELETE.S.deleted');
+  owner.powerCut();
+  const config = { durable_name: 'late', ack_policy: 'explicit' };
+  await client.tryApi('CONSUMER.CREATE.S.late', { stream_name: 'S', config });
+  await owner.start();
+  assert.equal(await cluster.leaderOf('S', 'late'), owner);
+  assert.deepEqual(await lossesOf(cluster), []);
+});
+
 test('new groups whose first election a crash of all servers has interrupted raise nothing, nor do streams in memory', async (t) => {
   const cluster = await SimJsCluster.start();
   await addStream(cluster.client(), 'M', { storage: 'memory' });

@@ -64,7 +64,10 @@ export interface ClusterContext {
   };
   readonly losses: PossibleLosses;
   /** See loss/store-progress.ts. */
-  readonly progress: { readonly isFirstRun: boolean };
+  readonly progress: {
+    readonly isFirstRun: boolean;
+    mayHaveHadFiles(consumer: Assignment): boolean;
+  };
   /** See handovers.ts. */
   readonly handovers: {
     of(asset: LocalAsset): Handover;

@@ -86,6 +86,10 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
   restores: { seeds: 8, reaches: ['$SYS.JSC.CONSUMER.ASSIGNMENT.CREATE'] },
   balance: { seeds: 4, reaches: ['$JSC.TNATSD.LOAD.*', '$JSC.TNATSD.LEAD.*', '$JSC.R.*'] },
   moves: { seeds: 4, reaches: ['$JSC.TNATSD.LEAVE', '$JSC.TNATSD.RESTART'] },
+  losses: {
+    seeds: 4,
+    reaches: ['$JSC.TNATSD.PROGRESS.*', '$JSC.TNATSD.CREATION', '$SYS.JSC.TNATSD.DISMISS_LOSSES'],
+  },
   offloading: { seeds: 4, reaches: ['$JSC.TNATSD.OFFLOAD.*', '$JSC.TNATSD.HOLD.ALL'] },
   hub: { seeds: 4, reaches: ['$JSC.TNATSD.LEAFHOLD.*'] },
   origins: { seeds: 4, reaches: ['$JSC.R.*', '$JS.M.*', '$JS.S.*'] },

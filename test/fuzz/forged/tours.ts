@@ -1,6 +1,7 @@
 /** What makes servers listen and ask. Nothing here expects an answer: any may be forged. */
 
 import { generate, type Packet } from 'mqtt-packet';
+import { dismissLossesSubject } from '../../../src/jetstream/recovery/recovery-protocol.ts';
 import { publicKeyOf } from '../../conformance/keys.ts';
 import { findingsOf } from '../../dashboard/sim-findings.ts';
 import { decodePacket, firstPacket } from '../../mqtt/harness/packets.ts';
@@ -555,6 +556,22 @@ async function moves(cluster: SimJsCluster, answers: string[]): Promise<void> {
   answers.push(JSON.stringify(await findingsOf(cluster, node)));
 }
 
+/** A server loses its disk. The loss of its stream is accepted, and the findings are dismissed. */
+async function losses(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const before = new Visitor(cluster, answers);
+  const node = cluster.node((await before.stream('o', { num_replicas: 1 })).cluster.leader);
+  for (const name of ['a', 'b', 'c']) await before.stream(name);
+  await cluster.sleep(3000);
+  await node.wipe();
+  await node.start();
+  await cluster.sleep(15_000);
+  answers.push(JSON.stringify(await findingsOf(cluster, node)));
+  const accept = { tnatsd_recovery: { action: 'accept', server: node.name } };
+  await new Visitor(cluster, answers).api('STREAM.RESTORE.o', accept);
+  const admin = new Visitor(cluster, answers, 'SYS');
+  for (let i = 0; i < 4; i++) await admin.ask(dismissLossesSubject, {});
+}
+
 const callout = `accounts { A { users: [{ user: a, password: a }] }, B {} }
 authorization { auth_callout { issuer: ${publicKeyOf('account-issuer')}, account: A, auth_users: [a] } }`;
 
@@ -618,6 +635,13 @@ export const tours = {
     only: /^\$JSC\.TNATSD\.(LEAVE|RESTART)/,
     start: three,
     play: moves,
+  },
+  losses: {
+    accounts: ['SYS'],
+    oneIn: 1,
+    only: /^\$JSC\.R\.|\.TNATSD\.(PROGRESS|CREATION|DISMISS)/,
+    start: three,
+    play: losses,
   },
   offloading: {
     accounts: ['SYS'],

@@ -5,15 +5,19 @@
  * After a start, a server first asks each peer what it remembers. Until the response has come, the votes between the two wait
  * (replication/driver/vote-gate.ts), and the peer is told nothing new. If the peer knows more than the store, all members that have
  * not caught up yet are in doubt. A position is announced only when it is durable, so a crash never looks like an older copy.
+ *
+ * The same file says up to when this server has created its consumers. That tells a consumer whose files are lost from a new one.
  */
 import { Buffer } from 'node:buffer';
-import { objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
+import { countOf, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { SmallFile } from '../../../store/small-file.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import type { ClusterPart } from '../cluster-part.ts';
+import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
+import { createdNsOf } from '../group/asset-id.ts';
+import type { Assignment } from '../group/assignment.ts';
 import { holdersOf, isSameSet, without } from '../place/peer-sets.ts';
 import {
   advanced,
@@ -47,15 +51,18 @@ interface Saved {
   readonly verdict: Verdict;
   /** What this server remembers of the others. */
   readonly peers: ReadonlyMap<PeerId, Position>;
+  /** The durable consumers of this server with a creation time up to this one have had files here. */
+  readonly consumersMs: number;
 }
 
-const blank: Saved = { history: [], verdict: 'same', peers: new Map() };
+const blank: Saved = { history: [], verdict: 'same', peers: new Map(), consumersMs: 0 };
 
 const file = new SmallFile<Saved>({
   name: 'progress.tnatsd',
   ifMissing: blank,
   ifDamaged: blank,
-  decode: ({ history, verdict, peers }) => ({
+  decode: ({ history, verdict, peers, consumersMs }) => ({
+    consumersMs: countOf(consumersMs),
     history: decodeHistory(history),
     verdict: verdict === 'older copy' || verdict === 'other store' ? verdict : 'same',
     peers: new Map(
@@ -65,7 +72,7 @@ const file = new SmallFile<Saved>({
       }),
     ),
   }),
-  encode: ({ history, verdict, peers }) => ({ history, verdict, peers: Object.fromEntries(peers) }),
+  encode: (saved) => ({ ...saved, peers: Object.fromEntries(saved.peers) }),
 });
 
 const subject = '$JSC.TNATSD.PROGRESS';
@@ -74,6 +81,9 @@ const everyMs = 1000;
 const askAgainMs = 50;
 /** A disk that has refused the file is left alone for so many rounds. */
 const pauseRounds = 30;
+
+const createdMsOf = (assignment: Assignment): number =>
+  Number(createdNsOf(assignment) / 1_000_000n);
 
 export class StoreProgress implements ClusterPart {
   /** No version that records its progress has used this store before. */
@@ -87,6 +97,11 @@ export class StoreProgress implements ClusterPart {
   /** The peers that have said what they remember, with the last position that each has confirmed since. */
   private readonly compared = new Map<PeerId, Position | undefined>();
   private readonly asking = new Set<PeerId>();
+  /** The store is empty, damaged or an older copy, so it cannot say which consumers this server has had. */
+  private mayHaveForgotten = false;
+  private consumersAtStartMs = 0;
+  private consumersMs = 0;
+  private newestConsumerMs = 0;
   private activity = 0;
   private isChanged = true;
   private isSaving = false;
@@ -105,12 +120,15 @@ export class StoreProgress implements ClusterPart {
     this.isFirstRun = saved.history.length === 0;
     this.history = withNewRun(saved.history, random.bytes(9).toString('base64url'));
     this.verdict = saved.verdict;
+    this.consumersAtStartMs = this.consumersMs = saved.consumersMs;
     for (const [peer, position] of saved.peers) this.remembered.set(peer, position);
     if (this.verdict !== 'same') groups.doubtAll();
   }
 
+  /** Call it before the meta group starts. */
   start(): void {
-    const { js, system, self } = this.cluster;
+    const { js, system, self, meta } = this.cluster;
+    this.mayHaveForgotten = meta.group.core.isInDoubt;
     system.subscribe(`${subject}.${self}`, (_subject, reply, _header, request) =>
       this.respond(reply, request),
     );
@@ -126,6 +144,16 @@ export class StoreProgress implements ClusterPart {
   onPeerArrived(): void {
     for (const peer of this.compared.keys()) this.compared.set(peer, undefined);
     this.askAll();
+  }
+
+  onAssetChange({ assignment }: LocalAsset): void {
+    if (assignment.kind === 'consumer' && assignment.config.durable_name)
+      this.newestConsumerMs = Math.max(this.newestConsumerMs, createdMsOf(assignment));
+  }
+
+  /** For a durable consumer that was assigned to this server before the start. */
+  mayHaveHadFiles(consumer: Assignment): boolean {
+    return this.mayHaveForgotten || createdMsOf(consumer) <= this.consumersAtStartMs;
   }
 
   /** Whether the votes between this server and the peer have to wait. If so, the peer is asked at once. */
@@ -152,10 +180,19 @@ export class StoreProgress implements ClusterPart {
     }
     this.activity = activity;
     this.settleVerdict();
+    this.noteConsumers();
     if (this.pausedRounds > 0) this.pausedRounds--;
     else if (this.isChanged) void this.save();
     this.askAll();
     this.cluster.groups.votes.release();
+  }
+
+  /** Consumers are created side by side, so the newest stands for the older ones only while none is under way. */
+  private noteConsumers(): void {
+    const { meta, assets } = this.cluster;
+    if (this.newestConsumerMs <= this.consumersMs || !meta.hasCaughtUp || !assets.isIdle) return;
+    this.consumersMs = this.newestConsumerMs;
+    this.isChanged = true;
   }
 
   /** A number that changes when something is stored, so that an idle server writes nothing. */
@@ -174,13 +211,18 @@ export class StoreProgress implements ClusterPart {
   private async save(): Promise<void> {
     const { js, groups, meta } = this.cluster;
     if (this.isSaving || groups.error !== undefined) return;
-    const { history, verdict, remembered: peers, members } = this;
+    const { history, verdict, remembered: peers, members, consumersMs } = this;
     if (meta.hasCaughtUp)
       for (const peer of without([...peers.keys()], members)) peers.delete(peer);
     this.isChanged = false;
     this.isSaving = true;
     const folder = js.host.systemAccount.name;
-    const isSaved = await file.commit(js.committer, folder, { history, verdict, peers });
+    const isSaved = await file.commit(js.committer, folder, {
+      history,
+      verdict,
+      peers,
+      consumersMs,
+    });
     this.isSaving = false;
     if (isSaved) {
       this.durable = history.at(-1);
@@ -256,6 +298,7 @@ export class StoreProgress implements ClusterPart {
       `JetStream has ${verdict === 'older copy' ? 'an older copy of the store' : 'another store than the one'} that ${peers.table.nameOf(peer)} remembers of this server. ` +
         'Until a group has caught up, it elects a leader only with a majority of the other servers, or with the votes of all servers',
     );
+    this.mayHaveForgotten = true;
     this.history = withLostRun(this.history, remembered);
     if (this.verdict !== 'older copy') this.verdict = verdict;
     this.isChanged = true;

@@ -28,7 +28,7 @@ export interface Assigned {
   readonly isShared: boolean;
   /** The start has found a folder of its Raft group. */
   readonly hasGroupFolder: boolean;
-  /** It is a stream on disk, and only this server holds its data. */
+  /** It is a stream or a durable consumer on disk, and only this server holds its data. */
   readonly isOnlyCopy?: boolean;
   /** Of such a stream: as far as anybody knows, no server has created it yet. */
   readonly mayBeUncreated?: boolean;

@@ -47,13 +47,14 @@ export function plan(facts: Facts): Step {
   return planForeign(stored, { owner, wanted }, facts);
 }
 
-function planAbsent(wanted: Assigned | undefined, { tenures, isCaughtUp }: Facts): Step {
+function planAbsent(wanted: Assigned | undefined, { kind, tenures, isCaughtUp }: Facts): Step {
   if (wanted === undefined) return { action: 'none' };
   if (wanted.isOnlyCopy !== true || tenures.at(-1)?.isOfThisRun === true)
     return { action: 'create' };
-  // The assignment in the own log may be from before the stream was created, or deleted.
+  // The assignment in the own log may be from before it was created, or deleted.
   if (!isCaughtUp) return { action: 'wait' };
-  return wanted.mayBeUncreated === true
+  // A consumer can begin again, because its stream has the messages. That is reported.
+  return kind === 'consumer' || wanted.mayBeUncreated === true
     ? { action: 'create' }
     : { action: 'offline', because: 'missing' };
 }

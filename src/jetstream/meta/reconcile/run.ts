@@ -138,7 +138,7 @@ function assignedOf(
 ): Assigned {
   const { group } = assignment;
   const isOnlyCopy =
-    assignment.kind === 'stream' &&
+    (assignment.kind === 'stream' || Boolean(assignment.config.durable_name)) &&
     assignment.unsupported === undefined &&
     group.store === 'file' &&
     isSameSet(holdersOf(group), [view.self]);
@@ -148,6 +148,7 @@ function assignedOf(
     isShared: holdersOf(group).some((peer) => peer !== view.self),
     hasGroupFolder: view.hasGroupFolder(group.name),
     isOnlyCopy,
-    mayBeUncreated: isOnlyCopy && view.mayBeUncreated(assignment, tenure),
+    mayBeUncreated:
+      isOnlyCopy && assignment.kind === 'stream' && view.mayBeUncreated(assignment, tenure),
   };
 }

@@ -264,17 +264,18 @@ export class StreamReconciler {
 
   /** The replica of a stream comes back from the other servers, but a consumer that only this server had begins again. */
   private noteLostState(wanted: ConsumerAssignment, consumer: AssetRecord): void {
-    const { self, losses } = this.parts.cluster;
+    const { self, losses, progress } = this.parts.cluster;
     const { config, group } = wanted;
     const { streamRecord } = this;
     const isOld = ({ history }: AssetRecord): boolean =>
       history.tenures.at(-1)?.isOfThisRun !== true;
-    const hasLostFolder = streamRecord.running?.wasThere === false && isOld(streamRecord);
+    const wasThere = streamRecord.running?.wasThere === true;
     const isOnlyCopy = group.store === 'file' && isSameSet(holdersOf(group), [self]);
     // A stream with one replica that begins empty is new, and so are its consumers.
     const isShared = streamRecord.wanted && isReplicated(streamRecord.wanted.group);
-    if (config.durable_name && isOnlyCopy && hasLostFolder && isShared && isOld(consumer))
-      losses.add('consumer state', wanted);
+    const isSameStream = wasThere || (isShared && isOld(streamRecord));
+    const hasRun = isSameStream && isOld(consumer) && progress.mayHaveHadFiles(wanted);
+    if (config.durable_name && isOnlyCopy && hasRun) losses.add('consumer state', wanted);
   }
 
   private noteComplete(stream: Stream): void {

@@ -20,6 +20,7 @@ export const slowTests = [
   'recovery/repair.test.ts',
   'recovery/lost-volume.test.ts',
   'replication/possible-loss.test.ts',
+  'replication/no-false-loss.test.ts',
   'replication/missing-stream.test.ts',
   'recovery/from-bucket.test.ts',
   'recovery/undelete.test.ts',

@@ -135,7 +135,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['With `monitor_cluster`, the dashboard and `/findings`', 'test/dashboard/scope.test.ts', 'a user of the system account sees all, and no other user does'],
   ['Only pages on the same host', 'test/options/monitor-origins.test.ts', 'by default only programs and pages on the same host can read the monitoring port'],
   ['`/stopz` says', 'test/replication/can-stop.test.ts', 'a leader may not stop while its followers have no route to each other'],
-  ['[A port without a login]', 'test/options/open-ports.test.ts', '-t, the log and the findings report a cluster port without a login'],
+  ['[A port without a login]', 'test/options/open-ports.test.ts', '-t, the log and the findings report a cluster port until it has a login'],
   ['With `jsonp: true` the monitoring pages', 'src/monitor/router.test.ts', 'JSONP only with the option, only for documents, only for names'],
   ["/stacksz shows Node's active resources. /debug/vars", 'test/conformance/differences.test.ts', '/stacksz tells the active resources, /debug/vars the memory of V8'],
   ['/connz shows the JWT of a', 'src/monitor/connz.test.ts', 'a JWT is shown on request and when it is no secret, open or closed'],

@@ -12,9 +12,9 @@ import {
   textOf,
 } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
+import { missingDataText } from '../../jetstream/recovery/recovery-protocol.ts';
 import { parseFreeDuration } from '../../options/read/quantities.ts';
 import { type CommandLine, timeoutFlag, UsageError } from '../command-line.ts';
-import { missingDataText } from '../../jetstream/recovery/recovery-protocol.ts';
 import {
   checked,
   isApiError,

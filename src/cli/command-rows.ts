@@ -1,5 +1,6 @@
 /** The commands beside the server. Their parsing, their help, the man page and completion all come from this table. */
 import { type CommandRow, flag } from './command-flag.ts';
+import { type CommandName, commandSummaries } from './command-summaries.ts';
 
 const usualCodes = '0 success, 1 failure, 2 the command is wrong';
 const responseTimeout = flag(
@@ -67,11 +68,8 @@ export const restoreSources = {
   },
 };
 
-const rows = [
-  {
-    name: 'demo',
-    synopsis: '[options]',
-    doc: 'Start a cluster of three servers on this machine, to try it out',
+const details: Record<CommandName, Omit<CommandRow, 'name' | 'synopsis' | 'doc'>> = {
+  demo: {
     details:
       'They listen on 127.0.0.1, with JetStream, a system account and the dashboard. Ctrl-C stops them and deletes their data.',
     flags: [
@@ -98,19 +96,13 @@ const rows = [
     ],
     misuseCode: 1,
   },
-  {
-    name: 'mkpasswd',
-    synopsis: '[-p] [-c cost]',
-    doc: 'Generate a password and its bcrypt hash',
+  mkpasswd: {
     flags: [
       flag('-p', 'Read the password from standard input instead of generating one'),
       flag('-c <cost>', 'Cost of the hash, 4 to 31 (default: 11)'),
     ],
   },
-  {
-    name: 'store',
-    synopsis: '<command> -sd <dir>',
-    doc: 'Apply the journal to the stream files, manage quarantined streams, move streams into a cluster',
+  store: {
     details:
       'Without --context, only list and delete can be used while a server is running on the directory.',
     flags: [
@@ -166,28 +158,19 @@ const rows = [
       },
     ],
   },
-  {
-    name: 'doctor',
-    synopsis: '<url>...',
-    doc: 'Report problems of a server or its cluster, and how to fix them',
+  doctor: {
     details: '<url> is the monitoring port of a server, such as http://127.0.0.1:8222.',
     flags: [flag('--json', 'Print the findings as JSON')],
     exitCodes: '0 no findings, 1 warnings, 2 critical findings, 3 a server could not be queried',
     misuseCode: 3,
   },
-  {
-    name: 'reload',
-    synopsis: '[<pid>]',
-    doc: 'Reload the configuration of a server on this machine, and wait for the result',
+  reload: {
     details:
       'This includes its certificates. <pid> is the process id of the server, or its pid file. It is not needed if only one server runs.',
     flags: [flag('--timeout <time>', 'How long to wait for the result (default: 30s)')],
     exitCodes: '0 reloaded, 1 the reload failed, 2 the result is unknown or the command is wrong',
   },
-  {
-    name: 'can-stop',
-    synopsis: '<url>',
-    doc: 'Check that every stream and consumer keeps its majority if this server stops',
+  'can-stop': {
     details:
       'It stops nothing. <url> is the monitoring port of the server, such as http://127.0.0.1:8222. After a safe result, the checks of other servers count this one as stopped for a minute.',
     flags: [
@@ -201,10 +184,7 @@ const rows = [
     ],
     exitCodes: '0 safe, 1 not safe, 2 the server could not be queried or the command is wrong',
   },
-  {
-    name: 'backup',
-    synopsis: '<command> <dir>',
-    doc: 'Back up the streams of all accounts, verify a backup, or restore it',
+  backup: {
     details: `Each <context> is the name of a context of the nats CLI, the path of a context file, or a URL. Name one for each account, and for each JetStream domain in which the account has streams. The default is the selected context. ${variables}`,
     verbs: [
       {
@@ -251,10 +231,7 @@ const rows = [
     ],
     exitCodes: usualCodes,
   },
-  {
-    name: 'restore',
-    synopsis: '<stream>',
-    doc: 'Undelete a stream, or bring it into running servers from the quarantine, a backup or the bucket',
+  restore: {
     details: `<stream> may also be the name of a key-value bucket or an object store. A stream of that name is replaced only if it never had a message. Repeat the command to continue an interrupted restore. ${variables}`,
     flags: [
       context,
@@ -270,10 +247,7 @@ const rows = [
     groups: Object.values(restoreSources),
     exitCodes: usualCodes,
   },
-  {
-    name: 'repair',
-    synopsis: '<stream>',
-    doc: 'Show the replicas of a damaged stream, and accept its loss or choose a replica',
+  repair: {
     details: `<stream> may also be the name of a key-value bucket or an object store. The command waits for repairs that are under way. Repeat it if it is interrupted. ${variables}`,
     flags: [context, responseTimeout],
     groups: [
@@ -290,18 +264,12 @@ const rows = [
     ],
     exitCodes: '0 the stream is sound, 1 it is not, 2 the command is wrong',
   },
-  {
-    name: 'declarations',
-    synopsis: '<url>...',
-    doc: 'Print the streams of running servers as declarations',
+  declarations: {
     details:
       'The output is a file for the option "declarations", with the streams, durable consumers and buckets. <url> is the monitoring port of a tnatsd or nats-server, such as http://127.0.0.1:8222. Each server reports only its own data, so list all servers of a cluster.',
     flags: [flag('--json', 'Print JSON instead of the configuration file format')],
   },
-  {
-    name: 'oidc',
-    synopsis: 'check -c <file>',
-    doc: 'Explain why the OpenID Connect token on standard input is accepted or refused',
+  oidc: {
     flags: [flag('-c, --config <file>', 'The configuration file with the oidc block')],
     verbs: [
       {
@@ -313,10 +281,7 @@ const rows = [
     exitCodes:
       '0 accepted, 1 refused, 2 invalid command or configuration, 3 the keys could not be fetched',
   },
-  {
-    name: 'offload',
-    synopsis: '<command> -c <file>',
-    doc: 'Test the S3 bucket of the offload block, list the streams in it, or restore or discard one',
+  offload: {
     flags: [flag('-c, --config <file>', 'The configuration file with the offload block')],
     verbs: [
       {
@@ -360,18 +325,16 @@ const rows = [
     ],
     exitCodes: '0 success, 1 failure, 2 invalid command or configuration',
   },
-  {
-    name: 'completion',
-    synopsis: '<shell>',
-    doc: 'Print the shell completion script for bash, zsh or fish',
+  completion: {
     verbs: [
       { name: 'bash', synopsis: '', doc: 'prints the script for bash.' },
       { name: 'zsh', synopsis: '', doc: 'prints the script for zsh.' },
       { name: 'fish', synopsis: '', doc: 'prints the script for fish.' },
     ],
   },
-  { name: 'man', synopsis: '', doc: 'Print the man page' },
-] as const satisfies readonly CommandRow[];
+  man: {},
+};
 
-export type CommandName = (typeof rows)[number]['name'];
-export const commandRows: readonly (CommandRow & { readonly name: CommandName })[] = rows;
+export const commandRows: readonly CommandRow[] = commandSummaries.map((summary) =>
+  Object.assign({}, summary, details[summary.name]),
+);

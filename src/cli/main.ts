@@ -9,7 +9,7 @@ import { nodeConfigFiles } from '../platform/node/node-config-files.ts';
 import { atOnce } from '../platform/work-turns.ts';
 import { ProgramServer } from '../server/program-server.ts';
 import { NodeNetwork } from '../transport/node-network.ts';
-import { type CommandName, commandRows } from './command-rows.ts';
+import { type CommandName, commandSummaries } from './command-summaries.ts';
 import { asksForTable, type ConfigureParts, configure, type Outcome } from './configure.ts';
 import { print } from './print.ts';
 import { nameProcess } from './process-name.ts';
@@ -91,11 +91,11 @@ async function readers(
 /** The program: `args` are the words after its name. */
 async function main(scriptPath: string | undefined, args: readonly string[]): Promise<void> {
   const program = programName(scriptPath);
-  const command = commandRows.find(({ name }) => name === args[0]);
+  const command = commandSummaries.find(({ name }) => name === args[0]);
   if (command !== undefined) {
     const { runCommand } = await import('./run-command.ts');
     process.exitCode = await runCommand(
-      command,
+      command.name,
       commandLoaders[command.name],
       args.slice(1),
       program,

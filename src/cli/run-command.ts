@@ -1,6 +1,7 @@
-import type { CommandRow } from './command-flag.ts';
 import { helpText, synopsisText } from './command-help.ts';
 import { type CommandLine, parseCommandLine, UsageError } from './command-line.ts';
+import { commandRows } from './command-rows.ts';
+import type { CommandName } from './command-summaries.ts';
 import { printable } from './doctor-verdict.ts';
 import { print } from './print.ts';
 
@@ -9,11 +10,12 @@ export type Command = (line: CommandLine, program: string) => number | Promise<n
 
 /** `args` are the words after the name of the command. Resolves with the exit code. */
 export async function runCommand(
-  row: CommandRow,
+  name: CommandName,
   load: () => Promise<Command>,
   args: readonly string[],
   program: string,
 ): Promise<number> {
+  const row = commandRows.find((one) => one.name === name)!;
   try {
     const line = parseCommandLine(row, args);
     if (!line.flags.has('help')) return await (await load())(line, program);

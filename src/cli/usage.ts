@@ -1,6 +1,6 @@
 import { type FlagRow, flagGroups } from '../options/flags.ts';
 import { curveNames, insecureCipherSuites, secureCipherSuites } from '../options/read/tls-names.ts';
-import { commandRows } from './command-rows.ts';
+import { commandSummaries } from './command-summaries.ts';
 
 const COLUMN = 37;
 
@@ -26,7 +26,7 @@ export function usageText(program: string): string {
   );
   const commands = [
     'Commands:',
-    ...commandRows.map(
+    ...commandSummaries.map(
       ({ name, synopsis, doc }) => `    ${program} ${name} ${synopsis}`.padEnd(COLUMN + 4) + doc,
     ),
     '',

@@ -1,6 +1,6 @@
 import { flagRows } from '../options/flags.ts';
 import { nearestKey } from '../options/read/nearest-key.ts';
-import { commandRows } from './command-rows.ts';
+import { commandSummaries } from './command-summaries.ts';
 import type { FlagError } from './go-flags.ts';
 
 /*
@@ -38,7 +38,7 @@ function meantFlag(name: string, dashes: string, value: string | undefined): str
   return `${nearest.length > 2 ? '--' : '-'}${nearest}${value === undefined ? '' : '=…'}`;
 }
 
-const commands = [...commandRows.map(({ name }) => name), 'help', 'version'];
+const commands = [...commandSummaries.map(({ name }) => name), 'help', 'version'];
 
 /** A word that is no command: perhaps the name of a configuration file. */
 export function wrongWordText(word: string): string {

@@ -2,7 +2,6 @@
 
 import { type Assignment, accountOf, labelOf } from '../jetstream/meta/group/assignment.ts';
 import type { JetStreamCluster } from '../jetstream/meta/jetstream-cluster.ts';
-import { cutOffError } from '../jetstream/meta/status/cut-off.ts';
 import { eachInPieces, type Pieces } from '../platform/work-turns.ts';
 import type { HealthzOptions } from './healthz.ts';
 import {
@@ -17,7 +16,7 @@ import {
 const assetsPerPiece = 256;
 
 export function readinessFindings(cluster: JetStreamCluster): Finding[] {
-  const error = cutOffError(cluster);
+  const error = cluster.cutOffError;
   return error === undefined ? [] : [serverFinding(error)];
 }
 

@@ -1,8 +1,7 @@
 /** The resources of the machine, from which limits are derived. */
 import { readFileSync, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
-import { type FolderIdentity, identifyFolder } from './files/folder-identity.ts';
-import { mountIdOf } from './files/mount-id.ts';
+import type { FolderIdentity } from './files/folder-identity.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
 import { collectSmallHeap } from './memory/node-memory.ts';
@@ -17,9 +16,9 @@ export interface Machine {
   /** A text that changes with every boot of the machine. Undefined: the system has none. */
   bootId?(): string | undefined;
   /** What tells a folder from its copies. Undefined: it does not exist. */
-  identifyFolder?(path: string): FolderIdentity | undefined;
+  identifyFolder?(path: string): Promise<FolderIdentity | undefined>;
   /** A text that changes when the file system of an existing path is mounted again. Undefined: the system does not say. */
-  mountId?(path: string): string | undefined;
+  mountId?(path: string): Promise<string | undefined>;
   /** The folder for temporary files. */
   tempDir(): string;
   /** Where a store without `store_dir` goes, if the machine has a better place than `temporaryStore`. */
@@ -54,8 +53,10 @@ export const nodeMachine: Machine = {
       return undefined;
     }
   },
-  identifyFolder: (path) => identifyFolder(path, nodeMachine.bootId?.()),
-  mountId: (path) => mountIdOf(path),
+  // Only offloading and clusters need these two, so most starts do not load them.
+  identifyFolder: async (path) =>
+    (await import('./files/folder-identity.ts')).identifyFolder(path, nodeMachine.bootId?.()),
+  mountId: async (path) => (await import('./files/mount-id.ts')).mountIdOf(path),
   tempDir: () => goTempDir(process.env, process.platform),
   defaultStore: (temporaryStore) =>
     chooseDefaultStore(temporaryStore, process.env.TNATSD_STORE_VOLUME),

@@ -17,7 +17,7 @@ function startOn(cluster: OffloadCluster, node: SimJsNode, changes?: Partial<Fol
   Object.assign(cluster.platform, {
     machine: {
       ...cluster.platform.machine,
-      identifyFolder: () => changes && { ...volume, ...changes },
+      identifyFolder: async () => changes && { ...volume, ...changes },
     },
   });
   return node.start();

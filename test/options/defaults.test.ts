@@ -163,7 +163,7 @@ const batches = () => batchLimits({ host: { options: optionsWith('jetstream {}')
 const inWords: Record<string, (place: PlacedRow) => void | Promise<void>> = {
   ...Object.fromEntries(
     ['unlimited', 'all', 'any', 'everything', 'everybody', 'off', 'forever', 'standard error']
-      .concat('the secure ones')
+      .concat('the secure ones', 'the same host')
       .map((words) => [words, assertUnset]),
   ),
   'for MQTT 5 only': () =>

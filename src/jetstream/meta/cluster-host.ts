@@ -11,8 +11,8 @@ export interface JetStreamClusterHost {
   readonly clusterName: string;
   /** See `Machine.bootId`. */
   readonly bootId?: string | undefined;
-  /** See `Machine.mountId`. */
-  mountId?(path: string): string | undefined;
+  /** That of the store: see `Machine.mountId`. */
+  readonly mountId?: string | undefined;
   /** How long the main thread has been busy since it started. It is 0 where that is not measured. */
   busyMs(): number;
   /** The servers that routes lead to, each once. */

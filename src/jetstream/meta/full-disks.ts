@@ -4,15 +4,16 @@
  *
  * A server that cannot store messages leaves all leading to the others. Its consumers would not even learn of new messages.
  */
+
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import type { PeerId } from '../../raft/words.ts';
 import { DiskReserve } from '../../store/disk-reserve.ts';
 import { StreamReplica } from '../replication/stream/stream-replica.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart } from './cluster-part.ts';
+import { majorityOf } from './majority.ts';
 import { reportBehind, reportEveryMs } from './peers/comeback.ts';
 import { UnfitLeadership } from './peers/unfit-leadership.ts';
-import { majorityOf } from './place/choose-peers.ts';
 
 type ClusterView = Pick<
   ClusterContext,

@@ -2,6 +2,7 @@
  * Decides when servers hold requests (deliver/holds.ts): before a leader on this server hands over, and when the route to a leader
  * is lost. A hold needs a successor that will end it, so all peers of the group must have the feature, and a majority must be there.
  */
+
 import { nameHash } from '../../base/name-hash.ts';
 import { type HoldOrder, type Holds, holdKey } from '../../deliver/holds.ts';
 import type { PeerId } from '../../raft/words.ts';
@@ -14,7 +15,7 @@ import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import { type Assignment, accountOf } from './group/assignment.ts';
 import { keyOf, metaOrder, orderFor, readOrders } from './hold-orders.ts';
-import { majorityOf } from './place/choose-peers.ts';
+import { majorityOf } from './majority.ts';
 
 type ClusterView = Pick<
   ClusterContext,

@@ -51,6 +51,7 @@ import { reportUntilCurrent } from './peers/comeback.ts';
 import { RememberedPeers } from './place/remembered-peers.ts';
 import { Questions } from './questions.ts';
 import { SharedUsage } from './shared-usage.ts';
+import { cutOffError } from './status/cut-off.ts';
 
 export class JetStreamCluster implements ClusterContext {
   readonly js: JetStream;
@@ -122,7 +123,7 @@ export class JetStreamCluster implements ClusterContext {
         host.bootId === undefined
           ? undefined
           : {
-              boot: cacheIdOf(host.bootId, host.mountId?.(storeDir)),
+              boot: cacheIdOf(host.bootId, host.mountId),
               isOn: () => js.host.options.jetstream.durability === 'replicated',
             },
     });
@@ -186,6 +187,10 @@ export class JetStreamCluster implements ClusterContext {
 
   get name(): string {
     return this.host.clusterName;
+  }
+
+  get cutOffError(): string | undefined {
+    return cutOffError(this);
   }
 
   get groupsPath(): string {

@@ -20,6 +20,7 @@ export async function openOffload(
   if (network.openHttp === undefined) throw new Error('this network has no HTTP');
   const { OffloadService, startsOf } = await import('./offload-starts.ts');
   const { bucket, endpoint } = settings;
+  const folder = await platform.machine.identifyFolder?.(js.storeDir);
   js.offload = new OffloadService({
     platform,
     settings,
@@ -28,7 +29,7 @@ export async function openOffload(
     logger,
     server: {
       place: `${platform.machine.hostName()}:${js.storeDir}`,
-      folder: platform.machine.identifyFolder?.(js.storeDir),
+      folder,
       cluster: js.isClustered ? options.cluster.name || 'without a name' : '',
     },
     marks: js.deletionMarks,

@@ -242,7 +242,8 @@ export class ServerJetStream {
   private async openCluster(jetstream: JetStream, clock: ClusterClock): Promise<void> {
     try {
       const { JetStreamCluster } = await import('../../jetstream/meta/jetstream-cluster.ts');
-      await JetStreamCluster.open(jetstream, this.clusterHost(clock));
+      const mountId = await this.platform.machine.mountId?.(jetstream.storeDir);
+      await JetStreamCluster.open(jetstream, this.clusterHost(clock, mountId));
     } catch (error) {
       await jetstream.close();
       throw error;
@@ -378,14 +379,14 @@ export class ServerJetStream {
     return done;
   }
 
-  private clusterHost(clock: ClusterClock): JetStreamClusterHost {
+  private clusterHost(clock: ClusterClock, mountId: string | undefined): JetStreamClusterHost {
     const { server } = this;
     const { links, accounts } = server;
     const hubs = () => links.leafNodes?.systemHubs() ?? [];
     return {
       clock,
       bootId: this.platform.machine.bootId?.(),
-      mountId: (path) => this.platform.machine.mountId?.(path),
+      mountId,
       busyMs: () => this.platform.processStats.busyMs?.() ?? 0,
       get clusterName() {
         return server.clusterName;

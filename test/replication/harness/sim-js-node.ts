@@ -96,7 +96,7 @@ export class SimJsNode implements JsNode {
     // Tests change the shared machine while servers run.
     const machine = Object.assign(Object.create(platform.machine), {
       bootId: () => `boot-${this.boots}`,
-      mountId: () => `mount-${this.mounts}`,
+      mountId: async () => `mount-${this.mounts}`,
       hostName: () => this.hostName,
     });
     const own = { ...platform, ...this.timeOf(life), disk, machine, random: this.newRandom() };

@@ -21,7 +21,7 @@ import { reportEveryMs, reportRestore } from '../assign/unfinished-restores.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { createdNsOf } from '../group/asset-id.ts';
 import { isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
-import { majorityOf } from '../place/choose-peers.ts';
+import { majorityOf } from '../majority.ts';
 import { RestoredCopy } from './restored-copy.ts';
 
 type ClusterView = Pick<

@@ -4,9 +4,10 @@
  * A group first grows by all its new peers and then shrinks by the old ones, one member at a time. An old one goes
  * only when a majority of those that stay has everything, and the leader goes last, by handing over.
  */
+
 import type { PeerId } from '../../../raft/words.ts';
 import type { AssignedGroup, DesiredGroup } from '../group/assignment.ts';
-import { majorityOf } from '../place/choose-peers.ts';
+import { majorityOf } from '../majority.ts';
 import {
   among,
   holdersOf,

@@ -1,8 +1,10 @@
 /** Which consumers can leave a server that is about to stop, and where they go. Pure. */
+
 import type { PeerId } from '../../../raft/words.ts';
 import { accountOf, type ConsumerAssignment, type MetaOp } from '../group/assignment.ts';
 import type { Assignments } from '../group/assignments.ts';
-import { majorityOf, type Topology } from '../place/choose-peers.ts';
+import { majorityOf } from '../majority.ts';
+import type { Topology } from '../place/choose-peers.ts';
 import {
   among,
   holdersOf,

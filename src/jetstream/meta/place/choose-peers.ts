@@ -6,6 +6,7 @@ import type { Random } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { reservedBytesOf } from '../../config/offload-keys.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
+import { majorityOf } from '../majority.ts';
 import { lackOf } from './needed-features.ts';
 import { hasTag, type Peer } from './peer.ts';
 import { Refusals } from './refusals.ts';
@@ -55,8 +56,6 @@ export interface PeerRequirements {
   /** The HA assets that a server would gain; without it the limit does not hold. */
   readonly haCost?: (id: PeerId) => number;
 }
-
-export const majorityOf = (count: number): number => Math.floor(count / 2) + 1;
 
 /** 0: it answers and has all assignments; 1: it lags; 2: it is offline. */
 export function absence(topology: Topology, id: PeerId): number {

@@ -1,4 +1,5 @@
 /** Lists of peers, and which of them an assignment means. */
+
 import type { PeerId } from '../../../raft/words.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { StreamConfig } from '../../config/stream-config.ts';
@@ -8,7 +9,7 @@ import type {
   ConsumerAssignment,
   StreamAssignment,
 } from '../group/assignment.ts';
-import { majorityOf } from './choose-peers.ts';
+import { majorityOf } from '../majority.ts';
 
 export type Peers = readonly PeerId[];
 

@@ -14,11 +14,11 @@ import type {
   ConsumerAssignment,
   StreamAssignment,
 } from '../group/assignment.ts';
+import { majorityOf } from '../majority.ts';
 import {
   absence,
   choosePeers,
   exceedsHaAssets,
-  majorityOf,
   type PeerRequirements,
   type Topology,
 } from './choose-peers.ts';

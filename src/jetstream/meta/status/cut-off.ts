@@ -5,9 +5,10 @@
  * if that cannot elect a meta leader, or has lost its gateways or its hub. Neither is a server that has not had a leader since its
  * start: the other servers may be started, or able to find it, only once it is ready.
  */
+
 import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import { majorityOf } from '../place/choose-peers.ts';
+import { majorityOf } from '../majority.ts';
 
 type ClusterView = Pick<ClusterContext, 'name' | 'self' | 'meta' | 'peers' | 'groups'>;
 

@@ -185,8 +185,8 @@ test('without JetStream: a route that was never there, and a gateway that is los
   const accounts =
     'accounts { A { users: [{ user: a, password: a }] }, SYS {} }, system_account: SYS';
   const gateway = (name: string, port: number, more = '') =>
-    `gateway { name: ${name}, listen: "127.0.0.1:${port}"\n${more} }`;
-  const toWest = `gateways: [{ name: west, url: "nats://127.0.0.1:${westPort}" }]`;
+    `gateway { name: ${name}, listen: "127.0.0.1:${port}", authorization { user: gate, password: secret }\n${more} }`;
+  const toWest = `gateways: [{ name: west, url: "nats://gate:secret@127.0.0.1:${westPort}" }]`;
   const startWest = async () => {
     const west = await startTestServer({ config: `${accounts}\n${gateway('west', westPort)}` });
     t.after(west.close);
@@ -195,6 +195,7 @@ test('without JetStream: a route that was never there, and a gateway that is los
   const west = await startWest();
   const cluster = await ProcessJsCluster.prepare(t, kinds, {
     accounts,
+    hasRouteLogin: true,
     own: (index) =>
       `monitor_cluster: true, stalled_after: 2s\n${gateway('C', ports[index]!, toWest)}`,
   });

@@ -340,6 +340,7 @@ test('JWTs of the operator, an account and a user that end soon', async (t) => {
   const [soon, later] = [await trust(inDays(5.5)), await trust(inDays(200))];
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd'], {
     accounts: soon,
+    hasRouteLogin: true,
   });
   await cluster.startAll();
   const exp = inDays(2.5);

@@ -116,12 +116,12 @@ test('a page of another origin, or under a name that was not given, gets no conn
     const { page } = await openTab(t, `${origin}/`);
     assert.equal(await page.evaluate(knock), outcome);
   }
-  for (const [name, wanted] of [
-    ['rebound.test', /add rebound.test to dashboard_hosts/],
-    ['own.test', /Subscribe to/],
-  ] as const) {
-    const tab = await openTab(t, `${base.replace('127.0.0.1', name)}/ui`);
-    await tab.press('Messages');
-    await tab.sees(wanted);
-  }
+  const pageAt = (name: string): string => `${base.replace('127.0.0.1', name)}/ui`;
+  const tab = await openTab(t, pageAt('own.test'), {}, pageAt('rebound.test'));
+  await tab.press('Messages');
+  await tab.sees(/Subscribe to/);
+  const refused = await tab.page.goto(pageAt('rebound.test'));
+  assert.equal(refused?.status(), 403);
+  assert.match(await refused.text(), /add the name to dashboard_hosts/);
+  assert.equal(await tab.page.evaluate(knock.replace('127.0.0.1', 'rebound.test')), 'out');
 });

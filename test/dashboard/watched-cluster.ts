@@ -21,6 +21,7 @@ export async function open(t: TestContext, kinds: TargetKind[]) {
   const websocket = `websocket { listen: "127.0.0.1:${await freePort()}", no_tls: true }`;
   const cluster = await ProcessJsCluster.start(t, kinds, {
     accounts,
+    hasRouteLogin: true,
     jetstream: 'max_memory_store: 1MB',
     own: (index) =>
       `server_tags: [n${index + 1}${index > 0 ? ', far' : ''}]\nmax_pending: 2MB\nlame_duck_grace_period: 90s\n${index === 0 ? `stalled_after: 2s\n${websocket}` : ''}`,

@@ -33,6 +33,8 @@ export interface JsClusterOptions {
   readonly jetstream?: string;
   /** More lines of the block `cluster`. */
   readonly cluster?: string;
+  /** Routes need a password, as the finding `port_open` asks where clients do. */
+  readonly hasRouteLogin?: boolean;
   /** More lines for the server with this index, from 0. */
   readonly own?: (index: number) => string;
 }
@@ -47,13 +49,22 @@ no_auth_user: a`;
 
 /** `listen` and `routes` are `host:port`. */
 export function nodeConfig(
-  { accounts = defaultAccounts, jetstream = '', cluster = '', own }: JsClusterOptions,
+  {
+    accounts = defaultAccounts,
+    jetstream = '',
+    cluster = '',
+    hasRouteLogin,
+    own,
+  }: JsClusterOptions,
   node: { index: number; storeDir: string; listen: string; routes: readonly string[] },
 ): string {
-  const routes = JSON.stringify(node.routes.map((route) => `nats://${route}`));
+  const [login, authorization] = hasRouteLogin
+    ? ['route:secret@', 'authorization { user: route, password: secret }\n']
+    : ['', ''];
+  const routes = JSON.stringify(node.routes.map((route) => `nats://${login}${route}`));
   return `${accounts}
 jetstream {\nstore_dir: ${JSON.stringify(node.storeDir)}\n${jetstream}\n}
-cluster {\nname: C\nlisten: "${node.listen}"\nroutes: ${routes}\n${cluster}\n}
+cluster {\nname: C\nlisten: "${node.listen}"\nroutes: ${routes}\n${authorization}${cluster}\n}
 ${own?.(node.index) ?? ''}\n`;
 }
 

@@ -90,7 +90,7 @@ export class CompactionPace {
     space.watchers.add(this.onShort);
     if (core.blocks.length === 1 && !this.isTailSparse) return;
     this.reserving ??= space.reserve
-      .keep(tail.blockBytesMax)
+      .keep(space.reserveFor(tail.blockBytesMax))
       .catch(() => {})
       .finally(() => {
         this.reserving = undefined;

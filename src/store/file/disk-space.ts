@@ -45,6 +45,12 @@ export class DiskSpace {
     return this.isLow || parts.isFull();
   }
 
+  /** The reserve for blocks of this size. On a tiny disk, a whole block would take the space that `max_file_store` leaves free. */
+  reserveFor(blockBytes: number): number {
+    const available = this.parts.availableBytes() ?? Number.POSITIVE_INFINITY;
+    return Math.max(1, Math.min(blockBytes, Math.floor(available / 8)));
+  }
+
   /** Call it a few times a second. */
   check(): void {
     const nowMs = this.parts.clock.monotonicMs();

@@ -29,6 +29,7 @@ npm run bench -- wide [options]: many short rows of ordinary operations; 2 round
 
   --only PATTERN   only the rows that match this regular expression, such as '^three: .*objects'
   --scale N        multiplies the data that the rows work on (1)
+  --profile        also says where the time of all threads goes; needs perf
 
 npm run bench -- large [options]: large requests and large data
 

@@ -21,6 +21,7 @@ import {
   SetupError,
   slowSyncPrefix,
 } from '../bench/toolchain.mjs';
+import { perfFlags } from '../bench/wide/perf.mjs';
 import { compareWide } from '../bench/wide/run.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
@@ -273,10 +274,12 @@ async function spread(options) {
 
 async function wide(options) {
   if (process.platform !== 'linux') throw new SetupError('the wide rows need Linux');
-  const context = await prepare({ ...options, 'no-noise': true });
+  const { profile, scale } = options;
+  const flags = [...options['node-flag'], ...(profile ? perfFlags : [])];
+  const context = await prepare({ ...options, 'no-noise': true, 'node-flag': flags });
   const run = { ...describeRun(options), servers: 'one for each setup' };
   printRun(run);
-  const rows = await compareWide({ ...context, scale: options.scale }, options.only);
+  const rows = await compareWide({ ...context, profile, scale }, options.only);
   printProblems(context.problems);
   console.log(`numbers in ${save(options, run, rows, context.problems)}`);
   return context.problems.length > 0 ? 1 : 0;

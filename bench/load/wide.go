@@ -30,10 +30,12 @@ const (
 	synced trait = "synced"
 	// The row gets new servers, and its step runs once, without a warm-up.
 	cold trait = "cold"
+	// The row has a steady rate, and its result is the latency.
+	paced trait = "paced"
 )
 
 func wideRows() []wideRow {
-	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows)
+	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, latencyRows)
 }
 
 func printWideRows() error {
@@ -54,8 +56,10 @@ func runWide(l *load) (out result, err error) {
 	} else {
 		repeat(one, length/2)
 	}
+	s.latencies = nil
 	w := openWindow(l.pid)
 	out = w.close(int64(repeat(one, length)))
+	out.percentiles(s.latencies)
 	err = troubled()
 	s.deleteStreams()
 	return out, err

@@ -21,6 +21,8 @@ var anyTime = context.Background()
 type scene struct {
 	*load
 	js jetstream.JetStream
+	// In nanoseconds, of a paced row.
+	latencies []int64
 }
 
 func check(err error) {

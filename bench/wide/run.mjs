@@ -4,6 +4,7 @@ import { mosquittoArms } from '../many-devices.mjs';
 import { runGenerator } from '../measure.mjs';
 import { roundOrder } from '../statistics.mjs';
 import { SetupError } from '../toolchain.mjs';
+import { removePerfMap, withPerf } from './perf.mjs';
 import { setups, startSetup } from './setups.mjs';
 import { renderHead, renderRow, renderSummary, summarize } from './table.mjs';
 
@@ -54,11 +55,16 @@ class RunningSetups {
     this.setup = row.setup;
     if (!this.running.has(arm))
       this.running.set(arm, await startSetup(this.context, row.setup, arm));
-    return runLoad(this.context, this.running.get(arm), row);
+    const servers = this.running.get(arm);
+    const load = () => runLoad(this.context, servers, row);
+    return this.context.profile && arm.id === 'tested' ? withPerf(servers.pids, load) : load();
   }
 
   async stop() {
-    for (const servers of this.running.values()) await servers.stop();
+    for (const servers of this.running.values()) {
+      await servers.stop();
+      servers.pids.forEach(removePerfMap);
+    }
     this.running.clear();
   }
 }

@@ -22,6 +22,10 @@ class Servers {
     this.arm = arm;
   }
 
+  get pids() {
+    return this.all.map(({ pid }) => pid);
+  }
+
   newStore() {
     this.stores.push(freshStore(this.context.storeParent));
     return this.stores.at(-1).path;

@@ -25,6 +25,7 @@ export function summarize({ title, setup, traits }, { tested, reference }) {
     traits,
     speed: compare('rate', true),
     cpuNs: compare('server_cpu_ns', false),
+    ...(traits === 'paced' && { p50: compare('p50_us', false), p99: compare('p99_us', false) }),
   };
 }
 
@@ -38,8 +39,10 @@ export function renderHead() {
   ].join('\n');
 }
 
-export function renderRow({ title, traits, speed, cpuNs }) {
-  return line(traits === '' ? title : `${title} (${traits})`, [
+export function renderRow({ title, traits, speed, cpuNs, p50, p99 }) {
+  const latency = (what, { tested, reference, ratio }) =>
+    line(`  ${what} in µs`, [figure(tested), figure(reference), ratio.toFixed(2), '', '', '']);
+  const own = line(traits === '' ? title : `${title} (${traits})`, [
     figure(speed.tested),
     figure(speed.reference),
     speed.ratio.toFixed(2),
@@ -47,6 +50,7 @@ export function renderRow({ title, traits, speed, cpuNs }) {
     figure(cpuNs.reference / 1000),
     cpuNs.ratio.toFixed(2),
   ]);
+  return p50 === undefined ? own : [own, latency('median', p50), latency('p99', p99)].join('\n');
 }
 
 function renderMeans(what, rows) {
@@ -59,7 +63,7 @@ function renderMeans(what, rows) {
 }
 
 export function renderSummary(all) {
-  const rows = all.filter(({ setup }) => setup !== 'mosquitto');
+  const rows = all.filter(({ setup, traits }) => setup !== 'mosquitto' && traits !== 'paced');
   const groups = [
     ['Geometric mean beside nats-server', rows],
     ['Without the rows that wait for syncs', rows.filter(({ traits }) => traits !== 'synced')],

@@ -50,9 +50,10 @@ test("behind nginx with TLS, configured as in the manual, the login works for th
   await tab.sees('Log in with');
 
   const stranger = await open('other.test');
-  await stranger.go('data');
-  await stranger.submit('Log in', { User: 'ann', Password: 'secret' });
-  await stranger.sees('add other.test to dashboard_hosts');
+  await stranger.sees(
+    /^This host name is not allowed\. .* add the name to dashboard_hosts/,
+    'body',
+  );
 });
 
 test('a token of oidc-provider logs in with the permissions of its rule, also after a reload', async (t) => {

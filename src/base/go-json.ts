@@ -51,8 +51,8 @@ export function encodeJson(value: unknown, newline: string, step: string): strin
       if (Array.isArray(value)) return encodeArray(value, newline, step);
       if (value instanceof JsonText) return value.text;
       if (value instanceof JsonList) return encodeArray(value.items(), newline, step);
-      if (value instanceof Map) return encodeMembers(sortedEntries(value), newline, step);
-      return encodeMembers(Object.entries(value), newline, step);
+      if (value instanceof Map) return encodeMap(value, newline, step);
+      return encodeMembers(value as Record<string, unknown>, newline, step);
     default:
       return undefined;
   }
@@ -60,24 +60,46 @@ export function encodeJson(value: unknown, newline: string, step: string): strin
 
 function encodeArray(values: unknown[], newline: string, step: string): string {
   const inner = newline === '' ? '' : newline + step;
-  const parts = values.map((value) => encodeJson(value, inner, step) ?? 'null');
-  return parts.length === 0 ? '[]' : `[${inner}${parts.join(`,${inner}`)}${newline}]`;
+  const comma = `,${inner}`;
+  let text = '';
+  for (let i = 0; i < values.length; i++)
+    text += (i === 0 ? inner : comma) + (encodeJson(values[i], inner, step) ?? 'null');
+  return text === '' ? '[]' : `[${text}${newline}]`;
 }
 
-function encodeMembers(entries: [string, unknown][], newline: string, step: string): string {
+function encodeMembers(members: Record<string, unknown>, newline: string, step: string): string {
   const inner = newline === '' ? '' : newline + step;
-  const colon = newline === '' ? ':' : ': ';
-  const parts: string[] = [];
-  for (const [key, value] of entries) {
-    const text = encodeJson(value, inner, step);
-    if (text !== undefined) parts.push(`${encodeString(key)}${colon}${text}`);
+  let text = '';
+  for (const key in members) {
+    const value = members[key];
+    if (value !== undefined) text = withMember(text, key, encodeJson(value, inner, step), inner);
   }
-  return parts.length === 0 ? '{}' : `{${inner}${parts.join(`,${inner}`)}${newline}}`;
+  return text === '' ? '{}' : `{${text}${newline}}`;
 }
 
-function sortedEntries(map: Map<unknown, unknown>): [string, unknown][] {
+function encodeMap(map: Map<unknown, unknown>, newline: string, step: string): string {
+  const inner = newline === '' ? '' : newline + step;
   const entries = [...map].map(([key, value]): [string, unknown] => [String(key), value]);
-  return entries.sort(([a], [b]) => (a < b ? -1 : 1));
+  let text = '';
+  for (const [key, value] of entries.sort(([a], [b]) => (a < b ? -1 : 1)))
+    text = withMember(text, key, encodeJson(value, inner, step), inner);
+  return text === '' ? '{}' : `{${text}${newline}}`;
+}
+
+/** Documents have the same few hundred keys again and again. Those of users push them out now and then. */
+const knownKeys = { texts: new Map<string, string>(), countMax: 2048, lengthMax: 40 };
+
+function withMember(text: string, key: string, value: string | undefined, inner: string): string {
+  if (value === undefined) return text;
+  const { texts } = knownKeys;
+  let head = texts.get(key);
+  if (head === undefined) {
+    head = `${encodeString(key)}:`;
+    if (texts.size === knownKeys.countMax) texts.clear();
+    if (key.length <= knownKeys.lengthMax) texts.set(key, head);
+  }
+  const before = text === '' ? inner : `${text},${inner}`;
+  return inner === '' ? before + head + value : `${before}${head} ${value}`;
 }
 
 export function encodeString(text: string): string {

@@ -7,6 +7,7 @@ import { encodeJson, encodeString, JsonList } from './go-json.ts';
 
 /** Items of lists, also of those inside of items, per piece: a millisecond or so. */
 const itemsPerPiece = 128;
+const itemsAtOnce = 16;
 
 /** What has to be gathered before it can be printed, which takes a while: in steps, between which others have their turn. */
 export class JsonLater {
@@ -25,6 +26,15 @@ export function jsonList<Entry>(
   return entries.length === 0
     ? undefined
     : new JsonList(entries, itemOf as (one: unknown) => unknown);
+}
+
+/** The same for small items. A few of them are made at once, so that the object around them is printed in one step. */
+export function smallItemList<Entry>(
+  entries: readonly Entry[],
+  itemOf: (entry: Entry) => unknown,
+): JsonList | unknown[] | undefined {
+  const isShort = entries.length > 0 && entries.length <= itemsAtOnce;
+  return isShort ? entries.map((entry) => itemOf(entry)) : jsonList(entries, itemOf);
 }
 
 /** What goJson prints, in pieces; one when it is short. */
@@ -82,7 +92,10 @@ function* writeList(
   out.text += '[';
   for (let i = 0; i < entries.length; i++) {
     out.text += i === 0 ? inner : `,${inner}`;
-    yield* write(itemOf(entries[i]), inner, step, out);
+    const item = itemOf(entries[i]);
+    // Most items have no list, and need no generator.
+    if (isOrHasList(item)) yield* write(item, inner, step, out);
+    else out.text += encodeJson(item, inner, step) ?? 'null';
     if (++out.items < itemsPerPiece) continue;
     const { text } = out;
     out.text = '';
@@ -116,9 +129,10 @@ function hasList(value: unknown): boolean {
   if (value instanceof JsonLater) return true;
   if (Array.isArray(value)) return value.some(isOrHasList);
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  return Object.values(value).some(isOrHasList);
+  for (const key in value) if (isOrHasList(value[key as keyof object])) return true;
+  return false;
 }
 
 function isOrHasList(value: unknown): boolean {
-  return value instanceof JsonList || hasList(value);
+  return typeof value === 'object' && (value instanceof JsonList || hasList(value));
 }

@@ -52,6 +52,7 @@ export class LargeMap<Key, Value> {
 
   /** Several times as fast as to spread `values()`. */
   toArray(): Value[] {
+    if (this.shards === null) return [...this.first.values()];
     return ([] as Value[]).concat(...this.maps().map((map) => [...map.values()]));
   }
 

@@ -14,17 +14,23 @@ test('what is given back is taken again, once, and only when its lease is over',
   giveBackMemory(first);
   assert.notEqual(takeMemory(10_000).buffer, first.buffer);
   lease.isOver = true;
-  const again = takeMemory(9000);
+  const again = takeMemory(9500);
   assert.equal(again.buffer, first.buffer);
-  assert.equal(again.length, 9000);
-  assert.notEqual(takeMemory(9000).buffer, first.buffer);
+  assert.equal(again.length, 9500);
+  assert.notEqual(takeMemory(9500).buffer, first.buffer);
 });
 
 test('buffers of others are passed over', () => {
   forgetAll();
-  for (const one of [Buffer.allocUnsafeSlow(8192), takeMemory(100), takeMemory(1 << 20)])
+  for (const one of [Buffer.allocUnsafeSlow(8192), takeMemory(100), takeMemory(13 << 20)])
     giveBackMemory(one);
   assert.equal(forgetAll(), 0);
+});
+
+test('in tests, a late use of memory that was given back finds other bytes', () => {
+  const bytes = takeMemory(900_000).fill(1);
+  giveBackMemory(bytes);
+  assert.equal(bytes.indexOf(1), -1);
 });
 
 test('no more than 64 MiB are kept, and nothing after a rest', () => {

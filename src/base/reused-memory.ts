@@ -1,18 +1,22 @@
 /**
- * Hot: buffers of 4 to 384 KiB that are used again. V8 collects its whole heap for every 8 MiB of new buffers, which
- * costs ten times as much as to fill them. Guarded by the bench row `js-r3-async-1k`.
+ * Hot: the pool of all large buffers on the way of a payload. V8 collects its whole heap for every few MiB of new buffers,
+ * which costs ten times as much as to fill them. Guarded by the wide bench's rows with large messages and objects.
  *
- * Nobody has to give anything back: that is then garbage like any other buffer. Who does must know that no view of it is
- * read any more.
+ * A buffer has one owner. The owner may give it back once no view of it is read any more. A buffer that is not given back
+ * is garbage like any other.
  */
 
 import { budgeted } from './memory-budget.ts';
 
 /** Smaller ones come from Node's own pool. */
 const bytesMin = 4 << 10;
-const sizes = [6, 8, 12, 16, 24, 32, 48, 64, 96, 136, 192, 272, 384].map((kib) => kib << 10);
-/** Of all that is free, or waits to be. */
+/** Payloads are often a power of two, and need a little more for their subject and headers. The largest size is 12 MiB. */
+const sizes = Array.from({ length: 24 }, (_, i) => ((2 + (i % 2)) << (11 + (i >> 1))) + 1024);
+/** The limit for all memory that is free, or will be free when its lease is over. */
 const keptBytesMax = 64 << 20;
+const poison = 0xdb;
+/** What was not used for so long leaves the pool, and the caches. */
+export const sweepEveryMs = 20_000;
 
 /** Until it is over, memory that was given back is still read. */
 export interface Lease {
@@ -24,44 +28,76 @@ interface Kept {
   readonly lease: Readonly<Lease>;
 }
 
-/** By size, the oldest first. */
-const shelves = new Map(sizes.map((size): [number, Kept[]] => [size, []]));
+/** One shelf for each size. Free memory comes first, and then the oldest lease. */
+const shelves = sizes.map((): Kept[] => []);
 const lent = new WeakSet<ArrayBufferLike>();
 const state = { keptBytes: 0, isUsed: false };
 const over = { isOver: true } as const;
+/** In tests, memory is overwritten when it is given back, so that a late use fails. */
+const poisons = process.env.TNATSD_EXIT_ON_FAULT === '1';
 
-/** So many bytes, with anything in them. */
+function shelfFor(bytes: number): number {
+  let shelf = 0;
+  while (shelf < sizes.length && sizes[shelf]! < bytes) shelf++;
+  return shelf;
+}
+
+/** Returns uninitialised memory for a short time. */
 export function takeMemory(bytes: number): Buffer {
-  const size = bytes < bytesMin ? undefined : sizes.find((one) => one >= bytes);
-  if (size === undefined) return Buffer.allocUnsafe(bytes);
-  const shelf = shelves.get(size)!;
-  const memory =
-    shelf[0]?.lease.isOver === true ? takeOldest(shelf) : Buffer.allocUnsafeSlow(size).buffer;
+  return bytes < bytesMin ? Buffer.allocUnsafe(bytes) : takeUnsharedMemory(bytes);
+}
+
+/** The same for a buffer that is kept for long, and so must not share its memory with others. */
+export function takeUnsharedMemory(bytes: number): Buffer {
+  const index = shelfFor(bytes);
+  const shelf = shelves[index];
+  if (shelf === undefined) return Buffer.allocUnsafeSlow(bytes);
+  const isFree = shelf[0]?.lease.isOver === true;
+  const memory = isFree ? takeFirst(shelf) : Buffer.allocUnsafeSlow(sizes[index]!).buffer;
   state.isUsed = true;
   lent.add(memory);
   return Buffer.from(memory, 0, bytes);
 }
 
-function takeOldest(shelf: Kept[]): ArrayBufferLike {
+/** The parts, one behind the other, in memory of `takeMemory`. */
+export function copyToMemory(parts: readonly Uint8Array[]): Buffer {
+  let bytes = 0;
+  for (const part of parts) bytes += part.length;
+  const copy = takeMemory(bytes);
+  let at = 0;
+  for (const part of parts) {
+    copy.set(part, at);
+    at += part.length;
+  }
+  return copy;
+}
+
+function takeFirst(shelf: Kept[]): ArrayBufferLike {
   const { memory } = shelf.shift()!;
   state.keptBytes -= memory.byteLength;
   return memory;
 }
 
-/** All the memory that `view` is a part of may be used again, once the lease is over. Other buffers are passed over. */
-export function giveBackMemory(view: Buffer, lease: Readonly<Lease> = over): void {
+/** Whether `giveBackMemory` would take it. */
+export function isReusedMemory(view: Buffer): boolean {
+  return lent.has(view.buffer);
+}
+
+/** All the memory that `view` is a part of may be used again, once the lease is over. Other buffers are ignored. */
+export function giveBackMemory(view: Uint8Array, lease: Readonly<Lease> = over): void {
   const memory = view.buffer;
   if (!lent.delete(memory)) return;
-  const shelf = shelves.get(memory.byteLength)!;
+  const shelf = shelves[shelfFor(memory.byteLength)]!;
   if (lease.isOver) shelf.unshift({ memory, lease });
   else shelf.push({ memory, lease });
+  if (poisons && lease.isOver) new Uint8Array(memory).fill(poison);
   state.keptBytes += memory.byteLength;
-  while (state.keptBytes > budgeted(keptBytesMax)) takeOldest(fullestShelf());
+  while (state.keptBytes > budgeted(keptBytesMax)) takeFirst(fullestShelf());
 }
 
 function fullestShelf(): Kept[] {
-  const bytesOf = ([size, { length }]: [number, Kept[]]): number => size * length;
-  return [...shelves].reduce((most, one) => (bytesOf(one) > bytesOf(most) ? one : most))[1];
+  const bytes = shelves.map(({ length }, i) => length * sizes[i]!);
+  return shelves[bytes.indexOf(Math.max(...bytes))]!;
 }
 
 /** Lets go of everything if nothing was taken since the last call. Returns how many bytes that were. */
@@ -69,7 +105,7 @@ export function sweepReusedMemory(): number {
   const { keptBytes, isUsed } = state;
   state.isUsed = false;
   if (isUsed) return 0;
-  for (const shelf of shelves.values()) shelf.length = 0;
+  for (const shelf of shelves) shelf.length = 0;
   state.keptBytes = 0;
   return keptBytes;
 }

@@ -86,8 +86,8 @@ export class ClientSubscriptions {
     const args = splitArguments(line);
     if (args.length !== 1 && args.length !== 2) return false;
     connection.noteInput(connection.host.clock.nowMs());
-    const bytes = Buffer.from(args[1] ?? '', 'latin1');
-    const max = parseSize(bytes, 0, bytes.length);
+    const max =
+      args.length === 1 ? 0 : parseSize(Buffer.from(args[1]!, 'latin1'), 0, args[1]!.length);
     const sub = connection.subs.get(args[0]!);
     if (sub !== undefined) {
       if (max > 0 && max > sub.delivered) sub.max = max;
@@ -144,5 +144,13 @@ export class ClientSubscriptions {
 
 /** Splits like nats-server: blanks, tabs, CR and LF separate, repeated ones count once. */
 function splitArguments(text: string): string[] {
-  return text.split(/[ \t\r\n]+/).filter((part) => part !== '');
+  const parts: string[] = [];
+  let start = 0;
+  for (let at = 0; at <= text.length; at++) {
+    const code = at < text.length ? text.charCodeAt(at) : 0x20;
+    if (code > 0x20 || (code !== 0x20 && code !== 0x09 && code !== 0x0d && code !== 0x0a)) continue;
+    if (at > start) parts.push(text.slice(start, at));
+    start = at + 1;
+  }
+  return parts;
 }

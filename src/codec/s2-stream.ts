@@ -3,6 +3,7 @@
  * Chunks with data carry the masked CRC-32C of what they hold. Snappy's streams, which differ in the
  * identifier and the extent of blocks, are read too.
  */
+import { copyToMemory, giveBackMemory, takeMemory } from '../base/reused-memory.ts';
 import { ByteQueue } from './byte-queue.ts';
 import { crc32c } from './crc32c.ts';
 import {
@@ -61,7 +62,7 @@ const encoders: Record<Exclude<S2Mode, 's2_uncompressed'>, EncodeBlock> = {
   s2_best: (bytes) => encodeS2BlockThoroughly(bytes, 16),
 };
 
-/** A stream in one piece, for links that send many small ones. */
+/** A stream in one piece, for links that send many small ones. The caller may give it back to the pool. */
 export function encodeLinkStream(input: Buffer, mode: S2Mode): Buffer {
   const worthwhile = mode !== 's2_uncompressed' && input.length > shortBytes;
   if (input.length > chunkBytes || worthwhile) {
@@ -72,7 +73,7 @@ export function encodeLinkStream(input: Buffer, mode: S2Mode): Buffer {
       worthwhile ? encoders[mode] : asItIs,
     );
   }
-  const stream = Buffer.allocUnsafe(s2StreamIdentifier.length + storedHeadBytes + input.length);
+  const stream = takeMemory(s2StreamIdentifier.length + storedHeadBytes + input.length);
   const at = s2StreamIdentifier.copy(stream);
   writeHead(stream, at, chunks.stored, input.length, maskedCrc(input));
   input.copy(stream, at + storedHeadBytes);
@@ -102,7 +103,9 @@ function encodeStream(
   for (let at = 0; at < input.length; at += step) {
     parts.push(...encodeChunk(input.subarray(at, at + step), encode));
   }
-  return Buffer.concat(parts);
+  const stream = copyToMemory(parts);
+  for (const part of parts) if (part.buffer !== input.buffer) giveBackMemory(part);
+  return stream;
 }
 
 function encodeChunk(bytes: Uint8Array, encode: EncodeBlock): [Buffer, Uint8Array] {
@@ -110,6 +113,7 @@ function encodeChunk(bytes: Uint8Array, encode: EncodeBlock): [Buffer, Uint8Arra
   // A chunk that hardly got smaller is faster to handle uncompressed.
   const smaller = block.length < bytes.length - (bytes.length >> 5) - 5;
   const body = smaller ? block : bytes;
+  if (!smaller && block.buffer !== bytes.buffer) giveBackMemory(block);
   const head = Buffer.allocUnsafe(storedHeadBytes);
   const type = smaller ? chunks.compressed : chunks.stored;
   writeHead(head, 0, type, body.length, maskedCrc(bytes));
@@ -188,6 +192,15 @@ export class S2StreamDecoder {
   /** Adds bytes for `next`, for callers that take the decoded parts one by one. */
   feed(bytes: Buffer): void {
     this.queue.push(bytes);
+  }
+
+  /** Like `feed`, for bytes that are about to change. The caller passes each decoded part to `release` when it is done with it. */
+  feedCopy(bytes: Buffer): void {
+    this.queue.pushCopy(bytes);
+  }
+
+  release(part: Buffer): void {
+    this.queue.release(part);
   }
 
   /** There are bytes that `next` has not taken. */

@@ -18,6 +18,8 @@
  *                                                             where they overlap their output
  *     c(from, length, crc) → crc                              both inverted
  */
+import { copyToMemory } from '../base/reused-memory.ts';
+
 const inputAt = 81_920;
 const outputAt = 5_325_056;
 const bytesMax = 5 << 20;
@@ -121,8 +123,9 @@ export class FastS2 {
     return this.take(this.exports.b(input.length, steps));
   }
 
+  /** The caller owns the result, and may give it back to the pool. */
   private take(length: number): Buffer {
-    return Buffer.from(this.memory.subarray(outputAt, outputAt + length));
+    return copyToMemory([this.memory.subarray(outputAt, outputAt + length)]);
   }
 
   /** What the elements from `from` on decode to, at most `length` bytes; undefined: too long, -1: corrupt. */
@@ -130,7 +133,7 @@ export class FastS2 {
     if (block.length > bytesMax || length > bytesMax) return undefined;
     this.memory.set(block, inputAt);
     const decoded = this.exports.d(from, block.length, length);
-    return decoded < 0 ? -1 : Buffer.from(this.memory.subarray(outputAt, outputAt + decoded));
+    return decoded < 0 ? -1 : this.take(decoded);
   }
 
   crc32c(bytes: Uint8Array): number {

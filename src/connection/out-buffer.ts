@@ -5,6 +5,7 @@
  * are fast, as long as it has room; pieces of the arena always come back to their pool.
  */
 import { allocate, arenaSlack } from '../base/arena.ts';
+import { giveBackMemory, takeMemory } from '../base/reused-memory.ts';
 
 const smallSize = 4 * 1024;
 /** A 64 KiB message fits behind the early-flush mark. */
@@ -41,13 +42,16 @@ function pooledBuffer(capacity: number): OutBuffer {
 export function takeBuffer(need: number, big: boolean): OutBuffer {
   if (need <= smallSize && !big) return small.pop() ?? pooledBuffer(smallSize);
   if (need <= largeSize) return large.pop() ?? pooledBuffer(largeSize);
-  return new OutBuffer(need, Buffer.allocUnsafeSlow(need + arenaSlack), -1);
+  return new OutBuffer(need, takeMemory(need + arenaSlack), -1);
 }
 
 /** Gives a buffer back that nobody writes from any more. */
 export function returnBuffer(buffer: OutBuffer): void {
+  if (buffer.capacity > largeSize) {
+    giveBackMemory(buffer.buffer);
+    return;
+  }
   const pool = buffer.capacity === smallSize ? small : large;
-  if (buffer.capacity !== smallSize && buffer.capacity !== largeSize) return;
   const limit = pool === small ? pooledSmall : pooledLarge;
   // Arena pieces in front of the others would be best; last in, first out comes near it.
   if (buffer.base >= 0 || pool.length < limit) pool.push(buffer);

@@ -1,6 +1,6 @@
 /** One connection as /connz shows it, open or closed, in the field order of nats-server's ConnInfo. */
 import { type JsonList, utf8FromLatin1 } from '../base/go-json.ts';
-import { jsonList } from '../base/json-pieces.ts';
+import { smallItemList } from '../base/json-pieces.ts';
 import { omitEmpty } from '../base/omit-empty.ts';
 import { clientTypeOf, kindTexts } from '../connection/client-info.ts';
 import type { ClosedConnection, ClosedSubscription } from '../connection/closed-connections.ts';
@@ -38,9 +38,9 @@ export interface ConnInfo {
   tls_first: boolean | undefined;
   authorized_user: string | undefined;
   account: string | undefined;
-  subscriptions_list: JsonList | undefined;
+  subscriptions_list: JsonList | unknown[] | undefined;
   /** Of SubDetail. */
-  subscriptions_list_detail: JsonList | undefined;
+  subscriptions_list_detail: JsonList | unknown[] | undefined;
   jwt: string | undefined;
   issuer_key: string | undefined;
   name_tag: string | undefined;
@@ -140,9 +140,9 @@ function subscriptionLists(source: ConnSource, { subs, detail }: ConnInfoChoice)
   const account = source.closed === undefined ? undefined : source.account || '$G';
   return {
     subscriptions_list:
-      subs && !detail ? jsonList(list, (sub) => utf8FromLatin1(sub.subject)) : undefined,
+      subs && !detail ? smallItemList(list, (sub) => utf8FromLatin1(sub.subject)) : undefined,
     subscriptions_list_detail: detail
-      ? jsonList(list, (sub) => buildSubDetail(recordOf(sub), source.cid, account))
+      ? smallItemList(list, (sub) => buildSubDetail(recordOf(sub), source.cid, account))
       : undefined,
   };
 }

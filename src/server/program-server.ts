@@ -6,6 +6,7 @@
 import type { Duplex } from 'node:stream';
 import { mapsCertificateTo } from '../auth/auth-options.ts';
 import { hasPlaintextPasswords } from '../auth/password.ts';
+import { sweepEveryMs, sweepReusedMemory } from '../base/reused-memory.ts';
 import { negotiated, type ServerNetwork } from '../connection/server-network.ts';
 import { SystemEvents } from '../events/system-events.ts';
 import { monitorProblem } from '../monitor/monitor-problem.ts';
@@ -166,6 +167,10 @@ export class ProgramServer {
     const { platform, storeIsOurs = false } = this.parts;
     server.jetstream = new LateJetStream(server, platform, storeIsOurs);
     await server.jetstream.start();
+    // JetStream sweeps the pool together with its caches.
+    if (this.parts.options.jetstream.enabled) return;
+    const sweeping = platform.timers.every(sweepEveryMs, sweepReusedMemory);
+    server.onShutdown(() => sweeping.clear());
   }
 
   /** Rejects with the text of the fatal log line when something cannot be opened. */

@@ -1,6 +1,6 @@
 /**
- * The last message that matches a filter with wildcards. Usually it is among the newest messages. Otherwise the
- * subjects are searched, and the result is remembered with the filter. From then on only newer messages have to be
+ * The last message that matches a filter with wildcards. If few subjects match, the index has it. Otherwise it is usually among
+ * the newest messages, and if not, the subjects are searched, and the result is remembered with the filter. From then on only newer messages have to be
  * checked.
  */
 
@@ -33,6 +33,10 @@ export class LastMatches {
     const { host } = this;
     const { lastSequence } = host;
     const isKnown = set.lastThrough >= lastSequence - storeSizes.newestMessages;
+    const ofFew = isKnown
+      ? undefined
+      : this.lastAmong(set, this.index.few(set.filters, storeSizes.fewSubjects));
+    if (ofFew !== undefined) return ofFew;
     const above = isKnown ? set.lastThrough : Math.max(0, lastSequence - storeSizes.newestMessages);
     const newest = host.lastAbove(above, set);
     if (newest === undefined) return undefined;
@@ -41,11 +45,15 @@ export class LastMatches {
     if (isKnown && (set.last === 0 || host.has(set.last))) {
       return set.noteLast(set.last, lastSequence);
     }
-    const lasts = this.questions.few(set)?.map((entry) => this.index.lastSequence(entry));
+    return this.lastAmong(set, this.questions.few(set));
+  }
+
+  private lastAmong(set: FilterSet, entries: readonly number[] | undefined): number | undefined {
+    const lasts = entries?.map((entry) => this.index.lastSequence(entry));
     if (lasts === undefined || lasts.includes(0)) return undefined;
     return set.noteLast(
       lasts.reduce((a, b) => Math.max(a, b), 0),
-      lastSequence,
+      this.host.lastSequence,
     );
   }
 

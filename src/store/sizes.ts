@@ -102,7 +102,7 @@ export const storeSizes = {
   comparedFilters: 8,
   /** The position of every message is known for a subject with at most this many. */
   listedPerSubject: 16,
-  /** The same in a bucket that keeps a history, which is at most 64. */
+  /** The same in a stream with a limit per subject, for each 64 messages of that limit. */
   listedPerKey: 96,
   /** The positions of this many messages of a stream are known, which takes 100 MB. */
   listedPerStream: 2 ** 23,

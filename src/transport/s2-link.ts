@@ -13,6 +13,7 @@
  * With I/O workers the work moves to the socket's thread; see movable-layer.ts.
  */
 
+import { giveBackMemory } from '../base/reused-memory.ts';
 import { S2Error } from '../codec/s2-block.ts';
 import { encodeLinkStream, type S2Mode, S2StreamDecoder } from '../codec/s2-stream.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
@@ -54,6 +55,8 @@ export class S2Link implements Stream, StreamHandler {
   /** What is written so far, and the writes that may not have left: `marks[0]` is the end of what has. */
   private written: Mark;
   private marks: Mark[];
+  /** What the stream below still writes from. */
+  private readonly lent: Buffer[] = [];
   private readonly host: LayerHost | undefined;
   /** The mode that the host uses, once the compression has moved there. */
   private movedMode: S2Mode | undefined = undefined;
@@ -119,7 +122,7 @@ export class S2Link implements Stream, StreamHandler {
   feed(bytes: Buffer): void {
     if (this.closed || bytes.length === 0) return;
     // What is decoded goes where these bytes may stand.
-    this.decoder.feed(Buffer.from(bytes));
+    this.decoder.feedCopy(bytes);
     this.decodedInTurn = 0;
     if (!this.waits) this.read();
   }
@@ -150,6 +153,7 @@ export class S2Link implements Stream, StreamHandler {
     const { buffer, headroom, capacity } = this.area;
     const count = part.copy(buffer, headroom, 0, Math.min(part.length, capacity));
     this.rest = count < part.length ? part.subarray(count) : undefined;
+    if (this.rest === undefined) this.decoder.release(part);
     this.decodedInTurn += count;
     if (count > 0) this.handler.onBytes(count);
   }
@@ -202,8 +206,10 @@ export class S2Link implements Stream, StreamHandler {
     this.written = { plain: plain + end - start, wire: wire + stream.length };
     if (this.below.write(stream, 0, stream.length)) {
       this.marks = [this.written];
+      giveBackMemory(stream);
       return true;
     }
+    this.lent.push(stream);
     this.marks.push(this.written);
     return false;
   }
@@ -230,6 +236,7 @@ export class S2Link implements Stream, StreamHandler {
   }
 
   onDrain(): void {
+    for (const stream of this.lent.splice(0)) giveBackMemory(stream);
     this.marks = [this.written];
     this.handler.onDrain();
   }

@@ -12,6 +12,7 @@
  * PING/PONG/+OK up to LF, the first byte behind `PUB ` belongs to the argument whatever it is, a
  * CR anywhere in a line drops the byte before LF, a wrong byte in an operation's name fails at once.
  */
+import { giveBackMemory, takeMemory } from '../base/reused-memory.ts';
 import type { InboundMsg } from './inbound-msg.ts';
 import { currentMsg, messageOperations, readMessageArguments } from './message-arguments.ts';
 
@@ -117,25 +118,6 @@ const operationNames = [
   '+OK',
   '-ERR',
 ];
-
-/**
- * Buffers that big messages were collected in, for the next ones: fresh memory costs more than the copy into it.
- * Nothing of a message outlives its callback, so a buffer is free when its message was parsed.
- */
-const spares: Buffer[] = [];
-const sparesMax = 8;
-const spareBytesMax = 128 * 1024;
-
-function bufferFor(size: number): Buffer {
-  if (size > spareBytesMax) return Buffer.allocUnsafeSlow(size);
-  const spare = spares.pop();
-  if (spare !== undefined && spare.length >= size) return spare;
-  return Buffer.allocUnsafeSlow((size + 4095) & ~4095);
-}
-
-function giveBack(buffer: Buffer): void {
-  if (buffer.length <= spareBytesMax && spares.length < sparesMax) spares.push(buffer);
-}
 
 /** Results of parseOne beside an offset. */
 const needMore = -1;
@@ -444,7 +426,7 @@ export class ClientParser {
   private keepMessage(buffer: Buffer, at: number, end: number): number {
     const total = msg.end - at;
     if (total <= bigMessage) return this.keepFrom(buffer, at, end);
-    this.big = bufferFor(total + parseSlack);
+    this.big = takeMemory(total + parseSlack);
     this.bigSize = total;
     this.bigFilled = buffer.copy(this.big, 0, at, end);
     return needMore;
@@ -462,7 +444,7 @@ export class ClientParser {
     this.big = null;
     const view = new DataView(big.buffer, big.byteOffset, big.length);
     this.run(big, view, -1, 0, this.bigFilled);
-    giveBack(big);
+    giveBackMemory(big);
     return this.to.closed ? end : start + take;
   }
 

@@ -3,7 +3,7 @@
  * One record is reused for every message (run to completion: nobody keeps it), so that the parser
  * allocates nothing. All slices are dead when the handler returns.
  */
-import { takeMemory } from '../base/reused-memory.ts';
+import { copyToMemory } from '../base/reused-memory.ts';
 
 // Shared, because each message that the server itself publishes has a record of its own.
 const noBytes = Buffer.alloc(0);
@@ -100,9 +100,7 @@ export class InboundMsg {
       this.isSpare = false;
       return payload;
     }
-    const copy = takeMemory(payload.length);
-    copy.set(payload);
-    return copy;
+    return copyToMemory([payload]);
   }
 
   /** The subject that decides who gets it. */

@@ -3,8 +3,6 @@ import { sweepReusedMemory } from '../../base/reused-memory.ts';
 import type { BlockCache } from '../../store/file/block-cache.ts';
 import type { ObjectCache } from '../../store/offload/object-cache.ts';
 
-/** What was not read for so long leaves the cache. */
-export const sweepEveryMs = 20_000;
 const releasedBytesMin = 2 << 20;
 /** Raft logs keep their newest entries in memory until a snapshot, which comes two minutes after the load. */
 const sweepsUntilSnapshots = 6;

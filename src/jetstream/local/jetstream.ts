@@ -8,6 +8,7 @@
 
 import type { Account } from '../../account/account.ts';
 import { Nuid } from '../../base/nuid.ts';
+import { sweepEveryMs } from '../../base/reused-memory.ts';
 import { rfc3339 } from '../../base/rfc3339.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { eachInPieces, inTurns, workTurns } from '../../platform/work-turns.ts';
@@ -24,7 +25,7 @@ import type { JetStreamContext } from '../context/jetstream-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { Upstreams } from '../context/upstreams.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
-import { CacheSweeper, sweepEveryMs } from './cache-sweeper.ts';
+import { CacheSweeper } from './cache-sweeper.ts';
 import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
 import { DiskPool } from './disk-budget.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storeSizes } from '../sizes.ts';
 import { BlockCache } from './block-cache.ts';
-import { Segment } from './segment.ts';
+import { Segment, segmentMemory } from './segment.ts';
 
 const size = 100;
 
@@ -16,7 +16,7 @@ function segments(count: number): Segment[] {
   const block = { segments: [] as unknown[], file, learnSums: () => {} };
   for (let i = 0; i < count; i++) {
     const links = { newer: undefined, older: undefined, cachedBytes: 0 };
-    const buffer = Buffer.alloc(storeSizes.segmentBytes);
+    const buffer = segmentMemory(storeSizes.segmentBytes);
     const place = { start: i * size, end: (i + 1) * size };
     const fields = { block, buffer, memoryBytes: size, pinned: false, ...place, ...links };
     block.segments.push(Object.setPrototypeOf(fields, Segment.prototype));
@@ -54,15 +54,15 @@ test('a sweep lets go of what nobody read since the last one, and of nothing tha
 test('memory of what went is used again, once the turn is over and only if its file has its bytes', () => {
   const cache = new BlockCache(size);
   const [a, b, c] = segments(3) as [Segment, Segment, Segment];
-  const [first, second] = [a.buffer, b.buffer];
+  const [first, second] = [a.buffer.buffer, b.buffer.buffer];
   (b.block.file as { unwrittenFrom?: number }).unwrittenFrom = b.start;
   cache.add(a);
   cache.add(b);
-  assert.notEqual(cache.allocate(storeSizes.segmentBytes), first);
+  assert.notEqual(cache.allocate(storeSizes.segmentBytes).buffer, first);
   cache.add(c);
   cache.endTurn();
-  assert.equal(cache.allocate(storeSizes.segmentBytes), first);
-  assert.notEqual(cache.allocate(storeSizes.segmentBytes), second);
+  assert.equal(cache.allocate(storeSizes.segmentBytes).buffer, first);
+  assert.notEqual(cache.allocate(storeSizes.segmentBytes).buffer, second);
 });
 
 test('a file that refuses its bytes does not keep the memory of others', () => {
@@ -73,6 +73,6 @@ test('a file that refuses its bytes does not keep the memory of others', () => {
     cache.add(one);
     cache.endTurn();
   }
-  const reused = cache.allocate(storeSizes.segmentBytes);
-  assert.ok(others.some(({ buffer }) => buffer === reused));
+  const reused = cache.allocate(storeSizes.segmentBytes).buffer;
+  assert.ok(others.some(({ buffer }) => buffer.buffer === reused));
 });

@@ -3,21 +3,18 @@
  * Pinned ones (being written to, or not in their file yet) count, but stay. `sweep` is called now and then and drops
  * segments that nobody has read since the last time.
  *
- * The memory of dropped segments is used again. Publishing 16 KiB messages at full speed needs 500 MiB a second, and
- * fresh memory costs three times as much as copying into it, because the system clears it and the garbage collector
- * runs.
+ * The memory of a dropped segment goes back to the pool (base/reused-memory.ts) when the turn is over and its file has its bytes.
  */
 
 import { budgeted } from '../../base/memory-budget.ts';
+import { giveBackMemory, isReusedMemory } from '../../base/reused-memory.ts';
 import type { Scheduler } from '../../platform/clock.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
-import { Segment } from './segment.ts';
+import { Segment, segmentMemory } from './segment.ts';
 import { SingleRecords } from './single-records.ts';
 
-/** How many evicted segments are kept for reuse. This covers what large batches need while their files are behind. */
-const sparesMax = 256;
-/** The same limit while the oldest spare is not written yet. It equals the number of segments that may wait (flusher.ts). */
+/** How many dropped segments may wait for their files. It equals the number of segments that may be unwritten (flusher.ts). */
 const waitingMax = 512;
 
 /** A segment, or a part of a block's index. */
@@ -48,8 +45,8 @@ export class BlockCache {
   private oldest: CacheEntry | undefined = undefined;
   /** The newest entry that was not read since the last sweep. All older entries are idle too. */
   private resting: CacheEntry | undefined = undefined;
-  /** The oldest first: files are written in order. */
-  private readonly spares: Segment[] = [];
+  /** Dropped segments whose files may still be written from them. The oldest comes first, because files are written in order. */
+  private readonly waiting: Segment[] = [];
   /** Evicted segments, which may still be read until the turn ends. */
   private leaving: Segment[] = [];
   private isEnding = false;
@@ -72,18 +69,8 @@ export class BlockCache {
 
   /** Returns uninitialised memory for a segment. */
   allocate(bytes: number): Buffer {
-    const [spare] = this.spares;
-    // A nearly full-size segment gets a full-size buffer, which any other segment can reuse.
-    const wholeBytesMin = storeSizes.segmentBytes - (storeSizes.segmentBytes >> 3);
-    if (bytes <= wholeBytesMin || bytes > storeSizes.segmentBytes)
-      return Buffer.allocUnsafeSlow(bytes);
-    if (spare === undefined || !isWritten(spare)) {
-      return Buffer.allocUnsafeSlow(storeSizes.segmentBytes).subarray(0, bytes);
-    }
-    this.spares.shift();
-    return spare.buffer.length === bytes
-      ? spare.buffer
-      : Buffer.from(spare.buffer.buffer, 0, bytes);
+    this.releaseWritten();
+    return segmentMemory(bytes);
   }
 
   /** Schedules `endTurn`, for callers that fill the cache outside of a commit. */
@@ -99,13 +86,20 @@ export class BlockCache {
   /** Called at the end of a turn, when the segments evicted during it are no longer read. */
   endTurn(): void {
     if (this.leaving.length === 0) return;
-    const { spares } = this;
-    spares.push(...this.leaving);
-    // One file that cannot be written must not hold on to the memory of all other spares.
-    while (spares.length > budgeted(isWritten(spares[0] as Segment) ? sparesMax : waitingMax)) {
-      spares.shift();
-    }
+    this.waiting.push(...this.leaving);
     this.leaving = [];
+    this.releaseWritten();
+  }
+
+  private releaseWritten(): void {
+    const { waiting } = this;
+    while (waiting.length > 0) {
+      const oldest = waiting[0]!;
+      if (isWritten(oldest)) giveBackMemory(oldest.buffer);
+      // One file that cannot be written must not hold on to the memory of all others.
+      else if (waiting.length <= budgeted(waitingMax)) return;
+      waiting.shift();
+    }
   }
 
   /** Hot. The segment was used. */
@@ -144,7 +138,11 @@ export class BlockCache {
 
   /** Evicts the segments of a block. The block still knows where they begin. */
   dropSegments({ segments }: Block): void {
-    for (const segment of segments) if (segment !== undefined) this.remove(segment);
+    for (const segment of segments) {
+      if (segment === undefined) continue;
+      if (segment.cachedBytes > 0 && !segment.pinned) this.leave(segment);
+      this.remove(segment);
+    }
     segments.fill(undefined);
   }
 
@@ -181,7 +179,7 @@ export class BlockCache {
     this.resting = this.newest?.older;
     this.decoded = undefined;
     this.singles.clear();
-    this.spares.length = 0;
+    this.waiting.length = 0;
     this.leaving.length = 0;
     return before - this.bytes;
   }
@@ -189,9 +187,12 @@ export class BlockCache {
   private evict(segment: CacheEntry): void {
     this.remove(segment);
     segment.onEvicted();
-    if (!(segment instanceof Segment)) return;
-    const isWhole = segment.buffer.buffer.byteLength === storeSizes.segmentBytes;
-    if (isWhole && this.leaving.length < sparesMax) this.leaving.push(segment);
+    if (segment instanceof Segment) this.leave(segment);
+  }
+
+  private leave(segment: Segment): void {
+    if (isReusedMemory(segment.buffer) && this.leaving.length < waitingMax)
+      this.leaving.push(segment);
   }
 
   private link(segment: CacheEntry): void {

@@ -9,6 +9,7 @@
  * subject per message, made when first asked for, and for a few filters the list of messages that match.
  */
 
+import { takeUnsharedMemory } from '../../base/reused-memory.ts';
 import { type HighwayKey, RecordChecks } from '../../codec/highway-hash.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
@@ -37,6 +38,12 @@ interface MatchList {
   readonly hits: number[];
   /** The number of messages examined. */
   seen: number;
+}
+
+/** Returns uninitialised memory. A small segment gets just its size, because thousands of quiet streams have one each. */
+export function segmentMemory(bytes: number): Buffer {
+  const isSmall = bytes < storeSizes.segmentBytes >> 2;
+  return isSmall ? Buffer.allocUnsafeSlow(bytes) : takeUnsharedMemory(bytes);
 }
 
 export class Segment implements CacheEntry {
@@ -92,11 +99,8 @@ export class Segment implements CacheEntry {
   reserve(size: number): void {
     const needed = this.used + size;
     if (needed <= this.buffer.length) return;
-    const doubled = Math.min(
-      this.buffer.length * 2,
-      storeSizes.segmentBytes + (storeSizes.segmentBytes >> 3),
-    );
-    const grown = Buffer.allocUnsafeSlow(Math.max(needed, doubled));
+    const doubled = Math.min(this.buffer.length * 2, storeSizes.segmentBytes);
+    const grown = segmentMemory(Math.max(needed, doubled));
     this.buffer.copy(grown, 0, 0, this.used);
     this.buffer = grown;
     this.view = new DataView(grown.buffer, grown.byteOffset, grown.byteLength);

@@ -1,8 +1,8 @@
 /**
  * Hot: short lists of messages with their sizes, in ascending order: 12 bytes per message, in rows that are never
  * moved (format/paged-words.ts). A list is one number: 0 if it is empty, else the row of its last message + 1. That
- * row points to the first one, so both ends are found at once. Adding a message, or removing the first one, changes
- * two rows. Every other change writes the list anew.
+ * row points to the first one, so both ends are found at once. Any other message is found from the front, and each
+ * change touches two rows.
  *
  * A row has the lower 32 bits of a sequence: neighbours are closer than `gapMax`, and the owner knows the sequence
  * before the first.
@@ -21,6 +21,8 @@ export class SequenceLists {
   /** What `read` has read. */
   readonly sequences: number[] = [];
   readonly sizes: number[] = [];
+  /** Where `seek` has stopped: the row, the one before it with its sequence, and the number of messages before it. */
+  readonly place = { row: 0, rowBefore: 0, before: 0, passed: 0 };
 
   clear(): void {
     this.rows.clear();
@@ -38,7 +40,7 @@ export class SequenceLists {
     return list === 0 ? row + 1 : list;
   }
 
-  /** Between last and first. */
+  /** Inserts behind the last row of `list`, which is before its first one. */
   private insert(list: number, sequence: number, bytes: number): number {
     const { rows } = this;
     const row = rows.allocate();
@@ -96,13 +98,46 @@ export class SequenceLists {
     } while (row !== list - 1);
   }
 
-  /** A list of what `sequences` and `sizes` have now, in place of another. */
-  write(old: number): number {
-    this.drop(old);
-    let list = 0;
-    for (let i = 0; i < this.sequences.length; i++) {
-      list = this.append(list, this.sequences[i]!, this.sizes[i]!);
-    }
+  /** Returns the first sequence that is not below `from`, or 0 if there is none, and sets `place`. */
+  seek(list: number, before: number, from: number): number {
+    const { rows, place } = this;
+    place.before = before;
+    place.passed = 0;
+    if (list === 0) return 0;
+    place.rowBefore = list - 1;
+    do {
+      place.row = rows.get(place.rowBefore, next);
+      const sequence = this.sequenceOf(place.row, place.before);
+      if (sequence >= from) return sequence;
+      place.before = sequence;
+      place.rowBefore = place.row;
+      place.passed++;
+    } while (place.row !== list - 1);
+    return 0;
+  }
+
+  /** The size of the message that `seek` has found. */
+  foundSize(): number {
+    return this.rows.get(this.place.row, size);
+  }
+
+  /** The sequence behind the one that `seek` has found, or 0 at the end of the list. */
+  behindFound(list: number, found: number): number {
+    const { row } = this.place;
+    return row === list - 1 ? 0 : this.sequenceOf(this.rows.get(row, next), found);
+  }
+
+  /** The list without the message that `seek` has found. */
+  dropFound(list: number): number {
+    const { row, rowBefore } = this.place;
+    if (this.dropFirst(rowBefore + 1) === 0) return 0;
+    return row === list - 1 ? rowBefore + 1 : list;
+  }
+
+  /** The list with one more at its place in the order. */
+  add(list: number, before: number, sequence: number, bytes: number): number {
+    if (this.seek(list, before, sequence) === 0) return this.append(list, sequence, bytes);
+    this.insert(this.place.rowBefore + 1, sequence, bytes);
     return list;
   }
 }

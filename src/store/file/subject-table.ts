@@ -25,7 +25,9 @@ const notKnown = 0;
 const unnamed = -1;
 
 /** The largest history of a key-value bucket. */
-const historyMax = 64;
+const bucketHistoryMax = 64;
+/** Longer lists would take too long to search. */
+const historyMax = 1024;
 
 export class SubjectTable {
   readonly index: SubjectIndex;
@@ -49,6 +51,11 @@ export class SubjectTable {
   get isHistory(): boolean {
     const { maxMsgsPerSubject } = this.stream.config;
     return maxMsgsPerSubject > 1 && maxMsgsPerSubject <= historyMax;
+  }
+
+  /** Whether the lists are worth reading all messages at a start, because gets of a bucket depend on them. */
+  get isBucketHistory(): boolean {
+    return this.isHistory && this.stream.config.maxMsgsPerSubject <= bucketHistoryMax;
   }
 
   /** The subject's entry, or -1 if no message has this subject. */
@@ -137,15 +144,16 @@ export class SubjectTable {
     if (first >= from) return first;
     const last = this.index.lastSequence(entry);
     if (last < from) return 0;
-    this.lists.read(this.list(entry), first);
-    return this.lists.sequences.find((one) => one >= from) ?? last;
+    return this.lists.seek(this.list(entry), first, from) || last;
   }
 
   /** The size of a subject's first message, or of any message of a known subject; 0 if it has to be read. */
   sizeOf(entry: number, sequence: number): number {
-    if (sequence === this.index.firstSequence(entry)) return this.firstSize(entry);
-    const { sequences, sizes } = this.messages(entry);
-    return sizes[sequences.indexOf(sequence)] ?? 0;
+    const { index, lists } = this;
+    const first = index.firstSequence(entry);
+    if (sequence === first) return this.firstSize(entry);
+    if (sequence === index.lastSequence(entry)) return this.lastSize(entry);
+    return lists.seek(this.list(entry), first, sequence) === sequence ? lists.foundSize() : 0;
   }
 
   /** The last message of a known subject up to a sequence; 0: there is none. */
@@ -154,8 +162,8 @@ export class SubjectTable {
     if (last <= upTo) return last;
     const first = this.index.firstSequence(entry);
     if (first > upTo) return 0;
-    this.lists.read(this.list(entry), first);
-    return this.lists.sequences.findLast((one) => one <= upTo) ?? first;
+    this.lists.seek(this.list(entry), first, upTo + 1);
+    return this.lists.place.before;
   }
 
   /** Messages of a known subject from a sequence on. */
@@ -164,8 +172,8 @@ export class SubjectTable {
     const first = index.firstSequence(entry);
     if (first >= from) return index.total(entry);
     if (index.lastSequence(entry) < from) return 0;
-    lists.read(this.list(entry), first);
-    return 1 + lists.sequences.reduce((count, one) => count + (one >= from ? 1 : 0), 0);
+    lists.seek(this.list(entry), first, from);
+    return index.total(entry) - 1 - lists.place.passed;
   }
 
   // ---- messages come ----
@@ -215,10 +223,10 @@ export class SubjectTable {
   }
 
   isTooMuch(total: number): boolean {
-    return (
-      total > (this.isHistory ? storeSizes.listedPerKey : storeSizes.listedPerSubject) ||
-      this.lists.count >= storeSizes.listedPerStream
-    );
+    const listedMax = this.isHistory
+      ? storeSizes.listedPerKey * Math.ceil(this.stream.config.maxMsgsPerSubject / bucketHistoryMax)
+      : storeSizes.listedPerSubject;
+    return total > listedMax || this.lists.count >= storeSizes.listedPerStream;
   }
 
   /** Counts a message in while the stream is rebuilt. Blocks come from the last to the first, and after those of a saved state. */
@@ -254,7 +262,7 @@ export class SubjectTable {
       if (listed)
         this.setList(entry, lists.prepend(this.list(entry), first, this.firstSize(entry)));
       this.setFirst(entry, sequence, size);
-    } else if (listed) this.insert(entry, sequence, size);
+    } else if (listed) this.setList(entry, lists.add(this.list(entry), first, sequence, size));
   }
 
   /** Makes a subject known again. `messages` has the sequence and then the size of each of its messages. */
@@ -264,17 +272,6 @@ export class SubjectTable {
     this.setLast(entry, 0, 0);
     for (let i = 0; i < messages.length; i += 2) this.found(entry, messages[i]!, messages[i + 1]!);
     if (index.isWatched) index.changed(entry);
-  }
-
-  private insert(entry: number, sequence: number, size: number): void {
-    const { lists } = this;
-    const list = this.list(entry);
-    lists.read(list, this.index.firstSequence(entry));
-    const behind = lists.sequences.findIndex((one) => one > sequence);
-    const at = behind < 0 ? lists.sequences.length : behind;
-    lists.sequences.splice(at, 0, sequence);
-    lists.sizes.splice(at, 0, size);
-    this.setList(entry, lists.write(list));
   }
 
   // ---- messages go ----
@@ -342,24 +339,19 @@ export class SubjectTable {
 
   private removeLater(entry: number, sequence: number): void {
     const { index, lists } = this;
-    const { sequences, sizes } = lists;
     const first = index.firstSequence(entry);
     const last = index.lastSequence(entry);
     const list = this.list(entry);
-    lists.read(list, first);
-    if (sequence === last) {
-      this.setLast(entry, sequences.pop() ?? first, sizes.pop() ?? this.firstSize(entry));
-    } else {
-      const at = sequences.indexOf(sequence);
-      const gap = (sequences[at + 1] ?? last) - (sequences[at - 1] ?? first);
-      if (at < 0 || gap >= gapMax) {
-        this.forget(entry);
-        return;
-      }
-      sequences.splice(at, 1);
-      sizes.splice(at, 1);
-    }
-    this.setList(entry, lists.write(list));
+    const found = lists.seek(list, first, sequence);
+    const { before } = lists.place;
+    if (sequence === last && list === 0) this.setLast(entry, first, this.firstSize(entry));
+    else if (sequence === last) {
+      lists.seek(list, first, before);
+      this.setLast(entry, before, lists.foundSize());
+      this.setList(entry, lists.dropFound(list));
+    } else if (found === sequence && (lists.behindFound(list, found) || last) - before < gapMax)
+      this.setList(entry, lists.dropFound(list));
+    else this.forget(entry);
   }
 
   private removeUnknown(entry: number, sequence: number, left: number): void {

@@ -57,7 +57,7 @@ export class Tail {
     let { segment } = this;
     const max = this.segmentBytesNow();
     if (segment.used > 0 && segment.used + size > max) {
-      segment = this.beginSegment(last, max);
+      segment = this.beginSegment(last, Math.max(max, size));
       this.segment = segment;
     }
     if (segment.used + size > segment.buffer.length) {
@@ -111,7 +111,13 @@ export class Tail {
   private beginSegment(last: number, bytes: number): Segment {
     const { block } = this;
     const before = this.segment as Segment | undefined;
-    const segment = new Segment(block, block.size, this.host.cache.allocate(bytes), bytes >> 8);
+    const memory = this.host.cache.allocate(bytes);
+    const segment = new Segment(
+      block,
+      block.size,
+      memory,
+      Math.min(bytes, storeSizes.segmentBytes) >> 8,
+    );
     segment.pinned = true;
     block.addSegment(block.size, last + 1, segment);
     if (

@@ -5,7 +5,9 @@
  * It lives for one term. All its ops stand in one log, in order and with no others in between. So each op that is
  * applied is the oldest one here, and what was judged against an op cannot commit without it.
  */
+
 import { invariant } from '../../../base/invariant.ts';
+import { giveBackMemory } from '../../../base/reused-memory.ts';
 import type { NewMsg, PurgeRequest } from '../../../store/stream-store.ts';
 import { LeadershipLost } from '../../errors/leadership-lost.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
@@ -110,6 +112,8 @@ export class Proposals {
       const plain = encodeMessage(head, msg);
       const op = compresses ? compressor.compress(plain) : plain;
       group.propose(msg.batch === undefined ? op : encodeInBatch(msg.batch, op));
+      giveBackMemory(plain);
+      giveBackMemory(op);
       return;
     }
     const proposed = group.proposing();

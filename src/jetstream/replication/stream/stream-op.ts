@@ -10,6 +10,7 @@
 import { isObject, isText, type Json, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { putUint16, putUint32, uint16At, uint32At } from '../../../base/little-endian.ts';
+import { copyToMemory, giveBackMemory, takeMemory } from '../../../base/reused-memory.ts';
 import { decodeS2Block, encodeS2Block } from '../../../codec/s2-block.ts';
 import { readCount, writeCount } from '../../../raft/words.ts';
 import { isValidStub } from '../../../store/file/stub.ts';
@@ -69,7 +70,7 @@ function opBytes(subject: number, header: number, rest: number): number {
 }
 
 export function encodeMessage(head: MessageHead, msg: Content): Buffer {
-  const to = Buffer.allocUnsafe(messageOpBytes(head, msg));
+  const to = takeMemory(messageOpBytes(head, msg));
   writeMessage(to, 0, head, msg);
   return to;
 }
@@ -132,15 +133,20 @@ export class MessageOp {
   payload: Buffer = emptyPayload;
   isStub = false;
   private bytes: Buffer = emptyPayload;
+  /** The memory of the last message, if that was compressed. */
+  private decoded: Buffer | undefined = undefined;
   private replyAt = 0;
   private replyEnd = 0;
 
   /** Plain or compressed, with its first byte. Throws when it is cut off. */
   decode(bytes: Buffer, start = 0, end = bytes.length): this {
     this.isStub = false;
+    if (this.decoded !== undefined) giveBackMemory(this.decoded);
+    this.decoded = undefined;
     if (bytes[start] !== streamOps.compressed) return this.read(bytes, start + 1, end);
     // What was compressed lacks the first byte.
     const plain = decodeS2Block(bytes.subarray(start + 1, end), decodedBytesMax);
+    this.decoded = plain;
     return this.read(plain, 0, plain.length);
   }
 
@@ -198,7 +204,9 @@ export class MessageCompressor {
     const block = encodeS2Block(op.subarray(1));
     const pays = block.length < op.length * compression.shareMax;
     this.skips = pays ? 0 : compression.skipped;
-    return pays ? Buffer.concat([Buffer.of(streamOps.compressed), block]) : op;
+    const result = pays ? copyToMemory([Buffer.of(streamOps.compressed), block]) : op;
+    giveBackMemory(block);
+    return result;
   }
 }
 

@@ -35,11 +35,20 @@ const (
 )
 
 func wideRows() []wideRow {
-	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, latencyRows)
+	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, latencyRows, lateRows)
 }
 
 func printWideRows() error {
-	return json.NewEncoder(os.Stdout).Encode(wideRows())
+	type listed struct {
+		wideRow
+		IsLate bool `json:"isLate"`
+	}
+	rows := wideRows()
+	list := make([]listed, len(rows))
+	for i, row := range rows {
+		list[i] = listed{row, i >= len(rows)-len(lateRows)}
+	}
+	return json.NewEncoder(os.Stdout).Encode(list)
 }
 
 func runWide(l *load) (out result, err error) {

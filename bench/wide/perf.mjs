@@ -32,6 +32,6 @@ export async function withPerf(pids, work) {
   await closed;
   console.log(`Threads:${report(file, 'comm', 6).join()}`);
   console.log(`Code:${report(file, 'dso', 7).join()}`);
-  console.log(report(file, 'sym', 45).join('\n'));
+  console.log(report(file, 'sym', 30).join('\n'));
   return result;
 }

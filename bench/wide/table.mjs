@@ -10,7 +10,7 @@ const line = (title, cells) =>
 const figure = (value) => value.toFixed(value < 100 ? 1 : 0);
 
 /** Both ratios are above 1 if tnatsd is better. */
-export function summarize({ title, setup, traits }, { tested, reference }) {
+export function summarize({ title, setup, traits, isLate }, { tested, reference }) {
   const compare = (field, higherIsBetter) => {
     const [ours, theirs] = [tested, reference].map((samples) => samples.map((one) => one[field]));
     return {
@@ -23,6 +23,7 @@ export function summarize({ title, setup, traits }, { tested, reference }) {
     title,
     setup,
     traits,
+    isLate,
     speed: compare('rate', true),
     cpuNs: compare('server_cpu_ns', false),
     ...(traits === 'paced' && { p50: compare('p50_us', false), p99: compare('p99_us', false) }),
@@ -67,6 +68,7 @@ export function renderSummary(all) {
   const groups = [
     ['Geometric mean beside nats-server', rows],
     ['Without the rows that wait for syncs', rows.filter(({ traits }) => traits !== 'synced')],
+    ['Only the rows that were written after tuning', rows.filter(({ isLate }) => isLate)],
     ['Beside mosquitto', all.filter(({ setup }) => setup === 'mosquitto')],
   ];
   const means = groups

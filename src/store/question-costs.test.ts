@@ -34,18 +34,18 @@ const nobody: StoreListener = {
 };
 const history = { ...plainConfig, maxMsgsPerSubject: 5 };
 
-async function openRig(kind: 'file' | 'memory'): Promise<Rig> {
+async function openRig(kind: 'file' | 'memory', config = history): Promise<Rig> {
   const platform = simPlatform(3, { buffer: Buffer.alloc(64) } as never);
   const { clock, scheduler, random, time } = platform;
   const until = <T>(promise: Promise<T>): Promise<T> => time.runUntil(promise);
   if (kind === 'memory') {
     const parts = { committer: new MemoryCommitter(scheduler), clock, scheduler, random };
-    const store = await openMemoryStore(parts, history, nobody);
+    const store = await openMemoryStore(parts, config, nobody);
     return { store, time, until, reads: () => 0 };
   }
   // Nearly everything is on disk only.
   const bench = benchOn(platform, { cache: new BlockCache(1 << 20) });
-  const store = await until(openBench(bench, history));
+  const store = await until(openBench(bench, config));
   return { store, time, until, reads: () => bench.committer.reads };
 }
 
@@ -58,6 +58,15 @@ async function fill({ store, until }: Rig, keys: number, rounds: number): Promis
   }
   await until(store.settled());
 }
+
+test('a message that pushes out the oldest of hundreds of its subject reads nothing', async () => {
+  const rig = await openRig('file', { ...plainConfig, maxMsgsPerSubject: 300 });
+  await fill(rig, 200, 300);
+  const reads = rig.reads();
+  await fill(rig, 200, 20);
+  assert.equal(rig.store.state().msgs, 200 * 300);
+  assert.equal(rig.reads(), reads);
+});
 
 /** So many times as many keys may cost so much more: memory is farther away. The first round warms up. */
 const sizes = [1000, 1000, 32_000] as const;

@@ -18,7 +18,7 @@
 import { MatchResult } from './match-result.ts';
 import { markQueuePrefix, roles, type Subscription } from './subscription.ts';
 import { TrieNode } from './trie.ts';
-import { findPath, makePath, prunePath } from './trie-paths.ts';
+import { makePath, prunePath } from './trie-paths.ts';
 import { collectBelow, piecesBelow, reverseWalk } from './trie-walk.ts';
 import { isInsertableSubject } from './validate.ts';
 
@@ -109,7 +109,9 @@ export class Sublist {
   insert(sub: Subscription): void {
     if (!isInsertableSubject(sub.subject) || sub.queue.startsWith(markQueuePrefix))
       throw new InvalidSubjectError();
-    makePath(this.root, sub.subject, this.hashOf).addSubscription(sub);
+    const node = makePath(this.root, sub.subject, this.hashOf);
+    node.addSubscription(sub);
+    sub.node = node;
     this.count++;
     this.inserts++;
     if (this.resultCount > 0) this.patchResults(sub, true);
@@ -118,8 +120,9 @@ export class Sublist {
 
   /** Removes a subscription; false when it was not there. */
   remove(sub: Subscription): boolean {
-    const node = findPath(this.root, sub.subject, this.hashOf);
-    if (!node?.removeSubscription(sub)) return false;
+    const node = sub.node as TrieNode | null;
+    if (node === null || node.root !== this.root || !node.removeSubscription(sub)) return false;
+    sub.node = null;
     this.count--;
     this.removes++;
     prunePath(node);

@@ -93,6 +93,8 @@ export class Subscription {
   imported: ImportedSubject | null = null;
   /** The subscriptions of role imported that belong to this one. */
   shadows: Subscription[] | null = null;
+  /** The node of the trie that has it; typed by the sublist. */
+  node: object | null = null;
   /** Links of the plain list of its trie node. */
   next: Subscription | null = null;
   prev: Subscription | null = null;

@@ -6,7 +6,7 @@ import { matchesSubject, subjectsCollide } from './match.ts';
 import { Sublist } from './sublist.ts';
 import { Subscription } from './subscription.ts';
 import { TrieNode } from './trie.ts';
-import { findPath, makePath, prunePath } from './trie-paths.ts';
+import { makePath, prunePath } from './trie-paths.ts';
 import { piecesBelow } from './trie-walk.ts';
 
 /** Long, and from few tokens of which one begins like another, so that tails are split and merged at every place. */
@@ -38,10 +38,13 @@ function bareTrie() {
   const root = new TrieNode(null, '', 0);
   // All tokens share a bucket.
   const hashOf = (): number => 0;
-  const insert = (sub: Subscription): void =>
-    makePath(root, sub.subject, hashOf).addSubscription(sub);
+  const nodes = new Map<Subscription, TrieNode>();
+  const insert = (sub: Subscription): void => {
+    nodes.set(sub, makePath(root, sub.subject, hashOf));
+    nodes.get(sub)!.addSubscription(sub);
+  };
   const remove = (sub: Subscription): boolean => {
-    const node = findPath(root, sub.subject, hashOf)!;
+    const node = nodes.get(sub)!;
     const wasThere = node.removeSubscription(sub);
     prunePath(node);
     return wasThere;

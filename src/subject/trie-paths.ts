@@ -1,5 +1,5 @@
 /**
- * Finds, makes and removes the node of a subject in a trie, so that only nodes with subscriptions or with a fork remain.
+ * Makes and removes the node of a subject in a trie, so that only nodes with subscriptions or with a fork remain.
  *
  * A node keeps its subscriptions and children for life: a split puts a new node above it, and a merge drops the one above.
  * So a walk that pauses while the trie changes (trie-walk.ts) still meets everything that stays, and meets it once.
@@ -27,19 +27,6 @@ export function makePath(root: TrieNode, subject: string, hashOf: HashOf): TrieN
     }
     if (child.tail !== '') at += child.tail.length + 1;
     node = child;
-  }
-  return node;
-}
-
-/** Null when no node ends with the subject. */
-export function findPath(root: TrieNode, subject: string, hashOf: HashOf): TrieNode | null {
-  let node: TrieNode | null = root;
-  for (let at = 0; at <= subject.length; ) {
-    const token = tokenFrom(subject, at);
-    at += token.length + 1;
-    node = childFor(node, token, hashOfToken(token, hashOf));
-    if (node === null || sharedLength(node.tail, subject, at) < node.tail.length) return null;
-    if (node.tail !== '') at += node.tail.length + 1;
   }
   return node;
 }

@@ -68,6 +68,12 @@ export class TrieNode {
     this.hash = hash;
   }
 
+  get root(): TrieNode {
+    let top = this.parent ?? this;
+    while (top.parent !== null) top = top.parent;
+    return top;
+  }
+
   child(token: string, hash: number): TrieNode | null {
     if (this.buckets === null) return null;
     let node = this.buckets[hash & (this.buckets.length - 1)]!;

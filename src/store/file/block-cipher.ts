@@ -6,4 +6,6 @@ export interface BlockCipher {
   readonly secret: BlockSecret;
   /** Encrypts or decrypts `bytes` in place; the first of them stands at `position` in the file. */
   apply(bytes: Buffer, position: number): void;
+  /** The same into a new buffer. */
+  applied(bytes: Buffer, position: number): Buffer;
 }

@@ -52,6 +52,8 @@ function check(table: SubjectTable, name: string, there: readonly Message[]): vo
   for (const at of [0, ...sequences.flatMap((one) => [one - 1, one, one + 1])]) {
     assert.equal(table.nextOf(entry, at), sequences.find((one) => one >= at) ?? 0);
     assert.equal(table.lastOf(entry, at), sequences.findLast((one) => one <= at) ?? 0);
+    assert.equal(table.countFrom(entry, at), sequences.filter((one) => one >= at).length);
+    assert.equal(table.sizeOf(entry, at), there.find((one) => one.sequence === at)?.size ?? 0);
   }
 }
 

@@ -163,12 +163,9 @@ export class Tail {
   private collectSegment(batch: CommitBatch, segment: Segment): void {
     const { block, collected, used, start } = segment;
     segment.collected = used;
-    let bytes = segment.buffer.subarray(collected, used);
-    if (block.cipher !== undefined) {
-      bytes = Buffer.from(bytes);
-      block.cipher.apply(bytes, start + collected);
-    }
-    batch.write(block.file, start + collected, bytes);
+    const bytes = segment.buffer.subarray(collected, used);
+    const position = start + collected;
+    batch.write(block.file, position, block.cipher?.applied(bytes, position) ?? bytes);
   }
 
   committed(): void {

@@ -62,12 +62,15 @@ export class BlockStream {
   /** Encrypts or decrypts in place; the first byte stands at `position` in the file. */
   apply(bytes: Buffer, position: number): void {
     if (bytes.length === 0) return;
-    if (this.slow) this.applySlowly(bytes, position);
-    else {
-      if (this.position !== position) this.seek(position);
-      this.running?.update(bytes).copy(bytes);
-      this.position = position + bytes.length;
-    }
+    this.applied(bytes, position).copy(bytes);
+  }
+
+  /** The same into a new buffer. */
+  applied(bytes: Buffer, position: number): Buffer {
+    if (this.slow) return this.appliedSlowly(bytes, position);
+    if (this.position !== position) this.seek(position);
+    this.position = position + bytes.length;
+    return this.running!.update(bytes);
   }
 
   private seek(position: number): void {
@@ -82,12 +85,12 @@ export class BlockStream {
   }
 
   /** Where Node has no ChaCha20. */
-  private applySlowly(bytes: Buffer, position: number): void {
+  private appliedSlowly(bytes: Buffer, position: number): Buffer {
     const within = position % blockBytes.chacha;
     const padded = Buffer.concat([Buffer.alloc(within), bytes]);
     const counter = (position - within) / blockBytes.chacha;
     const output = xchacha20(this.key, this.nonce, padded, undefined, counter);
-    bytes.set(output.subarray(within));
+    return Buffer.from(output.buffer, output.byteOffset + within, bytes.length);
   }
 }
 

@@ -7,7 +7,7 @@
  */
 
 import { invariant } from '../../base/invariant.ts';
-import { giveBackMemory } from '../../base/reused-memory.ts';
+import { copyToMemory, giveBackMemory } from '../../base/reused-memory.ts';
 import { checkRecord, type HighwayKey, subjectLengthAt } from '../../codec/highway-hash.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { keepDamaged } from '../file/quarantine.ts';
@@ -146,9 +146,11 @@ export class RaftLog {
   private encode({ key, cipher, end }: LogBlock, index: number, entry: Buffer): Buffer[] {
     const pieces = recordAround(entry, index, this.parts.clock.nowNs(), key);
     if (cipher === undefined && entry.length > joinedBytesMax) return pieces;
-    const bytes = Buffer.concat(pieces);
-    cipher?.apply(bytes, end);
-    return [bytes];
+    const bytes = copyToMemory(pieces);
+    if (cipher === undefined) return [bytes];
+    const encrypted = cipher.applied(bytes, end);
+    giveBackMemory(bytes);
+    return [encrypted];
   }
 
   private newBlock(first: number): LogBlock {

@@ -5,18 +5,15 @@ import type { Labels, MetricsText } from './metrics-text.ts';
 export function addConfiguration(text: MetricsText, context: MonitorContext, labels: Labels): void {
   text.add(
     'tnatsd_config_last_reload_successful',
-    'gauge',
-    'Whether the last reload succeeded; 1 before the first reload.',
     Number(context.reloadFailedMs === undefined),
     labels,
   );
   for (const { block, option, file, endMs } of context.certificates?.() ?? []) {
-    text.add(
-      'tnatsd_certificate_expiry_timestamp_seconds',
-      'gauge',
-      'When a loaded certificate expires, in seconds since 1970.',
-      endMs / 1000,
-      [...labels, ['block', block], ['option', option], ['file', file]],
-    );
+    text.add('tnatsd_certificate_expiry_timestamp_seconds', endMs / 1000, [
+      ...labels,
+      ['block', block],
+      ['option', option],
+      ['file', file],
+    ]);
   }
 }

@@ -15,22 +15,11 @@ export function addHttpApi(
   labels: Labels,
 ): void {
   if (numbers === undefined) return;
-  const gauge = (name: string, help: string, value: number): void =>
-    text.add(`tnatsd_http_api_${name}`, 'gauge', help, value, labels);
-  gauge('connections', 'open HTTP connections', numbers.connections);
-  gauge('logins', 'client connections that serve HTTP requests', numbers.logins);
-  gauge('event_streams', 'open streams of server-sent events', numbers.eventStreams);
-  text.add(
-    'tnatsd_http_api_dropped_connections_total',
-    'counter',
-    'HTTP connections that were closed because they were too slow or too many',
-    numbers.droppedConnections,
-    labels,
-  );
+  text.add('tnatsd_http_api_connections', numbers.connections, labels);
+  text.add('tnatsd_http_api_logins', numbers.logins, labels);
+  text.add('tnatsd_http_api_event_streams', numbers.eventStreams, labels);
+  text.add('tnatsd_http_api_dropped_connections_total', numbers.droppedConnections, labels);
   for (const [status, count] of numbers.responses) {
-    text.add('tnatsd_http_api_responses_total', 'counter', 'HTTP responses, by status', count, [
-      ...labels,
-      ['status', String(status)],
-    ]);
+    text.add('tnatsd_http_api_responses_total', count, [...labels, ['status', String(status)]]);
   }
 }

@@ -18,13 +18,13 @@ export function addLinks(text: MetricsText, context: MonitorContext, labels: Lab
     const named: Labels = [own, remote, ...labels];
     // Several servers of a cluster may be connected to this one.
     if (!told.has(side + cluster)) {
-      text.add(`${prefix}_configured`, 'gauge', 'configured', configured ? 1 : 0, named);
+      text.addField(`${prefix}_configured`, configured ? 1 : 0, named);
       told.add(side + cluster);
     }
     const each: Labels = [own, ['cid', `${connection.id}`], remote, ...labels];
     const { pendingBytes } = connection.outbound;
-    text.add(`${prefix}_conn_pending_bytes`, 'gauge', 'pending_bytes', pendingBytes, each);
-    text.add(`${prefix}_conn_subscriptions`, 'gauge', 'subscriptions', connection.subs.size, each);
+    text.addField(`${prefix}_conn_pending_bytes`, pendingBytes, each);
+    text.addField(`${prefix}_conn_subscriptions`, connection.subs.size, each);
     addTraffic(text, prefix, connection, each);
   };
   for (const { cluster, connection } of gateways.outbound) {
@@ -39,7 +39,7 @@ export function addLinks(text: MetricsText, context: MonitorContext, labels: Lab
 function addLeafNodes(text: MetricsText, context: MonitorContext, labels: Labels): void {
   const leafNodes = [...(context.leafNodes?.() ?? [])];
   const prefix = 'gnatsd_leafz';
-  text.add(`${prefix}_conn_nodes_total`, 'gauge', 'nodes_total', leafNodes.length, labels);
+  text.addField(`${prefix}_conn_nodes_total`, leafNodes.length, labels);
   for (const { connection } of leafNodes) {
     const account = connection.account.name;
     const each: Labels = [
@@ -51,8 +51,8 @@ function addLeafNodes(text: MetricsText, context: MonitorContext, labels: Labels
       ['name', connection.link?.remoteName ?? ''],
     ];
     const count = connection.subs.size;
-    text.add(`${prefix}_info`, 'gauge', 'info', 1, each);
-    text.add(`${prefix}_conn_subscriptions_total`, 'gauge', 'subscriptions_total', count, each);
+    text.addField(`${prefix}_info`, 1, each);
+    text.addField(`${prefix}_conn_subscriptions_total`, count, each);
     addTraffic(text, prefix, connection, each);
   }
 }
@@ -71,6 +71,6 @@ function addTraffic(
     out_bytes: outBytes,
   };
   for (const [name, value] of Object.entries(values)) {
-    text.add(`${prefix}_conn_${name}`, 'gauge', name, value, labels);
+    text.addField(`${prefix}_conn_${name}`, value, labels);
   }
 }

@@ -1,5 +1,6 @@
 /** The Prometheus text format, version 0.0.4. */
-export type MetricType = 'gauge' | 'counter';
+import { type MetricName, metricRows } from './metric-rows.ts';
+
 export type Labels = readonly (readonly [name: string, value: string])[];
 
 /** Samples per piece. */
@@ -18,9 +19,16 @@ export class MetricsText {
     this.prefix = prefix;
   }
 
-  add(plain: string, type: MetricType, help: string, value: number | bigint, labels: Labels): void {
+  add(name: MetricName, value: number | bigint, labels: Labels): void {
+    this.addField(name, value, labels);
+  }
+
+  /** A field of a monitoring document, under the exporter's name. It needs no row in the table, and is a gauge then. */
+  addField(plain: string, value: number | bigint, labels: Labels): void {
     let family = this.families.get(plain);
     if (family === undefined) {
+      const { type = 'gauge', help = plain.replace(/^gnatsd_[a-z]+_/, '') } =
+        metricRows.get(plain) ?? {};
       const name =
         this.prefix === '' ? plain : plain.replace(/^(gnatsd|jetstream)(?=_)/, this.prefix);
       family = {

@@ -86,6 +86,6 @@ test('connections to other servers have a sample each', () => {
 
 test('labels are escaped', () => {
   const text = new MetricsText();
-  text.add('m', 'gauge', 'a\\b\nc', 1, [['l', '"\\\n']]);
-  assert.equal(textOf(text.pieces()), '# HELP m a\\\\b\\nc\n# TYPE m gauge\nm{l="\\"\\\\\\n"} 1\n');
+  text.addField('m', 1, [['l', '"\\\n']]);
+  assert.equal(textOf(text.pieces()), '# HELP m m\n# TYPE m gauge\nm{l="\\"\\\\\\n"} 1\n');
 });

@@ -81,11 +81,11 @@ function addDocument(
     if (skippedFields.has(field)) continue;
     const name = `gnatsd_${endpoint}_${field}`;
     if (typeof value === 'number' || typeof value === 'bigint') {
-      text.add(name, 'gauge', field, value, labels);
+      text.addField(name, value, labels);
     } else if (typeof value === 'string' && timeFields.has(key)) {
-      text.add(name, 'gauge', field, Date.parse(value), labels);
+      text.addField(name, Date.parse(value), labels);
     } else if (typeof value === 'string' && textFields.has(key)) {
-      text.add(name, 'gauge', field, 1, [...labels, ['value', value]]);
+      text.addField(name, 1, [...labels, ['value', value]]);
     } else if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
       addDocument(text, endpoint, value, labels, path);
     }
@@ -120,15 +120,9 @@ function addConnections(text: MetricsText, context: MonitorContext, labels: Labe
     sums.in_msgs += connection.inMsgs;
     sums.out_msgs += connection.outMsgs;
   }
-  const add = (field: string, value: number): void => {
-    const type = /^(in|out)_/.test(field) ? 'counter' : 'gauge';
-    text.add(`gnatsd_connz_${field}`, type, field, value, labels);
-  };
-  add('num_connections', count);
-  add('total', count);
-  add('offset', 0);
-  add('limit', 1024);
-  for (const [field, value] of Object.entries(sums)) add(field, value);
+  const fields = { num_connections: count, total: count, offset: 0, limit: 1024, ...sums };
+  for (const field of Object.keys(fields) as (keyof typeof fields)[])
+    text.add(`gnatsd_connz_${field}`, fields[field], labels);
 }
 
 function* addHealth(text: MetricsText, context: MonitorContext, labels: Labels): Generator<string> {
@@ -138,9 +132,9 @@ function* addHealth(text: MetricsText, context: MonitorContext, labels: Labels):
   const { status } = step.value;
   const good = status === 'ok';
   // The exporter's `status` is 0 when all is well.
-  text.add('gnatsd_healthz_status', 'gauge', 'status', good ? 0 : 1, labels);
+  text.add('gnatsd_healthz_status', good ? 0 : 1, labels);
   const valued: Labels = [...labels, ['value', status]];
-  text.add('gnatsd_healthz_status_value', 'gauge', 'status', good ? 1 : 0, valued);
+  text.add('gnatsd_healthz_status_value', good ? 1 : 0, valued);
 }
 
 function* addAccounts(
@@ -157,28 +151,18 @@ function* addAccounts(
       ['account_id', stat.acc],
       ['account_name', stat.name],
     ];
-    const add = (field: string, value: number): void => {
-      text.add(`gnatsd_accstatz_${field}`, 'gauge', field, value, named);
-    };
-    add('current_connections', stat.conns);
-    add('total_connections', stat.total_conns);
-    add('subscriptions', stat.num_subscriptions);
-    add('leaf_nodes', stat.leafnodes);
-    add('sent_messages', stat.sent.msgs);
-    add('sent_bytes', stat.sent.bytes);
-    add('received_messages', stat.received.msgs);
-    add('received_bytes', stat.received.bytes);
-    add('slow_consumers', stat.slow_consumers);
+    text.add('gnatsd_accstatz_current_connections', stat.conns, named);
+    text.add('gnatsd_accstatz_total_connections', stat.total_conns, named);
+    text.add('gnatsd_accstatz_subscriptions', stat.num_subscriptions, named);
+    text.add('gnatsd_accstatz_leaf_nodes', stat.leafnodes, named);
+    text.add('gnatsd_accstatz_sent_messages', stat.sent.msgs, named);
+    text.add('gnatsd_accstatz_sent_bytes', stat.sent.bytes, named);
+    text.add('gnatsd_accstatz_received_messages', stat.received.msgs, named);
+    text.add('gnatsd_accstatz_received_bytes', stat.received.bytes, named);
+    text.add('gnatsd_accstatz_slow_consumers', stat.slow_consumers, named);
     if (account.rateLimitedMs === 0) continue;
-    const help = 'How long connections have waited for rate limits, in seconds.';
     const ofAccount: Labels = [...labels, ['account', stat.acc]];
-    text.add(
-      'tnatsd_rate_limited_seconds_total',
-      'counter',
-      help,
-      account.rateLimitedMs / 1000,
-      ofAccount,
-    );
+    text.add('tnatsd_rate_limited_seconds_total', account.rateLimitedMs / 1000, ofAccount);
   }
 }
 
@@ -186,27 +170,16 @@ function addProcess(text: MetricsText, context: MonitorContext, labels: Labels):
   const { process } = context;
   const memory = process.memory();
   const { user, system } = process.cpuSeconds();
-  const gauge = (name: string, help: string, value: number): void => {
-    text.add(`tnatsd_process_${name}`, 'gauge', help, value, labels);
-  };
   const built: Labels = [...labels, ['version', context.tnatsdVersion]];
-  text.add('tnatsd_build_info', 'gauge', 'Version of tnatsd.', 1, built);
-  const cpuHelp = 'CPU time used, in seconds.';
-  text.add('tnatsd_process_cpu_seconds_total', 'counter', cpuHelp, user + system, labels);
-  gauge('resident_memory_bytes', 'Resident memory, in bytes.', memory.rss);
-  gauge('heap_bytes', 'Size of the JavaScript heap, in bytes.', memory.heapTotal);
-  gauge('heap_used_bytes', 'Used part of the JavaScript heap, in bytes.', memory.heapUsed);
-  gauge('external_memory_bytes', 'Memory of buffers outside the heap, in bytes.', memory.external);
-  gauge(
-    'start_time_seconds',
-    'Start time of the process since 1970, in seconds.',
-    process.startMs / 1000,
-  );
+  text.add('tnatsd_build_info', 1, built);
+  text.add('tnatsd_process_cpu_seconds_total', user + system, labels);
+  text.add('tnatsd_process_resident_memory_bytes', memory.rss, labels);
+  text.add('tnatsd_process_heap_bytes', memory.heapTotal, labels);
+  text.add('tnatsd_process_heap_used_bytes', memory.heapUsed, labels);
+  text.add('tnatsd_process_external_memory_bytes', memory.external, labels);
+  text.add('tnatsd_process_start_time_seconds', process.startMs / 1000, labels);
   const stalls = process.stalls?.();
   if (stalls === undefined) return;
-  const counter = (name: string, help: string, value: number): void => {
-    text.add(`tnatsd_process_${name}`, 'counter', help, value, labels);
-  };
-  counter('stalls_total', 'How often no client was served for 50 ms or longer.', stalls.count);
-  counter('stall_seconds_total', 'How long those stalls took, in seconds.', stalls.totalMs / 1000);
+  text.add('tnatsd_process_stalls_total', stalls.count, labels);
+  text.add('tnatsd_process_stall_seconds_total', stalls.totalMs / 1000, labels);
 }

@@ -7,32 +7,23 @@ export function addOffload(
   { requests, reads, cacheBytes }: OffloadService,
   labels: Labels,
 ): void {
-  const count = (name: string, help: string, value: number, more: Labels = []): void =>
-    text.add(`tnatsd_offload_${name}_total`, 'counter', help, value, [...labels, ...more]);
   for (const [key, value] of requests) {
     const [method = '', status = ''] = key.split(' ');
-    count('requests', 'Requests to the bucket', value, [
+    text.add('tnatsd_offload_requests_total', value, [
+      ...labels,
       ['method', method],
       ['status', status],
     ]);
   }
-  count('reads', 'Times that a reader has waited for the bucket', reads.count);
-  count('read_seconds', 'Time that readers have waited for the bucket', reads.ms / 1000);
-  text.add(
-    'tnatsd_offload_cache_bytes',
-    'gauge',
-    'Memory of the messages that were fetched from the bucket',
-    cacheBytes,
-    labels,
-  );
+  text.add('tnatsd_offload_reads_total', reads.count, labels);
+  text.add('tnatsd_offload_read_seconds_total', reads.ms / 1000, labels);
+  text.add('tnatsd_offload_cache_bytes', cacheBytes, labels);
 }
 
 export function addOffloadedStream(text: MetricsText, status: OffloadStatus, labels: Labels): void {
-  const add = (name: string, help: string, value: number): void =>
-    text.add(`tnatsd_offload_${name}_bytes`, 'gauge', help, value, labels);
-  add('local', 'Size of the blocks of the stream on disk', status.localBytes);
-  add('offloaded', 'Size of the messages that are only in the bucket', status.offloadedBytes);
-  add('waiting', 'Size of the messages that are not uploaded yet', status.waitingBytes);
-  add('budget', 'Most that its messages without a stub may take on disk', status.budgetBytes);
-  add('bucket', 'Size of the objects of the stream', status.bucketBytes);
+  text.add('tnatsd_offload_local_bytes', status.localBytes, labels);
+  text.add('tnatsd_offload_offloaded_bytes', status.offloadedBytes, labels);
+  text.add('tnatsd_offload_waiting_bytes', status.waitingBytes, labels);
+  text.add('tnatsd_offload_budget_bytes', status.budgetBytes, labels);
+  text.add('tnatsd_offload_bucket_bytes', status.bucketBytes, labels);
 }

@@ -24,12 +24,10 @@ export function threadLoads(
 }
 
 export function addThreads(text: MetricsText, context: MonitorContext, labels: Labels): void {
-  const busyHelp = 'How long the event loop of a thread has been busy, in seconds.';
-  const connectionsHelp = 'Connections that an I/O worker serves.';
   for (const { name, busyMs, connections } of threadLoads(context)) {
     const named: Labels = [...labels, ['thread', name]];
-    text.add('tnatsd_thread_busy_seconds_total', 'counter', busyHelp, busyMs / 1000, named);
+    text.add('tnatsd_thread_busy_seconds_total', busyMs / 1000, named);
     if (connections === undefined) continue;
-    text.add('tnatsd_thread_connections', 'gauge', connectionsHelp, connections, named);
+    text.add('tnatsd_thread_connections', connections, named);
   }
 }

@@ -17,10 +17,9 @@ export async function buildFindingsMetrics(inspection: Inspection): Promise<stri
   for (const [kind, { severity }] of Object.entries(findingKinds)) {
     const own = findings.filter((one) => countsAs(one, kind));
     const labels: Labels = [...server, ['kind', kind], ['severity', severity]];
-    text.add('tnatsd_findings', 'gauge', 'Findings of this kind', own.length, labels);
+    text.add('tnatsd_findings', own.length, labels);
     for (const { place, count } of byPlace(own.slice(0, seriesPerKindMax))) {
-      const help = 'Findings of this kind about a server, account, stream or consumer';
-      text.add('tnatsd_finding', 'gauge', help, count, [...labels, ...place]);
+      text.add('tnatsd_finding', count, [...labels, ...place]);
     }
   }
   return [...text.pieces()].join('');

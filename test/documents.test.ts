@@ -168,7 +168,8 @@ test('the figures of the README are those of the page about performance', () => 
 });
 
 /** Names that stand for others, and files that a build or a run makes. */
-const notInTheTree = /^(x\.test\.ts|session\.test\.mjs|(dist|build|\.cache|bench\/results)\/.*)$/;
+const notInTheTree =
+  /^(x\.test\.ts|(session\.test|worker|publisher)\.mjs|(dist|build|\.cache|bench\/results)\/.*)$/;
 
 test('files and folders that the documents name exist', () => {
   for (const document of documents) {
@@ -197,7 +198,7 @@ test('commands that the documents name exist, with their flags', () => {
     for (const command of [...spans, ...commandsOf(document).map((line) => line.text)]) {
       // Programs with flags of their own.
       if (
-        /^(npm install|npm pack|node --test|curl|go|git|nats|nsc|sudo|skopeo|docker|helm|kubectl|codesign|micromamba|(\w+=\S+ )*seaweedfs\/bin\/weed)( |$)/.test(
+        /^(npm install|npm pack|node --test|curl|go|git|nats|nsc|sudo|skopeo|docker|helm|kubectl|codesign|openssl|for|micromamba|(\w+=\S+ )*seaweedfs\/bin\/weed)( |$)/.test(
           command,
         )
       )

@@ -1,10 +1,10 @@
-/* docs/BACKUPS.md, followed command by command on real servers with two accounts. */
+/* Backups and restores on real servers with two accounts. guides.interop.test.ts follows the commands of the manual. */
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { backupsPage, blocksOf, read } from './blocks.ts';
-import { blocksRun, ensureTool, type Machine, Site } from './runbook.ts';
+import { read, restorePage } from './blocks.ts';
+import { ensureTool, type Machine, Site } from './runbook.ts';
 
 ensureTool('nats', 'github.com/nats-io/natscli/nats@v0.5.0');
 
@@ -47,7 +47,10 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
   const backups = join(site.folder, 'backups');
   const old = await startCluster(site);
   await fill(site);
-  await site.follow(backupsPage, 'backup create', old[0]);
+  await site.type(
+    'tnatsd backup create --keep 7 --system admin backups app billing',
+    'is complete',
+  );
   const [first] = readdirSync(backups);
 
   await t.test('a forgotten account fails the run, which deletes no complete backup', async () => {
@@ -90,7 +93,7 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
     assert.equal(await once('nats stream ls --names'), 'exit 0\n');
   });
 
-  await site.follow(backupsPage, 'tnatsd backup restore', n1);
+  await site.type('tnatsd backup restore backups app billing', 'is finished');
   await site.type('nats consumer next ORDERS worker', 'order 2');
   await site.type('nats --context billing kv get RATES vat --raw', '19');
   await site.type('nats stream info ORDERS --json', '"num_replicas": 3');
@@ -127,12 +130,11 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
   });
 
   await site.type('nats stream rm ORDERS --force');
-  await site.follow(backupsPage, 'tnatsd restore', n1);
+  await site.follow(restorePage, 'backups --context', n1);
   await site.type('nats backup validate backups/*Z/SHOP/ORDERS');
   await site.type('nats stream rm ORDERS --force');
-  await site.follow(backupsPage, 'restore stream', n1);
+  await site.follow(restorePage, 'restore stream', n1);
   await site.type('nats stream info ORDERS --json', '"messages": 3');
-  for (const { place } of blocksOf(backupsPage, 'sh')) assert.ok(blocksRun.has(place), place);
 });
 
 test('a wrong backup command says what to do', async (t) => {

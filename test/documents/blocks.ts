@@ -19,16 +19,16 @@ export const documents = [...['.', 'docs', 'bench', 'scripts'].flatMap(pagesIn),
 /** What a user types and copies; the other documents are for those who work on tnatsd. */
 export const manual = ['README.md', ...pagesIn('docs')];
 
-/** Their commands need the `nats` CLI and whole clusters: runbooks.interop.test.ts runs each of them. */
-export const runbooks = [
-  'docs/REPLICATION.md',
-  'docs/SECURITY.md',
-  'docs/TROUBLESHOOTING.md',
-  'docs/UPGRADE.md',
-] as const;
+/** Their commands need the `nats` CLI and whole clusters: runbooks.interop.test.ts runs them. */
+export const runbooks = ['docs/SECURITY.md', 'docs/TROUBLESHOOTING.md', 'docs/UPGRADE.md'] as const;
 
 /** Theirs need the `nats` CLI and one server: features.interop.test.ts runs them. */
-export const featurePages = ['docs/ORDER.md', 'docs/DEAD-LETTERS.md', 'docs/STRONG-READS.md'];
+export const featurePages = [
+  'docs/JETSTREAM.md',
+  'docs/ORDER.md',
+  'docs/DEAD-LETTERS.md',
+  'docs/STRONG-READS.md',
+];
 
 /** Its commands need a provider too: test/oidc/manual.interop.test.ts runs them. */
 export const oidcPage = 'docs/OIDC.md';
@@ -39,8 +39,21 @@ export const offloadPage = 'docs/OFFLOAD.md';
 /** walkthrough.interop.test.ts runs its commands. */
 export const walkthroughPage = 'docs/WALKTHROUGH.md';
 
-/** backups.interop.test.ts runs its commands. */
+/** The tasks of a new user: guides.interop.test.ts runs their commands and programs. */
+export const firstStepsPage = 'docs/FIRST-STEPS.md';
+export const clusterPage = 'docs/REPLICATION.md';
+export const clientsPage = 'docs/CLIENTS.md';
+export const sitesPage = 'docs/CLUSTERS.md';
 export const backupsPage = 'docs/BACKUPS.md';
+export const restorePage = 'docs/RESTORE.md';
+export const guides = [
+  firstStepsPage,
+  clusterPage,
+  clientsPage,
+  sitesPage,
+  backupsPage,
+  restorePage,
+];
 
 /** Its commands need curl: test/http/manual.interop.test.ts runs them. */
 export const httpPage = 'docs/HTTP.md';
@@ -82,10 +95,11 @@ export interface Command {
   readonly comment: string;
 }
 
-/** The lines of all shell blocks. */
+/** The commands of all shell blocks. A backslash continues a line. */
 export function commandsOf(document: string): Command[] {
   return blocksOf(document, 'sh').flatMap(({ place, text }) =>
     text
+      .replace(/\\\n */g, '')
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => {

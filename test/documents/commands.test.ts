@@ -4,14 +4,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { eventually, patienceMs } from '../patience.ts';
 import {
-  backupsPage,
   commandsOf,
   featurePages,
+  guides,
   httpPage,
   manual,
   offloadPage,
@@ -37,11 +36,9 @@ const { scripts, version } = JSON.parse(read('package.json')) as {
   version: string;
 };
 
-/** One reader: the server that was started last, and what runs behind `&`. */
+/** One reader, with the server that was started last. */
 class Reader {
   private stopServer = async (): Promise<void> => {};
-  private client: NatsConnection | undefined;
-  private received: string[] = [];
   private readonly port: string;
 
   constructor(port: string) {
@@ -71,27 +68,7 @@ class Reader {
     });
   }
 
-  private async connected(): Promise<NatsConnection> {
-    this.client ??= await connect({ port: Number(this.port) });
-    return this.client;
-  }
-
-  async subscribe(subject: string): Promise<void> {
-    const client = await this.connected();
-    client.subscribe(subject, {
-      callback: (_error, msg) => void this.received.push(`${msg.subject} ${msg.string()}`),
-    });
-    await client.flush();
-  }
-
-  async publish(subject: string, text: string): Promise<void> {
-    (await this.connected()).publish(subject, text);
-    await eventually('the message', () => this.received.includes(`${subject} ${text}`));
-  }
-
   async leave(): Promise<void> {
-    await this.client?.close();
-    this.client = undefined;
     await this.stopServer();
   }
 }
@@ -117,11 +94,6 @@ const ways: [RegExp, (reader: Reader, words: string[], comment: string) => Promi
     [/^npm start --(.*)$/, (reader, [flags = '']) => reader.start(flags.trim().split(' '))],
     [/^tnatsd (.*?)(?: > \S+)?$/, (_, [flags = '']) => runProgram(flags.split(' '))],
     [/^curl (\S+)$/, (_, [url = ''], comment) => load(url, comment)],
-    [/^nats sub '(\S+)' &$/, (reader, [subject = '']) => reader.subscribe(subject)],
-    [
-      /^nats pub (\S+) (\S+)$/,
-      (reader, [subject = '', text = '']) => reader.publish(subject, text),
-    ],
     // runbooks.interop.test.ts runs these two: they need a registry.
     [/^npm pack --pack-destination ~$/, () => {}],
     [
@@ -130,11 +102,11 @@ const ways: [RegExp, (reader: Reader, words: string[], comment: string) => Promi
     ],
     // They would change the machine, or need a registry. test/release uses the same files.
     [
-      /^(?:sudo|skopeo|docker|helm) (.*)$/,
+      /^(?:sudo|skopeo|docker|helm|kubectl) (.*)$/,
       (_, [words = '']) => void words.match(/deploy\/\S+/g)?.map(read),
     ],
     // Other tests are about these: what they name must exist.
-    [/^npm run (\w+)(?: -- .*)?$/, (_, [name = '']) => assert.ok(name in scripts, name)],
+    [/^npm (?:run )?(\w+)(?: -- .*)?$/, (_, [name = '']) => assert.ok(name in scripts, name)],
   ];
 
 for (const document of manual) {
@@ -144,7 +116,7 @@ for (const document of manual) {
     [
       ...runbooks,
       ...featurePages,
-      backupsPage,
+      ...guides,
       httpPage,
       offloadPage,
       oidcPage,

@@ -1,4 +1,4 @@
-/* The commands of the pages about order per key, dead letters and strong reads, with the real `nats` CLI. */
+/* The commands of the pages about streams, order per key, dead letters and strong reads, with the real `nats` CLI. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -14,7 +14,8 @@ for (const page of featurePages) {
     writeFileSync(machine.configFile, machine.own('jetstream { store_dir: "/var/lib/nats" }'));
     await machine.start();
     site.env.NATS_URL = machine.own('nats://127.0.0.1:4222');
-    assert.equal(blocksOf(page, 'sh').length, 1);
-    await site.follow(page, 'nats', machine);
+    const blocks = blocksOf(page, 'sh');
+    assert.ok(blocks.length > 0);
+    for (const nth of blocks.keys()) await site.follow(page, '', machine, nth);
   });
 }

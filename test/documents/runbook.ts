@@ -1,17 +1,17 @@
 /**
  * A reader who follows a page: its shell blocks run one after the other in a real shell, with the real `nats` CLI, against
  * servers that have the configuration of docs/REPLICATION.md. Only addresses, ports and folders are replaced, and this
- * file stands in for systemd. A comment `# → text` says what a command prints.
+ * file stands in for systemd and npm. TLS is left out unless a machine has `hasTls`. A comment `# → text` says what a command prints.
  */
 import assert from 'node:assert/strict';
-import { execFile, execFileSync } from 'node:child_process';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { SpawnedServer, temporaryFolder } from '../conformance/spawned-server.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, pause } from '../patience.ts';
-import { blocksOf, type Command, commandsOf } from './blocks.ts';
+import { blocksOf, type Command, clusterPage, commandsOf } from './blocks.ts';
 
 const tools = join(__PROJECT_ROOT__, '.cache/go-bin');
 const waitMs = 45_000;
@@ -32,6 +32,8 @@ export class Machine {
   ports: Record<string, number> = {};
   /** What is installed as the server; by default this tnatsd. */
   program: readonly string[] = [process.execPath, join(__PROJECT_ROOT__, 'bin/tnatsd.cjs')];
+  flags: readonly string[] = [];
+  hasTls = false;
   process: SpawnedServer | undefined;
   private readonly t: TestContext;
 
@@ -52,15 +54,26 @@ export class Machine {
 
   /** A text of the manual, as it is on this machine. */
   own(text: string): string {
-    return text
+    const withTls = this.hasTls
+      ? text.replace(/\/etc\/nats(?=\/[\w-]+\.pem)/g, this.folder)
+      : text.replace(/ --tlsca \S+|^( *)tls \{[\s\S]*?^\1\}\n/gm, '');
+    return withTls
       .replace(/\b[468]222\b/g, (port) => String(this.ports[port]))
       .replaceAll('0.0.0.0', '127.0.0.1')
-      .replaceAll('/var/lib/nats', this.store)
+      .replace(/\/var\/lib\/nats|~\/nats-data/g, this.store)
       .replaceAll('/etc/nats/nats-server.conf', this.configFile);
   }
 
   async start(): Promise<void> {
-    const args = ['-c', this.configFile, '-a', '127.0.0.1', '-p', String(this.ports[4222])];
+    const args = [
+      ...this.flags,
+      '-c',
+      this.configFile,
+      '-a',
+      '127.0.0.1',
+      '-p',
+      String(this.ports[4222]),
+    ];
     // The name that SpawnedServer puts before the arguments ends up in $0.
     const under = ['sh', '-c', `exec ${this.program.map((word) => `'${word}'`).join(' ')} "$@"`];
     this.process = SpawnedServer.start(this.t, args, {}, under);
@@ -79,6 +92,12 @@ export class Machine {
     const url = this.own('http://127.0.0.1:8222/healthz');
     await eventually(`${this.name} is healthy`, async () => (await fetch(url)).ok, waitMs);
   }
+}
+
+export interface Program {
+  readonly exit: Promise<number | null>;
+  prints(words: string): Promise<void>;
+  stop(): void;
 }
 
 export class Site {
@@ -101,15 +120,15 @@ export class Site {
   }
 
   /** Writes the file of the example; without members, that of a single server. */
-  configure(machine: Machine, members: readonly Machine[]): void {
-    const [{ text = '' } = {}] = blocksOf('docs/REPLICATION.md', 'conf');
+  configure(machine: Machine, members: readonly Machine[], path = machine.configFile): void {
+    const [{ text = '' } = {}] = blocksOf(clusterPage, 'conf');
     const routeOf = (_: string, n: string): string =>
       `127.0.0.1:${members[Number(n) - 1]?.ports[6222]}`;
     const file =
       members.length === 0
         ? text.replace(/^cluster \{[\s\S]*?^\}\n/m, '')
         : text.replace(/10\.0\.0\.(\d):6222/g, routeOf);
-    writeFileSync(machine.configFile, machine.own(file).replaceAll('"n1"', `"${machine.name}"`));
+    writeFileSync(path, machine.own(file).replaceAll('"n1"', `"${machine.name}"`));
   }
 
   /** Resolves with both outputs, and whether it ended well. */
@@ -138,6 +157,32 @@ export class Site {
     }
   }
 
+  /** Runs the JavaScript of a page until the test ends. `adapt` puts the addresses of this site into it. */
+  startProgram(page: string, adapt: (text: string) => string): Program {
+    const [block] = blocksOf(page, 'js');
+    assert.ok(block !== undefined, `${page} has no program`);
+    blocksRun.add(block.place);
+    writeFileSync(join(this.folder, 'program.mjs'), adapt(block.text));
+    const child = spawn(process.execPath, ['program.mjs'], { cwd: this.folder, env: this.env });
+    this.t.after(() => void child.kill());
+    let output = '';
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (text) => (output += text));
+    const exit = new Promise<number | null>((resolve) => child.on('close', resolve));
+    const prints = (words: string): Promise<void> =>
+      eventually(words, () => output.includes(words), waitMs).catch(() => assert.fail(output));
+    return { exit, prints, stop: () => void child.kill('SIGINT') };
+  }
+
+  /** Links the packages that the project has installed. */
+  install(names: readonly string[]): void {
+    for (const name of names) {
+      const link = join(this.folder, 'node_modules', name);
+      mkdirSync(dirname(link), { recursive: true });
+      symlinkSync(join(__PROJECT_ROOT__, 'node_modules', name), link);
+    }
+  }
+
   /** Runs the block of a page that has `words`, on a machine; `nth` of several. Resolves with the last output. */
   async follow(page: string, words: string, machine: Machine, nth = 0): Promise<string> {
     const block = blocksOf(page, 'sh').filter(({ text }) => text.includes(words))[nth];
@@ -156,13 +201,25 @@ export class Site {
       await this.type(machine.own(condition));
       return this.run({ place, text: rest, comment }, machine);
     }
-    const [, verb] = /^sudo systemctl (start|stop|restart) tnatsd$/.exec(text) ?? [];
+    if (text.startsWith('npm install ')) {
+      this.install(text.split(' ').slice(2));
+      return '';
+    }
+    if (text.startsWith('npm start -- ')) {
+      machine.flags = machine.own(text).split(' ').slice(3);
+      await machine.start();
+      return '';
+    }
+    const [, verb] = /^sudo systemctl (enable --now|stop|restart) tnatsd$/.exec(text) ?? [];
     if (verb === undefined) {
-      const line = machine.own(text).replace(/^sudo -u nats /, '');
+      const line = machine
+        .own(text)
+        .replace(/^sudo (-u nats |(?=install ))| -g nats/g, '')
+        .replace(/ n1(?=(-key)?\.pem)/, ` ${machine.name}`);
       assert.doesNotMatch(line, /\bsudo\b/);
       return this.type(line, comment.startsWith('→ ') ? comment.slice(2) : '');
     }
-    if (verb !== 'start') await machine.stop();
+    if (verb !== 'enable --now') await machine.stop();
     if (verb !== 'stop') await machine.start();
     return '';
   }

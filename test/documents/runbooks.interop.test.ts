@@ -7,13 +7,13 @@ import { describe, type TestContext, test } from 'node:test';
 import { findReference } from '../conformance/target.ts';
 import { firstRelease, hasHistory, releasedProgram } from '../earlier-release.ts';
 import { PackageUser } from '../embed/package-user.ts';
-import { blocksOf, commandsOf, runbooks } from './blocks.ts';
+import { blocksOf, clusterPage, commandsOf, restorePage, runbooks } from './blocks.ts';
 import { blocksRun, ensureTool, type Machine, Site } from './runbook.ts';
 
 ensureTool('nats', 'github.com/nats-io/natscli/nats@v0.5.0');
 ensureTool('nsc', 'github.com/nats-io/nsc/v2@v2.15.0');
 
-const [replication, security, trouble, upgrade] = runbooks;
+const [security, trouble, upgrade] = runbooks;
 type Three = [Machine, Machine, Machine];
 
 async function publishOrders(site: Site): Promise<void> {
@@ -36,7 +36,7 @@ async function cluster(t: TestContext): Promise<[Site, ...Three]> {
     await site.addMachine(),
   ];
   await joinAll(site, machines);
-  await site.follow(replication, 'context add', machines[0]);
+  await site.follow(clusterPage, 'context add', machines[0]);
   await publishOrders(site);
   return [site, ...machines];
 }
@@ -51,7 +51,7 @@ async function single(
   site.configure(n1, []);
   prepare(n1);
   await n1.start();
-  for (const { text } of commandsOf(replication))
+  for (const { text } of commandsOf(clusterPage).filter(({ text }) => text.startsWith('nats ')))
     await site.type(n1.own(text).replace('--replicas 3', ''));
   await publishOrders(site);
   return [site, n1];
@@ -99,8 +99,7 @@ describe('the pages for operators', { concurrency: 3 }, () => {
     await n1.stop('SIGTERM');
     await joinAll(site, [n1, await site.addMachine(), await site.addMachine()]);
     await n1.process?.logs('its files are kept in');
-    await site.follow(trouble, 'tnatsd restore', n1);
-    await site.follow(trouble, 'stream info', n1);
+    await site.follow(restorePage, 'Restored SHOP', n1);
     await site.follow(trouble, 'tnatsd repair', n1);
     await site.type('nats stream edit ORDERS --replicas 3 --force');
     for (const name of ['n2', 'n3']) await site.type('nats stream info ORDERS --json', `"${name}"`);
@@ -196,6 +195,22 @@ describe('the pages for operators', { concurrency: 3 }, () => {
     await site.type('nats consumer resume ORDERS worker --force');
     for (const words of ['Waiting Pulls: 0', 'Unprocessed Messages: 0'])
       await site.type('nats consumer info ORDERS worker', words);
+  });
+
+  test('an auth callout admits the user that its service knows, with her permissions', async (t) => {
+    const site = new Site(t);
+    const n1 = await site.addMachine();
+    const key = (await site.follow(security, 'nkey gen', n1)).trim();
+    const config = blocksOf(security, 'conf').find(({ text }) => text.includes('auth_callout'));
+    writeFileSync(n1.configFile, config?.text.replace(/\bA[A-Z2-7]{55}\b/, key) ?? '');
+    await n1.start();
+    site.install(['@nats-io/transport-node', '@nats-io/jwt', '@nats-io/nkeys']);
+    site.startProgram(security, (text) => n1.own(text));
+    const alice = n1.own('nats --server 127.0.0.1:4222 --user alice --password');
+    await site.type(`${alice} change-me pub orders.new tea`, 'Published 3 bytes');
+    await site.type(`${alice} change-me pub prices.set 0`, 'Permissions Violation');
+    await site.type(`${alice} other pub orders.new tea`, 'Authorization Violation');
+    await n1.process?.logs('wrong user or password');
   });
 
   test('operator mode admits the user whose account was pushed, and nobody else', async (t) => {

@@ -1,9 +1,11 @@
 /* The configurations of docs/SECURITY.md keep out whom the page says, and no example leaves a port for servers open. */
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect } from '@nats-io/transport-node';
+import { WebSocket } from 'ws';
 import { parse } from 'yaml';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { freePort } from '../free-port.ts';
@@ -11,8 +13,10 @@ import { optionsOf } from '../options/sample-configs.ts';
 import { eventually } from '../patience.ts';
 import { blocksOf, certificates, manual, read, withCertificates } from './blocks.ts';
 
-function example(first: string): string {
-  const block = blocksOf('docs/SECURITY.md', 'conf').find(({ text }) => text.startsWith(first));
+function example(first: string, words = ''): string {
+  const block = blocksOf('docs/SECURITY.md', 'conf').find(
+    ({ text }) => text.startsWith(first) && text.includes(words),
+  );
   assert.ok(block !== undefined, first);
   return withCertificates(block.text).replace('127.0.0.1:8222', '127.0.0.1:-1');
 }
@@ -61,6 +65,34 @@ test('accounts need their passwords, and keep their users within their permissio
   assert.deepEqual([seen.getReceived(), foreign.getReceived()], [1, 0]);
   await admin.request('$SYS.REQ.SERVER.PING.HEALTHZ');
   await assert.rejects(app.request('$SYS.REQ.SERVER.PING.HEALTHZ'), /no responders/i);
+});
+
+test('an account gets what another exports, and nothing else', async (t) => {
+  const server = await start(t, example('accounts', 'exports'));
+  const [app, billing] = [await enter(t, server, as('app')), await enter(t, server, as('billing'))];
+  const subjects: string[] = [];
+  billing.subscribe('shop.*.>', { callback: (_, { subject }) => void subjects.push(subject) });
+  app.subscribe('prices.get', { callback: (_, request) => void request.respond('3 EUR') });
+  await billing.flush();
+  for (const subject of ['orders.new', 'carts.new']) app.publish(subject);
+  await app.flush();
+  assert.equal((await billing.request('shop.prices')).string(), '3 EUR');
+  assert.deepEqual(subjects, ['shop.orders.new']);
+});
+
+test('the WebSocket port has TLS, and admits only the listed page', async (t) => {
+  const server = await start(
+    t,
+    example('websocket').replace('port: 8443', 'listen: "127.0.0.1:-1"'),
+  );
+  const url = server.websocketUrl ?? '';
+  assert.match(url, /^wss:\/\/127\.0\.0\.1:/);
+  const ca = readFileSync(join(certificates, 'ca.pem'));
+  const page = new WebSocket(url, { ca, origin: 'https://app.example.com' });
+  t.after(() => page.terminate());
+  assert.match(String(await once(page, 'message')), /^INFO /);
+  const foreign = new WebSocket(url, { ca, origin: 'https://other.example.com' });
+  await assert.rejects(once(foreign, 'open'), /403/);
 });
 
 test('a cluster takes servers with its password and authority, and no others', async (t) => {

@@ -25,6 +25,7 @@ export const runbooks = ['docs/SECURITY.md', 'docs/TROUBLESHOOTING.md', 'docs/UP
 /** Theirs need the `nats` CLI and one server: features.interop.test.ts runs them. */
 export const featurePages = [
   'docs/JETSTREAM.md',
+  'docs/DECLARED.md',
   'docs/ORDER.md',
   'docs/DEAD-LETTERS.md',
   'docs/STRONG-READS.md',

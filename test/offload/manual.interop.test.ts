@@ -6,11 +6,16 @@ import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
-import { blocksOf, commandsOf, offloadPage, read } from '../documents/blocks.ts';
+import { blocksOf, commandsOf, offloadPage, read, restorePage } from '../documents/blocks.ts';
 import { freePort } from '../free-port.ts';
 import { portFlags, removeSockets, weed } from './seaweedfs.ts';
 
-test(`the local trial of ${offloadPage}`, async (t) => {
+const linesWith = (page: string, words: string): string[] =>
+  blocksOf(page, 'text').flatMap(({ text }) =>
+    text.split('\n').filter((line) => line.includes(words)),
+  );
+
+test(`the local trial of ${offloadPage}, a restore from its bucket, and the way back`, async (t) => {
   const folder = temporaryFolder(t);
   const port = await freePort();
   const clientPort = await freePort();
@@ -25,6 +30,9 @@ test(`the local trial of ${offloadPage}`, async (t) => {
   const version = /seaweedfs=(\S+)$/.exec(install)?.[1];
   assert.ok(read('.ci/install').includes(`install_from_conda seaweedfs seaweedfs ${version}\n`));
   assert.match(commands[0]!, /^AWS_ACCESS_KEY_ID=\S+ AWS_SECRET_ACCESS_KEY=.* -ip.bind=127.0.0.1 /);
+  const [restore = ''] = linesWith(restorePage, '--bucket');
+  const wayBack = linesWith(offloadPage, 'stream edit');
+  assert.equal(wayBack.length, 2);
   const script = [
     'set -e',
     // SeaweedFS takes long to stop by itself.
@@ -34,11 +42,18 @@ test(`the local trial of ${offloadPage}`, async (t) => {
     ...commands.map((line) => onFreePort(line).replace(' -s3 ', ` -s3 ${ports.join(' ')} `)),
     'for _ in $(seq 120); do [ "$(du -sm store/jetstream/*/ | cut -f1)" -lt 10 ] && echo "the store is small" && break; command sleep 1; done',
     'nats stream get LOGS 1 | grep -a Item',
+    'nats context add app --server "$NATS_URL" && nats stream rm LOGS --force',
+    `(${restore.replace('/etc/nats/nats-server.conf', 'trial.conf')})`,
+    // The second step is refused until the messages are back.
+    ...wayBack.map((line) => `for _ in $(seq 60); do ${line} && break; command sleep 1; done`),
+    'nats stream info LOGS --json | grep -q tnatsd.offload || echo "the stream is local"',
+    'nats stream get LOGS 2 | grep -a Item',
   ].join('\n');
   const env = {
     PATH: `${join(__PROJECT_ROOT__, '.cache/go-bin')}:${process.env.PATH}`,
     NATS_URL: `127.0.0.1:${clientPort}`,
     HOME: folder,
+    XDG_CONFIG_HOME: folder,
     TMPDIR: folder,
   };
   const shell = spawn('bash', ['-c', script], { cwd: folder, env });
@@ -47,4 +62,5 @@ test(`the local trial of ${offloadPage}`, async (t) => {
   const [code] = await once(shell, 'close');
   assert.match(output, /the store is small\nItem: LOGS#1 /);
   assert.equal(code, 0, output);
+  assert.match(output, /the stream is local\nItem: LOGS#2 /);
 });

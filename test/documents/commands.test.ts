@@ -129,7 +129,7 @@ for (const document of manual) {
     const reader = new Reader(withFreePorts('4222'));
     t.after(() => reader.leave());
     for (const { place, text, comment } of commands) {
-      const line = withFreePorts(text).replaceAll('/var/lib/nats', join(folder, 'store'));
+      const line = withFreePorts(text).replaceAll('~/nats-data', join(folder, 'store'));
       const way = ways.find(([pattern]) => pattern.test(line));
       assert.ok(way !== undefined, `${place}: nobody tries ${text}`);
       const [pattern, run] = way;

@@ -160,10 +160,10 @@ export class NodeFile implements FileHandle {
   }
 
   close(): Promise<void> {
-    return (this.closing ??= this.closeNow());
+    return (this.closing ??= this.closeWhenStill());
   }
 
-  private async closeNow(): Promise<void> {
+  private async closeWhenStill(): Promise<void> {
     const { fd } = this;
     this.fd = -1;
     if (this.underWay > 0) await new Promise<void>((resolve) => (this.onStill = resolve));

@@ -169,8 +169,11 @@ export class Site {
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (text) => (output += text));
     const exit = new Promise<number | null>((resolve) => child.on('close', resolve));
-    const prints = (words: string): Promise<void> =>
-      eventually(words, () => output.includes(words), waitMs).catch(() => assert.fail(output));
+    const prints = async (words: string): Promise<void> => {
+      await eventually(words, () => output.includes(words), waitMs).catch(() =>
+        assert.fail(output),
+      );
+    };
     return { exit, prints, stop: () => void child.kill('SIGINT') };
   }
 

@@ -40,7 +40,7 @@ test(`the local trial of ${offloadPage}, a restore from its bucket, and the way 
     `tnatsd() { exec "${process.execPath}" "${join(__PROJECT_ROOT__, 'bin/tnatsd.cjs')}" "$@"; }`,
     'sleep() { for _ in $(seq 600); do grep -qs "Server is ready" tnatsd.log && return; command sleep 0.1; done; }',
     ...commands.map((line) => onFreePort(line).replace(' -s3 ', ` -s3 ${ports.join(' ')} `)),
-    'for _ in $(seq 120); do [ "$(du -sm store/jetstream/*/ | cut -f1)" -lt 10 ] && echo "the store is small" && break; command sleep 1; done',
+    'for _ in $(seq 120); do [ "$(du -sm store/jetstream/?G | cut -f1)" -lt 10 ] && echo "the store is small" && break; command sleep 1; done',
     'nats stream get LOGS 1 | grep -a Item',
     'nats context add app --server "$NATS_URL" && nats stream rm LOGS --force',
     `(${restore.replace('/etc/nats/nats-server.conf', 'trial.conf')})`,

@@ -164,7 +164,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['Leaf node connections refuse server and', 'test/cluster/leafnode.test.ts', 'who is at the wrong place hears why'],
   ['At most 2,048 leaf nodes may', 'test/cluster/leafnode-ways.test.ts', 'of too many leaf nodes without login the oldest must go'],
   ['When a hub requires TLS and', 'test/cluster/leafnode-ways.test.ts', 'a hub that requires TLS gets it, though the remote has no tls block'],
-  ['On a leaf node connection, [messages that a server creates](CLUSTERS.md#large-messages-on-a-leaf-connection)', 'test/cluster/leaf-limits.test.ts', 'the form of a message of the server gets no payload past the limit on an ordinary subject'],
+  ['On a leaf node connection, [messages that a server creates](LIMITS.md#large-messages-on-a-leaf-connection)', 'test/cluster/leaf-limits.test.ts', 'the form of a message of the server gets no payload past the limit on an ordinary subject'],
   ['`max_payload` does not apply to a', 'test/cluster/leaf-limits.test.ts', 'Raft is not limited in the system account, nor in an account that carries its own'],
   ['A reload checks the logins of', 'test/cluster/reloaded-logins.test.ts', 'a reload disconnects the leaf nodes whose login has changed, and no others'],
   ['On a leaf node connection, a', 'test/security/exemptions/exemptions.test.ts', 'no prefix takes a forbidden subject past the permissions, on any path'],

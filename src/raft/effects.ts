@@ -30,6 +30,12 @@ export const targets = {
 /** A leader asks its members to confirm an entry as soon as they have written it (early-commit.ts). */
 export type EarlyRequest = 'instead of a sync' | 'beside a sync';
 
+/** A leader asks for a receipt (receipts.ts), in place of the usual confirmation or before it. */
+export type ReceiptRequest = 'a receipt' | 'a receipt and a sync';
+
+/** What a leader wants in response, if not the usual. A heartbeat that only announces a commit needs no response. */
+export type ResponseRequest = EarlyRequest | ReceiptRequest | 'nothing';
+
 export interface Outgoing {
   readonly to: string;
   readonly message: RaftMessage;
@@ -38,7 +44,7 @@ export interface Outgoing {
   /** Set on a heartbeat whose responses must be distinguished from all others (read-rounds.ts). */
   readonly round?: number;
   /** Set by the driver on a live append entry. */
-  readonly early?: EarlyRequest;
+  readonly asks?: ResponseRequest;
 }
 
 export interface HardState {

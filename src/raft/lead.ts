@@ -49,6 +49,7 @@ export function appendOwn(state: RaftState, entries: EntryList, round = 0): void
     leadership.withdrawOffer();
   }
   leadership.heartbeatMs = state.nowMs + raftTimes.heartbeat;
+  leadership.isNoticeDue = false;
   leadership.sentCommitIndex = entry.commit;
 }
 
@@ -155,14 +156,17 @@ function admit(state: RaftState, peer: PeerId): void {
 
 function confirm(
   state: RaftState,
-  { term, index, peer, isEarly }: AppendEntryResponse,
+  { term, index, peer, isEarly, isReceipt }: AppendEntryResponse,
   progress: Progress,
 ): void {
   progress.matchIndex = Math.max(progress.matchIndex, index);
   const { acks, ackedMax } = state.leadership!;
   // In another term, the same index may be a different entry.
   if (term !== state.term || !state.members.has(peer)) return;
-  if (index <= state.log.lastIndex) progress.writtenIndex = Math.max(progress.writtenIndex, index);
+  const isKnown = index <= state.log.lastIndex;
+  if (isKnown) progress.receivedIndex = Math.max(progress.receivedIndex, index);
+  if (isReceipt) return;
+  if (isKnown) progress.writtenIndex = Math.max(progress.writtenIndex, index);
   if (isEarly) state.leadership!.takesEarly = true;
   commitWritten(state);
   if (isEarly || index <= state.commitIndex) return;
@@ -204,7 +208,9 @@ function commit(state: RaftState, index: number): void {
     return;
   }
   // Followers apply with the next append entry; if none leaves in this turn, with a heartbeat.
-  state.leadership!.heartbeatMs = state.nowMs;
+  const leadership = state.leadership!;
+  leadership.isNoticeDue ||= leadership.heartbeatMs > state.nowMs;
+  leadership.heartbeatMs = state.nowMs;
 }
 
 /** Records that the leader's own log is durable up to `index`. */

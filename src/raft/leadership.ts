@@ -19,6 +19,8 @@ export class Progress {
   matchIndex = 0;
   /** The highest index of this term that it has confirmed, early or after a sync. */
   writtenIndex = 0;
+  /** The same with its receipts (receipts.ts). */
+  receivedIndex = 0;
   /** The index that it must confirm to count as caught up. */
   target: number;
   /** The last round that it has answered (read-rounds.ts). */
@@ -78,6 +80,8 @@ export class Leadership {
    */
   writtenIndex = 0;
   takesEarly = false;
+  /** The leader's own receipt. */
+  receivedIndex = 0;
   /**
    * The peers that confirmed exactly this index. nats-server's leaders count this way, so they must be sent those
    * confirmations.
@@ -93,6 +97,8 @@ export class Leadership {
   /** It has offered its members to sleep, and has sent no append entry since. */
   hasOffered = false;
   heartbeatMs: number;
+  /** The heartbeat is due only because of a commit. */
+  isNoticeDue = false;
   quorumCheckMs: number;
 
   constructor(firstIndex: number, nowMs: number) {

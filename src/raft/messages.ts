@@ -103,19 +103,26 @@ export interface AppendEntryResponse {
   readonly success: boolean;
   /** The log is written, but not synced (early-commit.ts). Only a leader that has asked for that is sent this flag. */
   readonly isEarly?: true;
+  /** It is only a receipt (receipts.ts). This flag too is sent only to a leader that has asked for it. */
+  readonly isReceipt?: true;
 }
 
 const appendEntryResponseBytes = 25;
-const outcomes = { failure: 0, success: 1, early: 2 } as const;
+const outcomes = { failure: 0, success: 1, early: 2, receipt: 3 } as const;
 
 export function encodeAppendEntryResponse(response: AppendEntryResponse): Buffer {
   const to = Buffer.allocUnsafe(appendEntryResponseBytes);
   writeCount(to, 0, response.term);
   writeCount(to, 8, response.index);
   writePeer(to, 16, response.peer);
-  const success = response.isEarly ? outcomes.early : outcomes.success;
-  to[24] = response.success ? success : outcomes.failure;
+  to[24] = outcomeOf(response);
   return to;
+}
+
+function outcomeOf({ success, isEarly, isReceipt }: AppendEntryResponse): number {
+  if (!success) return outcomes.failure;
+  if (isReceipt) return outcomes.receipt;
+  return isEarly ? outcomes.early : outcomes.success;
 }
 
 export function decodeAppendEntryResponse(from: Buffer): AppendEntryResponse {
@@ -127,6 +134,7 @@ export function decodeAppendEntryResponse(from: Buffer): AppendEntryResponse {
     peer: readPeer(from, 16),
     success: from[24] === outcomes.success,
   } as const;
+  if (from[24] === outcomes.receipt) return { ...response, success: true, isReceipt: true };
   return from[24] === outcomes.early ? { ...response, success: true, isEarly: true } : response;
 }
 

@@ -39,6 +39,7 @@ import { awaitsSlowLeader } from './patience.ts';
 import type { PeerState } from './peer-state.ts';
 import { type RaftParts, RaftState, type RestoredGroup, type Role } from './raft-state.ts';
 import { beginRound, isRoundConfirmed, noteRound } from './read-rounds.ts';
+import { countsReceipts, receivedByMajority } from './receipts.ts';
 import { type Eviction, endRescue, evictPeers, rescueQuorum } from './rescue.ts';
 import { raftTimes } from './rules.ts';
 import {
@@ -302,7 +303,15 @@ export class RaftCore {
 
   hurryHeartbeat(nowMs: number): void {
     this.wake(nowMs);
-    if (this.state.leadership !== undefined) this.state.leadership.heartbeatMs = nowMs;
+    const { leadership } = this.state;
+    if (leadership === undefined) return;
+    leadership.heartbeatMs = nowMs;
+    leadership.isNoticeDue = false;
+  }
+
+  /** Its next heartbeat only announces a commit. Members have responded a moment ago, so they need not do so again. */
+  get isNoticeDue(): boolean {
+    return this.state.leadership?.isNoticeDue === true;
   }
 
   /** Stops leading. `preferred` takes over if it was heard lately, else another one. */
@@ -497,6 +506,21 @@ export class RaftCore {
 
   writtenBy(count: number): number {
     return writtenBy(this.state, count);
+  }
+
+  /** The leader's own receipt for its log up to `index`. This and the next two: see receipts.ts. */
+  onReceived(index: number): void {
+    const { leadership } = this.state;
+    if (leadership !== undefined)
+      leadership.receivedIndex = Math.max(leadership.receivedIndex, index);
+  }
+
+  get countsReceipts(): boolean {
+    return countsReceipts(this.state);
+  }
+
+  get receivedIndex(): number {
+    return receivedByMajority(this.state);
   }
 
   /** It leads, and a majority of the members could not vouch for their logs when they elected it. */

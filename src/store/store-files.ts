@@ -54,6 +54,8 @@ export const storeFiles = {
     effect: 'The next start cannot notice a shortened Raft log, a lost vote, or a missing `tnatsd.idx` or `copied.tnatsd`.' },
   'early log': { folder: 'system', names: ['early.<n>.tnatsd'], holds: 'with `durability: replicated`, the entries that are not synced yet', format: 'binary', hasChecksum: true,
     effect: 'After a crash, the members that have confirmed entries early are in doubt. An older copy from the same run is not noticed.' },
+  'receipt log': { folder: 'system', names: ['receipts.<n>.tnatsd'], holds: 'the newest deliveries of replicated consumers, until they are synced', format: 'binary', hasChecksum: true,
+    effect: 'After a crash, those messages may be [delivered again](SAFETY.md#deliveries) as if for the first time.' },
   'remembered peers': { folder: 'system', names: ['members.tnatsd'], holds: 'the names and features of the other servers', format: 'JSON', hasChecksum: true,
     effect: 'A server that is down has no name and no features until it returns.' },
   progress: { folder: 'system', names: ['progress.tnatsd'], holds: 'how far this store and those of the other servers have come', format: 'JSON', hasChecksum: true,

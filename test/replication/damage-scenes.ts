@@ -145,6 +145,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   reserve: 'a cluster has none',
   'deletion mark': 'a cluster has none, and test/offload/deleting.test.ts damages it',
   ledger: {},
+  'receipt log': 'test/replication/receipts.test.ts plays it.',
   'early log': 'test/replication/durability.test.ts plays it.',
   'remembered peers': {},
   progress: {},

@@ -13,6 +13,7 @@ const cases: Record<Reason, string> = {
   lacksMessages: 'vote caretaker serve',
   outvoted: 'vote caretaker serve',
   wrongClock: 'vote caretaker serve',
+  slow: 'vote caretaker serve',
   badDisk: 'vote caretaker serve',
   waitsForDisk: 'vote caretaker',
   failed: 'vote caretaker',

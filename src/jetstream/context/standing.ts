@@ -23,6 +23,8 @@ const rights = {
   wrongClock: { votes: true, leads: 'as caretaker', serves: true },
   /** The disk of its server is full, or refuses writes. */
   badDisk: { votes: true, leads: 'as caretaker', serves: true },
+  /** Its server is much slower than others. */
+  slow: { votes: true, leads: 'as caretaker', serves: true },
   /** It repeats a disk operation that an entry needs. */
   waitsForDisk: { votes: true, leads: 'as caretaker', serves: false },
   /** Its state machine has thrown, and applies nothing until the next start. */

@@ -99,6 +99,8 @@ export interface StreamMembership extends GroupMembership {
   leaveReadsIfStale(): void;
   /** See `StrongReads.pass`. */
   passBarrier(read: (isCurrent: boolean) => void): void;
+  /** Calls back when the store has every message that was acknowledged before, or with false if no leader confirms that in time. */
+  whenAcknowledgedAreHere(done: (isCurrent: boolean) => void): void;
   /** As a snapshot has it. Undefined: not now. */
   encodeSettledState(): Promise<Buffer | undefined>;
   /** Repeats work that the disk has refused until it succeeds, because the other members make the change too. */

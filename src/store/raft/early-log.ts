@@ -5,6 +5,8 @@
  *
  * So the journal and all other files stay as they are by default, and a sync never holds up an early write. One file is
  * written until the journal has everything that is in the other, which is then written over.
+ *
+ * The receipt log (receipt-log.ts) is another instance, with its own files.
  */
 import { errorText } from '../../base/error-text.ts';
 import type { Random, Scheduler, Timer, Timers } from '../../platform/clock.ts';
@@ -40,6 +42,14 @@ export interface EarlyLogParts {
   readonly boot: string;
   /** The members encrypt what they add. */
   readonly isSealed: boolean;
+  /** For an instance that does not serve `durability: replicated`. */
+  readonly use?: {
+    readonly names: readonly string[];
+    readonly run: string;
+    readonly bytesMin: number;
+    /** Whether the main thread may write now. */
+    mayBlock(): boolean;
+  };
 }
 
 interface EarlyFile {
@@ -89,12 +99,12 @@ export class EarlyLog {
   }
 
   private async makeFiles(): Promise<void> {
-    const { disk, directory, random, logger, timers } = this.parts;
-    const run = random.bytes(8).toString('hex');
+    const { disk, directory, random, logger, timers, use } = this.parts;
+    const run = use?.run ?? random.bytes(8).toString('hex');
     const frames = new FrameBuilder(run);
     const files: EarlyFile[] = [];
     try {
-      for (const name of earlyFileNames) {
+      for (const name of use?.names ?? earlyFileNames) {
         const handle = await disk.open(`${directory}/${name}`, 'w', filePermissions);
         files.push({ handle, end: 0, needs: 0 });
         await writeAll(handle, frames.end, 0);
@@ -102,7 +112,7 @@ export class EarlyLog {
     } catch (error) {
       for (const { handle } of files) await handle.close().catch(() => {});
       logger.warn(
-        `JetStream syncs before it acknowledges, because it cannot write to ${directory}: ${errorText(error)}`,
+        `JetStream syncs before it ${use ? 'delivers' : 'acknowledges'}, because it cannot write to ${directory}: ${errorText(error)}`,
       );
       if (this.state !== 'closed') this.timer = timers.after(reopenMs, () => this.allowOpening());
       return;
@@ -123,7 +133,7 @@ export class EarlyLog {
   }
 
   /** Call it after the entry is staged for the journal. The bytes are copied. */
-  add(era: Era, entry: Buffer): void {
+  add(era: Pick<Era, 'number'>, entry: Buffer): void {
     this.log!.frames.add(era.number, entry);
     this.syncSoon();
   }
@@ -175,12 +185,12 @@ export class EarlyLog {
 
   /** Returns undefined if the write has already ended. It never rejects. */
   private write(log: OpenLog): Promise<void> | undefined {
-    const { writes } = this.parts;
+    const { writes, use } = this.parts;
     // A kill while the other file is written over must leave no gap before entries that the journal lacks. So a written
     // frame has said that it is not needed, or the journal has both files. A full file has no room for such a frame.
     const isOtherFree =
       this.neededFrame === this.firstFrame || log.current.needs <= writes.storedCount;
-    if (log.current.end >= earlyLimits.bytesMin && isOtherFree) {
+    if (log.current.end >= (use ?? earlyLimits).bytesMin && isOtherFree) {
       [log.current, log.other] = [log.other, log.current];
       log.current.end = 0;
       this.firstFrame = this.nextFrame;
@@ -199,7 +209,7 @@ export class EarlyLog {
       } else this.blockedUntil = writes.addedCount;
     };
     if (!isFull) file.needs = writes.addedCount;
-    const outcome = isFull ? 'failed' : writeAtOnce(file.handle, bytes, position);
+    const outcome = isFull ? 'failed' : this.writeAtOnce(file.handle, bytes, position);
     if (outcome === 'later') {
       return writeAll(file.handle, Buffer.from(bytes), position).then(
         () => finish(true),
@@ -208,6 +218,19 @@ export class EarlyLog {
     }
     finish(outcome === 'written');
     return undefined;
+  }
+
+  private writeAtOnce(
+    handle: FileHandle,
+    bytes: Buffer,
+    position: number,
+  ): 'written' | 'later' | 'failed' {
+    if (this.parts.use?.mayBlock() === false) return 'later';
+    try {
+      return handle.writeNow?.(bytes, position) === bytes.length ? 'written' : 'later';
+    } catch {
+      return 'failed';
+    }
   }
 
   private track(work: Promise<void>): void {
@@ -219,7 +242,7 @@ export class EarlyLog {
 
   /** The files stay for the next start unless everything that was staged is stored. */
   async close(): Promise<void> {
-    const { disk, directory, writes } = this.parts;
+    const { disk, directory, writes, use } = this.parts;
     const hasFiles = this.state !== 'unopened';
     this.state = 'closed';
     this.timer?.clear();
@@ -227,24 +250,16 @@ export class EarlyLog {
     await this.underWay;
     for (const file of [this.log?.current, this.log?.other])
       await file?.handle.close().catch(() => {});
-    if (writes.storedCount === writes.addedCount) await removeEarlyFiles(disk, directory);
-  }
-}
-
-function writeAtOnce(
-  handle: FileHandle,
-  bytes: Buffer,
-  position: number,
-): 'written' | 'later' | 'failed' {
-  try {
-    return handle.writeNow?.(bytes, position) === bytes.length ? 'written' : 'later';
-  } catch {
-    return 'failed';
+    if (writes.storedCount === writes.addedCount)
+      await removeEarlyFiles(disk, directory, use?.names);
   }
 }
 
 /** It never rejects. Files that stay do no harm, because no member names their run any more. */
-export async function removeEarlyFiles(disk: Disk, directory: string): Promise<void> {
-  for (const name of earlyFileNames)
-    await removeIfThere(disk, `${directory}/${name}`).catch(() => {});
+export async function removeEarlyFiles(
+  disk: Disk,
+  directory: string,
+  names: readonly string[] = earlyFileNames,
+): Promise<void> {
+  for (const name of names) await removeIfThere(disk, `${directory}/${name}`).catch(() => {});
 }

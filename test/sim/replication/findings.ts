@@ -6,6 +6,7 @@ export type Checker =
   | 'compare-and-set'
   | 'replicas'
   | 'consumers'
+  | 'deliveries'
   | 'copies'
   | 'timers'
   | 'assets'

@@ -11,6 +11,7 @@ import {
 import {
   earlyRequestIn,
   type GroupLink,
+  requestIn,
 } from '../../../src/jetstream/replication/driver/raft-transport.ts';
 import type { StateMachine } from '../../../src/jetstream/replication/driver/state-machine.ts';
 import type { AppendEntry } from '../../../src/raft/append-entry.ts';
@@ -140,6 +141,8 @@ export class RaftWatch {
 function isTooEarly({ to, message }: Outgoing, { term, vote, lastIndex }: Durable): boolean {
   if (message.kind === 'appendEntryResponse' && message.isEarly)
     return earlyRequestIn(to) === undefined || message.term > term;
+  if (message.kind === 'appendEntryResponse' && message.isReceipt)
+    return requestIn(to)?.startsWith('a receipt') !== true || message.term > term;
   if (message.kind === 'appendEntryResponse') return message.success && message.index > lastIndex;
   // A pre-vote promises nothing, so nothing is stored for it.
   const isVote = message.kind === 'voteResponse' && message.granted && !message.isPreVote;

@@ -15,6 +15,7 @@ import {
 import type { Costs, SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { workersOfSeed } from '../sim-workers.ts';
 import { damagedNodes } from './damage.ts';
+import { DeliveryWatch } from './delivery-watch.ts';
 import { actAsThousands } from './eager-sleep.ts';
 import { type Checker, Findings } from './findings.ts';
 import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
@@ -55,6 +56,8 @@ export interface TrialResult {
   readonly elections: number;
   /** Steps of members that went to the early log. */
   readonly earlyWrites: number;
+  /** Messages that were delivered before their entry was committed. */
+  readonly earlyDeliveries: number;
   /** Moves of replicas that the balancer has begun. */
   readonly moves: number;
   /** The size of the messages that are only in the bucket in the end, counted for each replica. */
@@ -106,6 +109,7 @@ export class Trial {
     const { cluster, findings, story, users } = trial;
     const patches = new Patches();
     const watch = new RaftWatch(patches, findings);
+    const deliveries = new DeliveryWatch(patches, findings, cluster.nodes);
     const crash = (error: Error): void => cluster.time.fail(error);
     patches.assign(snapshotLimits, { entries: setup.snapshotEntries ?? snapshotLimits.entries });
     if (setup.sleepsEagerly) actAsThousands(patches);
@@ -131,6 +135,7 @@ export class Trial {
       acknowledged: users.acknowledged,
       elections: watch.elections,
       earlyWrites: watch.earlyWrites,
+      earlyDeliveries: deliveries.early,
       moves: cluster.nodes
         .flatMap(({ log }) => log)
         .filter((line) => line.includes('Balancer moves a replica')).length,

@@ -22,6 +22,8 @@ export class Users {
   acknowledged = 0;
   /** Called in the moment in which a client is promised something. */
   onPromise: (() => void) | undefined;
+  /** Called in the moment in which `consume` has got messages. */
+  onDelivery: (() => void) | undefined;
   /** Of all streams. */
   readonly defaults: object;
   /** Streams are offloaded if they can be, and most messages are large enough for a stub. */
@@ -127,6 +129,7 @@ export class Users {
     const { client, random } = this;
     const onDelivered = history.pull();
     const messages = await client.fetch(history.stream.name, history.name, batch, 100);
+    if (messages.length > 0) this.onDelivery?.();
     const acks = messages.map(async (message) => {
       const sequence = Number(message.reply.split('.').at(-4));
       onDelivered(idOf(message.payload.toString()), sequence);

@@ -7,6 +7,9 @@
  * not reached, `pinned_client` gives everything to one client until it stays away, `prioritized` keeps the
  * queue sorted.
  *
+ * A request that does not wait is told that there are no more messages only when this server's replica of the stream has all
+ * that were acknowledged before it. If that cannot be found out, it times out.
+ *
  * One timer, for the earliest expiry or heartbeat; it is set anew only when something earlier comes. All times here are of the
  * monotonic clock: when somebody sets the clock of the machine, no request ends early or stays.
  */
@@ -139,7 +142,7 @@ export class PullTarget {
 
   private sendPendingStatus(request: WaitingRequest, code: number, text: string): void {
     const left = { messages: request.left, bytes: request.bytesLeft };
-    const { unread } = this.leader;
+    const unread = request.replica === 'unknown' ? 'leader' : this.leader.unread;
     const status = pendingStatus(code, text, left);
     // The HTTP API must not take this timeout for the end of the stream.
     const isUnread = code === 408 && unread !== undefined;
@@ -164,22 +167,43 @@ export class PullTarget {
       this.status(reply, refusal.code, refusal.text);
       return;
     }
+    const request = requestOf(reply, body, nowMs);
+    const { replica } = this.consumer.stream;
+    if (replica === undefined || !body.noWait || body.expiresNs !== 0 || this.available > 0)
+      this.admit(request, nowMs);
+    // It stays outside of the queue, so that polling an empty consumer adds nothing to its log.
+    else replica.whenAcknowledgedAreHere((isCurrent) => this.admitChecked(request, isCurrent));
+  }
+
+  private admitChecked(request: WaitingRequest, isCurrent: boolean): void {
+    const { consumer, leader } = this;
+    request.replica = isCurrent && leader.isServing ? 'current' : 'unknown';
+    if (consumer.closed) this.status(request.reply, 409, 'Consumer Deleted');
+    else if (request.replica === 'current') this.admit(request, consumer.steadyMs);
+    else this.sendPendingStatus(request, 408, 'Request Timeout');
+  }
+
+  private admit(request: WaitingRequest, nowMs: number): void {
     if (this.waiting.isFull && nowMs - this.sweptMs > sweepMs) this.sweep(false);
-    if (body.noWait && !this.takesAtOnce(reply, body, nowMs)) return;
+    if (request.noWait && !this.takesAtOnce(request, nowMs)) return;
     if (this.waiting.isFull) {
-      if (body.heartbeatNs === 0) this.status(reply, 409, 'Exceeded MaxWaiting');
+      if (request.heartbeatMs === 0) this.status(request.reply, 409, 'Exceeded MaxWaiting');
       return;
     }
-    this.enqueue(reply, body, nowMs);
+    this.leader.log.onRequest?.(request);
+    this.add(request, nowMs);
+  }
+
+  private get available(): number {
+    const { count, state } = this.consumer;
+    return count.reported + state.queue.size + (this.leader.features.order?.releasedCount ?? 0);
   }
 
   /** A request that does not wait: is there something for it? Else it was answered. */
-  private takesAtOnce(reply: string, body: PullBody, nowMs: number): boolean {
-    const { consumer } = this;
-    const released = this.leader.features.order?.releasedCount ?? 0;
-    const there = consumer.count.reported + consumer.state.queue.size + released;
+  private takesAtOnce({ reply, expiresMs }: WaitingRequest, nowMs: number): boolean {
+    const there = this.available;
     if (there === 0) {
-      if (body.expiresNs !== 0) return true;
+      if (expiresMs !== 0) return true;
       this.status(reply, 404, 'No Messages');
     } else {
       if (there >= this.sweep(false)) return true;
@@ -187,25 +211,6 @@ export class PullTarget {
     }
     this.lastActivityMs = nowMs;
     return false;
-  }
-
-  private enqueue(reply: string, body: PullBody, nowMs: number): void {
-    const request = new WaitingRequest({
-      reply,
-      batch: body.batch,
-      maxBytes: body.maxBytes,
-      receivedMs: nowMs,
-      expiresMs: body.expiresNs === 0 ? 0 : nowMs + body.expiresNs / 1e6,
-      noWait: body.noWait,
-      heartbeatMs: body.heartbeatNs / 1e6,
-      group: body.group,
-      minPending: body.minPending,
-      minAckPending: body.minAckPending,
-      pinId: body.id,
-      priority: body.formal ? body.priority : Number.MAX_SAFE_INTEGER,
-    });
-    this.leader.log.onRequest?.(request);
-    this.add(request, nowMs);
   }
 
   /** Takes a request that this leader or its predecessor has accepted. */
@@ -389,15 +394,30 @@ export class PullTarget {
       request.noWait &&
       (request.expiresMs === 0 || request.delivered > 0)
     ) {
+      if (!isUnreadable && this.awaitsReplica(request)) return false;
       // So nats-server ends a request whose messages wait for a quorum.
       const isHeld =
         request.delivered > 0 && this.leader.log.outlet !== this.consumer.account.delivery;
-      if (isHeld || isUnreadable) this.sendPendingStatus(request, 408, 'Request Timeout');
+      if (isHeld || isUnreadable || request.replica === 'unknown')
+        this.sendPendingStatus(request, 408, 'Request Timeout');
       else this.status(request.reply, 404, 'No Messages');
       this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
       return true;
     }
     return !hasReplyInterest(this.consumer.account, request.reply);
+  }
+
+  /** Begins the check if it is due. */
+  private awaitsReplica(request: WaitingRequest): boolean {
+    const { replica } = this.consumer.stream;
+    if (replica !== undefined && request.replica === 'unchecked') {
+      request.replica = 'checking';
+      replica.whenAcknowledgedAreHere((isCurrent) => {
+        request.replica = isCurrent ? 'current' : 'unknown';
+        this.leader.signal();
+      });
+    }
+    return request.replica === 'checking';
   }
 
   private beat(request: WaitingRequest, nowMs: number): void {
@@ -421,6 +441,23 @@ export class PullTarget {
     this.timer = null;
     if (!this.consumer.closed) this.sweep(!this.consumer.isHeld);
   };
+}
+
+function requestOf(reply: string, body: PullBody, nowMs: number): WaitingRequest {
+  return new WaitingRequest({
+    reply,
+    batch: body.batch,
+    maxBytes: body.maxBytes,
+    receivedMs: nowMs,
+    expiresMs: body.expiresNs === 0 ? 0 : nowMs + body.expiresNs / 1e6,
+    noWait: body.noWait,
+    heartbeatMs: body.heartbeatNs / 1e6,
+    group: body.group,
+    minPending: body.minPending,
+    minAckPending: body.minAckPending,
+    pinId: body.id,
+    priority: body.formal ? body.priority : Number.MAX_SAFE_INTEGER,
+  });
 }
 
 /** What the receiver gets to see instead of the header, when the consumer pins clients. */

@@ -26,6 +26,8 @@ export class WaitingRequest {
   readonly priority: number;
   /** Its receiver has much unsent: others come first until then. */
   backPressureUntilMs = 0;
+  /** Whether the stream's replica here is known to have all that was acknowledged before this request. */
+  replica: 'unchecked' | 'checking' | 'current' | 'unknown' = 'unchecked';
   next: WaitingRequest | null = null;
 
   constructor(fields: WaitingFields) {

@@ -27,6 +27,7 @@ import { hasLongestCopy } from '../peers/longest-copy.ts';
 import { isOnlyHolder, isSingle, sourceOf } from '../place/peer-sets.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { assignedConsumerConfig, runningConfig, streamConfigSource } from './assigned-config.ts';
+import { lastSequenceOfLeader } from './stream-caught-up.ts';
 
 const takeoverMs = 1000;
 
@@ -158,6 +159,7 @@ export class RunningAsset implements LocalAsset {
         source,
         isForeign: (peer) => peers.table.isForeign(peer),
         isOnline: (peer) => peers.table.isOnline(peer),
+        lastSequenceOfLeader: () => lastSequenceOfLeader(this.record.cluster, stream),
         hasLongestCopy: () => hasLongestCopy(this.record.cluster, this),
         hasAssignmentsOf: (ms) =>
           meta.state === 'current' &&

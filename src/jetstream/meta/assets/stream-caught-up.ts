@@ -71,8 +71,8 @@ async function reachLeader(
 }
 
 /** Asks for the stream's info, which every version of both servers answers. Undefined: no leader has responded. */
-async function lastSequenceOfLeader(
-  { questions }: ClusterView,
+export async function lastSequenceOfLeader(
+  { questions }: Pick<ClusterView, 'questions'>,
   { account, name }: StreamContext,
 ): Promise<number | undefined> {
   let last: number | undefined;

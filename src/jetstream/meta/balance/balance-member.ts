@@ -21,16 +21,18 @@ import {
   type ServerReport,
 } from './load-report.ts';
 import { OwnDrain } from './own-drain.ts';
+import { SlowServer } from './slow-server.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'host' | 'self' | 'system' | 'meta' | 'assets' | 'peers' | 'isStopped'
+  'js' | 'host' | 'self' | 'system' | 'meta' | 'assets' | 'peers' | 'groups' | 'add' | 'isStopped'
 >;
 
 export class BalanceMember {
   readonly drain: OwnDrain;
   private readonly cluster: ClusterView;
   private readonly status: ClusterStatus;
+  private readonly slow: SlowServer;
   /** Every server notes the restarts that it sees, because the balancer's own server may be the next to restart. */
   private readonly restartedMs = new Map<PeerId, number>();
   private isReporting = false;
@@ -40,6 +42,7 @@ export class BalanceMember {
     this.cluster = cluster;
     this.status = status;
     this.drain = new OwnDrain(cluster);
+    this.slow = cluster.add(new SlowServer(cluster));
     system.subscribe(loadSubject(self), (_subject, reply, _header, payload) => {
       void this.processLoad(decodeLoadRequest(parseObject(payload.toString()) ?? {}), reply);
     });
@@ -98,7 +101,8 @@ export class BalanceMember {
     }
     send({
       version: tnatsdVersion,
-      isHealthy: this.status.metaError === undefined && !cluster.js.hangError,
+      isHealthy:
+        this.status.metaError === undefined && !cluster.js.hangError && !this.slow.isRelieved,
       isDraining: this.drain.isOn,
       busyMs: Math.round(cluster.host.busyMs()),
       returned: this.returned(),

@@ -19,7 +19,7 @@ import { PeerLoads } from '../place/peer-loads.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import type { Planner } from '../place/place-group.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'meta'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'meta' | 'groups'>;
 
 export class MetaPlanner implements Planner, ClusterPart {
   readonly random: Random;
@@ -80,6 +80,14 @@ export class MetaPlanner implements Planner, ClusterPart {
 
   consumersOf(stream: StreamAssignment): ConsumerAssignment[] {
     return [...this.cluster.meta.proposed.consumers(accountOf(stream), stream.stream)];
+  }
+
+  consumerCountOf(stream: StreamAssignment): number {
+    return this.cluster.meta.proposed.consumerCount(accountOf(stream), stream.stream);
+  }
+
+  leaderOf({ group }: StreamAssignment): PeerId | undefined {
+    return this.cluster.groups.all.get(group.name)?.core.leader || undefined;
   }
 
   newId(): string {

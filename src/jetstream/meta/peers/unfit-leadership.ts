@@ -1,7 +1,8 @@
 /**
- * A server whose clock is wrong, or whose disk takes no more, does not lead a group in which a better server can. It is still safe
+ * A server that is slow, whose clock is wrong, or whose disk takes no more, does not lead a group in which a better server can. It is still safe
  * for it to lead where the others are down or damaged, and it does when a group stays without a leader.
  */
+import { nameHash } from '../../../base/name-hash.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
@@ -26,7 +27,7 @@ interface Watch {
 
 export class UnfitLeadership implements ClusterPart {
   private readonly cluster: ClusterView;
-  private readonly reason: 'wrongClock' | 'badDisk';
+  private readonly reason: 'wrongClock' | 'badDisk' | 'slow';
   /** How many handovers it has begun that have not ended. */
   private underWay = 0;
   /** The groups that it leads, and that wait for their handover. */
@@ -93,18 +94,28 @@ export class UnfitLeadership implements ClusterPart {
     if (holds === group.standing.has(this.reason)) return;
     if (!holds || !group.leads) void group.abstain(this.reason, holds);
     else if (this.underWay >= handoverLimits.atOnce) this.waiting.set(group, asset);
-    else void this.handOver(group);
+    else void this.handOver(group, asset);
   }
 
-  private async handOver(group: RaftGroup): Promise<void> {
+  private async handOver(group: RaftGroup, asset: LocalAsset | undefined): Promise<void> {
     this.underWay++;
-    await group.abstain(this.reason);
+    await group.abstain(this.reason, true, this.successorOf(group, asset));
     this.underWay--;
     for (const [next, asset] of this.waiting) {
       if (this.underWay >= handoverLimits.atOnce) return;
       this.waiting.delete(next);
       this.update(next, asset);
     }
+  }
+
+  /** Streams are spread over the better servers, and their consumers go with them. Empty: none of these is ready. */
+  private successorOf(group: RaftGroup, asset: LocalAsset | undefined): PeerId {
+    const nowMs = this.cluster.js.host.clock.monotonicMs();
+    const ready = this.better.filter(
+      (peer) =>
+        group.core.members.peers.includes(peer) && isReadyToLead(group, peer, nowMs, asset?.stream),
+    );
+    return ready[nameHash(asset?.stream.name ?? '').charCodeAt(0) % ready.length] ?? '';
   }
 
   private look(group: RaftGroup, asset: LocalAsset | undefined): void {

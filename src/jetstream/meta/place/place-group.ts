@@ -34,12 +34,18 @@ import {
 } from './peer-sets.ts';
 import { Refusals } from './refusals.ts';
 
+/** So many consumers of a stream begin with their leader on the stream's leader. */
+export const consumersWithLeaderMax = 8;
+
 /** All that it takes to write assignments. */
 export interface Planner extends Topology {
   /** Of this server. */
   readonly clusterName: string;
   /** With those that are only proposed. */
   consumersOf(stream: StreamAssignment): ConsumerAssignment[];
+  consumerCountOf?(stream: StreamAssignment): number;
+  /** Undefined: this server has no replica of the stream, or knows no leader. */
+  leaderOf?(stream: StreamAssignment): PeerId | undefined;
   newId(): string;
   /** RFC 3339. */
   now(): string;
@@ -150,10 +156,29 @@ export function placeConsumer(
     peers,
     store,
     cluster: stream.group.cluster,
-    preferred: among(among(online, peers), holdersOf(stream.group))[0],
+    preferred: consumerLeaderOf(
+      planner,
+      stream,
+      among(among(online, peers), holdersOf(stream.group)),
+    ),
   };
   checkHaAssets(planner, consumerHaPeers(stream, { config, group }), () => 1);
   return group;
+}
+
+/**
+ * On the stream's leader, a consumer learns of a new message one hop sooner. The leaders of streams are spread evenly, so a few
+ * consumers of each stream keep the balance. Further ones go to the first of the `candidates`, which are in random order.
+ */
+function consumerLeaderOf(
+  planner: Planner,
+  stream: StreamAssignment,
+  candidates: Peers,
+): PeerId | undefined {
+  const leader = planner.leaderOf?.(stream) ?? stream.group.preferred ?? '';
+  const hasRoom = (planner.consumerCountOf?.(stream) ?? 0) < consumersWithLeaderMax;
+  const isFit = candidates.includes(leader) && planner.isBehind?.(leader) !== true;
+  return hasRoom && isFit ? leader : candidates[0];
 }
 
 /** Of a stream that moves: its old servers, until enough new ones have its messages. */

@@ -92,6 +92,7 @@ test('ops give a follower what the leader has, also when it gets a part of them 
     const leader = new ProposingState(follower, {
       isOverrun: false,
       propose: (op) => log.push(op),
+      proposeDelivered: (op) => log.push(op),
       proposeAcked: (delivery, sequence) => log.push(encodeAcked(delivery, sequence)),
       noteLatest: (delivery, sequence, ms) => log.push(encodeDelivered(delivery, sequence, 1, ms)),
     });

@@ -181,7 +181,15 @@ export class ConsumerReplica implements Replica, StateMachine {
 
   /** The stream's leader removes messages by what its own member of this group has applied. */
   mayNoticeLate(): boolean {
-    return !this.consumer.retention.active;
+    return !this.consumer.retention.active || this.consumer.stream.leads;
+  }
+
+  onSent(index: number): void {
+    this.log?.onSent(index);
+  }
+
+  onStep(): void {
+    this.log?.onStep();
   }
 
   isIdle(): boolean {
@@ -371,6 +379,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     if (log === undefined) return;
     const release = consumer.hold();
     log.onIdle();
+    this.group.hurry();
     await this.group.changes.until(() => log.isIdle || this.log !== log, drainMsMax);
     if (log.isIdle && this.log === log) onIdle?.();
     release();

@@ -11,6 +11,8 @@ export interface Proposer {
   /** So much waits for a quorum that what is only nice to know is left out. */
   readonly isOverrun: boolean;
   propose(op: Buffer): void;
+  /** For the op of a message that is held back. */
+  proposeDelivered(op: Buffer): void;
   proposeAcked(delivery: number, sequence: number): void;
   /** Where nothing is acknowledged, the last delivery stands for all before it. */
   noteLatest(delivery: number, sequence: number, nowMs: number): void;
@@ -35,7 +37,9 @@ export class ProposingState extends DeliveryState {
     super.deliver(sequence, deliveries, nowMs);
     if (this.policy === 'none') this.proposer?.noteLatest(this.deliveredConsumer, sequence, nowMs);
     else
-      this.proposer?.propose(encodeDelivered(this.deliveredConsumer, sequence, deliveries, nowMs));
+      this.proposer?.proposeDelivered(
+        encodeDelivered(this.deliveredConsumer, sequence, deliveries, nowMs),
+      );
   }
 
   override deliverReserved(sequence: number, nowMs: number): void {

@@ -1,10 +1,14 @@
 /**
  * Hot: the commit log of a consumer while this server leads its group; there is one for each term. It counts the ops that were
- * proposed and applied, and lets out what waited for them.
+ * proposed, received and applied, and lets out what waited for them.
+ *
+ * A message leaves when a majority has received the op of its delivery (raft/receipts.ts), unless `awaitsCommit`. Everything else
+ * waits for the commit.
  */
 
 import type { Timer } from '../../../platform/clock.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
+import { insistsOnSync } from '../../config/feature-keys.ts';
 import type { CommitLog, Outlet } from '../../consumer/commit-log.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
@@ -23,6 +27,8 @@ import { UncommittedDeliveries } from './uncommitted-deliveries.ts';
 const opsInFlightMax = 32_768;
 /** Deliveries for which nothing waits are proposed so much later. */
 const latestMs = 20;
+/** MQTT tells from the count of deliveries whether a client may have a message already, which QoS 2 relies on. */
+const mqttStreamPrefix = '$MQTT_';
 
 type Logged = Pick<
   Consumer,
@@ -42,6 +48,9 @@ export class RaftCommitLog implements CommitLog, Proposer {
   readonly pulls: PullReports;
   proposed = 0;
   private applied = 0;
+  private received = 0;
+  /** For entries that have left and are not received yet: how many ops were proposed up to their end. */
+  private readonly sent: { readonly index: number; readonly ops: number }[] = [];
   private readonly consumer: Logged;
   private readonly group: RaftGroup;
   private readonly settings: LoggedSettings;
@@ -68,7 +77,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     // Nothing waits for a quorum where nothing is delivered again, or the receiver looks for gaps itself.
     const holds = this.state.policy !== 'none' && !consumer.settings.flowControl;
     this.outlet = holds ? this.held : consumer.account.delivery;
-    this.pulls = new PullReports(inherited, (op, type) => this.propose(op, type));
+    this.pulls = new PullReports(inherited, (op, type) => this.proposeUnawaited(op, type));
   }
 
   get isOverrun(): boolean {
@@ -93,10 +102,35 @@ export class RaftCommitLog implements CommitLog, Proposer {
     this.group.propose(op, type);
   }
 
-  proposeAcked(delivery: number, sequence: number): void {
+  private proposeUnawaited(op: Buffer, type?: number): void {
     this.proposeLatest();
     this.proposed++;
-    this.group.proposeUnawaited(encodeAcked(delivery, sequence));
+    this.group.proposeUnawaited(op, type);
+  }
+
+  proposeDelivered(op: Buffer): void {
+    if (this.awaitsCommit()) this.propose(op);
+    else {
+      this.proposed++;
+      this.group.proposeForReceipts(op);
+    }
+  }
+
+  /** Whether a promise would be broken if a power failure made the consumer forget a delivery, or an acknowledgement before it. */
+  private awaitsCommit(): boolean {
+    const { settings, stream, leader } = this.consumer;
+    return (
+      settings.maxDeliver > 0 ||
+      settings.flowControl ||
+      (settings.order ?? settings.deadLetters ?? leader?.features.order) !== undefined ||
+      stream.name.startsWith(mqttStreamPrefix) ||
+      insistsOnSync(stream.config)
+    );
+  }
+
+  proposeAcked(delivery: number, sequence: number): void {
+    this.proposeUnawaited(encodeAcked(delivery, sequence));
+    this.group.commitSoon();
   }
 
   onSettings(): void {
@@ -139,6 +173,24 @@ export class RaftCommitLog implements CommitLog, Proposer {
     if (sequence === 0) return;
     this.latest.sequence = 0;
     this.propose(encodeDelivered(delivery, sequence, 1, nowMs));
+  }
+
+  /** All ops have left, in entries up to this index. */
+  onSent(index: number): void {
+    if (this.held.hasMessages && !this.awaitsCommit())
+      this.sent.push({ index, ops: this.proposed });
+  }
+
+  /** The group has taken a step, so a majority may have received more. */
+  onStep(): void {
+    const { sent, received } = this;
+    if (sent.length === 0) return;
+    const { receivedIndex } = this.group.core;
+    while (sent.length > 0 && sent[0]!.index <= receivedIndex) this.received = sent.shift()!.ops;
+    if (this.received === received) return;
+    const { isFull } = this;
+    this.held.release(this.applied, this.received);
+    if (isFull) this.consumer.leader?.signal();
   }
 
   /** So many more of its ops are applied. */

@@ -1,5 +1,6 @@
 /**
- * Hot: messages whose delivery is proposed and not committed yet, and the statuses that must not overtake them. A
+ * Hot: messages that wait for the op of their delivery to reach a majority, and the statuses that must not overtake them.
+ * Responses to acknowledgements wait for their commit in a line of their own, so that no message waits behind them. A
  * message is copied: it may leave the stream meanwhile, and its receiver has been promised it. Budget: that copy, into
  * memory that many share, and one object.
  *
@@ -33,7 +34,7 @@ interface Chunk {
 }
 
 interface Held {
-  /** Leaves when so many ops are applied. */
+  /** Leaves when so many ops are received or applied. */
   readonly after: number;
   readonly to: string;
   /** Undefined: a status, whose header is shown. */
@@ -51,13 +52,35 @@ interface Held {
   next: Held | undefined;
 }
 
+class Line {
+  first: Held | undefined;
+  private last: Held | undefined;
+
+  add(held: Held): void {
+    if (this.last === undefined) this.first = held;
+    else this.last.next = held;
+    this.last = held;
+  }
+
+  /** Removes the first one if it waits for no more ops than these. */
+  take(ops: number): Held | undefined {
+    const held = this.first;
+    if (held === undefined || held.after > ops) return undefined;
+    this.first = held.next;
+    // One that has grown old in the heap would keep all its successors from the young collector.
+    held.next = undefined;
+    if (this.first === undefined) this.last = undefined;
+    return held;
+  }
+}
+
 export class UncommittedDeliveries implements Outlet {
   hasBackPressure = false;
   private readonly account: AccountContext;
   private readonly ops: { readonly proposed: number };
   private readonly queue: string;
-  private first: Held | undefined;
-  private last: Held | undefined;
+  private readonly deliveries = new Line();
+  private readonly responses = new Line();
   /** The one that is being filled. */
   private chunk: Chunk | undefined;
   private readonly source = new CopySource();
@@ -98,7 +121,7 @@ export class UncommittedDeliveries implements Outlet {
     copyShort(view, start, reply.view, 0, reply.size);
     this.source.use(msg.buffer);
     chunk.used = this.source.copy(buffer, view, start + reply.size, msg.subjectStart, msgEnd);
-    this.add({
+    this.deliveries.add({
       after: this.ops.proposed + 1,
       to,
       chunk,
@@ -151,7 +174,7 @@ export class UncommittedDeliveries implements Outlet {
   private addStatus(after: number, to: string, shown: Shown | undefined): void {
     if (this.statuses >= uncommittedMax.statuses) return;
     this.statuses++;
-    this.add({
+    (shown === undefined ? this.responses : this.deliveries).add({
       after,
       to,
       chunk: undefined,
@@ -167,18 +190,19 @@ export class UncommittedDeliveries implements Outlet {
     });
   }
 
-  private add(held: Held): void {
-    if (this.last === undefined) this.first = held;
-    else this.last.next = held;
-    this.last = held;
+  /** Where both lines may go on, the one with the earlier op comes first. */
+  private takeNext(applied: number, received: number): Held | undefined {
+    const { deliveries, responses } = this;
+    const responseAfter = responses.first?.after ?? Number.POSITIVE_INFINITY;
+    if (responseAfter > applied) return deliveries.take(Math.max(applied, received));
+    return deliveries.take(responseAfter) ?? responses.take(applied);
   }
 
-  release(applied: number): void {
-    for (let held = this.first; held !== undefined && held.after <= applied; held = this.first) {
-      this.first = held.next;
-      // One that has grown old in the heap would keep all its successors from the young collector.
-      held.next = undefined;
-      if (this.first === undefined) this.last = undefined;
+  /** Sends what waited for so many ops to be applied, and the messages that waited for so many to be received. */
+  release(applied: number, received = 0): void {
+    for (;;) {
+      const held = this.takeNext(applied, received);
+      if (held === undefined) break;
       if (held.chunk !== undefined) this.send(held, held.chunk, held.reply!);
       else {
         this.statuses--;
@@ -215,9 +239,7 @@ export class UncommittedDeliveries implements Outlet {
   /** Those that a message or a status is held back from. */
   receivers(): Set<string> {
     const all = new Set<string>();
-    for (let held = this.first; held !== undefined; held = held.next) {
-      if ((held.chunk ?? held.shown) !== undefined) all.add(held.to);
-    }
+    for (let held = this.deliveries.first; held !== undefined; held = held.next) all.add(held.to);
     return all;
   }
 }

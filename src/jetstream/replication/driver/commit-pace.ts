@@ -7,11 +7,14 @@
  * - What nobody waits for, such as acknowledgements without a reply subject, lingers until something else leaves.
  * - The next entry tells of a commit for nothing. So the heartbeat that would tell of it waits a moment, if a proposal
  *   came that soon the last time, as from a publisher who awaits each acknowledgement. On a machine where commits are slow,
- *   publishers are slow too, so "soon" grows with the time that a commit takes.
+ *   publishers are slow too, so "soon" grows with the time that a commit takes. It waits longer if no follower needs the news.
+ * - Ops that wait only for receipts (receipt-pace.ts) gather until the last of their kind are received, and never for a sync.
  */
 import type { Clock, Timer, Timers } from '../../../platform/clock.ts';
+import type { ReceiptsDue } from './receipt-pace.ts';
 
 const waitMs = 2;
+const lateNoticeMs = 10;
 const lingerMs = 5;
 /** With so much nothing is waited for. */
 const enoughBytes = 64 << 10;
@@ -54,16 +57,22 @@ export class CommitPace {
     this.group = group;
   }
 
+  /** Somebody waits for the commit of what has gathered. */
+  get isAwaited(): boolean {
+    return this.awaited > 0;
+  }
+
   onAwaited(): void {
     if (this.awaited++ > 0 || this.commitMs === undefined) return;
     this.expectsProposal = this.time.clock.monotonicMs() - this.commitMs < this.soonMs;
   }
 
-  /** At the end of a turn with proposals or a commit. `isCommitted`: all that has left is. */
-  onTurnEnd(isCommitted: boolean): void {
+  /** At the end of a turn with proposals or a commit. `isCommitted`: all entries that have asked for a sync are. */
+  onTurnEnd(isCommitted: boolean, receipts: ReceiptsDue = 'none'): void {
     const { bytes } = this.group.proposed;
     if (isCommitted && this.sent > 0) this.expect();
-    if (bytes === 0 || bytes >= enoughBytes) this.group.flush();
+    if (bytes === 0 || bytes >= enoughBytes || receipts === 'now') this.group.flush();
+    else if (receipts === 'behind') this.gather(waitMs);
     else if (this.awaited === 0) this.gather(lingerMs);
     else if (!isCommitted || this.expectsMore) this.gather(waitMs);
     else this.group.flush();
@@ -113,23 +122,24 @@ export class CommitPace {
     this.commitMs = undefined;
   }
 
-  onCommit(): void {
+  /** `mayBeLate`: nothing on the followers waits for this commit. */
+  onCommit(mayBeLate = false): void {
     this.commitMs = this.time.clock.monotonicMs();
     this.soonMs = Math.min(Math.max(this.commitMs - this.sentMs, waitMs / 2), waitMs);
-    if (!this.expectsProposal) this.group.notify();
-    else if (!this.isWaiting) this.wait();
+    if (!this.expectsProposal && !mayBeLate) this.group.notify();
+    else if (!this.isWaiting) this.wait(mayBeLate ? lateNoticeMs : waitMs);
   }
 
-  private wait(): void {
+  private wait(ms: number): void {
     this.isWaiting = true;
     this.time.timers.after(
-      waitMs,
+      ms,
       () => {
         this.isWaiting = false;
         // What has gathered leaves in a moment, and tells of the commit.
         const isLeaving = this.awaited > 0 && this.group.proposed.bytes > 0;
         if (this.commitMs === undefined || isLeaving) return;
-        if (this.time.clock.monotonicMs() - this.commitMs < this.soonMs) this.wait();
+        if (this.time.clock.monotonicMs() - this.commitMs < this.soonMs) this.wait(ms);
         else this.group.notify();
       },
       'pacing',

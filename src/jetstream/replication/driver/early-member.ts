@@ -73,8 +73,8 @@ export class EarlyMember {
   /** While it leads, its new entries carry what it asks of the others. */
   withRequest(outgoing: Outgoing): Outgoing {
     const isEntry = outgoing.to === targets.everyone && outgoing.message.kind === 'appendEntry';
-    const early = isEntry && !this.isQuiet && this.isAble ? this.pace.request : undefined;
-    return early === undefined ? outgoing : { ...outgoing, early };
+    const asks = isEntry && !this.isQuiet && this.isAble ? this.pace.request : undefined;
+    return asks === undefined ? outgoing : { ...outgoing, asks };
   }
 
   /** It has entries that are not durable, although no sync was asked for. */

@@ -4,14 +4,15 @@
  */
 import { invariant } from '../../../base/invariant.ts';
 import { encodeAppendEntry } from '../../../raft/append-entry.ts';
-import type { Incoming, Outgoing } from '../../../raft/effects.ts';
+import type { Incoming, Outgoing, ReceiptRequest, ResponseRequest } from '../../../raft/effects.ts';
 import { EntryList } from '../../../raft/entry-list.ts';
 import type { PeerState } from '../../../raft/peer-state.ts';
 import { lostEra } from '../../../store/raft/early-format.ts';
 import { EarlyMember } from './early-member.ts';
 import type { OpenedGroup, RaftGroup } from './raft-group.ts';
 import type { RaftGroupHost } from './raft-groups.ts';
-import type { GroupLink } from './raft-transport.ts';
+import { type GroupLink, requestIn } from './raft-transport.ts';
+import { ReceiptMember } from './receipt-member.ts';
 
 type Member = Pick<RaftGroup, 'core' | 'queue' | 'snapshots' | 'standing' | 'act' | 'send'>;
 
@@ -21,11 +22,20 @@ const newLogMax = 2;
 const isConfirmation = ({ message }: Outgoing): boolean =>
   message.kind === 'appendEntryResponse' && message.success;
 
+const isReceiptRequest = (asks: ResponseRequest | undefined): asks is ReceiptRequest =>
+  asks === 'a receipt' || asks === 'a receipt and a sync';
+
 export class EffectWriter {
+  /** What the append entry of the leader's next step asks for. */
+  asks: ReceiptRequest | 'nothing' | undefined;
   private readonly host: RaftGroupHost;
   private readonly opened: Omit<OpenedGroup, 'found'>;
   private readonly member: Member;
   private early: EarlyMember | undefined;
+  private receipts: ReceiptMember | undefined;
+  /** The last live entry to which this follower has responded, or is about to. */
+  private answeredIndex = 0;
+  private answeredTerm = 0;
   private savedMembers: PeerState | undefined;
   /** Calls of `whenStored` that were not answered yet. */
   private unstored = 0;
@@ -64,6 +74,37 @@ export class EffectWriter {
     });
   }
 
+  /**
+   * Hot. With `durability: replicated` it gives none, because a power failure could then keep a delivery and lose its message.
+   * The first call begins to make the files.
+   */
+  get givesReceipts(): boolean {
+    const { early, receipts } = this.host;
+    if (early !== undefined && (early.eras > 0 || early.setting.isOn())) return false;
+    const { inMemory, isManaged } = this.opened.rules;
+    return isManaged && inMemory !== true && receipts.files.open();
+  }
+
+  private makeReceiptMember(): ReceiptMember {
+    const { member, host, opened } = this;
+    const receipts = new ReceiptMember({
+      name: opened.rules.name,
+      log: host.receipts,
+      writes: host.writes,
+      core: member.core,
+      seal: (entry) => opened.files.seal(entry),
+      act: (run) => member.act(run),
+      send: (outgoing) => member.standing.mayVote && member.send(outgoing),
+      prepareSync: (outgoing) => {
+        const { truncations } = this;
+        const { lastIndex } = member.core;
+        return () => this.whenStored(outgoing, lastIndex, truncations);
+      },
+    });
+    if (this.hasUnstored) receipts.block();
+    return receipts;
+  }
+
   get hasNewMembers(): boolean {
     return this.savedMembers !== this.member.core.members;
   }
@@ -73,14 +114,45 @@ export class EffectWriter {
     this.early ??= this.makeEarlyMember();
     const { early, member } = this;
     const { effects } = member.core;
-    const { atOnce, onceStored } = effects;
+    const { onceStored, append } = effects;
+    const asks = onceStored.length === 1 ? requestIn(onceStored[0]!.to) : this.asks;
     const request = early?.beginStep(this.hasNewMembers);
-    const isWritten = this.write(request !== undefined);
+    // The sockets are then written before the journal, so the followers' syncs run beside the leader's.
+    this.sendAtOnce(link);
+    const receipt =
+      isReceiptRequest(asks) && append.length > 0 && this.givesReceipts ? asks : undefined;
+    if (receipt !== undefined) this.receipts ??= this.makeReceiptMember();
+    const isWritten = this.write(request !== undefined, receipt === 'a receipt');
     effects.clear();
-    for (const outgoing of atOnce) link.send(early?.withRequest(outgoing) ?? outgoing);
+    const isRepeated = onceStored.length === 1 && this.noteResponse(onceStored[0]!);
+    if (isRepeated && asks === 'nothing' && !isWritten) return;
     if (request !== undefined) early!.confirm(onceStored, request);
+    else if (receipt !== undefined) this.receipts!.confirm(onceStored, receipt);
     else if (isWritten || (onceStored.length > 0 && this.hasUnstored)) this.whenStored(onceStored);
     else for (const outgoing of onceStored) member.send(outgoing);
+  }
+
+  private sendAtOnce(link: GroupLink): void {
+    const { early, asks } = this;
+    this.asks = undefined;
+    for (const outgoing of this.member.core.effects.atOnce) {
+      const isAsking = asks !== undefined && outgoing.message.kind === 'appendEntry';
+      link.send(isAsking ? { ...outgoing, asks } : (early?.withRequest(outgoing) ?? outgoing));
+    }
+  }
+
+  /** Returns whether the leader has had this response before. */
+  private noteResponse({ message }: Outgoing): boolean {
+    if (message.kind !== 'appendEntryResponse') return false;
+    const isRepeated = message.index === this.answeredIndex && message.term === this.answeredTerm;
+    this.answeredIndex = message.index;
+    this.answeredTerm = message.term;
+    return isRepeated;
+  }
+
+  /** Syncs the leader's own log, which has entries that have asked only for receipts. */
+  sync(): void {
+    this.whenStored([]);
   }
 
   get isWaiting(): boolean {
@@ -88,11 +160,13 @@ export class EffectWriter {
   }
 
   private get hasUnstored(): boolean {
-    return this.unstored > 0 || this.early?.hasUnsynced === true;
+    return (
+      this.unstored > 0 || this.early?.hasUnsynced === true || this.receipts?.hasUnsynced === true
+    );
   }
 
   /** Returns false if there is nothing to wait for. */
-  private write(isEarly: boolean): boolean {
+  private write(isEarly: boolean, mayWait: boolean): boolean {
     const { core, queue, snapshots, standing } = this.member;
     const { rules, files, machine, sources } = this.opened;
     const { truncateTo, hardState, install, append, applyThrough } = core.effects;
@@ -122,18 +196,22 @@ export class EffectWriter {
     }
     for (const entry of append) {
       const bytes = entry.encoded ?? encodeAppendEntry(entry);
-      files.log.append(entry.previousIndex + 1, bytes, isEarly);
+      files.log.append(entry.previousIndex + 1, bytes, isEarly || mayWait);
+      this.receipts?.onAppend(bytes);
       if (isEarly) this.early!.add(files.seal(bytes));
       queue.hold(entry);
     }
+    const appendedCount = this.host.writes.addedCount;
     if (this.hasNewMembers) files.savePeers(core.members);
     this.savedMembers = core.members;
     this.saveMarks();
     this.early?.endStep();
+    const isChanged = truncateTo >= 0 || (hardState ?? install) !== undefined;
+    if (isChanged || this.host.writes.addedCount > appendedCount) this.receipts?.block();
     // Save the commit index before any of its effects, so that a start knows of every stream that it finds.
     if (applyThrough > 0 && !rules.isManaged) files.saveCommit(applyThrough);
     if (rules.inMemory !== true) this.host.ledger.note(rules.name, core);
-    return truncateTo >= 0 || (hardState ?? install) !== undefined || append.length > 0;
+    return isChanged || append.length > 0;
   }
 
   private saveMarks(): void {
@@ -142,14 +220,19 @@ export class EffectWriter {
     this.opened.files.saveMarks({ isJoining, isInDoubt, early });
   }
 
-  private whenStored(outgoing: readonly Outgoing[]): void {
-    const { member, truncations } = this;
-    const { lastIndex } = member.core;
+  private whenStored(
+    outgoing: readonly Outgoing[],
+    lastIndex = this.member.core.lastIndex,
+    truncations = this.truncations,
+  ): void {
+    const { member } = this;
     this.unstored++;
     this.host.writes.whenStored(() => {
       this.unstored--;
+      this.host.receipts.onStored();
+      this.receipts?.forgetStored();
       if (!member.standing.mayVote) return;
-      if (member.core.role === 'leader')
+      if (member.core.role === 'leader' && this.truncations === truncations)
         member.act((core, nowMs) => core.onStored(lastIndex, nowMs));
       // Entries that were cut off meanwhile may never have been on disk. A leader that misses a confirmation asks again.
       for (const one of outgoing)

@@ -30,6 +30,7 @@ import { ProposedEntries } from './proposed-entries.ts';
 import type { Sleeper } from './raft-alarms.ts';
 import type { RaftGroupHost } from './raft-groups.ts';
 import type { GroupLink } from './raft-transport.ts';
+import { ReceiptPace } from './receipt-pace.ts';
 import { lastOpIndex, restoredGroup } from './restored-group.ts';
 import { MemberSleep } from './sleep/member-sleep.ts';
 import { MemberTurn } from './sleep/member-turn.ts';
@@ -96,6 +97,8 @@ export class RaftGroup implements Sleeper {
   private recoverThrough: number;
   private knownLeader = '';
   private readonly pace: CommitPace;
+  /** Created by the first op of a term that waits only for receipts. */
+  private receipts: ReceiptPace | undefined;
   private readonly applyPace: ApplyPace;
 
   constructor(host: RaftGroupHost, opened: OpenedGroup) {
@@ -114,7 +117,7 @@ export class RaftGroup implements Sleeper {
     this.core = new RaftCore(self, restoredGroup(found, rules, self), parts);
     this.pace = new CommitPace(host, {
       proposed: this.proposed,
-      notify: () => this.act((core, nowMs) => core.tick(nowMs)),
+      notify: () => this.announceCommit(),
       flush: () => this.flush(),
     });
     this.writer = new EffectWriter(host, opened, this);
@@ -389,10 +392,23 @@ export class RaftGroup implements Sleeper {
     return true;
   }
 
-  /** Called when a client waits for the proposed ops. */
+  /** The same for an op whose caller waits only until `core.receivedIndex` has reached it. It is committed a little later. */
+  proposeForReceipts(data: Buffer): boolean {
+    if (!this.leads || !this.core.countsReceipts || !this.writer.givesReceipts)
+      return this.propose(data);
+    (this.receipts ??= new ReceiptPace(this.host, this.core, () => this.flush())).isWanted = true;
+    return this.proposeUnawaited(data);
+  }
+
+  /** Nobody waits for what has gathered, but it is to be committed soon even if it leaves with such an op. */
+  commitSoon(): void {
+    if (this.receipts !== undefined) this.receipts.hasAcks = true;
+  }
+
+  /** Called when a client waits for the commit of the proposed ops. */
   hurry(): void {
-    if (this.proposed.bytes === 0) return;
-    this.pace.onAwaited();
+    if (this.proposed.bytes > 0) this.pace.onAwaited();
+    else if (this.receipts?.hurry() !== true) return;
     this.askFlush();
   }
 
@@ -414,18 +430,52 @@ export class RaftGroup implements Sleeper {
     this.isFlushAsked = true;
     this.host.scheduler.endOfTurn(() => {
       this.isFlushAsked = false;
-      this.pace.onTurnEnd(this.core.commitIndex === this.core.lastIndex);
+      const { core, receipts } = this;
+      this.pace.onTurnEnd(
+        core.commitIndex >= (receipts?.syncIndex ?? core.lastIndex),
+        receipts?.due,
+      );
     });
   }
 
   flush(): void {
     if (this.proposed.bytes > 0 && !this.mayWake()) return;
-    if (this.proposed.bytes > 0) this.pace.onSending();
-    this.proposed.drain((entries) => this.act((core, nowMs) => core.propose(entries, nowMs)));
+    if (this.proposed.bytes > 0) this.sendProposed();
+    else if (this.receipts?.takeDueSync() === true) this.askForSync();
     if (this.leads && this.rules.isManaged && this.host.writes.isOverrun) {
       this.act((core, nowMs) => core.stepDown('', nowMs));
     }
-    if (this.dueMs <= this.host.clock.monotonicMs()) this.pace.onCommit();
+    if (this.dueMs <= this.host.clock.monotonicMs())
+      this.pace.onCommit(this.core.isNoticeDue && this.machine.mayNoticeLate?.() === true);
+  }
+
+  private sendProposed(): void {
+    const { pace, receipts, writer } = this;
+    const { lastIndex } = this.core;
+    const request = receipts?.requestFor(pace.isAwaited);
+    pace.onSending();
+    this.proposed.drain((entries) =>
+      this.act((core, nowMs) => {
+        if (core.propose(entries, nowMs) > 0) writer.asks = request;
+      }),
+    );
+    if (!this.leads) return;
+    receipts?.onSent(lastIndex, request);
+    this.machine.onSent?.(this.core.lastIndex);
+  }
+
+  /** An ordinary heartbeat makes each member sync and confirm its whole log. */
+  private askForSync(): void {
+    this.heartbeat();
+    this.writer.sync();
+  }
+
+  private announceCommit(): void {
+    this.act((core, nowMs) => {
+      const { isNoticeDue } = core;
+      core.tick(nowMs);
+      if (isNoticeDue && !core.isServingCatchUp) this.writer.asks = 'nothing';
+    });
   }
 
   /** Transfers leadership, to `preferred` if that peer is reachable. */
@@ -467,11 +517,11 @@ export class RaftGroup implements Sleeper {
   }
 
   /** Adds or removes a reason not to lead. Resolves when it has transferred leadership. */
-  async abstain(reason: Reason, holds = true): Promise<void> {
+  async abstain(reason: Reason, holds = true, successor: PeerId = ''): Promise<void> {
     const { standing } = this;
     standing.set(reason, holds);
     this.act((core, nowMs) => core.observe(!standing.mayLead, nowMs, standing.mayBeCaretaker));
-    if (holds) await this.stepDown();
+    if (holds) await this.stepDown(successor);
   }
 
   // ---- what the core says ----
@@ -489,7 +539,7 @@ export class RaftGroup implements Sleeper {
     if (this.turn?.hasSettled(nowMs) === true) this.endTurn();
     if (core.role === 'leader' && core.dueMs <= nowMs) this.askFlush();
     else this.host.alarms.set(this);
-    if (isQuietCommit) this.askFlush();
+    if (this.receipts?.onStep() === true || isQuietCommit) this.askFlush();
     if (leads !== undefined) this.setLeads(leads);
     if (applyThrough > 0) this.onCommitted(applyThrough, append[0]);
     if (isChanged) this.machine.onChange?.();
@@ -529,6 +579,8 @@ export class RaftGroup implements Sleeper {
       this.leads = leads;
       this.transfer = undefined;
       this.proposed.clear();
+      this.receipts?.close();
+      this.receipts = undefined;
       this.link?.lead(leads && this.machine.onForwarded !== undefined);
       this.machine.onLeader(leads);
     }

@@ -6,6 +6,7 @@ import { eachInPieces, inTurns, replication, workTurns } from '../../../platform
 import type { PeerId } from '../../../raft/words.ts';
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { PromiseLedger } from '../../../store/raft/promise-ledger.ts';
+import { ReceiptLog } from '../../../store/raft/receipt-log.ts';
 import { StagedWrites } from '../../../store/raft/staged-writes.ts';
 import { CopySources } from './copy-sources.ts';
 import { EarlyDurability, type EarlySetting } from './early-durability.ts';
@@ -22,6 +23,7 @@ import { RaftAlarms } from './raft-alarms.ts';
 import { RaftGroup } from './raft-group.ts';
 import type { RaftTransport } from './raft-transport.ts';
 import { hasEarlyLog, recoverEarlyEntries } from './recover-early-entries.ts';
+import { recoverReceivedEntries } from './recover-received-entries.ts';
 import { withFirstSnapshot } from './restored-group.ts';
 import { type PulseParts, Pulses } from './sleep/pulses.ts';
 import { WakeTurns } from './sleep/wake-turns.ts';
@@ -56,6 +58,7 @@ export interface RaftGroupHost
   readonly wakeTurns: WakeTurns;
   readonly groups: { readonly size: number };
   readonly early: EarlyDurability | undefined;
+  readonly receipts: ReceiptLog;
   readonly votes: VoteGate;
   onClosed(group: RaftGroup): void;
 }
@@ -94,19 +97,14 @@ export class RaftGroups {
     this.stalls = new StallLog(clock, parts.logger);
     const writes = new StagedWrites(committer, timers);
     const directory = `${parts.storeDir}/${parts.accountName}`;
-    this.early =
-      parts.earlySetting &&
-      new EarlyDurability(parts.earlySetting, {
-        ...parts,
-        writes,
-        directory,
-        isSealed: parts.encryption !== undefined,
-      });
+    const logParts = { ...parts, writes, directory, isSealed: parts.encryption !== undefined };
+    this.early = parts.earlySetting && new EarlyDurability(parts.earlySetting, logParts);
     this.votes = new VoteGate(parts.awaitsPeer ?? (() => false));
     this.host = {
       ...parts,
       votes: this.votes,
       early: this.early,
+      receipts: new ReceiptLog(logParts),
       stalls: this.stalls,
       budgets: new GroupBudgets(),
       alarms: new RaftAlarms(parts),
@@ -154,6 +152,7 @@ export class RaftGroups {
   async recover(): Promise<void> {
     const { parts } = this;
     if (hasEarlyLog(parts)) await recoverEarlyEntries(parts, parts.earlySetting?.boot);
+    await recoverReceivedEntries(parts);
   }
 
   /** Puts the members in doubt that have not caught up since the start, including those that are opened later. */
@@ -170,6 +169,13 @@ export class RaftGroups {
   /** Syncs the entries that were confirmed early, without waiting for the next background sync. */
   syncNow(): void {
     if (this.early?.setting.isOn() === true) this.host.writes.hurry();
+  }
+
+  /** Calls back when all that the streams and consumers have staged so far is durable, or at once if there is nothing. */
+  whenStored(done: () => void): void {
+    const { writes } = this.host;
+    if (writes.isBusy) writes.whenStored(done);
+    else done();
   }
 
   /** Opens a group, or makes its files. It does nothing before `start`. Rejects with the error of the disk. */
@@ -273,6 +279,7 @@ export class RaftGroups {
     this.host.snapshotTurns.close();
     await this.parts.committer.settled().catch(() => {});
     await this.early?.log.close();
+    await this.host.receipts.files.close();
     this.host.writes.close();
     this.metaHost.writes.close();
   }

@@ -8,6 +8,7 @@
  * | `$NRG.R.<us>.<group's number>` | answers to votes and append entries |
  * | `$NRG.R.<us>.<number>-<round>` | answers to the heartbeat of a round (raft/read-rounds.ts) |
  * | either of these two with `+` or `=` at its end | the same, but members are to confirm early, instead of a sync or beside one (raft/early-commit.ts) |
+ * | the first of them with `~`, `^` or `!` at its end | the same, but members are to give a receipt (raft/receipts.ts), to give one and then confirm, or not to respond |
  * | `$NRG.CR.<us>.<number>.<catch-up>` | what a member lacks, from the leader |
  * | `$NRG.CP.<us>.<number>.<catch-up>` | how far that member is, to the leader |
  *
@@ -23,6 +24,7 @@ import {
   type Incoming,
   type Outgoing,
   type RaftMessage,
+  type ResponseRequest,
   targets,
 } from '../../../raft/effects.ts';
 import {
@@ -67,13 +69,25 @@ type Decode = (bytes: Buffer) => RaftMessage | SnapshotRequest;
 /** An answer to a request for votes is shorter than all others. */
 const voteResponseBytes = 17;
 
-const earlySuffixes = { 'instead of a sync': '+', 'beside a sync': '=' } as const;
+const suffixes: Readonly<Record<ResponseRequest, string>> = {
+  'instead of a sync': '+',
+  'beside a sync': '=',
+  'a receipt': '~',
+  'a receipt and a sync': '^',
+  nothing: '!',
+};
+const requests = new Map(
+  Object.entries(suffixes).map(([request, suffix]) => [suffix, request as ResponseRequest]),
+);
+
+/** What the leader's reply subject asks for. Undefined: the usual confirmation. */
+export const requestIn = (reply: string): ResponseRequest | undefined =>
+  requests.get(reply.charAt(reply.length - 1));
 
 /** The kind of early confirmation that the leader's reply subject asks for. */
 export function earlyRequestIn(reply: string): EarlyRequest | undefined {
-  const last = reply[reply.length - 1];
-  if (last === earlySuffixes['instead of a sync']) return 'instead of a sync';
-  return last === earlySuffixes['beside a sync'] ? 'beside a sync' : undefined;
+  const request = requestIn(reply);
+  return request === 'instead of a sync' || request === 'beside a sync' ? request : undefined;
 }
 
 /** The parts of one of this server's reply subjects. */
@@ -85,7 +99,7 @@ interface Address {
 }
 
 function addressOf(subject: string): Address {
-  const plain = earlyRequestIn(subject) ? subject.slice(0, -1) : subject;
+  const plain = requestIn(subject) ? subject.slice(0, -1) : subject;
   const [, , , number = '', catchUp = '0'] = plain.split('.');
   const dash = number.indexOf('-');
   const round = dash < 0 ? undefined : countOf(Number(number.slice(dash + 1)));
@@ -203,7 +217,7 @@ class SubjectLink implements GroupLink {
     const all = message.kind === 'voteRequest' ? this.votes : this.entries;
     const subject = to === targets.everyone ? all.subject : to;
     const reply = this.replyTo(message, round === undefined ? number : `${number}-${round}`, inbox);
-    const suffix = outgoing.early === undefined ? '' : earlySuffixes[outgoing.early];
+    const suffix = outgoing.asks === undefined ? '' : suffixes[outgoing.asks];
     if (subject !== '') transport.client.publishForRaft(subject, encode(message), reply + suffix);
   }
 

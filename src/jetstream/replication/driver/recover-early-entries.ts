@@ -80,7 +80,7 @@ async function recoverGroups(
 }
 
 /** Undefined: the group has lost its key. */
-function unsealAll(files: GroupFiles, sealed: readonly Buffer[]): Buffer[] | undefined {
+export function unsealAll(files: GroupFiles, sealed: readonly Buffer[]): Buffer[] | undefined {
   try {
     return sealed.map((bytes) => files.unseal(bytes));
   } catch (error) {
@@ -90,7 +90,11 @@ function unsealAll(files: GroupFiles, sealed: readonly Buffer[]): Buffer[] | und
 }
 
 /** Entries behind a gap were never confirmed. */
-function appendMissing(files: GroupFiles, found: FoundGroup, plain: readonly Buffer[]): void {
+export function appendMissing(
+  files: GroupFiles,
+  found: FoundGroup,
+  plain: readonly Buffer[],
+): void {
   const entries = plain.map((bytes) => ({ bytes, entry: decodeAppendEntry(bytes) }));
   const byPrevious = new Map(entries.map((one) => [one.entry.previousIndex, one]));
   let index = (found.snapshot?.index ?? 0) + found.log.length;

@@ -37,6 +37,8 @@ export interface StateMachine {
   onCurrent?(): void;
   /** Called when the leader or the membership has changed. */
   onChange?(): void;
+  /** Called on a leader when all its proposals have left, in entries up to this index. */
+  onSent?(index: number): void;
   /** After each step of the core, which may have begun or ended a catch-up. */
   onStep?(): void;
   /**
@@ -55,7 +57,7 @@ export interface StateMachine {
   onTurn?(): void;
   /** Whether nothing is due, so that other groups may elect and catch up first. */
   isIdle?(): boolean;
-  /** Whether its followers may learn of a commit a second late. */
+  /** Whether its followers may learn of a commit late: by a few milliseconds, or by a second on a server with many groups. */
   mayNoticeLate?(): boolean;
   /** Its log has no data of users, so a short one is not worth a snapshot. */
   readonly keepsShortLog?: boolean;

@@ -66,6 +66,7 @@ export class Proposals {
   private readonly compressor = new MessageCompressor();
   private oldest: Proposal | undefined;
   private newest: Proposal | undefined;
+  private isLingering = false;
   /** Nothing may come between the messages of a batch. Undefined outside of one. */
   private behindBatch: RemoveOp[] | undefined;
 
@@ -140,10 +141,11 @@ export class Proposals {
         this.add(encodeSkip(before + this.failed));
   }
 
-  remove(removal: RemoveOp): void {
+  /** With `mayLinger` it waits a few milliseconds for other ops, unless somebody waits for it. */
+  remove(removal: RemoveOp, mayLinger = false): void {
     this.removing.add(removal.sequence);
     if (this.behindBatch !== undefined) this.behindBatch.push(removal);
-    else this.add(encodeRemove(this.stream, removal), removal.sequence);
+    else this.add(encodeRemove(this.stream, removal), removal.sequence, mayLinger);
   }
 
   purge(request: PurgeRequest): Promise<number> {
@@ -156,8 +158,10 @@ export class Proposals {
     return this.settled();
   }
 
-  private add(op: Buffer, removes = 0): void {
-    this.group.propose(op);
+  private add(op: Buffer, removes = 0, mayLinger = false): void {
+    if (mayLinger) this.group.proposeUnawaited(op);
+    else this.group.propose(op);
+    this.isLingering = mayLinger;
     this.note(undefined, 0, removes);
   }
 
@@ -173,6 +177,8 @@ export class Proposals {
   settled(): Promise<number> {
     const { newest } = this;
     if (newest === undefined) return Promise.resolve(0);
+    if (this.isLingering) this.group.hurry();
+    this.isLingering = false;
     return new Promise((resolve, reject) => (newest.waiters ??= []).push({ resolve, reject }));
   }
 

@@ -147,7 +147,7 @@ export class ReplicatedStore extends GuardedReads implements StreamStore {
     if (sequence > proposals.lastSequence) return false;
     if (sequence <= local.tailSequence && headsOf(local).read(sequence, looked) === 'none')
       return false;
-    proposals.remove({ sequence, erase, isAsked: reason === 'delete' });
+    proposals.remove({ sequence, erase, isAsked: reason === 'delete' }, reason === 'ack');
     return true;
   }
 

@@ -38,6 +38,7 @@ import type { StateMachine } from '../driver/state-machine.ts';
 import { HandoverNotes, proposeNotes } from '../handover-notes.ts';
 import { MemberFeatures } from '../member-features.ts';
 import type { Replica, ReplicaParts } from '../replica.ts';
+import { AcknowledgedWait } from './acknowledged-wait.ts';
 import type { ConfigSource } from './applied-config.ts';
 import { CensusTaker } from './census-taker.ts';
 import { CopyPoll } from './copy-poll.ts';
@@ -69,6 +70,7 @@ export interface StreamReplicaParts extends ReplicaParts {
   /** Whether the peer is known not to be a tnatsd. */
   readonly isForeign: (peer: PeerId) => boolean;
   readonly isOnline: (peer: PeerId) => boolean;
+  readonly lastSequenceOfLeader: () => Promise<number | undefined>;
   readonly hasLongestCopy: () => Promise<boolean>;
 }
 
@@ -105,6 +107,7 @@ export class StreamReplica implements Replica, StateMachine {
   private server: MessageServer | undefined;
   /** The barrier of the term in which this member leads. It is created by the first strong read. */
   private barrier: ReadBarrier | undefined;
+  private acknowledged: AcknowledgedWait | undefined;
   /** Serves messages while the group has no leader. */
   private standIn: MessageServer | undefined;
   private fetching: MessageFetch | undefined;
@@ -586,6 +589,13 @@ export class StreamReplica implements Replica, StateMachine {
     if (group.leads && !isCatchingUp)
       (this.barrier ??= new ReadBarrier(stream.host, group)).pass(read);
     else read(false);
+  }
+
+  whenAcknowledgedAreHere(done: (isCurrent: boolean) => void): void {
+    const { stream } = this;
+    const { lastSequenceOfLeader } = this.parts;
+    this.acknowledged ??= new AcknowledgedWait({ stream, replica: this, lastSequenceOfLeader });
+    this.acknowledged.pass(done);
   }
 
   get isTooStale(): boolean {

@@ -9,7 +9,10 @@
  * other contacts. So with many groups a contact is first only _silent_, which wakes those that have work, and can go on afterwards.
  * While it is not silent, groups that are awake wait just as much longer for a late message (raft/patience.ts).
  *
- *     JSON { from, epoch, echo, number, notes: [[kind, group, term, index, digest], …] }
+ * Pulses also measure the round trip between two servers (meta/balance/slow-server.ts). Each has its sender's time as `sentMs`, and
+ * returns the last one that it got as `backMs`, plus the time for which it has kept that. Older versions send none of the three times.
+ *
+ *     JSON { from, epoch, echo, number, sentMs, backMs, offerMs, notes: [[kind, group, term, index, digest], …] }
  */
 import { countOf, type Json, listOf, parseObject, textOf } from '../../../../base/foreign-json.ts';
 import type { InternalClient } from '../../../../deliver/internal-client.ts';
@@ -24,6 +27,7 @@ const subject = '$JSC.TNATSD.PULSE';
 /** Silence is counted in own pulses, so that a server which stood still does not blame the others. */
 const silentPulsesMax = 4;
 const notesPerPulse = 500;
+const timingValidMs = 5000;
 
 /**
  * A contact lasts for one more missing pulse with each so many groups, up to a limit. Garbage collections take longer with more groups
@@ -46,6 +50,15 @@ export interface Contact extends StandIn {
   readonly isSilent: boolean;
   /** The note leaves at the end of the turn, or with the next pulse. */
   send(note: Note, when?: 'now' | 'later'): void;
+}
+
+export interface PeerTiming {
+  readonly peer: PeerId;
+  readonly roundTripMs: number;
+  /** The peer's `Pulses.offerMs`. */
+  readonly offerMs: number | undefined;
+  /** When its pulse arrived. */
+  readonly atMs: number;
 }
 
 export interface PulseListener {
@@ -71,6 +84,8 @@ const extraPulsesOf = ({ groups }: PulseParts): number =>
 
 export class Pulses implements Patience {
   readonly sendsPulses: PulseParts['sendsPulses'];
+  /** The delay with which this server offers to take over the leaders of a slow one. Undefined: it makes no offer. */
+  offerMs: number | undefined;
   private readonly parts: PulseParts;
   private readonly listener: PulseListener;
   private readonly lines = new Map<PeerId, PulseLine>();
@@ -113,11 +128,19 @@ export class Pulses implements Patience {
     return extraPulsesOf(this.parts) * raftTimes.heartbeat;
   }
 
+  /** For the peers that were heard lately. */
+  timings(): PeerTiming[] {
+    const sinceMs = this.parts.clock.monotonicMs() - timingValidMs;
+    return [...this.lines.values()].flatMap(({ timing }) =>
+      timing !== undefined && timing.atMs >= sinceMs ? [timing] : [],
+    );
+  }
+
   private lineTo(peer: PeerId): PulseLine | undefined {
     const { lines, parts } = this;
     if (this.isClosed || peer === parts.self) return undefined;
     if (!lines.has(peer) && parts.sendsPulses(peer)) {
-      lines.set(peer, new PulseLine(parts, this.listener, peer));
+      lines.set(peer, new PulseLine(parts, this.listener, peer, this));
       this.timer ??= parts.timers.every(raftTimes.heartbeat, () => this.tick());
     }
     return lines.get(peer);
@@ -143,6 +166,10 @@ export class Pulses implements Patience {
 class PulseLine {
   contact: (Contact & { lastContactMs: number; isOpen: boolean; isSilent: boolean }) | undefined;
   contactBeganMs = 0;
+  timing: PeerTiming | undefined;
+  /** How far the peer's clock was ahead of this one, by its last pulse. */
+  private aheadMs: number | undefined;
+  private readonly own: Pick<Pulses, 'offerMs'>;
   private readonly parts: PulseParts;
   private readonly listener: PulseListener;
   private readonly peer: PeerId;
@@ -155,7 +182,8 @@ class PulseLine {
   private notes: Note[] = [];
   private isSendDue = false;
 
-  constructor(parts: PulseParts, listener: PulseListener, peer: PeerId) {
+  constructor(parts: PulseParts, listener: PulseListener, peer: PeerId, own: PulseLine['own']) {
+    this.own = own;
     this.parts = parts;
     this.listener = listener;
     this.peer = peer;
@@ -197,7 +225,18 @@ class PulseLine {
     if (this.contact !== undefined) this.contact.isSilent = false;
   }
 
+  private noteTimes(pulse: Json): void {
+    const [sentMs, backMs, offerMs] = [pulse.sentMs, pulse.backMs, pulse.offerMs].map((ms) =>
+      Number.isFinite(ms) ? (ms as number) : undefined,
+    );
+    const atMs = this.parts.clock.monotonicMs();
+    this.aheadMs = sentMs === undefined ? undefined : sentMs - atMs;
+    if (backMs !== undefined)
+      this.timing = { peer: this.peer, roundTripMs: Math.max(0, atMs - backMs), offerMs, atMs };
+  }
+
   process(pulse: Json): void {
+    this.noteTimes(pulse);
     const heard = { epoch: textOf(pulse.epoch).slice(0, 32), number: countOf(pulse.number) };
     if (heard.epoch !== this.heard.epoch) {
       this.endContact();
@@ -251,7 +290,18 @@ class PulseLine {
   private sendPulse(): void {
     const { self: from, system } = this.parts;
     const notes = this.notes.splice(0, notesPerPulse);
-    const pulse = { from, epoch: this.epoch, echo: this.heard.epoch, number: ++this.sent, notes };
+    const { aheadMs, own } = this;
+    const nowMs = this.parts.clock.monotonicMs();
+    const pulse = {
+      from,
+      epoch: this.epoch,
+      echo: this.heard.epoch,
+      number: ++this.sent,
+      sentMs: Math.round(nowMs),
+      backMs: aheadMs === undefined ? undefined : Math.round(nowMs + aheadMs),
+      offerMs: own.offerMs === undefined ? undefined : Math.round(own.offerMs),
+      notes,
+    };
     system.publish(`${subject}.${this.peer}`, Buffer.from(JSON.stringify(pulse)));
   }
 }

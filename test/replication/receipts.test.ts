@@ -145,10 +145,13 @@ test('a leader sends an entry before it begins its own sync', async (t) => {
   const steps: string[] = [];
   t.mock.method(Reflect.get(group, 'link'), 'send', () => steps.push('send'), { times: 1 });
   const { writes } = Reflect.get(group, 'host');
-  const add = writes.add.bind(writes);
-  t.mock.method(writes, 'add', (...args: unknown[]) => steps.push('write') && add(...args));
+  const enlist = writes.committer.enlist.bind(writes.committer);
+  t.mock.method(writes.committer, 'enlist', (participant: unknown) => {
+    if (participant === writes) steps.push('sync');
+    enlist(participant);
+  });
   await client.store('S.x');
-  assert.deepEqual(steps.slice(0, 2), ['send', 'write']);
+  assert.deepEqual(steps.slice(0, 2), ['send', 'sync']);
 });
 
 const strict = {

@@ -39,6 +39,7 @@ export class StagedWrites implements CommitParticipant {
   /** Callbacks whose writes are durable, and that have not been called yet. */
   private readonly stored: (() => void)[] = [];
   private isClosed = false;
+  private start: 'at once' | 'held' | 'held and due' = 'at once';
   private retry: Timer | undefined;
 
   constructor(committer: Committer, timers: Timers, retryDelayMs = 500) {
@@ -55,6 +56,17 @@ export class StagedWrites implements CommitParticipant {
     if (mayWait) this.leadingCount = this.addedCount;
     if (mayWait && this.committer.enlistLater !== undefined) this.committer.enlistLater(this);
     else this.enlist();
+  }
+
+  /** Until `release`, which follows in the same turn, nothing asks the committer for a batch. */
+  hold(): void {
+    if (this.start === 'at once') this.start = 'held';
+  }
+
+  release(): void {
+    const isDue = this.start === 'held and due';
+    this.start = 'at once';
+    if (isDue) this.enlist();
   }
 
   /** Starts a batch for the writes that were allowed to wait. */
@@ -85,7 +97,8 @@ export class StagedWrites implements CommitParticipant {
   }
 
   private enlist(): void {
-    if (this.retry === undefined) this.committer.enlist(this);
+    if (this.start !== 'at once') this.start = 'held and due';
+    else if (this.retry === undefined) this.committer.enlist(this);
   }
 
   collect(batch: CommitBatch): void {

@@ -178,8 +178,7 @@ export class PullTarget {
   private admitChecked(request: WaitingRequest, isCurrent: boolean): void {
     const { consumer, leader } = this;
     request.replica = isCurrent && leader.isServing ? 'current' : 'unknown';
-    if (consumer.closed) this.status(request.reply, 409, 'Consumer Deleted');
-    else if (request.replica === 'current') this.admit(request, consumer.steadyMs);
+    if (request.replica === 'current') this.admit(request, consumer.steadyMs);
     else this.sendPendingStatus(request, 408, 'Request Timeout');
   }
 

@@ -10,6 +10,7 @@ test('an entry that is cut off before it is stored is not confirmed', () => {
   const host = {
     writes: { whenStored: (then: () => void) => waiting.push(then) },
     ledger: { note: nothing },
+    receipts: { onStored: nothing },
   };
   const files = { log: { append: nothing, truncate: nothing }, saveMarks: nothing };
   const member = {
@@ -28,7 +29,7 @@ test('an entry that is cut off before it is stored is not confirmed', () => {
     Object.assign(effects, {
       truncateTo,
       append: [{ previousIndex: index - 1, encoded: Buffer.alloc(1) }],
-      onceStored: [{ message }],
+      onceStored: [{ to: 'leader', message }],
     });
     writer.writeAndSend({} as never);
   };

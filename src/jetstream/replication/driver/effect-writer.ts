@@ -114,16 +114,24 @@ export class EffectWriter {
     this.early ??= this.makeEarlyMember();
     const { early, member } = this;
     const { effects } = member.core;
-    const { onceStored, append } = effects;
+    const { atOnce, onceStored, append } = effects;
     const asks = onceStored.length === 1 ? requestIn(onceStored[0]!.to) : this.asks;
     const request = early?.beginStep(this.hasNewMembers);
-    // The sockets are then written before the journal, so the followers' syncs run beside the leader's.
-    this.sendAtOnce(link);
     const receipt =
       isReceiptRequest(asks) && append.length > 0 && this.givesReceipts ? asks : undefined;
     if (receipt !== undefined) this.receipts ??= this.makeReceiptMember();
-    const isWritten = this.write(request !== undefined, receipt === 'a receipt');
-    effects.clear();
+    const { writes } = this.host;
+    // The sockets are then written before the journal, so the followers' syncs run beside the leader's.
+    const isHeld = atOnce.length > 0 && append.length > 0;
+    let isWritten: boolean;
+    if (isHeld) writes.hold();
+    try {
+      isWritten = this.write(request !== undefined, receipt === 'a receipt');
+      effects.clear();
+      this.sendAtOnce(link, atOnce);
+    } finally {
+      if (isHeld) writes.release();
+    }
     const isRepeated = onceStored.length === 1 && this.noteResponse(onceStored[0]!);
     if (isRepeated && asks === 'nothing' && !isWritten) return;
     if (request !== undefined) early!.confirm(onceStored, request);
@@ -132,10 +140,10 @@ export class EffectWriter {
     else for (const outgoing of onceStored) member.send(outgoing);
   }
 
-  private sendAtOnce(link: GroupLink): void {
+  private sendAtOnce(link: GroupLink, atOnce: readonly Outgoing[]): void {
     const { early, asks } = this;
     this.asks = undefined;
-    for (const outgoing of this.member.core.effects.atOnce) {
+    for (const outgoing of atOnce) {
       const isAsking = asks !== undefined && outgoing.message.kind === 'appendEntry';
       link.send(isAsking ? { ...outgoing, asks } : (early?.withRequest(outgoing) ?? outgoing));
     }

@@ -3,6 +3,7 @@
  * delivery, unless a machine has lost power or data since it was proposed. With `max_deliver`, order per key or dead letters, the
  * entry is committed.
  */
+import type { Consumer } from '../../../src/jetstream/consumer/consumer.ts';
 import type { RaftCommitLog } from '../../../src/jetstream/replication/consumer/raft-commit-log.ts';
 import { UncommittedDeliveries } from '../../../src/jetstream/replication/consumer/uncommitted-deliveries.ts';
 import { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
@@ -66,8 +67,7 @@ export class DeliveryWatch {
     const sent = this.sent.get(log) ?? [];
     while (sent.length > 0 && sent[0]!.ops < op) sent.shift();
     const [entry] = sent;
-    const { max_deliver = 0, metadata } =
-      log['consumer'].stream.consumers.get(Reflect.get(log['consumer'], 'name'))?.config ?? {};
+    const { max_deliver = 0, metadata } = (log['consumer'] as Consumer).config;
     const hasFeature = /"tnatsd\.(order|dead_letter)"/.test(JSON.stringify(metadata ?? {}));
     this.early++;
     if (entry === undefined) this.fail(`${name} delivers before it has sent the entry`);

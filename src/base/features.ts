@@ -12,8 +12,9 @@
  *    must stay without a response.
  * 6. The header `Tnatsd-Report` asks for the report of a survey. A server that does not know it responds with /jsz
  *    (monitor/survey/fetch-report.ts). On a request for /healthz it asks for a test of the disk (monitor/stop/checked-health.ts).
- * 7. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. A
- *    member that does not know these characters responds to that subject as usual (jetstream/replication/driver/raft-transport.ts).
+ * 7. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. `~` and
+ *    `^` ask for a receipt, and `!` for no response. A member that does not know these characters responds to that subject as usual
+ *    (jetstream/replication/driver/raft-transport.ts).
  * 8. A subscription to `$JSC.TNATSD.IDS.<peer>` says that the peer sends message ids (jetstream/replication/stream/id-transfer.ts).
  * 9. Leaf nodes and hubs share no STATSZ. `tnatsd_holds` in their handshake says that they tell each other of handovers
  *    (cluster/holds/leaf-notices.ts). A subscription to `$JSC.TNATSD.LEAFHOLD.<cluster>` says that a server of a hub holds messages.

@@ -11,6 +11,8 @@ export const lastRelease = '06a3ca16';
 export const releaseWithoutChecksums = '5d249d12';
 /** 0.8.0, the last version that appends no checksums to the files of nats-server, and sets no tripwire for it. */
 export const releaseWithoutTrailers = 'fc1ec379';
+/** 0.9.0, the last version that records nothing about possible losses, or about where a source begins. */
+export const releaseWithoutLossRecords = 'c90ab639';
 export const hasHistory =
   spawnSync('git', ['cat-file', '-e', firstRelease], { cwd: __PROJECT_ROOT__ }).status === 0;
 

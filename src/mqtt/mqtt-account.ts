@@ -9,6 +9,7 @@ import { BrokerTopics } from './outbound/broker-topics.ts';
 import { ParkedMessages } from './outbound/parked-messages.ts';
 import { SharedHolds } from './outbound/shared-holds.ts';
 import { QueueLimit } from './session/queue-limit.ts';
+import { rebuildQueues } from './session/rebuild-queues.ts';
 import { Recall } from './session/recall.ts';
 import { SessionStore } from './session/session-store.ts';
 import { Sessions } from './session/sessions.ts';
@@ -114,8 +115,10 @@ export class MqttAccount {
 
   private async prepare(): Promise<void> {
     const { js } = this;
-    const { lastSession, lastRetained, retainedSince, hasMessages, replicas } =
-      await ensureStreams(js);
+    const { lastSession, lastRetained, retainedSince, hasMessages, replicas } = await ensureStreams(
+      js,
+      rebuildQueues,
+    );
     const domain = js.askedDomain === '' ? '' : ` in domain ${goQuote(js.askedDomain)}`;
     const text = `Creating MQTT streams/consumers with replicas ${replicas} for account ${goQuote(js.account.name)}${domain}`;
     if (!this.wasReady && js.host.mayLog(text)) js.host.logger.notice(text);

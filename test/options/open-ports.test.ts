@@ -31,6 +31,22 @@ test('ports for other servers are open without a password or a CA of their own',
   assert.deepEqual(openIn(links()), []);
 });
 
+test('a guest on the client port hides them only if it may do everything already', () => {
+  const guest = (more = '', others = ''): string =>
+    `no_auth_user: guest\naccounts { OPEN { users: [{ user: guest, ${more} }] }\n${others} }`;
+  const both = ['cluster', 'gateway'];
+  assert.deepEqual(
+    openIn(guest('', 'SHOP { users: [{ user: app, password: a }] }'), links()),
+    both,
+  );
+  assert.deepEqual(openIn(guest('permissions { publish: "public.>" }'), links()), both);
+  assert.deepEqual(
+    openIn('accounts { $SYS { users: [{ user: a, password: a }] } }', links()),
+    both,
+  );
+  assert.deepEqual(openIn(guest(), links()), []);
+});
+
 test('ports for WebSocket and MQTT are open if their guest may do everything', () => {
   const guest = (more = ''): string => `authorization { users: [{ user: guest, ${more} }] }`;
   const ports = (more = ''): string =>

@@ -177,13 +177,45 @@ describe('a restore', { concurrency: 2 }, () => {
     for (const _ of ['first', 'again']) {
       const output = await rig.run('backup restore --append b', finished);
       assert.match(output, /mirror A > LONGER has its saved messages, but cannot follow S/);
-      assert.match(output, /SOURCED copies all messages that were added to its source S/);
+      assert.doesNotMatch(output, /SOURCED copies all/);
     }
     await client.store('S');
-    await untilCopied(4, 'S', 'LOST', 'BACK');
+    await untilCopied(4, 'S', 'LOST', 'BACK', 'SOURCED');
     assert.equal((await client.api('CONSUMER.INFO.LOST.R')).num_pending, 4);
     assert.equal((await rig.info('LONGER')).state.messages, 3);
   });
+
+  for (const [servers, config] of [
+    [1, { max_msgs_per_subject: 10 }],
+    [3, {}],
+  ] as const) {
+    test(`after --append a source gets only the messages that it had not copied: ${servers}`, async (t) => {
+      const rig = await Rig.start(t, { servers });
+      const origin = { name: 'S', subjects: ['S.*'], num_replicas: servers, ...config };
+      const copy = { name: 'COPY', num_replicas: servers };
+      const untilCopied = (count: number) =>
+        rig.cluster.until('copies', async () => (await rig.info('COPY')).state.messages >= count);
+      await rig.client.api('STREAM.CREATE.S', origin);
+      await rig.client.api('STREAM.CREATE.COPY', { ...copy, sources: [{ name: 'S' }] });
+      await rig.client.store('S.copied');
+      await untilCopied(1);
+      await rig.client.api('STREAM.UPDATE.COPY', copy);
+      await rig.client.store('S.missed');
+      await loseAfterBackup(rig, 'S');
+      await rig.client.api('STREAM.CREATE.S', origin);
+      await rig.client.api('STREAM.UPDATE.COPY', { ...copy, sources: [{ name: 'S' }] });
+      await rig.client.store('S.new');
+      await untilCopied(2);
+      await rig.restart('kill');
+      await rig.run('restore S --backup b --append', /exit 0$/);
+      await rig.client.store('S.last');
+      const subjects = await rig.cluster.until('the last copy', async () => {
+        const info = await rig.client.tryApi('STREAM.INFO.COPY', { subjects_filter: '>' });
+        return info?.state?.subjects['S.last'] && info.state.subjects;
+      });
+      assert.deepEqual(subjects, { 'S.copied': 1, 'S.missed': 1, 'S.new': 1, 'S.last': 1 });
+    });
+  }
 
   test('--append pushes out no newer message, and --as makes a copy beside the stream', async (t) => {
     const rig = await Rig.start(t, { servers: 1 });

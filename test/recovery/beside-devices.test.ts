@@ -32,6 +32,17 @@ async function backedUp(t: TestContext, servers = 1) {
   return { rig, device };
 }
 
+/** Kills a restore just before this request of it reaches the servers. */
+async function killAt(rig: Rig, request: string): Promise<void> {
+  const context = await rig.relay(async (subject) => {
+    if (!subject.endsWith(request)) return;
+    run.child.kill('SIGKILL');
+    await new Promise(() => {});
+  });
+  const run = rig.spawn(`backup restore --timeout 10s b ${context}`);
+  await run.output;
+}
+
 describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
   test('a device that has come and gone does not block it', async (t) => {
     const { rig, device } = await backedUp(t);
@@ -90,6 +101,34 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
     await lamp.getsOnly('new/lamp=again q1');
     await (await device('meter')).getsOnly('to/meter=saved q1');
   });
+
+  for (const first of ['a device', 'the repeated command']) {
+    test(`a restore that is killed after it has deleted the queues loses nothing, if ${first} comes first`, async (t) => {
+      const { rig, device } = await backedUp(t);
+      await rig.restart('wipe');
+      const lamp = await (await device('lamp')).subscribe('new/lamp', 1);
+      const worker = await (await device('worker')).subscribe('$share/all/jobs', 1);
+      const sender = await device('sender', false);
+      // The second filter begins behind a sequence that the saved queues have not reached.
+      for (let i = 0; i < 5; i++) await sender.publish('new/lamp', 'before', 1);
+      const waiting = [];
+      for (let i = 0; i < 5; i++) waiting.push(await lamp.next('publish'));
+      await lamp.subscribe('more/lamp', 1);
+      for (const one of waiting) await lamp.confirm(one);
+      await (await (await device('fan')).subscribe('to/fan', 1)).leave();
+      await killAt(rig, 'RESTORE.$MQTT_msgs');
+      if (first === 'a device')
+        await assert.rejects(sender.publish('jobs', 'refused', 1), /closed/);
+      else await rig.run('backup restore --timeout 10s b', finished);
+      const again = await device('sender', false);
+      for (const topic of ['more/lamp', 'jobs', 'to/fan']) await again.publish(topic, 'new', 1);
+      await lamp.getsOnly('more/lamp=new q1');
+      await worker.getsOnly('jobs=new q1');
+      await (await device('fan')).getsOnly('to/fan=new q1');
+      await rig.run('backup restore --timeout 10s b', finished);
+      await (await device('meter')).getsOnly('to/meter=saved q1');
+    });
+  }
 
   test('the queues are restored although some message is always on its way to a device', async (t) => {
     const { rig, device } = await backedUp(t);

@@ -24,8 +24,11 @@ async function assertOffline(cluster: SimJsCluster, name = 'S'): Promise<void> {
   const client = cluster.client();
   await cluster.sleep(15_000);
   assert.equal(await client.ask('S'), undefined);
-  for (const info of [`STREAM.INFO.${name}`, `CONSUMER.INFO.${name}.C`])
-    assert.match((await client.tryApi(info)).error.description, /only replica are missing/);
+  for (const info of [`STREAM.INFO.${name}`, `CONSUMER.INFO.${name}.C`]) {
+    const { error } = await client.tryApi(info);
+    assert.match(error.description, /only replica are missing/);
+    assert.deepEqual([error.code, error.err_code], [410, 10194]);
+  }
   assert.deepEqual(await lossesOf(cluster), [`stream_missing ${name}`]);
 }
 

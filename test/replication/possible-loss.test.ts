@@ -160,6 +160,69 @@ test('new groups whose first election a crash of all servers has interrupted rai
   assert.deepEqual(await lossesOf(cluster), []);
 });
 
+// ---- servers that an operator gives up ----
+
+test('a rescue and the removal of a majority are findings, until they are dismissed', async () => {
+  const { cluster, n1, n2, n3, client } = await withStream();
+  await addStream(client, 'PAIR', { num_replicas: 2 });
+  await addStream(client, 'MEMORY', { storage: 'memory' });
+  await n1.stop();
+  await cluster.leaderOf('S');
+  await cluster.client().store('S.x');
+  for (const node of [n2, n3]) await node.wipe();
+  await n1.start();
+  await cluster.sleep(35_000);
+  const system = cluster.client(n1, 'SYS');
+  await system.api('META.RESCUE', { quorum_needed: 1 });
+  await cluster.sleep(2000);
+  assert.match((await lossFindings(cluster))[0]!.cause, /^JetStream may have lost .* a rescue/);
+  for (const peer of ['n2', 'n3']) {
+    await system.api('SERVER.REMOVE', { peer });
+    await cluster.sleep(5000);
+  }
+  await cluster.leaderOf('S');
+  assert.equal(messagesOf(n1, 'S'), 0);
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss ', 'possible_loss S']);
+  await repair(cluster, n1, 'S', 'accept');
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss ']);
+});
+
+test('peer-remove is a finding only when it takes a majority of a stream', async () => {
+  const cluster = await SimJsCluster.start({ servers: 5 });
+  for (const name of ['S', 'T']) await addStream(cluster.client(), name);
+  const survivor = await cluster.leaderOf('S');
+  const client = cluster.client(survivor);
+  const removeReplicas = async (stream: string, count: number): Promise<void> => {
+    const { leader, replicas } = (await client.api(`STREAM.INFO.${stream}`)).cluster;
+    const names: string[] = [leader, ...replicas.map(({ name }: { name: string }) => name)];
+    const lost = names.filter((name) => name !== survivor.name).slice(0, count);
+    for (const name of lost) await cluster.node(name).kill();
+    await cluster.sleep(60_000);
+    for (const peer of lost) await client.api(`STREAM.PEER.REMOVE.${stream}`, { peer });
+    await cluster.sleep(15_000);
+    await cluster.startAll();
+    await cluster.sleep(15_000);
+  };
+  await removeReplicas('T', 1);
+  assert.deepEqual(await lossesOf(cluster), []);
+  await removeReplicas('S', 2);
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss S']);
+});
+
+test('a durable consumer whose only server is removed is a finding', async () => {
+  const { cluster, client } = await withStream();
+  await addConsumer(client, 'S', 'single', { num_replicas: 1 });
+  const owner = await cluster.leaderOf('S', 'single');
+  await owner.kill();
+  await cluster.sleep(60_000);
+  await cluster.client(undefined, 'SYS').api('SERVER.REMOVE', { peer: owner.name });
+  await cluster.leaderOf('S', 'single');
+  assert.match(
+    (await lossFindings(cluster)).map(({ cause }) => cause).join('\n'),
+    /^The stream A > S .* of a consumer were on servers that were removed[^\n]*$/,
+  );
+});
+
 // ---- a store that is an older copy ----
 
 async function putBack(

@@ -12,6 +12,7 @@ import {
   release,
   releasedProgram,
   releaseWithoutChecksums,
+  releaseWithoutLossRecords,
 } from '../earlier-release.ts';
 import { eventually } from '../patience.ts';
 import { StoreServer } from './store-server.ts';
@@ -19,7 +20,14 @@ import { StoreServer } from './store-server.ts';
 const thisVersion = [process.execPath, join(__PROJECT_ROOT__, 'bin/nats-server.cjs')];
 const kinds = { plain: '', encrypted: 'key: "a key for this test"' };
 
-for (const commit of [firstRelease, release, lastRelease, '2c89d6b2', releaseWithoutChecksums]) {
+for (const commit of [
+  firstRelease,
+  release,
+  lastRelease,
+  '2c89d6b2',
+  releaseWithoutChecksums,
+  releaseWithoutLossRecords,
+]) {
   test(`a store of ${commit} opens without loss after a crash`, {
     skip: !hasHistory,
   }, async (t) => {

@@ -1,6 +1,6 @@
 /**
  * A stream that was created again has other sequences than the saved one, also after the saved messages were added to it. A saved
- * mirror cannot follow it, and a saved source takes all its messages for new ones.
+ * mirror cannot follow it, and a source recognizes the added messages only if the backup has the identity of their stream.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { addMissingConsumers } from '../restore/append/append-stream.ts';
 import { entriesOf } from '../restore/converted-archive.ts';
 import { say } from '../terminal.ts';
 import type { Step } from './restore-plan.ts';
-import { descriptionName, readContents, readDescription } from './saved-contents.ts';
+import { descriptionName, readContents, readDescription, readIdentity } from './saved-contents.ts';
 import { linksOf } from './stream-order.ts';
 
 const isLinkTo = (link: Json, copy: Step, origin: Step): boolean =>
@@ -65,8 +65,9 @@ async function* sequencesOf(folder: string): AsyncGenerator<number, undefined> {
     for (const { sequence } of entries) if (sequence > 0) yield sequence;
 }
 
-/** Whether its backup may have messages that its sources had copied already. */
+/** Whether its backup may have messages that its sources had copied already, and cannot recognize. */
 async function keptCopied({ folder }: Step): Promise<boolean> {
+  if ((await readIdentity(folder)) !== '') return false;
   const { config, state } = await readDescription(folder);
   return countOf(state.messages) > 0 && config.retention !== 'workqueue';
 }

@@ -39,6 +39,7 @@ export async function saveArchive(
       chunk_size: chunkBytes,
       window_size: pace.windowBytes,
     };
+    const { created } = await login.insist(`STREAM.INFO.${stream}`);
     const { config, state } = await login.exactApi(`STREAM.SNAPSHOT.${stream}`, request);
     const head = new ArchiveHead(objectOf(config).retention);
     const fix = (): void => pace.onFixed(countOf(objectOf(state).last_seq));
@@ -49,7 +50,10 @@ export async function saveArchive(
       onProgress(sizeText((bytes += chunk.length)));
     });
     fix();
-    await writeFile(join(folder, descriptionName), goJson({ config, state }, 2));
+    await writeFile(
+      join(folder, descriptionName),
+      goJson({ config, state, tnatsd_created: created }, 2),
+    );
   } finally {
     chunks.unsubscribe();
     await file.close();

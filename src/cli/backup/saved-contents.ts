@@ -1,10 +1,13 @@
 /** Reads what the backup of one stream contains, in the format of nats-server 2.15 or in the older one. */
+
 import { Buffer } from 'node:buffer';
 import { createReadStream } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { countOf, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { nanosToBigInt } from '../../base/nanos.ts';
+import { parseRfc3339 } from '../../base/rfc3339.ts';
+import { streamIdentity } from '../../jetstream/stream/stream-identity.ts';
 import { decodeConsumerState } from '../../store/format/consumer-state.ts';
 import {
   type ArchiveEntry,
@@ -54,6 +57,13 @@ export async function archiveIn(folder: string): Promise<string> {
 export async function readDescription(folder: string): Promise<{ config: Json; state: Json }> {
   const json = parseObject(await readFile(join(folder, descriptionName), 'utf8'));
   return { config: objectOf(json?.config), state: objectOf(json?.state) };
+}
+
+/** By this, streams that copied the saved one know it. It is empty unless `tnatsd backup` has recorded when the stream was created. */
+export async function readIdentity(folder: string): Promise<string> {
+  const json = parseObject(await readFile(join(folder, descriptionName), 'utf8'));
+  const createdNs = parseRfc3339(textOf(json?.tnatsd_created));
+  return createdNs === undefined ? '' : streamIdentity({ createdNs });
 }
 
 /** Reads the whole archive, and rejects if it is damaged or cut off. */

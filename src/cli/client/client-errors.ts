@@ -2,14 +2,17 @@
 import { errorText } from '../../base/error-text.ts';
 import { countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
 import { apiError } from '../../jetstream/errors/error-table.ts';
+import { missingDataCode } from '../../jetstream/recovery/recovery-protocol.ts';
 import { spanText } from '../../monitor/findings/wording.ts';
 
 /** The server has responded with an error. */
 export class ResponseError extends Error {
+  readonly code: number;
   readonly errCode: number;
 
-  constructor({ description, err_code }: Json) {
+  constructor({ description, code, err_code }: Json) {
     super(textOf(description));
+    this.code = countOf(code);
     this.errCode = countOf(err_code);
   }
 }
@@ -22,6 +25,12 @@ export const connectionLost = (): Error =>
 
 export function isApiError(error: unknown, name: Parameters<typeof apiError>[0]): boolean {
   return error instanceof ResponseError && error.errCode === apiError(name, '').errCode;
+}
+
+/** The stream is offline because the files of its only replica are gone. */
+export function isMissingData(error: unknown): boolean {
+  const hasCode = error instanceof ResponseError && error.code === missingDataCode;
+  return hasCode && isApiError(error, 'JSStreamOfflineReason');
 }
 
 /** Throws the error that a response contains. */

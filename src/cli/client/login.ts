@@ -12,12 +12,12 @@ import {
   textOf,
 } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
-import { missingDataText } from '../../jetstream/recovery/recovery-protocol.ts';
 import { parseFreeDuration } from '../../options/read/quantities.ts';
 import { type CommandLine, timeoutFlag, UsageError } from '../command-line.ts';
 import {
   checked,
   isApiError,
+  isMissingData,
   permissionError,
   requestError,
   SilenceError,
@@ -228,7 +228,7 @@ export class Login implements Place {
   /** Resolves with undefined if there is no such stream. One whose files are lost counts as one that never had a message. */
   streamInfo(stream: string): Promise<Json | undefined> {
     return this.insist(`STREAM.INFO.${stream}`).catch((error: unknown) => {
-      if (errorText(error).includes(missingDataText)) return { config: {}, state: {} };
+      if (isMissingData(error)) return { config: {}, state: {} };
       if (!isApiError(error, 'JSStreamNotFound')) throw error;
       return undefined;
     });

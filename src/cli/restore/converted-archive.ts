@@ -1,8 +1,9 @@
 /** Reads the messages in the backup of a stream, and makes the archive of another stream from them. */
 
 import { createReadStream } from 'node:fs';
-import { type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { countOf, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
+import { nanosToBigInt } from '../../base/nanos.ts';
 import {
   type ArchiveEntry,
   archiveNames,
@@ -16,8 +17,15 @@ export interface Conversion {
   keepsConsumer(config: Json): boolean;
   /** The configurations of more consumers, which begin behind the saved messages. Of two with one name, the saved or the first one counts. */
   readonly addedConsumers?: readonly Json[];
+  /** New messages get higher sequences than this. */
+  readonly lastSequenceMin?: number;
   /** Undefined: it is left out. */
   message(saved: ArchiveEntry): ArchiveEntry | undefined;
+}
+
+/** The value of `restoredHeader`. `identity` is that of the saved stream, or empty. */
+export function originOf({ timeHi, timeLo, sequence }: ArchiveEntry, identity: string): string {
+  return `${nanosToBigInt(timeHi, timeLo)} ${sequence} ${identity}`.trimEnd();
 }
 
 /** The entries in their order, some at a time. Those with the sequence 0 come first, and are the state and the consumers. */
@@ -75,14 +83,16 @@ function writeHead(writer: SnapshotWriter, head: readonly ArchiveEntry[], how: C
   );
   const [first] = head as [ArchiveEntry];
   const byName = new Map(consumers.map((one) => [one.name, one]));
-  const end = { consumer_seq: 0, stream_seq: jsonOf(first).last_seq };
+  const saved = jsonOf(first);
+  const last_seq = Math.max(countOf(saved.last_seq), how.lastSequenceMin ?? 0);
+  const end = { consumer_seq: 0, stream_seq: last_seq };
   for (const config of how.addedConsumers ?? []) {
     const name =
       archiveNames.consumers + Buffer.from(textOf(config.durable_name)).toString('latin1');
     const payload = Buffer.from(goJson({ config, state: { delivered: end, ack_floor: end } }));
     if (!byName.has(name)) byName.set(name, { ...first, name, payload });
   }
-  const state = { ...jsonOf(first), consumer_count: byName.size };
+  const state = { ...saved, last_seq, consumer_count: byName.size };
   writer.add({ ...first, payload: Buffer.from(JSON.stringify(state)) });
   for (const consumer of byName.values()) writer.add(consumer);
 }

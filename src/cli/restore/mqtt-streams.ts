@@ -26,6 +26,7 @@ import { appendStream } from './append/append-stream.ts';
 import { bringStream, type Source } from './bring-stream.ts';
 import type { Conversion } from './converted-archive.ts';
 import { archiveSource } from './send-archive.ts';
+import { readSessionConsumers } from './session-consumers.ts';
 import { removeIfUnused } from './unused-stream.ts';
 
 /** Messages for connected devices leave their stream within moments. */
@@ -45,9 +46,17 @@ export async function restoreMqttStream(
   const mayAppend = stream === streams.sessions || stream === streams.retained;
   // A device may create the stream again just after its removal, so these outlast an attempt.
   const consumers: Json[] = [];
+  let lastSequenceMin = 0;
+  if (stream === streams.messages || stream === streams.releases) {
+    // An interrupted restore may have deleted the stream with its consumers.
+    const recorded = await readSessionConsumers(target);
+    if ((await target.login.streamInfo(stream)) === undefined) consumers.push(...recorded.configs);
+    lastSequenceMin = recorded.lastSequence;
+  }
   const isDraining = mayAppend ? undefined : watchDeliveries();
   for (let tries = mayAppend ? 1 : deliveryWait.tries; tries > 0; tries--) {
-    if (await replaceIfEmpty(target, replicas, consumers, isDraining)) return 'restored';
+    if (await replaceIfEmpty(target, replicas, { consumers, lastSequenceMin }, isDraining))
+      return 'restored';
     await pause(deliveryWait.pauseMs);
   }
   if (!mayAppend && !(await readContents(target.folder)).listsMessages)
@@ -81,7 +90,7 @@ function watchDeliveries(): (info: Json) => boolean {
 async function replaceIfEmpty(
   target: Target,
   replicas: number | undefined,
-  addedConsumers: Json[],
+  { consumers: addedConsumers, lastSequenceMin }: { consumers: Json[]; lastSequenceMin: number },
   isDraining: ((info: Json) => boolean) | undefined,
 ): Promise<boolean> {
   const { login, stream, folder } = target;
@@ -95,6 +104,7 @@ async function replaceIfEmpty(
     keepsConsumer: () => true,
     message: (saved) => saved,
     addedConsumers,
+    lastSequenceMin,
   };
   const { listsMessages } = await readContents(folder);
   // An archive of the older format cannot be converted, so it replaces only a stream without consumers.
@@ -102,7 +112,10 @@ async function replaceIfEmpty(
     isEmpty(info) &&
     (listsMessages || stream === streams.retained || !objectOf(info.state).consumer_count);
   const source: Source = (to, onProgress) =>
-    archiveSource(folder, addedConsumers.length > 0 ? conversion : undefined)(to, onProgress);
+    archiveSource(folder, listsMessages && addedConsumers.length > 0 ? conversion : undefined)(
+      to,
+      onProgress,
+    );
   return bringStream({ login, stream, replicas }, source, () =>
     removeIfUnused(login, stream, {
       isSpare,

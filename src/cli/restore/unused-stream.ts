@@ -33,13 +33,17 @@ export async function removeIfUnused(
 ): Promise<boolean> {
   const info = await login.streamInfo(stream);
   if (info === undefined) return true;
-  const config = objectOf(info.config);
+  const config = reopened(objectOf(info.config));
   const takesMessages = listOf(config.subjects).length > 0 && config.sealed !== true;
   const mayGo = rules.isSpare(info) || (takesMessages && rules.isDraining?.(info));
-  if (!mayGo || wantedReplicasOf(info) > 0) return false;
+  if (!mayGo || wantedReplicasOf(info) > 0) {
+    if (config !== info.config) await setSubjects(login, config);
+    return false;
+  }
   if (takesMessages) {
     // It loses its subjects first. Otherwise a message could be acknowledged between the check and the delete.
-    const subjects = [`_REPLACED_BY_RESTORE.${randomUUID()}`];
+    const prefix = `_REPLACED_BY_RESTORE.${randomUUID()}.`;
+    const subjects = listOf(config.subjects).map((subject) => prefix + textOf(subject));
     const closed = { ...config, subjects, republish: undefined, subject_transform: undefined };
     let now = await setSubjects(login, closed);
     for (
@@ -60,6 +64,13 @@ export async function removeIfUnused(
     if (!isApiError(error, 'JSStreamNotFound')) throw error;
   });
   return true;
+}
+
+/** An interrupted restore may have left the stream without its own subjects. Returns `config` itself if it has them. */
+function reopened(config: Json): Json {
+  const subjects = listOf(config.subjects).map(textOf);
+  const own = subjects.map((subject) => subject.replace(/^_REPLACED_BY_RESTORE\.[^.]+\./, ''));
+  return isDeepStrictEqual(own, subjects) ? config : { ...config, subjects: own };
 }
 
 /**

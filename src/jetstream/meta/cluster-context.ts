@@ -95,6 +95,8 @@ export interface AssetDirectory {
   errorOf(assignment: Assignment): string | undefined;
   /** Why it does not run here, and will not in a moment. */
   offlineReasonOf(assignment: Assignment): string | undefined;
+  /** That reason, if it is that the files of its stream are gone. */
+  missingReasonOf(assignment: Assignment): string | undefined;
   /** This server is taking the backup from which its stream is made. */
   awaitsBackup(assignment: Assignment): boolean;
   /** Its newest assignment is not followed yet. */

@@ -6,6 +6,7 @@ import { apiError } from '../errors/error-table.ts';
 import type { RaftGroup } from '../replication/driver/raft-group.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type Assignment, isBeingRestored } from './group/assignment.ts';
+import { missingDataError } from './loss/missing-data.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers'>;
 
@@ -76,6 +77,8 @@ function dispositionOfMember(cluster: ClusterView, assignment: Assignment): Disp
     return { error: apiError('JSStreamNotFound'), isSuspected: false };
   const reason = cluster.assets.offlineReasonOf(assignment);
   if (reason === undefined) return 'unsettled';
+  if (assignment.kind === 'stream' && reason === cluster.assets.missingReasonOf(assignment))
+    return { error: missingDataError(reason), isSuspected: true };
   const name = assignment.kind === 'stream' ? 'JSStreamOfflineReason' : 'JSConsumerOfflineReason';
   return { error: apiError(name, reason), isSuspected: true };
 }

@@ -9,6 +9,11 @@ const texts = {
   'older store': 'its only replica is in a store that was replaced by an older copy',
   'meta election':
     'a majority of the servers had lost data when they elected a meta leader, so the latest changes to streams and consumers may be undone',
+  removal: 'a majority of its replicas were on servers that were removed while they were away',
+  'consumer removal':
+    'a majority of the replicas of a consumer were on servers that were removed while they were away',
+  rescue:
+    'a rescue has let a minority of the servers elect a meta leader, so the latest changes to streams and consumers may be undone',
   unlisted:
     'the list of the affected streams is too long or was damaged, so only the log names them',
 } as const;

@@ -13,8 +13,8 @@ export const recoveryMember = 'tnatsd_recovery';
 export const wantedReplicasKey = '_tnatsd.restore_replicas';
 /** The folder in `strays` of a copy that was made from the bucket begins with this. */
 export const bucketFolderPrefix = 'bucket-';
-/** Begins the reason for which a stream is offline when the server of its only replica has no files of it. */
-export const missingDataText = 'the files of its only replica are missing';
+/** The `code` of the error "stream is offline" when the server of its only replica has no files of it. It is 500 for other reasons. */
+export const missingDataCode = 410;
 /** A user of the system account asks all servers there to forget the possible losses that they report. */
 export const dismissLossesSubject = '$SYS.JSC.TNATSD.DISMISS_LOSSES';
 

@@ -13,6 +13,7 @@ import { withHeaderAdded, withoutHeader } from '../stream/header-edit.ts';
 import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import { sourceConsumerName } from './consumer-names.ts';
 import { CopiedTimes } from './copied-times.ts';
+import { FormerPosition } from './former-position.ts';
 import type { LastCopied } from './history-check.ts';
 import { sourceHeader, sourceHeaderName, withoutForeignHeaders } from './source-header.ts';
 import type { SourcedMsg, SourceInflow } from './source-inflow.ts';
@@ -57,6 +58,7 @@ class Source implements UpstreamRules {
   private begun = 0;
   private readonly owner: Sources;
   private readonly firstStart: SourceStart;
+  private readonly former: FormerPosition;
   private readonly times: CopiedTimes;
   private readonly transforms: SourceTransforms;
 
@@ -69,6 +71,7 @@ class Source implements UpstreamRules {
     this.transforms = new SourceTransforms(source, stream.host.random);
     this.times = new CopiedTimes(stream, owner.positions, this.name);
     this.firstStart = new SourceStart(stream, owner.positions, this.name);
+    this.former = new FormerPosition(stream, owner.positions, this.name);
     this.upstream = new Upstream(stream, this);
     this.identity = owner.positions.get(this.name)?.identity ?? '';
   }
@@ -137,6 +140,8 @@ class Source implements UpstreamRules {
   onOpen(delivered: number, identity: string): number {
     this.identity = identity;
     this.recreated = false;
+    const known = this.owner.positions.get(this.name);
+    if (known !== undefined && this.isOther(known.identity)) this.former.keep(known);
     this.begun = delivered;
     this.release();
     return Math.max(this.position, delivered);
@@ -160,7 +165,11 @@ class Source implements UpstreamRules {
     return true;
   }
 
-  convert({ subject, header, payload, ack }: UpstreamMsg, inflow: SourceInflow): SourcedMsg {
+  convert(
+    { subject, header, payload, ack }: UpstreamMsg,
+    inflow: SourceInflow,
+  ): SourcedMsg | undefined {
+    if (header !== undefined && this.former.wasCopied(header)) return undefined;
     this.times.schedule();
     const origin = sourceHeader(this.name, ack.streamSequence, subject, this.identity);
     const own = header && withoutHeader(header, sourceHeaderName);

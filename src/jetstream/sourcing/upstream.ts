@@ -84,8 +84,8 @@ export interface UpstreamRules extends HistoryRules {
   start(): Partial<ConsumerConfig>;
   /** Called when the consumer exists and continues after `delivered`. Returns the last sequence that is no longer needed. */
   onOpen(delivered: number, identity: string): number;
-  /** The message as this stream is to have it. */
-  convert(msg: UpstreamMsg, inflow: SourceInflow): SourcedMsg;
+  /** The message as this stream is to have it. Undefined: it has had it before. */
+  convert(msg: UpstreamMsg, inflow: SourceInflow): SourcedMsg | undefined;
   /** The message was staged, or is not needed, and so were those before it; see InflowEvents. */
   onTaken(origin: number, sequence: number, originTime: string): void;
   /** The origin has named its identity, or with undefined has refused the known one. Returns whether that is a change. */
@@ -543,7 +543,8 @@ export class Upstream {
     this.noteProgress(ack.pending);
     this.streamSequence = ack.streamSequence;
     const inflow = this.inflow!;
-    inflow.hand(this.rules.convert({ subject, header, payload, ack }, inflow));
+    const converted = this.rules.convert({ subject, header, payload, ack }, inflow);
+    if (converted !== undefined) inflow.hand(converted);
   }
 
   /** Returns false if the link has ended. */

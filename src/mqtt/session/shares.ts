@@ -17,7 +17,11 @@ import { isSendable, line, lineValue, pubLine, storedLines } from '../message/he
 import type { Message } from '../message/message.ts';
 import { nothing } from '../message/msg-writer.ts';
 import { apiTimeoutMs } from '../mqtt-host.ts';
-import type { ConsumerConfig, ConsumerRequests } from '../stored/consumer-requests.ts';
+import type {
+  ConsumerConfig,
+  ConsumerRequests,
+  NewConsumerConfig,
+} from '../stored/consumer-requests.ts';
 import type { JsClient, Loaded } from '../stored/js-client.ts';
 import { JsError, tolerateLimit } from '../stored/js-error.ts';
 import { prefixes, sessionSubject, streams } from '../stored/names.ts';
@@ -27,6 +31,13 @@ import type { FilterPart } from './filter.ts';
 export const sharedConsumerPrefix = '$MQTT_SHARE_';
 
 const shareName = ({ sid }: FilterPart): string => nameHash(sid) + nameHash(`${sid} `);
+
+export function sharedConfigOf(part: FilterPart, newConfig: NewConsumerConfig): ConsumerConfig {
+  const name = shareName(part);
+  const filter = prefixes.messages + part.subject;
+  const config = newConfig(sharedConsumerPrefix + name, prefixes.deliveries + name, filter);
+  return { ...config, deliver_group: part.group };
+}
 
 /** A notice counts for so many times `js_api_timeout`: one until the deletion is asked for, and two for its tries and its response. */
 const noticeTimeouts = 3;
@@ -50,14 +61,7 @@ export class Shares {
   }
 
   configOf(part: FilterPart): ConsumerConfig {
-    const name = shareName(part);
-    const filter = prefixes.messages + part.subject;
-    const config = this.requests.newConfig(
-      sharedConsumerPrefix + name,
-      prefixes.deliveries + name,
-      filter,
-    );
-    return { ...config, deliver_group: part.group };
+    return sharedConfigOf(part, (...names) => this.requests.newConfig(...names));
   }
 
   /** Also for a member that is back, or has other permissions. */

@@ -14,6 +14,12 @@ export interface ConsumerConfig extends Json {
   readonly deliver_subject: string;
 }
 
+export type NewConsumerConfig = (
+  name: string,
+  deliverSubject: string,
+  filter?: string,
+) => ConsumerConfig;
+
 /** The subscription of the last connection may take a moment to leave the consumer's server. */
 const redirecting = { triesMax: 5, pauseMs: 20 };
 
@@ -102,7 +108,7 @@ export class ConsumerRequests {
   }
 }
 
-function streamOf({ durable_name: name }: ConsumerConfig): string {
+export function streamOf({ durable_name: name }: ConsumerConfig): string {
   return name.startsWith('$MQTT_PUBREL_') ? streams.releases : streams.messages;
 }
 

@@ -27,6 +27,9 @@ export const prefixes = {
 /** Of the names of this server's consumers of retained messages; see state-sharers.ts. */
 export const retainedReaderPrefix = `${streams.retained}_tnatsd_`;
 
+/** Of a stream that does not have its consumers yet; see session/rebuild-queues.ts. */
+export const unfinishedSubject = (stream: string): string => `$MQTT.unfinished.${stream}`;
+
 export function sessionSubject(domain: string, rest: string): string {
   return `$MQTT.sess.${domain === '' ? '' : `${wireSubject(domain)}.`}${rest}`;
 }

@@ -11,14 +11,13 @@ import {
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { nameHash } from '../../base/name-hash.ts';
-import { sleep } from '../../platform/waits.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isInsertableSubject } from '../../subject/validate.ts';
 import { isSendable } from '../message/headers.ts';
 import { Span } from '../wire/span.ts';
 import type { JsClient } from './js-client.ts';
 import { errorCodes, tolerate } from './js-error.ts';
-import { prefixes, sessionSubject, streams } from './names.ts';
+import { prefixes, sessionSubject, streams, unfinishedSubject } from './names.ts';
 import { createReplicated } from './replicas.ts';
 
 export interface FoundStreams {
@@ -33,10 +32,10 @@ export interface FoundStreams {
   readonly replicas: number;
 }
 
-/** A restore that has deleted a stream takes its name within this time. */
-const restoreWaitMs = 3000;
+/** Creates a stream of queues for sessions that exist already. */
+type Rebuild = (js: JsClient, name: string, config: Json) => Promise<void>;
 
-export async function ensureStreams(js: JsClient): Promise<FoundStreams> {
+export async function ensureStreams(js: JsClient, rebuild: Rebuild): Promise<FoundStreams> {
   const one = { max_msgs_per_subject: 1 };
   const interest = { retention: 'interest' };
   const foundSessions = ensureStream(
@@ -45,16 +44,15 @@ export async function ensureStreams(js: JsClient): Promise<FoundStreams> {
     utf8FromLatin1(sessionSubject(js.domain, '>')),
     one,
   );
-  // A new stream would lack the consumers of the sessions, and so acknowledge messages that nobody gets.
-  const awaitRestore = async (): Promise<void> => {
+  const createQueues = async (name: string, config: Json): Promise<void> => {
     const { last_seq } = objectOf((await foundSessions).state);
-    if (countOf(last_seq) > 0) await sleep(js.host.timers, restoreWaitMs);
+    await (countOf(last_seq) > 0 ? rebuild : createReplicated)(js, name, config);
   };
   const infos = await Promise.all([
     foundSessions,
     ensureStream(js, streams.retained, `${prefixes.retained}>`, one),
-    ensureStream(js, streams.messages, `${prefixes.messages}>`, interest, awaitRestore),
-    ensureStream(js, streams.releases, '$MQTT.out.>', interest, awaitRestore),
+    ensureStream(js, streams.messages, `${prefixes.messages}>`, interest, createQueues),
+    ensureStream(js, streams.releases, '$MQTT.out.>', interest, createQueues),
     ensureStream(js, streams.unreleased, `${prefixes.unreleased}>`, {
       ...one,
       discard: 'new',
@@ -96,15 +94,15 @@ async function ensureStream(
   name: string,
   subject: string,
   rest: Json,
-  beforeCreate?: () => Promise<void>,
+  create = (name: string, config: Json): Promise<void> => createReplicated(js, name, config),
 ): Promise<Json> {
   const found = await js.api('STREAM.INFO', name).catch(tolerate(errorCodes.streamNotFound));
-  if (found !== undefined) {
+  const isUnfinished = listOf(objectOf(found?.config).subjects).includes(unfinishedSubject(name));
+  if (found !== undefined && !isUnfinished) {
     warnOfReplicas(js, name, countOf(objectOf(found.config).num_replicas));
     return found;
   }
-  await beforeCreate?.();
-  await createReplicated(js, name, { name, subjects: [subject], storage: 'file', ...rest });
+  await create(name, { name, subjects: [subject], storage: 'file', ...rest });
   return await js.api('STREAM.INFO', name);
 }
 

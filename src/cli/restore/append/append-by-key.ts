@@ -8,23 +8,22 @@ import { countOf, type Json, objectOf, parseObject, textOf } from '../../../base
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { nanosToBigInt } from '../../../base/nanos.ts';
 import { headerEntries, headerValue } from '../../../deliver/message-header.ts';
+import { restoredHeader } from '../../../jetstream/sourcing/former-position.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
 import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { Target } from '../../backup/restored-stream.ts';
+import { readIdentity } from '../../backup/saved-contents.ts';
 import { isApiError } from '../../client/client-errors.ts';
 import { bucketPrefixes } from '../../stream-names.ts';
 import type { OnProgress } from '../../terminal.ts';
-import { entriesOf } from '../converted-archive.ts';
+import { entriesOf, originOf } from '../converted-archive.ts';
 
-/** Its value is the time and the sequence that the message had. */
-const originHeader = 'Tnatsd-Restored';
 const subjectsAtOnce = 64;
 /** These were instructions for the first time that the message was stored. */
 const spentHeader = /^(Nats-(Expected-|Batch-|Msg-Id$|Stream-Source$|TTL$)|Tnatsd-Restored$)/i;
 
 const timeNsOf = ({ timeHi, timeLo }: ArchiveEntry): bigint => nanosToBigInt(timeHi, timeLo);
-const originOf = (entry: ArchiveEntry): string => `${timeNsOf(entry)} ${entry.sequence}`;
 
 /** The last message of a subject in the stream. */
 interface Last {
@@ -40,7 +39,8 @@ export async function appendByKey(
   onProgress: OnProgress,
 ): Promise<string> {
   const isWanted = await filterOf(target);
-  const appender = new KeyAppender(target, Number(config.max_age ?? 0) / 1e6);
+  const identity = await readIdentity(target.folder);
+  const appender = new KeyAppender(target, identity, Number(config.max_age ?? 0) / 1e6);
   // An object is described after its chunks, and must not appear before them.
   const atOnce = target.stream.startsWith(bucketPrefixes.objects) ? 1 : subjectsAtOnce;
   for await (const entries of entriesOf(target.folder)) {
@@ -82,7 +82,7 @@ async function lastOf({ login, stream }: Target, subject: string): Promise<Last 
     const { seq, hdrs } = objectOf(
       (await login.insist(`STREAM.MSG.GET.${stream}`, request)).message,
     );
-    const origin = headerValue(Buffer.from(textOf(hdrs), 'base64'), originHeader);
+    const origin = headerValue(Buffer.from(textOf(hdrs), 'base64'), restoredHeader);
     return { sequence: countOf(seq), origin };
   } catch (error) {
     if (isApiError(error, 'JSNoMessageFound')) return undefined;
@@ -96,11 +96,13 @@ class KeyAppender {
   readonly newer = new Set<string>();
   private readonly last = new Map<string, Last>();
   private readonly target: Target;
+  private readonly identity: string;
   /** 0: there is no limit. */
   private readonly ageMsMax: number;
 
-  constructor(target: Target, ageMsMax: number) {
+  constructor(target: Target, identity: string, ageMsMax: number) {
     this.target = target;
+    this.identity = identity;
     this.ageMsMax = ageMsMax;
   }
 
@@ -116,7 +118,7 @@ class KeyAppender {
     );
     try {
       const { seq } = await login.store(utf8FromLatin1(entry.name), headers, entry.payload);
-      this.last.set(entry.name, { sequence: countOf(seq), origin: originOf(entry) });
+      this.last.set(entry.name, { sequence: countOf(seq), origin: originOf(entry, this.identity) });
       this.added++;
     } catch (error) {
       if (!/wrong last sequence/.test(String(error))) throw error;
@@ -130,7 +132,7 @@ class KeyAppender {
 
   private isMissing(entry: ArchiveEntry): boolean {
     const last = this.last.get(entry.name);
-    const [, timeNs, sequence] = /^(\d+) (\d+)$/.exec(last?.origin ?? '') ?? [];
+    const [, timeNs, sequence] = /^(\d+) (\d+)(?: |$)/.exec(last?.origin ?? '') ?? [];
     if (last !== undefined && timeNs === undefined) this.newer.add(entry.name);
     if (this.newer.has(entry.name)) return false;
     if (timeNs === undefined) return true;
@@ -153,6 +155,6 @@ class KeyAppender {
       )
       .map(([name, value]): [string, string] => [name, utf8FromLatin1(value)]);
     if (ttl !== 0) headers.push(['Nats-TTL', ttl < 0 ? 'never' : String(secondsLeft)]);
-    return [...headers, [originHeader, originOf(entry)]];
+    return [...headers, [restoredHeader, originOf(entry, this.identity)]];
   }
 }

@@ -5,17 +5,20 @@
  */
 import { createHash } from 'node:crypto';
 import { countOf, type Json, listOf, objectOf } from '../../../base/foreign-json.ts';
+import { restoredHeader } from '../../../jetstream/sourcing/former-position.ts';
+import { withHeaderSet } from '../../../jetstream/stream/header-edit.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
+import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
 import type { Target } from '../../backup/restored-stream.ts';
-import { readDescription } from '../../backup/saved-contents.ts';
+import { readDescription, readIdentity } from '../../backup/saved-contents.ts';
 import { waitFor } from '../../client/wait-for.ts';
 import type { OnProgress } from '../../terminal.ts';
 import { bringStream } from '../bring-stream.ts';
-import type { Conversion } from '../converted-archive.ts';
+import { type Conversion, originOf } from '../converted-archive.ts';
 import { archiveSource } from '../send-archive.ts';
 
-/** A copied message gets a header with its subject and the name of the carrier. This is an estimate of its size. */
-const sourceHeaderBytes = 200;
+/** A copied message gets headers with its subject, the name of the carrier and its former place. This is an estimate of their size. */
+const addedHeaderBytes = 260;
 
 const prefixOf = (stream: string): string => `${stream.slice(0, 200)}-appended-`;
 export const isCarrierOf = (stream: string, name: string): boolean =>
@@ -35,9 +38,16 @@ export async function appendBySource(
   const name = carrierName(stream, [info.created, state.first_seq, state.last_seq, state.last_ts]);
   const carrier = await login.streamInfo(name);
   checkRoom(info, carrier === undefined ? state : objectOf(carrier.state));
-  if (carrier === undefined) await fillCarrier(target, name, objectOf(info.config));
+  const identity = await readIdentity(folder);
+  if (carrier === undefined)
+    await fillCarrier(target, name, objectOf(info.config), (entry) => withOrigin(entry, identity));
   await drainCarrier(target, name, onProgress);
   return `The empty stream ${name} records that, so delete it when you will not repeat this restore.`;
+}
+
+function withOrigin(entry: ArchiveEntry, identity: string): ArchiveEntry {
+  const header = entry.header.length > 0 ? entry.header : undefined;
+  return { ...entry, header: withHeaderSet(header, restoredHeader, originOf(entry, identity)) };
 }
 
 /** Throws if the limits of the stream would remove its newer messages, or refuse the added ones. */
@@ -46,7 +56,7 @@ export function checkRoom(info: Json, added: Json): void {
   const count = countOf(added.messages);
   const needed = {
     max_msgs: countOf(state.messages) + count,
-    max_bytes: countOf(state.bytes) + countOf(added.bytes) + count * sourceHeaderBytes,
+    max_bytes: countOf(state.bytes) + countOf(added.bytes) + count * addedHeaderBytes,
   };
   for (const [limit, total] of Object.entries(needed)) {
     if (count > 0 && total > (countOf(config[limit]) || total))
@@ -61,7 +71,7 @@ export async function fillCarrier(
   { login, folder }: Target,
   name: string,
   live: Json,
-  message: Conversion['message'] = (entry) => entry,
+  message: Conversion['message'],
 ): Promise<void> {
   const { storage, num_replicas, placement, compression, max_age, max_bytes, allow_msg_ttl } = live;
   const inherited = {

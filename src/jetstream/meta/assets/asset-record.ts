@@ -6,6 +6,7 @@ import { type MetaPosition, noPosition } from '../../replication/replica.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment, MetaOp } from '../group/assignment.ts';
 import type { OpOrigin } from '../group/assignment-follower.ts';
+import { beginsAgain, isLasting } from '../loss/given-up.ts';
 import { MissingData } from '../loss/missing-data.ts';
 import { History } from '../reconcile/history.ts';
 import { PendingResponses } from './pending-responses.ts';
@@ -73,6 +74,9 @@ export class AssetRecord<A extends Assignment = Assignment> {
     if (isMember && origin.age !== 'replayed') this.responses.add(op, before, this.running);
     if (origin.age === 'news' && group.name !== before?.group.name)
       this.newGroup = isMember ? group.name : undefined;
+    const isTakenOver = isMember && origin.age !== 'replayed' && before !== undefined;
+    if (isTakenOver && isLasting(op.assignment) && beginsAgain(before, op.assignment))
+      this.cluster.losses.add('consumer removal', op.assignment);
     this.history.onApplied(op, before, origin);
   }
 

@@ -105,9 +105,13 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
 
   offlineReasonOf(assignment: Assignment): string | undefined {
     const ofStream = this.cluster.js.account(accountOf(assignment))?.offline.get(assignment.stream);
-    const record = this.reconcilerOf(assignment)?.streamRecord;
-    const missing = record?.isMissing === true ? record.error : undefined;
+    const missing = this.missingReasonOf(assignment);
     return assignment.unsupported ?? ofStream ?? missing ?? this.errorOf(assignment);
+  }
+
+  missingReasonOf(assignment: Assignment): string | undefined {
+    const record = this.reconcilerOf(assignment)?.streamRecord;
+    return record?.isMissing === true ? record.error : undefined;
   }
 
   *missingStreams(): Generator<StreamAssignment> {

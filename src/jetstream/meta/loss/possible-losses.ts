@@ -11,8 +11,10 @@ import { isValidLiteralSubject } from '../../../subject/validate.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import { type LossCause, lossCauses, lossText } from '../../recovery/loss-causes.ts';
 import { dismissLossesSubject } from '../../recovery/recovery-protocol.ts';
+import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import { type Assignment, accountOf, labelOf } from '../group/assignment.ts';
 import type { Assignments } from '../group/assignments.ts';
+import { mayMissMajority } from './given-up.ts';
 
 export interface PossibleLoss {
   /** Both are empty if the note is not about a single stream. */
@@ -28,7 +30,11 @@ export interface PossibleLoss {
 interface LossesParts {
   readonly js: JetStream;
   readonly system: InternalClient;
-  readonly meta: { readonly applied: Assignments; readonly hasCaughtUp: boolean };
+  readonly meta: {
+    readonly applied: Assignments;
+    readonly hasCaughtUp: boolean;
+    readonly group: RaftGroup;
+  };
 }
 
 /** One more note stands for all further streams. */
@@ -81,6 +87,12 @@ export class PossibleLosses {
   stop(): void {
     this.isStopped = true;
     this.timer?.clear();
+  }
+
+  onMetaLeader(leads: boolean): void {
+    if (!leads) return;
+    const { isRescued, quorum, members } = this.parts.meta.group.core;
+    if (isRescued && mayMissMajority(quorum, members.size)) this.add('rescue');
   }
 
   get all(): readonly PossibleLoss[] {

@@ -5,10 +5,11 @@ import { raftTimes } from '../../../raft/rules.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { labelOf } from '../group/assignment.ts';
+import { hasLostMajority, isLasting } from '../loss/given-up.ts';
 import { holdersOf, without } from '../place/peer-sets.ts';
 import type { ClusterAdvisories } from '../status/cluster-advisories.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'losses'>;
 
 const pollMs = 1000;
 const notifyAgainMs = 20_000;
@@ -65,17 +66,20 @@ export class LeaderlessWatch implements ClusterPart {
   }
 
   private evictRemoved({ assignment, replica }: LocalAsset): void {
-    const { meta, js, self } = this.cluster;
+    const { meta, js, self, losses } = this.cluster;
     const group = meta.applied.current(assignment)?.group;
     // An assignment that is out of date may name as removed who has come back since.
     if (!meta.group.isCurrent || !group?.peers.includes(self)) return;
     const removed = without(group.desired?.removed ?? [], group.peers);
     if (removed.length === 0) return;
     const eviction = { removed, holders: holdersOf(group) };
+    const wasMember = replica?.group.core.members.peers.includes(self);
     const evicted = replica?.group.act((core, nowMs) => core.evict(eviction, nowMs)) ?? [];
     if (evicted.length === 0) return;
     js.host.logger.notice(
       `JetStream cluster evicted peers [${evicted.join(' ')}] for ${assignment.kind} '${labelOf(assignment)}'`,
     );
+    if (isLasting(assignment) && (!wasMember || hasLostMajority(group)))
+      losses.add(assignment.kind === 'stream' ? 'removal' : 'consumer removal', assignment);
   }
 }

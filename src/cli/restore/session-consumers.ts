@@ -1,0 +1,42 @@
+/** Reads from the MQTT sessions of an account which consumers they rely on. */
+import { countOf, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { utf8FromLatin1 } from '../../base/go-json.ts';
+import { RecordedConsumers } from '../../mqtt/session/recorded-consumers.ts';
+import type { NewConsumerConfig } from '../../mqtt/stored/consumer-requests.ts';
+import { streams } from '../../mqtt/stored/names.ts';
+import { isApiError } from '../client/client-errors.ts';
+import type { NamedStream } from '../client/named-stream.ts';
+
+/** The command does not know the `mqtt` block of the servers, so a shared subscription gets the defaults of JetStream. */
+const newConfig: NewConsumerConfig = (durable_name, deliver_subject, filter) => ({
+  durable_name,
+  deliver_subject,
+  deliver_policy: 'new',
+  ack_policy: 'explicit',
+  replay_policy: 'instant',
+  filter_subject: filter && utf8FromLatin1(filter),
+});
+
+export async function readSessionConsumers({
+  login,
+  stream,
+}: NamedStream): Promise<RecordedConsumers> {
+  const recorded = new RecordedConsumers(stream, newConfig);
+  const [subject] = listOf(objectOf((await login.streamInfo(streams.sessions))?.config).subjects);
+  if (subject === undefined) return recorded;
+  const next_by_subj = textOf(subject).replace(/>$/, '*');
+  try {
+    for (let seq = 1; ; ) {
+      const response = await login.insist(`STREAM.MSG.GET.${streams.sessions}`, {
+        seq,
+        next_by_subj,
+      });
+      const message = objectOf(response.message);
+      recorded.add(Buffer.from(textOf(message.data), 'base64'));
+      seq = Math.max(seq, countOf(message.seq)) + 1;
+    }
+  } catch (error) {
+    if (isApiError(error, 'JSNoMessageFound')) return recorded;
+    throw error;
+  }
+}

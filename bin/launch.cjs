@@ -28,8 +28,10 @@ function buildMissing() {
   const { spawnSync } = require('node:child_process');
   const build = path.join(root, 'scripts', 'build.mjs');
   if (!fs.existsSync(build)) {
-    console.error(`tnatsd: ${path.join(root, 'dist')} is missing: npm was told to run no scripts when it installed this
-from git (ignore-scripts). Install it again with --ignore-scripts=false.`);
+    console.error(`tnatsd: ${path.join(root, 'dist')} is missing, because npm did not build this package when it installed it from git.
+That happens with --global and with ignore-scripts. Make a tarball, and install that:
+  npm pack --ignore-scripts=false <git URL>
+  npm install --global ./tnatsd-*.tgz`);
     process.exit(1);
   }
   const result = spawnSync(process.execPath, [build], { stdio: ['ignore', 2, 2] });

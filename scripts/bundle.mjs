@@ -119,7 +119,7 @@ function writeWhole(path, contents) {
 /** A start reads all of a file that it needs something of: what many starts do without lies in others than the first. */
 const lateFiles = {
   'tnatsd-config.cjs':
-    /process-config|json-schema|tls-context|tls-upgrade|start-monitoring|websocket-listener|leaf-nodes|operator-mode|jwt-users/,
+    /process-config|json-schema|tls-context|tls-upgrade|loaded-certificates|start-monitoring|websocket-listener|leaf-nodes|operator-mode|jwt-users/,
   'tnatsd-jetstream.cjs': /server-jetstream/,
   'tnatsd-more.cjs': /./,
 };

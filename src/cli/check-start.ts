@@ -4,15 +4,21 @@ import type { Options } from '../options/types.ts';
 import { silentLogger } from '../platform/logger.ts';
 import { nodePlatform } from '../platform/node/node.ts';
 import { dryStart } from '../server/dry-start.ts';
+import { certainRefusals, newRefusals } from '../server/listeners/peer-refusals.ts';
 import { print } from './print.ts';
 
 /** `tnatsd -t`: says whether the server would start, and what it would complain of. `next` are the options of `--test_reload`. Returns the exit code. */
 export async function checkStart(options: Options, valid: string, next?: Options): Promise<number> {
   const platform = nodePlatform();
-  const times = certificateTimes(next ?? options, (path) => platform.disk.readFileSync(path));
-  const expired = expiryProblems(times, platform.clock.nowMs());
-  for (const problem of expired) print(2, `tnatsd: ${problem}\n`);
-  if (expired.length > 0) return 1;
+  const readFile = (path: string): Buffer => platform.disk.readFileSync(path);
+  const source = { options: next ?? options, readFile };
+  const problems = new Set([
+    ...expiryProblems(certificateTimes(source.options, readFile), platform.clock.nowMs()),
+    ...certainRefusals(source),
+    ...newRefusals({ options, readFile }, source),
+  ]);
+  for (const problem of problems) print(2, `tnatsd: ${problem}\n`);
+  if (problems.size > 0) return 1;
   const complain = (line: string): void => print(2, `tnatsd: warning: ${line}\n`);
   const logger = { ...silentLogger, warn: complain, error: complain };
   try {

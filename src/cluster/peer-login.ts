@@ -10,6 +10,7 @@ import type { OptionUrl, TlsOptions } from '../options/types.ts';
 export interface PeerRules {
   readonly username: string;
   readonly password: string;
+  readonly otherPasswords?: readonly string[];
   readonly tls: TlsOptions | undefined;
   /** Of the configured peers, for certificates that must fit one of them. */
   readonly urls: readonly OptionUrl[];
@@ -32,8 +33,24 @@ export function admitsPeer(
   if (rules.username === '') return true;
   const { user = '', pass = '' } = claim;
   if (!equalSecrets(rules.username, user)) return false;
-  if (!isBcrypt(rules.password)) return equalSecrets(rules.password, pass);
-  return Promise.resolve(passwords.compare(rules.password, pass));
+  const accepted = [rules.password, ...(rules.otherPasswords ?? [])];
+  if (accepted.some((one) => !isBcrypt(one) && equalSecrets(one, pass))) return true;
+  const hashes = accepted.filter(isBcrypt);
+  return hashes.length > 0 && anyAdmits(hashes, (hash) => passwords.compare(hash, pass));
+}
+
+/** Asks one after the other. The answer is undefined if none admits, and one was not compared. */
+export async function anyAdmits<Item>(
+  items: readonly Item[],
+  ask: (item: Item) => Answer | Promise<Answer>,
+): Promise<Answer> {
+  let result: Answer = false;
+  for (const item of items) {
+    const answer = await ask(item);
+    if (answer) return true;
+    if (answer === undefined) result = undefined;
+  }
+  return result;
 }
 
 function fitsCertificate(

@@ -75,6 +75,8 @@ export interface MonitorContext {
   certificateNotAfterMs(tls: TlsOptions): number | undefined;
   /** Those that are loaded. Their files may hold newer ones. */
   certificates?(): readonly CertificateTime[];
+  /** Why other servers would refuse this one after a restart. */
+  restartErrors?(): Promise<string[]>;
   /** Undefined while JetStream is off. */
   jetstream?(): JetStream | undefined;
   /** One entry for each I/O worker. */

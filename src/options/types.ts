@@ -106,6 +106,8 @@ interface LinkOptions {
   port: number;
   username: string;
   password: string;
+  /** The port accepts these too. An empty list says that servers with another password are to be disconnected. */
+  otherPasswords?: string[];
   authTimeoutSeconds: number;
   tls: TlsOptions | undefined;
   advertise: string;

@@ -37,7 +37,8 @@ export class ServerMonitorContext implements MonitorContext {
   private readonly server: Server;
   private readonly platform: Platform;
   private readonly ocsp: ServerOcsp;
-  private readonly loaded: LoadedCertificates;
+  /** Set when the server gets its first tls block. */
+  loaded: LoadedCertificates | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly scheduler: Scheduler;
@@ -48,10 +49,10 @@ export class ServerMonitorContext implements MonitorContext {
   readonly startMs: number;
   readonly httpRequests = new Map<string, number>();
   readonly closedConnections: ClosedConnections;
-  reloadFailedMs: number | undefined = undefined;
+  /** When the last reload of the configuration failed. */
+  configFailedMs: number | undefined = undefined;
 
-  constructor(server: Server, platform: Platform, ocsp: ServerOcsp, loaded: LoadedCertificates) {
-    this.loaded = loaded;
+  constructor(server: Server, platform: Platform, ocsp: ServerOcsp) {
     this.server = server;
     this.ocsp = ocsp;
     this.platform = platform;
@@ -184,11 +185,22 @@ export class ServerMonitorContext implements MonitorContext {
 
   certificateNotAfterMs(tls: TlsOptions): number | undefined {
     const first = tls.certFile || tls.certificates[0]?.certFile;
-    return this.loaded.times.find(({ option, file }) => option === 'cert_file' && file === first)
+    return this.loaded?.times.find(({ option, file }) => option === 'cert_file' && file === first)
       ?.endMs;
   }
 
   certificates(): readonly CertificateTime[] {
-    return this.loaded.times;
+    return this.loaded?.times ?? [];
+  }
+
+  get reloadFailedMs(): number | undefined {
+    return this.configFailedMs ?? this.loaded?.refusedMs;
+  }
+
+  /** A server without routes and gateways has nothing to lose by a restart. */
+  async restartErrors(): Promise<string[]> {
+    const { links } = this.server;
+    const isLinked = [...links.routeConnections(), ...links.allGateways()].length > 0;
+    return (isLinked && (await this.loaded?.restartErrors())) || [];
   }
 }

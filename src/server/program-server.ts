@@ -13,6 +13,7 @@ import { monitorProblem } from '../monitor/monitor-problem.ts';
 import type { MonitorListenOptions, MonitorServer } from '../monitor/start-monitoring.ts';
 import { setBaselineOptions } from '../options/baseline-options.ts';
 import { featureFlagDefaults } from '../options/feature-flags.ts';
+import { tlsBlocks } from '../options/read/tls-blocks.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import { optionWarnings } from '../options/validate/option-warnings.ts';
 import { OptionsError, validateOptions } from '../options/validate/validate-options.ts';
@@ -39,7 +40,7 @@ import { bindPorts } from './listeners/bind-ports.ts';
 import { warnOfDamagedAuthorities } from './listeners/damaged-authorities.ts';
 import { createDashboardSocket, startMonitoringLate } from './listeners/late-listeners.ts';
 import { listenErrorOf } from './listeners/listen-error.ts';
-import { LoadedCertificates } from './listeners/loaded-certificates.ts';
+import type { LoadedCertificates } from './listeners/loaded-certificates.ts';
 import { ServerOcsp } from './listeners/server-ocsp.ts';
 import { StartGate } from './listeners/start-gate.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
@@ -76,7 +77,6 @@ export class ProgramServer {
   private readonly warnings: readonly string[];
   private readonly context: ServerMonitorContext;
   private readonly ocsp: ServerOcsp;
-  private readonly certificates: LoadedCertificates;
   private monitor: MonitorServer | undefined;
   private readonly gate = new StartGate();
   private reloading: Promise<void> = Promise.resolve();
@@ -91,13 +91,33 @@ export class ProgramServer {
     this.warnings = optionWarnings(parts.options);
     this.server = new Server(parts.options, parts);
     this.ocsp = this.createOcsp();
-    this.certificates = new LoadedCertificates(parts.platform, parts.logger);
-    this.context = new ServerMonitorContext(
-      this.server,
-      parts.platform,
-      this.ocsp,
-      this.certificates,
-    );
+    this.context = new ServerMonitorContext(this.server, parts.platform, this.ocsp);
+  }
+
+  /** Undefined as long as the server has had no tls block. */
+  private async certificatesFor(options: Options): Promise<LoadedCertificates | undefined> {
+    const { context } = this;
+    if (context.loaded || [...tlsBlocks(options)].every(([, tls]) => !tls)) return context.loaded;
+    const module = await import('./listeners/loaded-certificates.ts');
+    const loaded = new module.LoadedCertificates(this.parts, {
+      exclusively: (work) => {
+        const done = this.reloading.then(work);
+        this.reloading = done.catch(() => {});
+        return done;
+      },
+      prepareTls: async (now) => {
+        const ocsp = await this.ocsp.prepare(now);
+        const useTls = await this.server.listeners.prepare(now);
+        return async () => {
+          useTls();
+          await this.ocsp.reload(ocsp);
+          await this.renewMonitorTls();
+        };
+      },
+    });
+    if (this.server.shuttingDown) loaded.stop();
+    else this.server.onShutdown(() => loaded.stop());
+    return (context.loaded = loaded);
   }
 
   private createOcsp(): ServerOcsp {
@@ -178,7 +198,7 @@ export class ProgramServer {
     const { logger, options, platform } = this.parts;
     await this.prepare();
     this.logFirstLines();
-    this.certificates.load(options);
+    await (await this.certificatesFor(options))?.load(options);
     // Monitoring starts first, so that the recovery of streams can be watched.
     await this.startMonitoring();
     await bindPorts(options, this.server.listeners);
@@ -340,10 +360,10 @@ export class ProgramServer {
     const next = this.reloading.then(() => this.reloadNow());
     this.reloading = next.then(
       () => {
-        this.context.reloadFailedMs = undefined;
+        this.context.configFailedMs = undefined;
       },
       () => {
-        this.context.reloadFailedMs = this.parts.platform.clock.nowMs();
+        this.context.configFailedMs = this.parts.platform.clock.nowMs();
       },
     );
     return next;
@@ -354,7 +374,7 @@ export class ProgramServer {
     const turns = reloadTurns(this.server);
     await turns.next();
     const options = await inTurns(turns, inPieces(this.parts.reread()));
-    const useCertificates = this.certificates.prepare(options);
+    const useCertificates = await (await this.certificatesFor(options))?.prepare(options);
     const ocsp = await this.ocsp.prepare(options);
     await turns.next();
     await reloadLate(this.server, options, {
@@ -372,12 +392,16 @@ export class ProgramServer {
       },
     }).finally(() => {
       // A reload can fail in a late step, when its options and certificates are in force already.
-      if (this.server.options === options) useCertificates();
+      if (this.server.options === options) useCertificates?.();
     });
     warnOfDamagedAuthorities(options, platform.disk, logger);
     await this.ocsp.reload(ocsp);
     this.server.events?.onReloaded();
     this.monitor?.onReloaded();
+    await this.renewMonitorTls();
+  }
+
+  private async renewMonitorTls(): Promise<void> {
     const { tls } = this.server.options;
     if (this.monitor !== undefined && tls !== undefined && this.server.options.httpsPort !== 0) {
       this.monitor.updateTls(await this.httpsSettings(tls));

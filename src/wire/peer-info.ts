@@ -37,6 +37,8 @@ export interface PeerInfo extends ServerInfo {
   gateway_iom?: true | undefined;
   /** Of routes and gateways: the server has the option `sender_header`. */
   tnatsd_sender?: true | undefined;
+  /** The server takes a new password on an open connection (cluster/peer-claims.ts). */
+  tnatsd_relogin?: true | undefined;
   // Leaf nodes
   leafnode_urls?: string[] | undefined;
   /** The key and the subjects of an order to pause publishers (cluster/holds/brakes.ts). Other servers ignore them. */
@@ -108,6 +110,7 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['leafnode_urls', 'texts'],
   ['xkey', 'text'],
   ['tnatsd_sender', 'flag'],
+  ['tnatsd_relogin', 'flag'],
   ['tnatsd_brake', 'text'],
   ['tnatsd_brake_subjects', 'texts'],
   ['tnatsd_brake_urgent', 'flag'],

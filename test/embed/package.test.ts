@@ -49,7 +49,7 @@ test('a command without its program says why', () => {
     cwd: user.directory,
     encoding: 'utf8',
   });
-  assert.match(stderr, /dist is missing.*ignore-scripts/s);
+  assert.match(stderr, /dist is missing.*--global and with ignore-scripts.*npm pack/s);
   assert.equal(status, 1);
 });
 

@@ -131,6 +131,11 @@ test('a leaf cluster that has its own meta group keeps it, and joins the hub wit
   await cluster.startAll();
   await placeStream(cluster, cluster.client(first), 'OWN', { num_replicas: 3 });
   await cluster.client(first).store('OWN', 'kept');
+  const count = (nodes: readonly SimJsNode[], pattern: RegExp): number =>
+    nodes.reduce((sum, node) => sum + logged(node, pattern), 0);
+  assert.equal(count(cluster.nodes, /Extending JetStream|domains differ/), 0);
+  assert.ok(count(hub, /not extended, the leaf node runs its own/) >= 3);
+  assert.ok(count(leafs, /not extended, extension_hint is no_extend/) >= 3);
   await stopAll(leafs);
   edit(leafs, 'extension_hint: no_extend', '');
   await cluster.startAll();

@@ -49,8 +49,9 @@ test('the stores of 0.9.0 get the records about losses', { skip: !hasHistory }, 
     cluster.until(name, async () => {
       return (await cluster.client().tryApi(`STREAM.CREATE.${name}`, { name, ...config }))?.config;
     });
+  let count = 0;
   const store = (cluster: Cluster, name: string) =>
-    untilStored(cluster, cluster.client(), name, 'x');
+    untilStored(cluster, cluster.client(), name, `message ${++count}`);
   const onFirst = { placement: { tags: ['n1'] } };
 
   await t.test(

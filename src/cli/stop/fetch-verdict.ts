@@ -65,6 +65,7 @@ function decodeVerdict(stopz: Json): ReportedVerdict {
   return {
     server: textOf(stopz.server),
     safe: stopz.safe === true,
+    ...(isTexts(stopz.restart_errors) && { restart_errors: stopz.restart_errors }),
     at_risk: listOf(stopz.at_risk).map((group) => ({
       ...decodeName(group),
       not_ready: listOf(objectOf(group).not_ready)

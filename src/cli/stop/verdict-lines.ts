@@ -6,24 +6,17 @@ import type { ReportedVerdict } from './fetch-verdict.ts';
 const shownMax = 20;
 
 export function verdictLines(verdict: ReportedVerdict): string[] {
-  const { servers, safe, at_risk, at_risk_count, unavailable, unavailable_count } = verdict;
+  const { servers, safe, restart_errors = [], unavailable, unavailable_count } = verdict;
   const server = servers ? `the machine of ${servers.join(', ')}` : verdict.server;
-  const hasPermit = at_risk.some(({ not_ready }) =>
-    not_ready.some(({ error }) => error?.includes('permit to stop')),
-  );
-  const lines = safe
-    ? [`It is safe to stop ${server}.`]
-    : [
-        `Do not stop ${server} now. These would be left without a majority:`,
-        ...listLines(at_risk.map(riskText), at_risk_count),
-        'Start or repair the other servers, and wait until their /healthz is ok.',
-        ...(hasPermit
-          ? ['A server with a permit has passed this check. Restart that one first, or use --wait.']
-          : []),
-        ...(servers
-          ? ['If a majority is on this machine, move replicas or add servers elsewhere.']
-          : []),
-      ];
+  const lines = safe ? [`It is safe to stop ${server}.`] : [];
+  if (restart_errors.length > 0) {
+    lines.push(
+      `Do not stop ${server} now. It could not join the other servers again:`,
+      ...listLines(restart_errors, restart_errors.length),
+    );
+  }
+  if (!safe && (verdict.at_risk_count > 0 || lines.length === 0))
+    lines.push(...riskLines(server, verdict));
   if (unavailable_count > 0) {
     lines.push(
       `These have fewer than three replicas, so they are unavailable while ${server} is down:`,
@@ -36,6 +29,23 @@ export function verdictLines(verdict: ReportedVerdict): string[] {
     );
   }
   return lines;
+}
+
+function riskLines(server: string, { servers, at_risk, at_risk_count }: ReportedVerdict): string[] {
+  const hasPermit = at_risk.some(({ not_ready }) =>
+    not_ready.some(({ error }) => error?.includes('permit to stop')),
+  );
+  return [
+    `Do not stop ${server} now. These would be left without a majority:`,
+    ...listLines(at_risk.map(riskText), at_risk_count),
+    'Start or repair the other servers, and wait until their /healthz is ok.',
+    ...(hasPermit
+      ? ['A server with a permit has passed this check. Restart that one first, or use --wait.']
+      : []),
+    ...(servers
+      ? ['If a majority is on this machine, move replicas or add servers elsewhere.']
+      : []),
+  ];
 }
 
 function listLines(texts: readonly string[], count: number): string[] {

@@ -261,6 +261,7 @@ export class Gateways implements GatewayRegistry {
       gateway_nrp: true,
       gateway_iom: true,
       tnatsd_sender: this.host.deliverer.sender === null ? undefined : true,
+      tnatsd_relogin: gateway.username === '' ? undefined : true,
     };
     return encodePeerInfo(info, false);
   }

@@ -19,7 +19,7 @@ import type { MessageForm, PeerArguments } from '../../wire/peer-line.ts';
 import type { MessageOperation, PeerOperation } from '../../wire/peer-parser.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { Peer } from '../peer.ts';
-import { admitsPeer } from '../peer-login.ts';
+import { PeerClaims } from '../peer-claims.ts';
 import type { GatewayRegistry } from './registry.ts';
 
 const plain: MessageForm = { origin: false, account: true, header: false };
@@ -50,12 +50,17 @@ export class InboundGateway extends Peer {
   readonly link = new Link();
   /** The cluster at the other end. */
   clusterName = '';
+  readonly claims: PeerClaims;
   private registered = false;
   private readonly refused = new Set<string>();
 
   constructor(host: ClusterHost, connection: Connection, registry: GatewayRegistry) {
     super(host, connection);
     this.registry = registry;
+    this.claims = new PeerClaims(host, connection, ({ gateway }) => ({
+      ...gateway,
+      urls: gateway.gateways.flatMap(({ urls }) => urls),
+    }));
     this.awaitsConnect = true;
     connection.link = this.link;
     connection.verbose = false;
@@ -76,18 +81,23 @@ export class InboundGateway extends Peer {
   // ---- handshake ----
 
   protected processConnect(json: string): void {
+    if (!this.awaitsConnect && this.claims.renew(json)) return;
     this.connection.clearAuthTimer();
     const connect = decodeConnect(json);
     if (connect === undefined || !this.awaitsConnect) {
       this.violate('CONNECT cannot be parsed');
       return;
     }
-    const { gateway: rules } = this.host.options;
-    const urls = rules.gateways.flatMap((remote) => remote.urls);
-    const { connection, host } = this;
-    const admitted = admitsPeer({ ...rules, urls }, connect, connection.tls, host.passwords);
+    const admitted = this.claims.admit(connect);
     if (typeof admitted === 'boolean') this.judge(admitted, connect);
     else this.holdFor(admitted, (answer) => this.judge(answer, connect));
+  }
+
+  /** After a reload, closes the connection if its credentials are no longer accepted. */
+  async admitAgain(): Promise<void> {
+    if (this.awaitsConnect) return;
+    const admitted = await this.claims.isAdmitted();
+    if (!admitted && !this.closed) this.refuseClaim(admitted, this.claims.user);
   }
 
   private judge(admitted: Answer, { user, gateway }: GatewayConnect): void {

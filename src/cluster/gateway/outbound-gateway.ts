@@ -17,6 +17,7 @@ import type { MessageForm } from '../../wire/peer-line.ts';
 import type { PeerOperation } from '../../wire/peer-parser.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { Peer } from '../peer.ts';
+import { type OwnLogin, SentLogin } from '../peer-claims.ts';
 import { ClusterInterest } from './cluster-interest.ts';
 import { decodeInterest } from './gateway-lines.ts';
 import type { GatewayRegistry } from './registry.ts';
@@ -37,6 +38,8 @@ export class OutboundGateway extends Peer {
   private greeted = false;
   /** It is not dialled again when it closes. */
   final = false;
+  private readonly sentLogin = new SentLogin();
+  private takesNewLogin = false;
   private silence: Timer | undefined;
 
   constructor(
@@ -132,6 +135,7 @@ export class OutboundGateway extends Peer {
   private greet(info: PeerInfo): boolean {
     const { connection, cluster, registry, link } = this;
     this.greeted = true;
+    this.takesNewLogin = info.tnatsd_relogin === true;
     this.silence?.clear();
     connection.options.name = info.server_id;
     connection.connectReceived = true;
@@ -154,16 +158,28 @@ export class OutboundGateway extends Peer {
     return true;
   }
 
+  /** After a reload, sends the credentials again if they have changed. */
+  renewLogin(): void {
+    if (this.takesNewLogin) this.sentLogin.renew(this.connection, this.login);
+  }
+
+  /** By the present options, because the URL may be older than the last reload. */
+  private get login(): OwnLogin {
+    const { gateway } = this.host.options;
+    const remote = gateway.gateways.find(({ name }) => name === this.cluster.name);
+    const url = remote?.urls.find(({ host }) => host === this.url.host);
+    return url?.user === undefined ? { user: gateway.username, password: gateway.password } : url;
+  }
+
   private connectJson(): string {
     const { gateway } = this.host.options;
-    const { user, password } = this.url;
-    const named = user !== undefined;
+    const { user, password } = this.sentLogin.note(this.login);
     return goJson({
       echo: false,
       verbose: false,
       pedantic: false,
-      user: (named ? user : gateway.username) || undefined,
-      pass: (named ? password : gateway.password) || undefined,
+      user: user || undefined,
+      pass: password || undefined,
       tls_required: this.cluster.tls !== undefined,
       headers: false,
       name: this.host.serverId,

@@ -246,6 +246,7 @@ export class AcceptedLeaf extends LeafNode {
     this.sendBrakes(() => registry.info());
     this.remoteAccount = connect.remote_account;
     this.remoteDomain = connect.domain;
+    this.staysApart = connect.tnatsd_apart;
     this.isolated ||= connect.isolate;
     // Its `deny_imports`, as it sees the accounts.
     const denied = deniedWithHashes(connect.deny_pub, {

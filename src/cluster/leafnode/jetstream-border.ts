@@ -42,13 +42,24 @@ function drawSystemBorder(leaf: LeafNode, host: ClusterHost, isDialled: boolean)
       `Extending JetStream domain ${goQuote(remoteDomain)} as System Account connected from server ${from}`,
     );
   const sharing = sharesDomain(leaf, host) ? host.jetStreamSharing(isDialled) : 'apart';
-  if (sharing === 'shared') noteExtension();
-  else if (sharing === 'undecided') leaf.holdBack(closed, noteExtension);
-  else {
+  const noteBorder = (): void => {
     connection.logNotice(`System account connected from ${from}`);
-    connection.logNotice('JetStream not extended, domains differ');
-    leaf.usePermissions(closed);
-  }
+    connection.logNotice(`JetStream not extended, ${reasonForBorder(leaf, host, isDialled)}`);
+  };
+  if (sharing === 'undecided') leaf.holdBack(closed, noteExtension);
+  else if (sharing === 'apart' || leaf.staysApart) noteBorder();
+  else noteExtension();
+  if (sharing === 'apart') leaf.usePermissions(closed);
+}
+
+function reasonForBorder(leaf: LeafNode, host: ClusterHost, isDialled: boolean): string {
+  const { enabled, domain, extensionHint } = host.options.jetstream;
+  if (domain !== leaf.remoteDomain) return 'domains differ';
+  if (leaf.staysApart) return 'the leaf node runs its own';
+  if (!sharesDomain(leaf, host))
+    return enabled ? 'default_js_domain has an empty domain' : 'it is not enabled on this server';
+  if (!isDialled) return 'this server has no JetStream cluster';
+  return extensionHint === 'no_extend' ? 'extension_hint is no_extend' : 'this server runs its own';
 }
 
 function sharesDomain({ remoteDomain }: LeafNode, { options }: ClusterHost): boolean {

@@ -35,6 +35,8 @@ export interface LeafConnect {
   protocol: number;
   /** It wants the hub to hold messages during its handovers (cluster/holds/leaf-notices.ts). */
   tnatsd_holds: boolean;
+  /** It is in the system account, and keeps its own JetStream whatever its domain is. Only the hub's log depends on this. */
+  tnatsd_apart: boolean;
 }
 
 const empty: LeafConnect = {
@@ -59,6 +61,7 @@ const empty: LeafConnect = {
   remote_account: '',
   protocol: 0,
   tnatsd_holds: false,
+  tnatsd_apart: false,
 };
 
 const isEmpty = (value: unknown): boolean => !value || (Array.isArray(value) && value.length === 0);

@@ -69,6 +69,8 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   compression = '';
   protected compressionOptions: CompressionOptions = { mode: '', rttThresholdsNs: [] };
   remoteDomain = '';
+  /** The other end has said that it does not extend this server's JetStream. */
+  staysApart = false;
   /** The account at the other end. */
   remoteAccount = '';
   protected interest: LeafInterest | undefined;

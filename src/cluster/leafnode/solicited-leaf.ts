@@ -253,6 +253,8 @@ export class SolicitedLeaf extends LeafNode {
         remote_account: connection.account.name,
         protocol: registry.info().proto ?? 0,
         tnatsd_holds: this.wantsHolds,
+        tnatsd_apart:
+          connection.account === host.systemAccount && host.jetStreamSharing(true) === 'apart',
       }),
     );
     connection.logDebug('Remote leafnode connect msg sent');

@@ -4,9 +4,9 @@ import { peerProtocol } from '../../base/version.ts';
 import { joinHostPort, splitHostPort } from '../../options/read/go-url.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
+import type { OwnLogin } from '../peer-claims.ts';
 import type { ClientUrls } from './client-urls.ts';
 import type { Neighbours } from './neighbours.ts';
-import type { Route } from './route.ts';
 
 export class OwnIntroduction {
   private readonly host: ClusterHost;
@@ -55,6 +55,7 @@ export class OwnIntroduction {
       gateway_url: this.neighbours.gateways?.url,
       leafnode_urls: leafNodes === '' ? undefined : [leafNodes],
       tnatsd_sender: host.deliverer.sender === null ? undefined : true,
+      tnatsd_relogin: cluster.username === '' ? undefined : true,
       ...special,
     };
   }
@@ -68,15 +69,15 @@ export class OwnIntroduction {
   }
 
   /** The argument of CONNECT. */
-  connect({ url }: Route): string {
+  connect({ user, password }: OwnLogin): string {
     const { host } = this;
     const { cluster } = host.options;
     return goJson({
       echo: true,
       verbose: false,
       pedantic: false,
-      user: url?.user || undefined,
-      pass: url?.password || undefined,
+      user: user || undefined,
+      pass: password || undefined,
       tls_required: cluster.tls !== undefined,
       headers: !host.options.noHeaderSupport,
       name: host.serverId,

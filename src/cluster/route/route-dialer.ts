@@ -2,7 +2,6 @@
  * Connects to servers of the cluster. Configured ones are tried until they answer, or are configured no longer;
  * others, which somebody told of, as often as `connect_retries` says.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { goQuote } from '../../base/go-quote.ts';
 import type { Dialled } from '../../connection/server-network.ts';
 import { joinHostPort, redactUrl } from '../../options/read/go-url.ts';
@@ -10,6 +9,7 @@ import type { OptionUrl } from '../../options/types.ts';
 import { isAddress } from '../../transport/addresses/is-address.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type Attempt, Retries } from '../retries.ts';
+import { isSameRoute } from './route-url.ts';
 
 const dialTimeoutMs = 1000;
 
@@ -72,7 +72,7 @@ export class RouteDialer {
     if (!explicit) return true;
     const { logger, options } = this.host;
     const shown = goQuote(redactUrl(url));
-    if (!options.routes.some((one) => isDeepStrictEqual(one, url))) {
+    if (!options.routes.some((one) => isSameRoute(one, url))) {
       logger.debug(
         `Not attempting to connect to explicit route ${shown}, no longer part of configured routes`,
       );

@@ -7,6 +7,7 @@ import { encodePeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { compressionModes } from '../compression.ts';
 import type { Route } from './route.ts';
+import { isSameRoute } from './route-url.ts';
 import { insecureWarning, type Routes } from './routes.ts';
 
 export class RouteReload {
@@ -23,12 +24,12 @@ export class RouteReload {
     const { host, routes } = this;
     const { options, logger } = host;
     const isIn = (list: readonly OptionUrl[], url: OptionUrl): boolean =>
-      list.some((one) => isDeepStrictEqual(one, url));
+      list.some((one) => isSameRoute(one, url));
     for (const url of old) {
       if (isIn(options.routes, url)) continue;
       // Also those whose handshake is under way: nobody would close them later.
       for (const matched of [...routes.opened]) {
-        if (!isDeepStrictEqual(matched.url, url)) continue;
+        if (!isSameRoute(matched.url, url)) continue;
         matched.final = true;
         matched.connection.close(closeReasons.routeRemoved);
         logger.notice(`Removed route ${redactUrl(url)}`);

@@ -30,7 +30,7 @@ import type { Interest } from '../announced-interest.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { agreeOnCompression, compressionModes, levelOf, mayCompress } from '../compression.ts';
 import { Peer } from '../peer.ts';
-import { admitsPeer } from '../peer-login.ts';
+import { PeerClaims, SentLogin } from '../peer-claims.ts';
 import type { RouteRegistry } from './registry.ts';
 import { decodeRouteConnect, type RouteConnect } from './route-connect.ts';
 import type { RouteTarget } from './route-dialer.ts';
@@ -41,6 +41,7 @@ import {
   type RouteDialect,
 } from './route-lines.ts';
 import { routePermissions } from './route-permissions.ts';
+import { routeLogin } from './route-url.ts';
 import { WaitingInterest } from './waiting-interest.ts';
 
 /** The cluster name that stands for "none" in interest of leaf nodes. */
@@ -81,7 +82,8 @@ export class Route extends Peer {
   /** The other side's INFO. */
   info: Partial<PeerInfo> = {};
   /** The credentials that the peer has sent. */
-  private claim = { user: '', pass: '' };
+  readonly claims: PeerClaims;
+  private readonly sentLogin = new SentLogin();
   private registered = false;
   private negotiated = false;
   private dialect = oldDialect;
@@ -98,6 +100,10 @@ export class Route extends Peer {
   ) {
     super(host, connection);
     this.registry = registry;
+    this.claims = new PeerClaims(host, connection, ({ cluster, routes }) => ({
+      ...cluster,
+      urls: routes,
+    }));
     this.target = target;
     this.url = target?.url;
     this.solicited = target !== undefined;
@@ -118,7 +124,8 @@ export class Route extends Peer {
     if (target === undefined) connection.startAuthTimer(cluster.authTimeoutSeconds);
     else {
       connection.logDebug('Route connect msg sent');
-      connection.sendUtf8(`CONNECT ${registry.self.connect(this)}\r\n`);
+      const login = this.sentLogin.note(routeLogin(target.url, this.host.options));
+      connection.sendUtf8(`CONNECT ${registry.self.connect(login)}\r\n`);
     }
     if (!this.delaysInfo) this.sendInfo(cluster.compression.mode, 0, this.gossipMode);
     connection.logNotice('Route connection created');
@@ -154,36 +161,34 @@ export class Route extends Peer {
   // ---- authentication ----
 
   protected processConnect(json: string): void {
-    if (!this.awaitsConnect) return;
+    if (!this.awaitsConnect) {
+      if (this.target === undefined) this.claims.renew(json);
+      return;
+    }
     const connect = decodeRouteConnect(json);
     if (connect === undefined) {
       this.violate('CONNECT cannot be parsed');
       return;
     }
-    this.claim = { user: connect.user, pass: connect.pass };
-    const admitted = this.isAdmitted();
+    const admitted = this.claims.admit(connect);
     if (typeof admitted === 'boolean') this.judge(admitted, connect);
     else this.holdFor(admitted, (answer) => this.judge(answer, connect));
   }
 
-  /** If a reload replaces the options while a hash is compared, the new ones decide. */
-  private isAdmitted(): boolean | Promise<Answer> {
-    const { options, passwords } = this.host;
-    const rules = { ...options.cluster, urls: options.routes };
-    const admitted = admitsPeer(rules, this.claim, this.connection.tls, passwords);
-    if (typeof admitted === 'boolean') return admitted;
-    return admitted.then((answer) =>
-      options === this.host.options || this.closed ? answer : this.isAdmitted(),
-    );
+  /** After a reload, sends the credentials again if they have changed. */
+  renewLogin(): void {
+    const { target, info, host, connection } = this;
+    if (target !== undefined && info.tnatsd_relogin)
+      this.sentLogin.renew(connection, routeLogin(target.url, host.options));
   }
 
   /** After a reload, closes the connection if its credentials are no longer accepted. */
   async admitAgain(): Promise<void> {
     if (this.awaitsConnect) return;
-    const admitted = await this.isAdmitted();
+    const admitted = await this.claims.isAdmitted();
     if (admitted || this.closed) return;
     if (admitted === false) this.final = true;
-    this.refuseClaim(admitted, this.claim.user);
+    this.refuseClaim(admitted, this.claims.user);
   }
 
   private judge(admitted: Answer, connect: RouteConnect): void {
@@ -294,6 +299,7 @@ export class Route extends Peer {
     }
     const of = accountName === '' ? '' : ` for account ${goQuote(accountName)}`;
     connection.logDebug(`Registering remote route ${quoted}${of}`);
+    this.renewLogin();
   }
 
   private speakAs({ ln, lnoc, lnocu }: PeerInfo): void {

@@ -72,6 +72,12 @@ export class StopCheck {
   }
 
   private async check(takesPermit: boolean): Promise<StopVerdict> {
+    const restart_errors = (await this.context.restartErrors?.()) ?? [];
+    if (restart_errors.length === 0) return this.checkGroups(takesPermit);
+    return { ...(await this.checkGroups(false)), safe: false, restart_errors };
+  }
+
+  private async checkGroups(takesPermit: boolean): Promise<StopVerdict> {
     const { context } = this;
     const cluster = clusterOf(context.jetstream?.());
     if (cluster === undefined) return this.verdictOf([], [context.info().server_name]);

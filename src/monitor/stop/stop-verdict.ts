@@ -34,6 +34,8 @@ export interface StopVerdict {
   /** Only in the check of a machine: all its servers. */
   readonly servers?: readonly string[];
   readonly safe: boolean;
+  /** Why the server could not join the others again. Absent if nothing is known against that. */
+  readonly restart_errors?: readonly string[];
   /** These would lose their majority. */
   readonly at_risk: GroupAtRisk[];
   readonly at_risk_count: number;

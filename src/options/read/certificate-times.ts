@@ -1,8 +1,9 @@
 /** When the certificates of a configuration expire. A server reads this at its start and at each reload, as it does the certificates. */
 import { X509Certificate } from 'node:crypto';
 import { textFileBytes } from '../../base/text-file.ts';
-import type { Options, TlsOptions } from '../types.ts';
+import type { Options } from '../types.ts';
 import { pemBlocks } from './pem.ts';
+import { tlsBlocks } from './tls-blocks.ts';
 
 export interface CertificateTime {
   /** The tls block: `clients`, `cluster`, `leafnodes remote 1` and so on. */
@@ -32,24 +33,6 @@ export function certificateTimes(options: Options, readFile: ReadFile): Certific
     if (last !== undefined) times.push({ block, option: 'ca_file', file: tls.caFile, ...last });
   }
   return times;
-}
-
-/** `checksPeers`: the block uses its `ca_file` also without `verify`. */
-type TlsBlock = [name: string, tls: TlsOptions | undefined, checksPeers: boolean];
-
-function* tlsBlocks(options: Options): Generator<TlsBlock> {
-  const { cluster, gateway, leafNode } = options;
-  yield ['clients', options.tls, false];
-  yield ['cluster', cluster.tls, true];
-  yield ['gateway', gateway.tls, true];
-  yield ['leafnodes', leafNode.tls, false];
-  yield ['websocket', options.websocket.tls, false];
-  yield ['mqtt', options.mqtt.tls, false];
-  yield ['http_api', options.httpApi.tls, false];
-  yield ['resolver_tls', options.resolverTls, true];
-  for (const { name, tls } of gateway.gateways) yield [`gateway ${name}`, tls, true];
-  for (const [index, { tls }] of leafNode.remotes.entries())
-    yield [`leafnodes remote ${index + 1}`, tls, true];
 }
 
 function validitiesIn(file: string, readFile: ReadFile): Validity[] {

@@ -11,6 +11,7 @@ import type {
   JetStreamOptions,
   LeafNodeOptions,
   Options,
+  OptionUrl,
   RemoteLeafOptions,
   TlsOptions,
 } from '../types.ts';
@@ -143,13 +144,15 @@ function advertiseProblem(name: string, text: string): string | undefined {
 
 /** Certificates may be exchanged, also for those of single clusters, and others be pinned. */
 function gateway(before: GatewayOptions, after: GatewayOptions): string | undefined {
-  const shape = ({ tls, gateways, ...rest }: GatewayOptions) => {
+  const shape = ({ tls, gateways, password: _, otherPasswords: __, ...rest }: GatewayOptions) => {
     const { timeout, map, checkKnownUrls } = fixedTls(tls);
-    const remotes = gateways.map(({ name, urls }) => ({ name, urls }));
+    const remotes = gateways.map(({ name, urls }) => ({ name, urls: urls.map(withoutPassword) }));
     return { ...rest, remotes, timeout, map, checkKnownUrls };
   };
   return unless(isDeepStrictEqual(shape(before), shape(after)));
 }
+
+const withoutPassword = (url: OptionUrl) => ({ ...url, href: '', password: '' });
 
 /** The TLS settings other than certificates, which nats-server mostly keeps for as long as it runs. */
 function fixedTls(tls: TlsOptions | undefined) {

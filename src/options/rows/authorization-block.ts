@@ -10,7 +10,7 @@ import {
   type ParseContext,
   TypeMismatch,
 } from '../read/parse-context.ts';
-import { asMap, asString, readSeconds, warnHighTimeout } from '../read/readers.ts';
+import { asMap, asString, readSeconds, readStrings, warnHighTimeout } from '../read/readers.ts';
 import type { AuthCalloutOptions, Options, Permissions, UserOptions } from '../types.ts';
 import { asChildren, type OptionRow, readEntries, readEntriesInPieces } from './option-row.ts';
 import { permissionRows, readPermissions } from './permissions.ts';
@@ -23,6 +23,8 @@ const namesPerPiece = 4096;
 export interface Authorization {
   user: string;
   password: string;
+  /** Only in `cluster` and `gateway`. */
+  otherPasswords?: string[];
   token: string;
   timeoutSeconds: number;
   proxyRequired: boolean;
@@ -190,6 +192,29 @@ export const authorizationRows: OptionRow<Authorization>[] = [
   ),
 ];
 
+/** Each of them may cost a bcrypt comparison for a login. */
+const otherPasswordsMax = 4;
+
+export const peerAuthorizationRows: OptionRow<Authorization>[] = [
+  ...authorizationRows,
+  {
+    keys: ['other_passwords'],
+    shape: 'strings',
+    ...factsOf({
+      doc: 'Up to four more passwords that the port accepts, plain or as bcrypt hashes, [while the password is changed](CREDENTIALS.md#changing-the-password-of-routes-or-gateways).',
+      secret: true,
+    }),
+    read: (context, node, target) => {
+      const passwords = readStrings(context, node, 'other_passwords') ?? [];
+      if (passwords.includes(''))
+        context.error(node, 'other_passwords has an empty password: remove it from the list');
+      if (passwords.length > otherPasswordsMax)
+        context.error(node, `other_passwords takes at most ${otherPasswordsMax} passwords`);
+      target.otherPasswords = passwords;
+    },
+  },
+];
+
 /**
  * Reads an authorization block. Undefined when a value had a wrong type: the errors are noted then,
  * with the second line that nats-server adds at the place of the block when it goes on without it.
@@ -197,6 +222,7 @@ export const authorizationRows: OptionRow<Authorization>[] = [
 export function* readAuthorization(
   context: ParseContext,
   node: ConfNode,
+  rows = authorizationRows,
 ): Pieces<Authorization | undefined> {
   const authorization: Authorization = {
     user: '',
@@ -211,7 +237,7 @@ export function* readAuthorization(
   };
   const before = context.errors.length;
   try {
-    yield* readEntriesInPieces(context, asMap(node), authorizationRows, authorization);
+    yield* readEntriesInPieces(context, asMap(node), rows, authorization);
   } catch (error) {
     // A bad timeout ends the block at once.
     context.note(error);

@@ -5,7 +5,7 @@ import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { permissionSubjectsProblem } from '../read/permission-subjects.ts';
 import { asString, readStrings, readUrls } from '../read/readers.ts';
 import type { ClusterOptions, Options, Permissions } from '../types.ts';
-import { authorizationRows, readAuthorization } from './authorization-block.ts';
+import { peerAuthorizationRows, readAuthorization } from './authorization-block.ts';
 import {
   advertiseRow,
   compressionRow,
@@ -40,7 +40,7 @@ export function readClusterName(node: ConfNode, kind: 'cluster' | 'gateway'): st
 
 /** Single user of a cluster or gateway; throws for the forms that do not fit there. */
 export function readPeerAuthorization(context: ParseContext, node: ConfNode, block: string) {
-  const read = atOnce(readAuthorization(context, node));
+  const read = atOnce(readAuthorization(context, node, peerAuthorizationRows));
   if (read === undefined) return undefined;
   const refuse = (what: string): never => {
     throw new ConfigError(node, `${block} authorization does not ${what}`);
@@ -48,6 +48,8 @@ export function readPeerAuthorization(context: ParseContext, node: ConfNode, blo
   if (read.users !== undefined) refuse('allow multiple users');
   if (read.token !== '') refuse('support tokens');
   if (read.callout !== undefined) refuse('support callouts');
+  if (read.otherPasswords?.length && read.user === '')
+    refuse('take other_passwords without a user');
   return read;
 }
 
@@ -61,6 +63,7 @@ function readClusterAuthorization(
   if (read === undefined) return;
   cluster.username = read.user;
   cluster.password = read.password;
+  if (read.otherPasswords !== undefined) cluster.otherPasswords = read.otherPasswords;
   cluster.authTimeoutSeconds = read.timeoutSeconds;
   if (read.defaultPermissions === undefined) return;
   checkSubjects(node, read.defaultPermissions);
@@ -109,7 +112,7 @@ export const clusterRows: OptionRow<Options>[] = [
   {
     keys: ['authorization'],
     shape: 'block',
-    children: asChildren(authorizationRows),
+    children: asChildren(peerAuthorizationRows),
     ...factsOf({ doc: 'User and password that routes must present.' }),
     read: readClusterAuthorization,
   },

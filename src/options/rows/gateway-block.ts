@@ -4,7 +4,7 @@ import { goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asString, readUrl, readUrls } from '../read/readers.ts';
 import type { GatewayOptions, RemoteGatewayOptions } from '../types.ts';
-import { authorizationRows } from './authorization-block.ts';
+import { peerAuthorizationRows } from './authorization-block.ts';
 import { readClusterName, readPeerAuthorization } from './cluster-block.ts';
 import { advertiseRow, listenRows, readBlockArray, retryRows, writeRows } from './listen-rows.ts';
 import { asChildren, type OptionRow } from './option-row.ts';
@@ -77,13 +77,14 @@ export const gatewayRows: OptionRow<GatewayOptions>[] = [
   {
     keys: ['authorization'],
     shape: 'block',
-    children: asChildren(authorizationRows),
+    children: asChildren(peerAuthorizationRows),
     ...factsOf({ doc: 'User and password that gateways must present.' }),
     read: (context, node, gateway) => {
       const read = readPeerAuthorization(context, node, 'Gateway');
       if (read === undefined) return;
       gateway.username = read.user;
       gateway.password = read.password;
+      if (read.otherPasswords !== undefined) gateway.otherPasswords = read.otherPasswords;
       gateway.authTimeoutSeconds = read.timeoutSeconds;
     },
   },

@@ -21,6 +21,7 @@ import { inTurns } from '../../platform/work-turns.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { Server } from '../server.ts';
 import { recheckLeafLogin } from './reload-leaf-logins.ts';
+import { checkPeerLogins, renewPeerLogins } from './reload-peer-logins.ts';
 import { logTlsReload, recheckPinnedCerts } from './reload-tls.ts';
 import { refuseWhileStopping, reloadTurns } from './reload-turns.ts';
 
@@ -131,6 +132,7 @@ export async function reloadServer(
   await turns.next();
   const warnings = optionWarnings(next);
   if (next.oidc.length > 0) await server.oidc.load();
+  await checkPeerLogins(server.links, old, next);
   const applyTls = await server.listeners.prepare(next);
   const fields = new Set(changes.map((change) => change.field));
   const accounts = await prepareAccounts(server, next, fields);
@@ -144,6 +146,7 @@ export async function reloadServer(
   const changesLog = [...fields].some((field) => loggingFields.has(field));
   await finishReload(server, [
     ...changes.map((change) => () => apply(server, change, old, around)),
+    () => renewPeerLogins(server.links),
     () => logTlsReload(server, old),
     () => changesLog && reloadLogging(server, around),
     () => server.operatorMode?.reload(next, turns),

@@ -15,6 +15,7 @@ import { type CertificateIdentities, certificateIdentities } from './certificate
 import { checkServerStatus } from './check-server.ts';
 import { HandshakeError, handshakeError } from './handshake-error.ts';
 import { awaitHandshakeTurn } from './handshake-turn.ts';
+import { loadedFiles } from './loaded-files.ts';
 import { chainMax, sentCertificates } from './peer-chain.ts';
 import { certificateAlerts, forgetAlert, turnAway } from './tls-alert.ts';
 import { buildTlsClient, buildTlsServer, describeTls, secureAccepted } from './tls-context.ts';
@@ -55,7 +56,7 @@ export async function secureDialled(
   tls: TlsOptions,
   { serverName, timeoutMs, ocsp }: DialledHandshake,
 ): Promise<{ stream: LateStream; state: TlsState }> {
-  const options = { ...buildTlsClient(tls), socket, serverName };
+  const options = { ...buildTlsClient(tls, loadedFiles.get(tls)), socket, serverName };
   const secured = await connectSecure(options, timeoutMs);
   try {
     if (secured.destroyed) throw new HandshakeError('EOF', 'ECONNRESET', false);

@@ -59,7 +59,7 @@ const anyPurpose = '2.5.29.37.0';
 const purposes = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' };
 
 /** Who names purposes, on the way from the authority, allows this one or any. */
-function serves(chain: readonly Certificate[], role: PeerRole): boolean {
+export function serves(chain: readonly Certificate[], role: PeerRole): boolean {
   return chain.every(
     ({ rules }) =>
       rules.purposes.length === 0 ||

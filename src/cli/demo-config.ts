@@ -11,7 +11,7 @@ export const demoNames = ['n1', 'n2', 'n3'] as const;
 
 export function demoConfig(index: number, { client, http, cluster }: DemoPorts): string {
   const name = demoNames[index];
-  const routes = demoNames.map((_, i) => `"nats://127.0.0.1:${cluster + i}"`);
+  const routes = demoNames.map((_, i) => `"nats://route:route@127.0.0.1:${cluster + i}"`);
   return `server_name: ${name}
 listen: "127.0.0.1:${client + index}"
 http: "127.0.0.1:${http + index}"
@@ -24,6 +24,7 @@ jetstream { store_dir: "${name}" }
 cluster {
   name: demo
   listen: "127.0.0.1:${cluster + index}"
+  authorization { user: route, password: route }
   routes: [${routes.join(', ')}]
 }
 

@@ -15,6 +15,7 @@ ensureTool('nats', 'github.com/nats-io/natscli/nats@v0.5.0');
 test('the page and the doctor show the plan, and its commands spread the load', async (t) => {
   const site = new Site(t);
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd'], {
+    hasRouteLogin: true,
     own: (index) => `${tagged.own(index)}\nmonitor_cluster: true`,
   });
   // The threads only claim to be busy, so that other tests keep their processor.

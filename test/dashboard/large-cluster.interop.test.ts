@@ -34,6 +34,7 @@ function watch(client: JsClient): () => Promise<number> {
 
 test('thousands of streams and consumers that are all stuck freeze neither page nor servers', async (t) => {
   const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'tnatsd', 'nats-server'], {
+    hasRouteLogin: true,
     own: (index) => (index === 2 ? '' : 'monitor_cluster: true, stalled_after: 1s'),
   });
   const client = await cluster.connect();

@@ -1,9 +1,11 @@
 /** Findings about lost data and lost redundancy, and the healthy states that look like findings, on simulated servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { dismissLossesSubject } from '../../src/jetstream/recovery/recovery-protocol.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { withStream } from '../replication/healing-steps.ts';
+import { lossesOf } from '../replication/loss-steps.ts';
 import { addConsumer, addStream } from '../replication/meta-steps.ts';
 import { copyStore, damageFile, filesOfKind } from '../sim/replication/damage.ts';
 import { findingsOf } from './sim-findings.ts';
@@ -30,6 +32,8 @@ test('a stream that a rescue has left with one copy is a finding until servers a
   await cluster.sleep(2000);
   for (const peer of ['n2', 'n3']) await system.api('SERVER.REMOVE', { peer });
   await cluster.leaderOf('S');
+  assert.deepEqual(await lossesOf(cluster), ['possible_loss ', 'possible_loss S']);
+  await system.request(dismissLossesSubject, '');
   await causesOn(cluster, n1);
   await cluster.sleep(10_000);
   assert.deepEqual(await causesOn(cluster, n1), ['The stream A > S has only 1 of its 3 replicas.']);

@@ -19,6 +19,7 @@ const oddName = '<b&"\u001b[31m\u202e';
 
 test('a cluster of three', async (t) => {
   const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'tnatsd', 'tnatsd'], {
+    hasRouteLogin: true,
     own: (index) => `server_tags: [n${index + 1}], stalled_after: 1s`,
   });
   const [n1, n2, n3] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];

@@ -11,6 +11,7 @@ const [loads, moves] = ['Load and storage', 'Moves in progress'].map(
 
 test('the page shows what each server does and holds, and a move for as long as it lasts', async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd'], {
+    hasRouteLogin: true,
     jetstream: 'max_file_store: 1GB\nmax_memory_store: 64MB',
     own: (index) => `${tagged.own(index)}\nmonitor_cluster: ${index === 0}`,
   });

@@ -1,4 +1,5 @@
 /** /findings of a simulated server, which has no monitoring port. */
+import type { Finding } from '../../src/monitor/findings/finding.ts';
 import {
   buildFindings,
   type FindingsDocument,
@@ -7,10 +8,21 @@ import { Inspection } from '../../src/monitor/findings/inspection.ts';
 import type { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 
+/** The harness gives routes no login unless a test asks for one, so `port_open` is true of every cluster with its usual accounts. */
+class HarnessInspection extends Inspection {
+  override findingsOf(...args: Parameters<Inspection['findingsOf']>): Finding[] {
+    const hasUsualAccounts = this.context.options.noAuthUser === 'a';
+    return super
+      .findingsOf(...args)
+      .filter(({ kind }) => kind !== 'port_open' || !hasUsualAccounts);
+  }
+}
+
 const inspections = new WeakMap<object, Inspection>();
 
 export function inspectionOf({ program }: SimJsNode): Inspection {
-  if (!inspections.has(program!)) inspections.set(program!, new Inspection(program!['context']));
+  if (!inspections.has(program!))
+    inspections.set(program!, new HarnessInspection(program!['context']));
   return inspections.get(program!)!;
 }
 

@@ -1,4 +1,4 @@
-/** The steps of docs/SECURITY.md for renewing a certificate and changing the CA, and what goes wrong in them, on real processes. */
+/** The steps of docs/CREDENTIALS.md for renewing a certificate and changing the CA, and what goes wrong in them, on real processes. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';

@@ -5,6 +5,7 @@ import { StreamApplier } from '../../src/jetstream/replication/stream/stream-app
 import { grow } from '../replication/balance-world.ts';
 import { streamReplicaOf } from '../replication/harness/replica-of.ts';
 import { patchesOf, streamOn } from '../replication/healing-steps.ts';
+import { repair } from '../replication/loss-steps.ts';
 import { addConsumer, backUp, restore } from '../replication/meta-steps.ts';
 import { copyStore, damageFile, filesOfKind } from '../sim/replication/damage.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
@@ -95,6 +96,8 @@ test('the server of an offline consumer is started, or removed when it is lost',
     /remove it from the cluster.*delivers its messages again/,
   );
   await remove(operator, node.name);
+  const { server } = await operator.reads('possible_loss', /dismiss the finding/);
+  await repair(cluster, cluster.node(server!), 'S', 'accept');
   await operator.seesNoFinding();
   const done = operator.work();
   await cluster.sleep(2000);

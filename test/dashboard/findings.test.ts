@@ -225,7 +225,10 @@ test('pulls that are refused stall a consumer; a minute after the last one, nobo
 });
 
 test('a server in lame duck mode is one warning: it is not unhealthy, and its replicas are not behind', async () => {
-  const cluster = await SimJsCluster.start({ own: () => 'lame_duck_grace_period: 90s' });
+  const cluster = await SimJsCluster.start({
+    hasRouteLogin: true,
+    own: () => 'lame_duck_grace_period: 90s',
+  });
   const n3 = cluster.node('n3');
   await addStream(cluster.client(), 'S');
   await addConsumer(cluster.client(), 'S', 'c');

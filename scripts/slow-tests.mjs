@@ -14,6 +14,8 @@ export const slowTests = [
   'jetstream/memory-limit.test.ts',
   'file/length-sums.test.ts',
   'recovery/full-disks.test.ts',
+  'security/credentials-change.test.ts',
+  'cluster/password-change.test.ts',
   'recovery/advice.test.ts',
   'recovery/dead-space.test.ts',
   'file/space-bound.test.ts',

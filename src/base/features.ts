@@ -4,6 +4,7 @@
  *
  * 1. The header `Tnatsd-Features` of STATSZ lists `features`. Each server with replicated JetStream sends it (events/statsz-broadcast.ts).
  * 2. `tnatsd_sender` in the INFO of a route or gateway says that the server checks sender headers (cluster/peer.ts).
+ *    `tnatsd_relogin` there says that it takes a new password on an open connection, which needs no JetStream (cluster/peer-claims.ts).
  * 3. A response on `$SYS.MQTT.TNATSD.FORM` says that a server of the cluster knows MQTT consumers with several filters. Its payload
  *    says how the server publishes held messages of QoS 2 (mqtt/other-servers.ts).
  * 4. `_tnatsd_` in the name of a consumer of retained messages says the first of these for servers behind gateways and leaf nodes

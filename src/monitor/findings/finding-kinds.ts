@@ -212,7 +212,7 @@ export const findingKinds = {
     severity: 'critical',
     title: 'certificate expired',
     about: 'servers',
-    when: 'A loaded certificate has expired, or every authority in a `ca_file` has. [Renew it](SECURITY.md#renewing-a-certificate). In `/metrics` it also counts as `certificate_ends`',
+    when: 'A loaded certificate has expired, or every authority in a `ca_file` has. [Renew it](CREDENTIALS.md#renewing-a-certificate). In `/metrics` it also counts as `certificate_ends`',
     alert: {
       summary: `A TLS certificate of ${server} has expired, so new connections fail`,
       description: 'Renew the certificate, and reload the server.',
@@ -222,7 +222,7 @@ export const findingKinds = {
     severity: 'warning',
     title: 'reload failed',
     about: 'servers',
-    when: 'The last reload failed. The log has the reason. The finding stays until a reload succeeds or the server restarts',
+    when: 'The last reload failed, or changed certificate files were refused. The log has the reason. The finding stays until a reload succeeds, those files are corrected, or the server restarts',
     alert: {
       summary: `The last reload of ${server} failed`,
       description: 'Read the reason in the log of that server, correct it, and reload again.',

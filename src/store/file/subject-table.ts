@@ -153,7 +153,8 @@ export class SubjectTable {
     const first = index.firstSequence(entry);
     if (sequence === first) return this.firstSize(entry);
     if (sequence === index.lastSequence(entry)) return this.lastSize(entry);
-    return lists.seek(this.list(entry), first, sequence) === sequence ? lists.foundSize() : 0;
+    const found = lists.seek(this.list(entry), first, sequence);
+    return found > 0 && found === sequence ? lists.foundSize() : 0;
   }
 
   /** The last message of a known subject up to a sequence; 0: there is none. */

@@ -31,6 +31,7 @@ const layers = {
   mqtt: 10,
   http: 10,
   monitor: 10,
+  rights: 10,
   server: 11,
   cli: 12,
   dashboard: 12,

@@ -10,10 +10,10 @@
  * The thread starts with the first comparison.
  */
 
-import source from 'worker:./bcrypt-worker.ts';
 import { createHmac } from 'node:crypto';
 import type { Random } from '../platform/clock.ts';
 import type { WorkerLink, Workers } from '../platform/worker.ts';
+import { loadBcryptWorker } from './late-bcrypt.ts';
 import { LoginQueue, type WaitingLogin } from './login-queue.ts';
 import { normalizeBcrypt } from './password.ts';
 
@@ -129,7 +129,7 @@ export class BcryptChecker implements PasswordChecker {
   }
 
   private startWorker(): WorkerLink {
-    return this.workers.start(source, {
+    return this.workers.start(loadBcryptWorker(), {
       onMessage: (message) => this.onAnswer(message === true),
       onExit: () => {
         this.worker = undefined;

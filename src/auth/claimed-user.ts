@@ -52,7 +52,7 @@ export function claimedUser(
     name: claims.sub,
     nkey: claims.sub,
     account: account.name,
-    permissions: kept && new PermissionSet(kept),
+    permissions: kept && new PermissionSet(kept, claims.name),
     limits: { subs: nats.subs, payload: nats.payload, data: nats.data },
     expiresMs: facts.expiresMs,
     issuerKey: nats.issuer_account === '' ? '' : claims.iss,

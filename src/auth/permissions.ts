@@ -12,11 +12,15 @@
  *   deny entry is accepted. What it must not receive is dropped at delivery: see `denyFilterFor`.
  * - `allow_responses` without a publish allow list turns the blanket allow off. The permits
  *   themselves belong to a connection: see response-permits.ts.
+ *
+ * For a user with rights (rights.ts), an absent allow list allows nothing but the user's inboxes.
  */
 import { subjectsCollide } from '../subject/match.ts';
 import { hasWildcard, wireSubject } from '../subject/tokens.ts';
 import { isValidSubject, systemQueue } from '../subject/validate.ts';
+import { loadRights } from './late-rights.ts';
 import { type Pattern, PatternSet, queueMatches } from './pattern-set.ts';
+import type { Rights } from './rights.ts';
 import { VerdictCache } from './verdict-cache.ts';
 
 export interface SubjectPermissionInput {
@@ -37,6 +41,9 @@ export interface PermissionsInput {
   readonly subscribe: SubjectPermissionInput | undefined;
   readonly response: ResponsePermissionInput | undefined;
 }
+
+/** How the entries begin that are rights, and not subjects. */
+export const rightPrefix = '$RIGHT.';
 
 /** The permissions, and publishing to `subject` denied. */
 export function denyPublish(
@@ -89,6 +96,8 @@ export class PermissionSet {
   readonly source: PermissionsInput;
   /** Defaults filled in; undefined without `allow_responses`. */
   readonly response: ResponsePermissionInput | undefined;
+  /** Undefined for a user without rights. */
+  readonly rights: Rights | undefined;
   private readonly publishAllow: PatternSet | undefined;
   private readonly publishDeny: PatternSet | undefined;
   private readonly subscribeAllow: PatternSet | undefined;
@@ -96,16 +105,27 @@ export class PermissionSet {
   private publishCache: VerdictCache | undefined;
   private readonly filters = new Map<string, DeliveryFilter>();
 
-  /** Throws InvalidPermission. */
-  constructor(source: PermissionsInput) {
+  /** `userName` fills `{{name()}}` for a user with rights. Throws InvalidPermission. */
+  constructor(given: PermissionsInput, userName = '') {
+    const hasRights = given.publish?.allow?.some((entry) => entry.startsWith(rightPrefix));
+    const rights = hasRights ? loadRights().readRights(given, userName) : undefined;
+    const source = rights?.source ?? given;
+    this.rights = rights;
     const { publish, subscribe, response } = source;
     this.source = source;
     this.response = response && withDefaults(response);
-    this.publishAllow = publishPatterns(nonEmpty(publish?.allow) ?? (response ? [] : undefined));
+    this.publishAllow = publishPatterns(
+      rights?.publishable ?? nonEmpty(publish?.allow) ?? (response ? [] : undefined),
+    );
     this.publishDeny = publishPatterns(nonEmpty(publish?.deny));
-    this.subscribeAllow = patterns(nonEmpty(subscribe?.allow));
+    this.subscribeAllow = patterns(nonEmpty(subscribe?.allow) ?? (rights && []));
     this.subscribeDeny = patterns(nonEmpty(subscribe?.deny));
     this.publishCache = undefined;
+  }
+
+  /** It has rights or denials, which also apply to stored data. */
+  get needsGuard(): boolean {
+    return (this.rights ?? this.publishDeny ?? this.subscribeDeny) !== undefined;
   }
 
   /** Without regard to response permits. `subject` is a latin1 string of the subject's bytes. */
@@ -131,7 +151,7 @@ export class PermissionSet {
 
   /** `queue` is empty for a plain subscription. */
   canSubscribe(subject: string, queue = ''): boolean {
-    if (this.subscribeAllow) {
+    if (this.subscribeAllow && !this.rights?.isPrivateInbox(subject)) {
       const { plain, queues } = this.subscribeAllow.match(subject, true);
       const named = queue !== '' && queues.length > 0;
       if (named ? !queueMatches(queue, queues) : !plain) return false;

@@ -45,7 +45,7 @@ export class KnownUser {
       ...plainUser(input.username || input.nkey),
       nkey: input.nkey,
       account,
-      permissions: permissions && new PermissionSet(permissions),
+      permissions: permissions && new PermissionSet(permissions, input.username || input.nkey),
       expiresMs: input.connectionDeadline,
       quota: quotaOf(input),
     };

@@ -281,6 +281,18 @@ const details: Record<CommandName, Omit<CommandRow, 'name' | 'synopsis' | 'doc'>
     exitCodes:
       '0 accepted, 1 refused, 2 invalid command or configuration, 3 the keys could not be fetched',
   },
+  permissions: {
+    details:
+      'Without a subject, it lists the rules of the user. With one, it decides a message or request to that subject. It needs no running server.',
+    flags: [
+      flag('-c, --config <file>', 'The configuration file with the user'),
+      flag('--user <name>', 'The name or public nkey of the user'),
+      flag('--creds <file>', 'Instead of -c and --user: a file with the JWT of a user'),
+      flag('--subscribe', 'Decide a subscription to the subject'),
+    ],
+    exitCodes:
+      '0 allowed, 1 refused, 2 invalid command or configuration, 3 it depends on a stream or consumer',
+  },
   offload: {
     flags: [flag('-c, --config <file>', 'The configuration file with the offload block')],
     verbs: [

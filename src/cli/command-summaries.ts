@@ -52,6 +52,11 @@ export const commandSummaries = [
     doc: 'Explain why the OpenID Connect token on standard input is accepted or refused',
   },
   {
+    name: 'permissions',
+    synopsis: '[options] [<subject> [<body>]]',
+    doc: 'Show what a user may do, or which rule decides a request',
+  },
+  {
     name: 'offload',
     synopsis: '<command> -c <file>',
     doc: 'Test the S3 bucket of the offload block, list the streams in it, or restore or discard one',

@@ -31,6 +31,7 @@ const commandLoaders: Record<CommandName, () => Promise<Command>> = {
   repair: async () => (await import('./repair/repair-command.ts')).repairCommand,
   declarations: async () => (await import('./declarations-command.ts')).declarationsCommand,
   oidc: async () => (await import('./oidc-command.ts')).oidcCommand,
+  permissions: async () => (await import('./permissions-command.ts')).permissionsCommand,
   offload: async () => (await import('./offload/offload-command.ts')).offloadCommand,
   completion: async () => (await import('./completion.ts')).completionCommand,
   man: async () => (await import('./man-page.ts')).manCommand,

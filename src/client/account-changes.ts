@@ -9,11 +9,12 @@ import type { Account } from '../account/account.ts';
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
 import { isRevoked } from '../auth/jwt/revocations.ts';
 import { signersOf } from '../auth/jwt/trust.ts';
-import { PermissionSet } from '../auth/permissions.ts';
+import { PermissionSet, type PermissionsInput } from '../auth/permissions.ts';
 import { ResponsePermits } from '../auth/response-permits.ts';
 import { excessLeafNodes } from '../connection/account-members.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import { type Connection, type ConnectionKind, connectionKinds } from '../connection/connection.ts';
+import { usePermissions } from '../connection/login-result.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
 import type { AnyClient } from './any-client.ts';
 
@@ -123,28 +124,37 @@ function alteredKeys(claims: AccountClaims, before: AccountClaims | undefined): 
   return altered;
 }
 
+interface DefaultPermissions {
+  readonly source: PermissionsInput | undefined;
+  /** For all users, unless it has rights, which may depend on the user's name. */
+  readonly set: PermissionSet | undefined;
+}
+
 /** New default permissions (none: everything is allowed); undefined when they are as before. */
 function changedPermissions(
   account: Account,
   before: AccountClaims | undefined,
-): { set: PermissionSet | undefined } | undefined {
+): DefaultPermissions | undefined {
   const now = account.claims?.nats.default_permissions;
   if (before === undefined || isDeepStrictEqual(now, before.nats.default_permissions)) {
     return undefined;
   }
   const source = account.spec?.defaultPermissions;
-  return { set: source && new PermissionSet(source) };
+  return { source, set: source && new PermissionSet(source) };
 }
 
 /** For users whose own JWT says nothing of permissions. */
 function adoptPermissions(
   connection: Connection,
-  { set }: { set: PermissionSet | undefined },
+  { set, source }: DefaultPermissions,
   clientOf: ClientOf,
 ): void {
   if (connection.user?.accountPermissions !== true) return;
   const keepsReplies = isDeepStrictEqual(connection.permissions?.response, set?.response);
-  connection.permissions = set;
+  usePermissions(
+    connection,
+    set?.rights ? new PermissionSet(source!, connection.user.nameTag) : set,
+  );
   if (!keepsReplies) connection.responses = ResponsePermits.for(set, connection.host.clock);
   clientOf(connection)?.dropForbidden();
 }

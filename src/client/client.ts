@@ -284,6 +284,11 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     if (this.traceIn) tracePayload(connection, msg, '<<-');
     if (!this.mayPublish(msg)) return;
     if (connection.verbose) connection.sendOk();
+    if (connection.guard === null || connection.guard.admits(msg, this)) this.sendAdmitted(msg);
+  }
+
+  sendAdmitted(msg: InboundMsg): void {
+    const { connection } = this;
     if (connection.measured !== null) this.tellHalf(msg);
     if (connection.waysBack !== null && this.answer(msg)) return;
     let matched = this.lastMatched;
@@ -355,6 +360,8 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     const allowed =
       !isReservedPublish(buffer, subjectStart, subjectEnd, system) &&
       (permissions === undefined ||
+        // The guard checks everything for a user with rights.
+        permissions.rights !== undefined ||
         permissions.canPublishBytes(buffer, subjectStart, subjectEnd) ||
         this.usePermit(msg.subject()));
     if (!allowed) {

@@ -9,7 +9,7 @@ import { goQuote } from '../base/go-quote.ts';
 import type { Connection } from '../connection/connection.ts';
 import { leaveInTurns } from '../subject/leave-in-turns.ts';
 import { InvalidSubjectError } from '../subject/sublist.ts';
-import { Subscription } from '../subject/subscription.ts';
+import { Subscription, type SubscriptionFilter } from '../subject/subscription.ts';
 import { parseSize } from '../wire/client-parser.ts';
 import { protocolErrors, quotedErrors } from '../wire/protocol-errors.ts';
 import { quoteSubject } from './quote-subject.ts';
@@ -69,7 +69,7 @@ export class ClientSubscriptions {
       connection.sendErr(protocolErrors.invalidSubject.text);
       return false;
     }
-    sub.filter = connection.permissions?.denyFilterFor(subject, queue) ?? null;
+    sub.filter = filterFor(connection, subject, queue);
     connection.subs.set(sid, sub);
     for (const shadow of addShadows(connection.account, sub)) {
       const exporter = (shadow.imported as StreamImport).account.name;
@@ -130,7 +130,7 @@ export class ClientSubscriptions {
     const removed: { sub: Subscription; text: string; log: string }[] = [];
     for (const sub of connection.subs.values()) {
       const { subject, queue, sid } = sub;
-      sub.useFilter(connection.permissions?.denyFilterFor(subject, queue) ?? null);
+      sub.useFilter(filterFor(connection, subject, queue));
       if (clientMaySubscribe(connection.permissions, subject, queue)) continue;
       const text = `${quotedErrors.subscribe(subject, queue)} (sid ${quoteSubject(sid)})`;
       const group = queue === '' ? '' : ` using queue ${quoteSubject(queue)}`;
@@ -140,6 +140,16 @@ export class ClientSubscriptions {
     }
     return removed;
   }
+}
+
+/** What a subscription must not receive, although it is allowed. */
+export function filterFor(
+  { permissions, guard }: Connection,
+  subject: string,
+  queue: string,
+): SubscriptionFilter | null {
+  const base = permissions?.denyFilterFor(subject, queue);
+  return (guard === null ? base : guard.filterFor(subject, base)) ?? null;
 }
 
 /** Splits like nats-server: blanks, tabs, CR and LF separate, repeated ones count once. */

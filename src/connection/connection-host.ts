@@ -11,6 +11,7 @@ import type { CloseReason } from './close-reason.ts';
 import type { Connection } from './connection.ts';
 import type { Faults } from './faults.ts';
 import type { FlushQueue } from './flush-queue.ts';
+import type { Guard } from './guard.ts';
 import { type ByKind, emptyByKind } from './kind-counts.ts';
 
 /** Server-wide counters; plain fields, read by monitoring. */
@@ -88,6 +89,8 @@ export interface ConnectionHost {
    * if that account has reached its connection limit.
    */
   bindAccount(connection: Connection, accountName: string): BindResult;
+  /** For the permissions that the connection has now. Null if they need none after all. */
+  guardOf(connection: Connection): Guard | null;
   /** The connection is closed for the server; called once, before its socket ends. */
   onConnectionClosed(connection: Connection, reason: CloseReason): void;
   /** The first CONNECT of a client was accepted. */

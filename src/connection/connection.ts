@@ -30,6 +30,7 @@ import { encodeErr, protocolErrors } from '../wire/protocol-errors.ts';
 import { type CloseReason, closeReasons, closesWithoutFlush } from './close-reason.ts';
 import type { ConnectionHost } from './connection-host.ts';
 import type { Dialect } from './dialect.ts';
+import type { Guard } from './guard.ts';
 import { type ConnectionKind, connectionKinds, idNames, kindNames } from './kinds.ts';
 import type { Throttle } from './limits/throttle.ts';
 import type { Link } from './link.ts';
@@ -65,6 +66,8 @@ export class Connection {
   options: ConnectOptions = defaultConnectOptions();
   /** Undefined: everything is allowed. */
   permissions: PermissionSet | undefined;
+  /** Null unless the permissions have denials or rights. */
+  guard: Guard | null = null;
   /** `allow_responses`: replies this connection may publish to for a while. */
   responses: ResponsePermits | undefined;
   /** Where its answers to requests of other clusters go; null when it got none. */

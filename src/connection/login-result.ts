@@ -1,5 +1,6 @@
 /** Applies the result of an authentication to the connection of a client or leaf node. */
 import type { AuthFailure, AuthResult, AuthUser } from '../auth/auth-user.ts';
+import type { PermissionSet } from '../auth/permissions.ts';
 import { ResponsePermits } from '../auth/response-permits.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
 import { loggedUser } from './auth-request.ts';
@@ -16,9 +17,17 @@ export function rememberCredentials(connection: Connection, { adopt, proxyKey }:
 
 /** Applies the user's permissions and expiry to a connection that is bound to the user's account. */
 export function useUser(connection: Connection, user: AuthUser): void {
-  connection.permissions = user.permissions;
+  usePermissions(connection, user.permissions);
   connection.responses = ResponsePermits.for(user.permissions, connection.host.clock);
   if (user.expiresMs !== undefined) connection.startExpiryTimer(user.expiresMs);
+}
+
+export function usePermissions(
+  connection: Connection,
+  permissions: PermissionSet | undefined,
+): void {
+  connection.permissions = permissions;
+  connection.guard = permissions?.needsGuard ? connection.host.guardOf(connection) : null;
 }
 
 /** Refuses a connection because its user has reached the connection limit. */

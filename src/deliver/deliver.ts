@@ -337,6 +337,7 @@ export class Deliverer implements Courier {
       (sub.imported !== null && isSmuggled(sub.imported, passage.msg))
     )
       return notDelivered.publishDenied;
+    if (to.kind === leaf && to.guard?.withholds(passage.msg)) return notDelivered.publishDenied;
     if (!fitsPeerLine(passage.msg.subjectBytes, to.host.options)) return notDelivered.tooLong;
     if (out.crowded && from !== null && !this.waitFor(from, to)) return notDelivered.notStalled;
     const msg = to.kind === leaf ? this.forLeaf(to, passage.msg) : passage.msg;
@@ -502,8 +503,8 @@ export class Deliverer implements Courier {
     const { filter } = sub;
     if (sub.role === roles.imported) {
       if (this.throughService) return false;
-      if (filter?.denies(shownSubject(sub, msg))) return false;
-    } else if (filter?.deniesBytes(msg.buffer, msg.subjectStart, msg.subjectEnd)) return false;
+      if (filter?.denies(shownSubject(sub, msg), msg)) return false;
+    } else if (filter?.deniesBytes(msg.buffer, msg.subjectStart, msg.subjectEnd, msg)) return false;
     if (out.crowded && from !== null && !this.waitFor(from, to)) return false;
     if (to.dialect !== null) return this.deliverInDialect(from, to, sub, msg);
     sub.delivered++;

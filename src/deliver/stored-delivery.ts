@@ -90,14 +90,14 @@ export class StoredDelivery {
       if (way !== '') return this.respond(to, way, msg, String(reply), shown);
     }
     const known = this.knownSingle(to);
-    if (known !== null && this.isPlain(known, msg, shown)) {
+    if (known !== null && this.isPlain(known, msg, reply, shown)) {
       return this.append(known, to, msg, reply, shown);
     }
     const matched = this.match(to);
     let count = 0;
     if (this.deliverer.reaches(matched)) {
       const single = this.singleReceiver(matched);
-      if (single !== null && this.isPlain(single, msg, shown)) {
+      if (single !== null && this.isPlain(single, msg, reply, shown)) {
         this.remember(to, single);
         count = this.append(single, to, msg, reply, shown);
       } else count = this.deliverGenerally(to, matched, msg, reply, shown);
@@ -175,8 +175,14 @@ export class StoredDelivery {
   }
 
   /** A client's subscription that needs nothing special. */
-  private isPlain(sub: Subscription, msg: StoredMsg, shown: Shown | undefined): boolean {
-    if (sub.role !== roles.client || sub.max > 0 || sub.filter !== null) return false;
+  private isPlain(
+    sub: Subscription,
+    msg: StoredMsg,
+    reply: string | NumberedReply,
+    shown: Shown | undefined,
+  ): boolean {
+    if (sub.role !== roles.client || sub.max > 0) return false;
+    if (sub.filter !== null && !sub.filter.passesStored?.(msg, reply)) return false;
     const to = sub.owner as Connection;
     if (to.outbound.closed || to.responses !== undefined || to.trace || to.dialect !== null)
       return false;

@@ -71,7 +71,10 @@ export class HttpClient extends Client implements Dialect {
 
   /** For a choice between two ways to do something. `publishMessage` has the last word. */
   hasPublishPermission(subject: string): boolean {
-    return this.connection.permissions?.canPublish(subject) !== false;
+    const { permissions } = this.connection;
+    return permissions?.rights
+      ? !this.isDenied(subject)
+      : permissions?.canPublish(subject) !== false;
   }
 
   /** A stored header block out of the payload of `response`, without a sender that this server cannot vouch for. */

@@ -100,6 +100,6 @@ function statusOfJetStream(code: number, errCode: number): ErrorStatus {
   if (wrongLastSequence.has(errCode) || errCode === wrongStream || errCode === wrongLastId)
     return 409;
   if (errCode === messageTooLarge || errCode === headerTooLarge) return 413;
-  if (code === 404 || code === 409 || code === 429) return code;
+  if (code === 403 || code === 404 || code === 409 || code === 429) return code;
   return code >= 400 && code < 500 ? 400 : 503;
 }

@@ -80,7 +80,7 @@ function afterStatus(message: Message, request: Pull, count: number): Pull | und
   const allowed = Number(/^Exceeded MaxRequestMaxBytes of (\d+)/.exec(description)?.[1]);
   if (allowed < request.bytesMax) return { ...request, bytesMax: allowed };
   if (status === 503) throw noResponders();
-  if (status === 400) throw new HttpError(400, description);
+  if (status === 400 || status === 403) throw new HttpError(status, description);
   const mayPass = description === 'Leadership Change' || description === 'Server Shutdown';
   throw new HttpError(mayPass ? 503 : 409, description);
 }

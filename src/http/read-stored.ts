@@ -63,7 +63,8 @@ async function directly(call: Call, stream: string, subject: string, seq?: numbe
     ? call.request(`${api}.${subject}`, Buffer.alloc(0))
     : call.request(api, jsonBytes({ seq })));
   if (response.status === 404) return undefined;
-  if (response.status !== 0) throw new HttpError(503, response.description);
+  if (response.status !== 0)
+    throw new HttpError(response.status === 403 ? 403 : 503, response.description);
   const added = (name: string): string =>
     response.fields.findLast((field) => field[0] === name)?.[1] ?? '';
   const fields = response.fields.filter(([name]) => !addedByDirectGet.test(name));

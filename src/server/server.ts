@@ -31,6 +31,7 @@ import {
 } from '../connection/connection-host.ts';
 import { Faults } from '../connection/faults.ts';
 import { FlushQueue } from '../connection/flush-queue.ts';
+import type { Guard } from '../connection/guard.ts';
 import { ClientLimits } from '../connection/limits/client-limits.ts';
 import { RateCounter } from '../connection/rate-counter.ts';
 import type {
@@ -78,6 +79,7 @@ import {
   usesRemoteJetStream,
 } from './logins/account-rules.ts';
 import { Authentication } from './logins/authentication.ts';
+import { loadGuard } from './logins/late-guard.ts';
 import { LateOidc } from './logins/late-oidc.ts';
 import { isOperatorMode, loadOperatorMode } from './logins/late-operator.ts';
 import type { OperatorMode } from './logins/operator-mode.ts';
@@ -542,6 +544,10 @@ export class Server implements ClusterHost, ClientListenerHost {
       this.events?.onMembersChanged(account);
     }
     return 'ok';
+  }
+
+  guardOf(connection: Connection): Guard | null {
+    return loadGuard().guardOf(connection, this.deliverer);
   }
 
   mayLog(line: string): boolean {

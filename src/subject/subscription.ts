@@ -55,10 +55,12 @@ export type InternalCallback = (
  */
 export type MessageSink = (from: object | null, msg: object) => boolean;
 
-/** Says which of the matching subjects this subscription must not see (permissions). */
+/** Says which of the matching messages this subscription must not see (permissions). The objects are typed by the layers above. */
 export interface SubscriptionFilter {
-  denies(subject: string): boolean;
-  deniesBytes(buffer: Uint8Array, start: number, end: number): boolean;
+  denies(subject: string, msg?: object): boolean;
+  deniesBytes(buffer: Uint8Array, start: number, end: number, msg?: object): boolean;
+  /** True if a stored message with this reply subject needs no other check. */
+  passesStored?(stored: object, reply: object | string): boolean;
 }
 
 /** What an imported stream looks like in the importing account. */

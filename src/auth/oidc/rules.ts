@@ -48,7 +48,7 @@ export function applyRules(
     const user: AuthUser = {
       ...plainUser(name),
       account: rule.account,
-      permissions: permissions && new PermissionSet(permissions),
+      permissions: permissions && new PermissionSet(permissions, name),
       expiresMs: connectionEndMs(token, provider, nowMs),
       verifiedToken: token.text,
       quota: quotaOf(rule),

@@ -165,6 +165,7 @@ export class FakeEventsHost implements EventsHost {
         this.connections.delete(connection.id);
         this.events.onDisconnected(connection, reason);
       },
+      guardOf: () => null,
       onConnected() {},
     };
     this.events = new SystemEvents(this, this.deliverer);

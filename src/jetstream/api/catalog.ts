@@ -19,6 +19,7 @@ export interface Catalog {
   restoreStream(call: ApiCall, config: StreamConfig, state: GoStructValue): Handled;
   createConsumer(call: ApiCall, request: ConsumerCreateRequest): Handled;
   deleteConsumer(call: ApiCall, stream: string, name: string): Handled;
+  consumerConfig(call: ApiCall, stream: string, name: string): ConsumerConfig;
   /** Resolves with the new configuration when it holds; with undefined when that is not known in time. */
   changeConsumer(
     call: ApiCall,

@@ -29,6 +29,7 @@ import { ApiCall, advisedClient } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { apiHandlers } from './api-table.ts';
 import type { Catalog } from './catalog.ts';
+import { changeLineOf } from './change-log.ts';
 import { localCatalog } from './local-catalog.ts';
 import { RequestPace } from './request-pace.ts';
 
@@ -56,6 +57,7 @@ export class ApiDispatch {
   private readonly patterns: { pattern: string; words: number; handler: ApiHandler }[] = [];
   private waitingChanges = 0;
   private readsUnderWay = 0;
+  private lastChange = { line: '', atMs: 0 };
 
   /** Of two handlers for one subject the first counts. */
   constructor(js: JetStream, catalog = localCatalog, handlers = apiHandlers) {
@@ -220,7 +222,9 @@ export class ApiDispatch {
       const refused = refusal ?? this.refusalOf(account);
       if (refused !== undefined) throw refused;
       begun = true;
+      const line = changeLineOf(handler, call, this.catalog);
       members = await handler.handle(call, this.catalog);
+      if (line !== undefined && !(members && 'error' in members)) this.logChange(line);
     } catch (error) {
       if (error instanceof LeftToSuccessor) this.repeat(request);
       if (error instanceof LeadershipLost) return;
@@ -239,6 +243,15 @@ export class ApiDispatch {
     this.send(request, json, call.responseHeader);
     if (!unseen) this.audit(request, json);
     call.afterwards?.();
+  }
+
+  /** A client that empties a bucket purges once for each key. */
+  private logChange(line: string): void {
+    const { logger, clock } = this.js.host;
+    const nowMs = clock.monotonicMs();
+    if (line === this.lastChange.line && nowMs - this.lastChange.atMs < 1000) return;
+    this.lastChange = { line, atMs: nowMs };
+    logger.notice(line);
   }
 
   /** Sends a request to all servers again, with its sender and reply subject. During a handover it waits in the hold. */

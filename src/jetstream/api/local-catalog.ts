@@ -79,6 +79,8 @@ export const localCatalog: Catalog = {
     return { success: true };
   },
 
+  consumerConfig: (call, stream, name) => requestedConsumer(call, stream, name).config,
+
   async changeConsumer(call, stream, name, change) {
     const consumer = requestedConsumer(call, stream, name);
     const config = change(consumer.config);

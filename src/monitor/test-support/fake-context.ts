@@ -107,6 +107,7 @@ export class FakeContext implements MonitorContext {
       shuttingDown: false,
       copyInfo: () => this.info(),
       onConnectionClosed() {},
+      guardOf: () => null,
       onConnected() {},
       clusterName: '',
       serverName: 'fake',

@@ -91,8 +91,8 @@ export function mayPublish(connection: Connection, message: Message): boolean {
 
 /** It uses up one of `responses` if nothing else permits the message. */
 export function isPermitted(
-  { permissions }: Connection,
-  { subject }: Message,
+  { permissions, guard }: Connection,
+  { subject, reply, payload }: Message,
   responses?: Connection['responses'],
 ): boolean {
   const { buffer, start, end } = subject;
@@ -101,7 +101,8 @@ export function isPermitted(
     !subject.startsWith(prefixes.all) &&
     !(buffer[start] === dollar && isForbiddenRequest(permissions, subject.text())) &&
     (permissions === undefined ||
-      permissions.canPublishBytes(buffer, start, end) ||
-      responses?.use(subject.text()) === true)
+      (guard?.admitsAtOnce(subject, reply, payload) ??
+        (permissions.canPublishBytes(buffer, start, end) ||
+          responses?.use(subject.text()) === true)))
   );
 }

@@ -2,7 +2,7 @@
 
 import { addShadows } from '../../account/shadow-subscriptions.ts';
 import { clientMaySubscribe } from '../../auth/permissions.ts';
-import { ClientSubscriptions } from '../../client/subscriptions.ts';
+import { ClientSubscriptions, filterFor } from '../../client/subscriptions.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { findInternal } from '../../subject/find-internal.ts';
 import { Subscription, type SubscriptionFilter } from '../../subject/subscription.ts';
@@ -37,10 +37,10 @@ export class MqttSubscription {
     this.narrower = part.pattern === part.subject ? undefined : new SubjectPattern(part.pattern);
   }
 
-  setPermissions({ permissions }: Connection): void {
+  setPermissions(connection: Connection): void {
     const { subject, group } = this.part;
-    this.denied = clientMaySubscribe(permissions, subject, group)
-      ? permissions?.denyFilterFor(subject, group)
+    this.denied = clientMaySubscribe(connection.permissions, subject, group)
+      ? (filterFor(connection, subject, group) ?? undefined)
       : everything;
   }
 

@@ -1,3 +1,4 @@
+import { rightPrefix } from '../../auth/permissions.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, type ConfValue, isConfArray, isConfMap } from '../../conf/node.ts';
 import { minute } from '../duration.ts';
@@ -7,6 +8,7 @@ import { permissionSubjectsProblem } from '../read/permission-subjects.ts';
 import { asInt, readDurationText } from '../read/readers.ts';
 import type { Permissions, ResponsePermission, SubjectPermission } from '../types.ts';
 import { type OptionRow, readEntries } from './option-row.ts';
+import { type RightsTarget, rightsRows } from './rights-block.ts';
 import { factsOf } from './row-makers.ts';
 
 /*
@@ -62,7 +64,8 @@ const subjectRows: OptionRow<SubjectPermission & { queues: boolean }>[] = [
 
 const anySubjects = { oneOf: ['strings', 'block'] } as const;
 
-export const permissionRows: OptionRow<Permissions>[] = [
+/** Routes have only these. */
+export const subjectPermissionRows: OptionRow<Permissions>[] = [
   {
     keys: ['publish', 'pub', 'import'],
     shape: anySubjects,
@@ -96,26 +99,43 @@ export const permissionRows: OptionRow<Permissions>[] = [
   },
 ];
 
+export const permissionRows: OptionRow<Permissions & RightsTarget>[] = [
+  ...subjectPermissionRows,
+  ...rightsRows,
+];
+
 /** Reads a permissions block. `node` names the place of the errors that the block itself has. */
 export function readPermissions(
   context: ParseContext,
   value: ConfValue,
   node: ConfNode | undefined,
+  rows = permissionRows,
 ): Permissions {
   if (!isConfMap(value)) {
     const shown = goValueText(value);
     throw new ConfigError(node, `Expected permissions to be a map/struct, got ${shown}`);
   }
-  const permissions: Permissions = {
+  const read: Permissions & RightsTarget = {
     publish: undefined,
     subscribe: undefined,
     response: undefined,
+    rights: undefined,
   };
-  readEntries(context, value, permissionRows, permissions, {
+  readEntries(context, value, rows, read, {
     unknown: (key) => `Unknown field ${goQuote(key)} parsing permissions`,
   });
+  const { rights, ...permissions } = read;
+  if (rights !== undefined) addRights(permissions, rights);
   if (permissions.response !== undefined) denyOtherPublishing(permissions);
   return permissions;
+}
+
+/** A user stays one with rights if the block is empty, or a template of an OpenID Connect rule gives nothing. */
+function addRights(permissions: Permissions, rights: readonly string[]): void {
+  const { allow = [], deny } = permissions.publish ?? {};
+  const mayBeEmpty = rights.every((entry) => entry.includes('{{claim'));
+  const none = mayBeEmpty ? [`${rightPrefix}none`] : [];
+  permissions.publish = { allow: [...allow, ...rights, ...none], deny };
 }
 
 /** `allow_responses` alone means that nothing but replies may be published. */

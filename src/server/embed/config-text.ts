@@ -26,6 +26,9 @@ function camelCase(key: string): string {
 /** Maps whose keys are names of the user's, not options. */
 const freeKeys = new Set(['mappings', 'server_metadata', 'headers', 'metadata', 'match']);
 
+/** The same, inside permissions. */
+const rightKeys = new Set(['streams', 'consumers', 'buckets', 'object_stores']);
+
 /** Options that are sizes: a file takes their units in a bare number only. */
 const sizeKeys = new Set([
   ...['max_control_line', 'max_connect_line', 'max_payload', 'max_pending'],
@@ -100,7 +103,8 @@ export class ConfigText {
       this.given.set(name, shown);
       this.write(`${quote(name)}: `);
       const shape = place.free && place.shape === 'string map' ? 'string' : row?.shape;
-      const inner = { path, rows: row?.children ?? [], shape, free: freeKeys.has(name) };
+      const free = freeKeys.has(name) || (rightKeys.has(name) && /permissions$/i.test(place.path));
+      const inner = { path, rows: row?.children ?? [], shape, free };
       this.value(value, name, inner);
       this.write('\n');
     }

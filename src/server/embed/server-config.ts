@@ -14,7 +14,15 @@ export interface PermissionConfig {
   publish?: string | string[] | { allow?: string | string[]; deny?: string | string[] };
   subscribe?: string | string[] | { allow?: string | string[]; deny?: string | string[] };
   allowResponses?: boolean | { max?: number; expires?: string };
+  /** Rights, by names in which `*` is a wildcard. A user with any of them may do nothing else that the lists above do not allow. */
+  streams?: Record<string, 'read' | 'manage' | RightSubjects<'read' | 'write' | 'manage'>>;
+  /** By `stream.consumer`. */
+  consumers?: Record<string, 'work'>;
+  buckets?: Record<string, 'read' | 'write' | 'manage' | RightSubjects<'read' | 'write'>>;
+  objectStores?: Record<string, 'read' | 'write' | 'manage'>;
 }
+
+type RightSubjects<Verb extends string> = { [Key in Verb]?: string | string[] };
 
 /** Per second. A client that is over the limit is slowed down. */
 export interface RateLimitConfig {

@@ -1,0 +1,3 @@
+import text from 'worker:./bcrypt-worker.ts';
+
+export const source: string = text;

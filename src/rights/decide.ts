@@ -1,0 +1,108 @@
+/**
+ * Decides one message of a user with denials or rights. It is a pure function: where it needs to know a stream or consumer, it returns
+ * the question, and is called again with the response among the facts. The server and `tnatsd permissions` both use it.
+ */
+import {
+  type Allowance,
+  type Facts,
+  forbidden,
+  Inquiry,
+  Interruption,
+  type Place,
+  type Question,
+  type Refusal,
+  type Request,
+  refuse,
+} from './inquiry.ts';
+import type { Policy } from './policy.ts';
+import { checkMessage } from './publish-checks.ts';
+import { apiRows, nextRow, otherRows, type Row } from './request-table.ts';
+
+export type Verdict = Allowance | Refusal | Question;
+
+export const isRefusal = (verdict: Verdict): verdict is Refusal => 'reason' in verdict;
+export const isQuestion = (verdict: Verdict): verdict is Question => 'body' in verdict;
+
+/** The row of a request, and the names in its subject. */
+export interface Located {
+  readonly row: Row;
+  readonly place: Place;
+}
+
+export const usualApi = '$JS.API';
+export const noFacts: Facts = new Map();
+
+const ofJetStream = /^\$(?:JS|KV|O)\./;
+/** A stream or a domain can be named `API`, so `$JS.ACK.API.…` is tried as an acknowledgement first. */
+const apiPrefix = /^\$JS\.(?:API|[^.]+\.API)(?=\.)/;
+const split = (rows: readonly Row[]) => rows.map((row) => ({ row, words: row.pattern.split('.') }));
+const [apiPatterns, otherPatterns] = [split(apiRows), split(otherRows)];
+
+const messageRow: Row = { pattern: '>', form: 'json', lasts: false, check: checkMessage };
+export const unknownRow: Row = {
+  pattern: '$JS.>',
+  form: 'json',
+  lasts: false,
+  check: (inquiry) =>
+    inquiry.policy.hasRights ? refuse('no right allows this request') : checkMessage(inquiry),
+};
+
+/** Whether rights decide about the subject, and not the list of allowed subjects. */
+export const isOfJetStream = (subject: string): boolean => ofJetStream.test(subject);
+
+export function locate({ subject, api, payload }: Request): Located {
+  const nowhere = { api: api ?? usualApi, stream: '', consumer: '', rest: '' };
+  if (!isOfJetStream(subject)) return { row: messageRow, place: nowhere };
+  const other = find(otherPatterns, subject, nowhere.api);
+  if (other !== undefined) {
+    const asksForNext = subject.startsWith('$JS.ACK.') && payload.latin1Slice().startsWith('+NXT');
+    return asksForNext ? { row: nextRow, place: other.place } : other;
+  }
+  const prefix = apiPrefix.exec(subject)?.[0];
+  const found = prefix && find(apiPatterns, subject.slice(prefix.length + 1), api ?? prefix);
+  return found || { row: unknownRow, place: nowhere };
+}
+
+function find(patterns: typeof apiPatterns, subject: string, api: string): Located | undefined {
+  const tokens = subject.split('.');
+  if (tokens.includes('')) return undefined;
+  const found = patterns.find(({ words }) => matches(words, tokens));
+  if (found === undefined) return undefined;
+  const { row, words } = found;
+  const rest = words.at(-1) === '>' ? tokens.slice(words.length - 1).join('.') : '';
+  const stream = tokens[words.indexOf('<stream>')] ?? storeOf(words[0]!, tokens[1]!);
+  return { row, place: { api, stream, consumer: tokens[words.indexOf('<consumer>')] ?? '', rest } };
+}
+
+function matches(words: readonly string[], tokens: readonly string[]): boolean {
+  if (words.at(-1) === '>' ? tokens.length < words.length : tokens.length !== words.length)
+    return false;
+  return words.every((word, i) => word === tokens[i] || '<*>'.includes(word[0]!));
+}
+
+function storeOf(first: string, name: string): string {
+  if (first === '$KV') return `KV_${name}`;
+  return first === '$O' ? `OBJ_${name}` : '';
+}
+
+/** For a user without rights, and for subjects that are not JetStream's, the lists of subjects must have allowed the message. */
+export function decide(
+  policy: Policy,
+  request: Request,
+  facts: Facts,
+  { row, place }: Located = locate(request),
+): Verdict {
+  const { subject, reply } = request;
+  const isStored = row === messageRow || row === unknownRow || /^\$(?:KV|O)\./.test(row.pattern);
+  const denial = policy.hasRights ? policy.barred.covering(subject) : undefined;
+  if (denial !== undefined) return forbidden(`the subject is denied by ${denial.rule}`);
+  const inquiry = new Inquiry(policy, request, place, facts);
+  try {
+    // JetStream would publish stored messages there.
+    if (reply !== '' && !isStored) inquiry.checkDestination('the reply subject', reply);
+    return row.check(inquiry);
+  } catch (error) {
+    if (error instanceof Interruption) return error.outcome;
+    throw error;
+  }
+}

@@ -1,0 +1,184 @@
+/** One request while it is being decided: what the checks of the table are given, and the ways in which they end. */
+import { isPrivateInbox } from '../auth/rights.ts';
+import { countOf, type Json, objectOf, textOf } from '../base/foreign-json.ts';
+import { GoDecodeError } from '../base/go-json-decode.ts';
+import { decodeRequest, type GoShape, type GoStructValue } from '../base/go-struct-decode.ts';
+import { apiError } from '../jetstream/errors/error-table.ts';
+import { wireSubject } from '../subject/tokens.ts';
+import { isValidSubject } from '../subject/validate.ts';
+import type { Policy, Scope } from './policy.ts';
+
+/** All subjects and names are wire strings. */
+export interface Request {
+  /** As JetStream gets it, after an import. */
+  readonly subject: string;
+  /** The prefix under which the user reaches the same API. Undefined: the one in the subject. Empty: there is none. */
+  readonly api: string | undefined;
+  readonly reply: string;
+  readonly header: Buffer | undefined;
+  readonly payload: Buffer;
+  /** Who asks, as the metadata of its readers names it. */
+  readonly owner: string;
+}
+
+/** A request of the server itself, whose response a decision depends on. */
+export interface Question {
+  readonly subject: string;
+  readonly body: string;
+}
+
+/** The responses so far, by `keyOf` their questions. Undefined: none came. */
+export type Facts = ReadonlyMap<string, Json | undefined>;
+
+export const keyOf = ({ subject, body }: Question): string => `${subject} ${body}`;
+
+/** Responses that the user gets only after the server has looked at them; see reviews.ts. */
+export type Review =
+  | 'message'
+  | 'direct message'
+  | 'subjects'
+  | 'stream names'
+  | 'stream infos'
+  | 'consumer names'
+  | 'consumer infos';
+
+export interface Allowance {
+  /** Empty if nothing but the absence of a denial allows it. */
+  readonly rule: string;
+  readonly review?: Review;
+  /** Replaces the body of the request. */
+  readonly payload?: Buffer;
+  /** It rests on a guess, and must not be remembered. */
+  readonly isProvisional?: true;
+}
+
+export interface Refusal {
+  readonly code: number;
+  readonly errCode: number;
+  readonly reason: string;
+}
+
+/** nats-server has no error for this, and its numbers are far below. */
+export const forbiddenErrCode = 19403;
+
+export const forbidden = (reason: string): Refusal => ({
+  code: 403,
+  errCode: forbiddenErrCode,
+  reason,
+});
+
+export function unavailable(what: string): Refusal {
+  const { code, errCode } = apiError('JSClusterNotAvail');
+  return { code, errCode, reason: `JetStream did not respond about ${what}; try again` };
+}
+
+/** The error of a response, as it is. */
+export function errorIn(response: Json): Refusal | undefined {
+  if (response.error === undefined) return undefined;
+  const { code, err_code, description } = objectOf(response.error);
+  const reason = wireSubject(textOf(description));
+  return { code: countOf(code), errCode: countOf(err_code), reason };
+}
+
+/** Ends a check before it has allowed the request. */
+export class Interruption extends Error {
+  readonly outcome: Refusal | Question;
+
+  constructor(outcome: Refusal | Question) {
+    super('the request is not allowed yet');
+    this.outcome = outcome;
+  }
+}
+
+export function refuse(reason: string): never {
+  throw new Interruption(forbidden(reason));
+}
+
+/** A filter from JSON. One that is missing or invalid counts as matching everything. */
+export function filterOf(text: unknown): string {
+  const filter = wireSubject(textOf(text));
+  return isValidSubject(filter) ? filter : '>';
+}
+
+export interface Place {
+  readonly api: string;
+  readonly stream: string;
+  readonly consumer: string;
+  /** What the `>` of the row's pattern stands for. */
+  readonly rest: string;
+}
+
+export class Inquiry {
+  readonly policy: Policy;
+  readonly request: Request;
+  readonly place: Place;
+  private readonly facts: Facts;
+
+  constructor(policy: Policy, request: Request, place: Place, facts: Facts) {
+    this.policy = policy;
+    this.request = request;
+    this.place = place;
+    this.facts = facts;
+  }
+
+  /** Undefined for a user without rights, whom only denials restrict. */
+  get scope(): Scope | undefined {
+    return this.policy.hasRights ? this.policy.scopeOf(this.place.stream) : undefined;
+  }
+
+  /** The response to a request below the API's prefix, or undefined if none came. Interrupts if it has not been asked yet. */
+  ask(subject: string, body = '', api = this.place.api): Json | undefined {
+    if (api === '') return undefined;
+    const question = { subject: `${api}.${subject}`, body };
+    if (!this.facts.has(keyOf(question))) throw new Interruption(question);
+    return this.facts.get(keyOf(question));
+  }
+
+  /** The same, but the user gets the error if there is one. */
+  learn(subject: string, body = '', api = this.place.api): Json {
+    const response = this.ask(subject, body, api);
+    const error = response === undefined ? unavailable(subject) : errorIn(response);
+    if (error !== undefined) throw new Interruption(error);
+    return response!;
+  }
+
+  /** Decodes the body as JetStream does, so that both see the same request. */
+  decode(shape: GoShape, isStrict = false): GoStructValue {
+    try {
+      return decodeRequest(this.request.payload, shape, isStrict);
+    } catch (error) {
+      if (!(error instanceof GoDecodeError)) throw error;
+      const { code, errCode, message } = apiError('JSInvalidJSON', error.message);
+      throw new Interruption({ code, errCode, reason: wireSubject(message) });
+    }
+  }
+
+  /** Refuses unless the server may publish there for the user. */
+  checkDestination(what: string, subject: string): void {
+    const error = destinationError(this.policy, subject);
+    if (error !== undefined) refuse(`${what} "${subject}" ${error}`);
+  }
+}
+
+/** Those of the mirrors, sources and imports of a leaf node. Clients cannot name them. */
+const inboxOfServer = /^(?:\$JSC\.R|\$JS\.[MS]|\$MQTT\.(?:JSA|sub|deliver)|_R_|_GR_)\./;
+
+/** Why the server may not publish there for the user. The user's inboxes are always allowed. */
+export function destinationError(policy: Policy, subject: string): string | undefined {
+  const { permissions, barred, hasRights } = policy;
+  const isInbox = subject.startsWith('_INBOX') || (!hasRights && inboxOfServer.test(subject));
+  if (isInbox && permissions.canSubscribe(subject)) return undefined;
+  const denial = barred.touching(subject);
+  if (denial !== undefined) return `is denied by ${denial.rule}`;
+  if (!hasRights || isPrivateInbox(subject)) return undefined;
+  return mayPublishAll(policy, subject)
+    ? undefined
+    : 'is neither an inbox of the user nor a subject that the user may publish to';
+}
+
+/** For a user with rights. JetStream's own subjects never count as allowed by a list. */
+function mayPublishAll({ publishable }: Policy, filter: string): boolean {
+  return (
+    !/^(?:\$(?:JS|KV|O)|\*|>)(?:\.|$)/.test(filter) && publishable.covering(filter) !== undefined
+  );
+}

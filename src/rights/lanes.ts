@@ -1,0 +1,111 @@
+/**
+ * Hot: the kinds of request that one connection was allowed last, as bytes. Acknowledgements, pulls, and reads and writes of keys that fit
+ * one of them pass without a string being made. Budget: no allocation. What fits none is decided as usual, so a lane may only
+ * pass what `decide` would allow; lanes.test.ts compares both.
+ */
+import { inboxTokenMin } from '../auth/rights.ts';
+import type { InboundMsg } from '../wire/inbound-msg.ts';
+import type { Located } from './decide.ts';
+import type { Policy } from './policy.ts';
+import { hasPrefix, type SubjectSet } from './subject-set.ts';
+
+interface Lane {
+  readonly kind: 'ack' | 'pull' | 'get' | 'put';
+  readonly prefix: Buffer;
+  /** For a get or a put of a user with rights. */
+  readonly subjects: SubjectSet | undefined;
+  readonly untilMs: number;
+}
+
+export const lanesMax = 8;
+const dot = 0x2e;
+const inboxPrefix = Buffer.from('_INBOX.');
+const nextVerb = Buffer.from('+NXT');
+
+export class Lanes {
+  private readonly policy: Policy;
+  private lanes: Lane[] = [];
+
+  constructor(policy: Policy) {
+    this.policy = policy;
+  }
+
+  clear(): void {
+    this.lanes = [];
+  }
+
+  /** The request was allowed as it is, and those like it are until `untilMs`. */
+  open(subject: string, { row, place }: Located, untilMs: number): void {
+    const scope = this.policy.hasRights ? this.policy.scopeOf(place.stream) : undefined;
+    const add = (kind: Lane['kind'], text: string, subjects?: SubjectSet): void => {
+      const prefix = Buffer.from(text, 'latin1');
+      const others = this.lanes.filter((lane) => !lane.prefix.equals(prefix));
+      this.lanes = [{ kind, prefix, subjects, untilMs }, ...others.slice(0, lanesMax - 1)];
+    };
+    if (!subject.endsWith(place.rest)) return;
+    const before = subject.slice(0, subject.length - place.rest.length);
+    if (row.pattern === 'DIRECT.GET.<stream>.>') add('get', before, scope?.reads);
+    else if (row.pattern.startsWith('CONSUMER.MSG.NEXT.')) add('pull', subject);
+    else if (row.pattern.startsWith('$JS.ACK.')) {
+      const tokens = subject.split('.');
+      if (tokens.length <= 11) add('ack', `${tokens.slice(0, -5).join('.')}.`);
+    } else if (row.pattern === '$KV.>' || row.pattern === '$O.>') {
+      if (before === row.pattern.slice(0, -1))
+        add('put', `${before}${place.rest.split('.', 1)[0]}.`, scope?.writes);
+    }
+  }
+
+  /** The caller has made sure that the headers give no orders to a stream. */
+  passes(msg: InboundMsg, nowMs: number): boolean {
+    const { buffer, subjectStart, subjectEnd } = msg;
+    const { lanes, policy } = this;
+    for (let i = 0; i < lanes.length; i++) {
+      const lane = lanes[i]!;
+      if (!hasPrefix(buffer, subjectStart, subjectEnd, lane.prefix)) continue;
+      if (nowMs >= lane.untilMs || policy.barred.matchesBytes(buffer, subjectStart, subjectEnd))
+        return false;
+      if (this.fits(lane, msg)) return lane.kind === 'put' || this.allowsReply(msg);
+    }
+    return false;
+  }
+
+  private fits({ kind, prefix, subjects }: Lane, msg: InboundMsg): boolean {
+    const { buffer, subjectStart, subjectEnd } = msg;
+    const rest = subjectStart + prefix.length;
+    if (kind === 'pull') return rest === subjectEnd;
+    const tokens = countPlainTokens(buffer, rest, subjectEnd);
+    const payloadStart = msg.payloadStart + Math.max(0, msg.headerSize);
+    if (kind === 'ack') return tokens === 5 && !hasPrefix(buffer, payloadStart, msg.end, nextVerb);
+    if (tokens === 0) return false;
+    if (kind === 'put') return subjects?.matchesBytes(buffer, subjectStart, subjectEnd) !== false;
+    if (payloadStart < msg.end - 2 || this.policy.hidden.matchesBytes(buffer, rest, subjectEnd))
+      return false;
+    return subjects?.matchesBytes(buffer, rest, subjectEnd) !== false;
+  }
+
+  private allowsReply({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
+    if (replyStart === replyEnd) return true;
+    const { barred, hasRights } = this.policy;
+    if (barred.matchesBytes(buffer, replyStart, replyEnd)) return false;
+    if (!hasRights) return true;
+    const tokenStart = replyStart + inboxPrefix.length;
+    const tokenEnd = tokenStart + inboxTokenMin;
+    if (tokenEnd > replyEnd || !hasPrefix(buffer, replyStart, replyEnd, inboxPrefix)) return false;
+    return countPlainTokens(buffer, tokenStart, tokenEnd) === 1;
+  }
+}
+
+/** 0 if a token is empty, or there is a character that may be a wildcard or white space. */
+function countPlainTokens(buffer: Buffer, start: number, end: number): number {
+  let count = 1;
+  let previous = dot;
+  for (let at = start; at < end; at++) {
+    const byte = buffer[at]!;
+    if (byte === dot) {
+      if (previous === dot) return 0;
+      count++;
+    } else if (byte === 0x2a || byte === 0x3e || byte <= 0x20) return 0;
+    previous = byte;
+  }
+  return previous === dot ? 0 : count;
+}

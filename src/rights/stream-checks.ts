@@ -1,0 +1,229 @@
+/** The checks of requests about a stream as a whole. Each returns why the request is allowed, or interrupts. */
+import { type Json, listOf, objectOf, textOf } from '../base/foreign-json.ts';
+import { goJson } from '../base/go-json.ts';
+import { field, type GoShape } from '../base/go-struct-decode.ts';
+import { shapes } from '../jetstream/api/request-shapes.ts';
+import { streamConfigRequestShape, streamConfigShape } from '../jetstream/config/config-shapes.ts';
+import { isSubsetMatch } from '../subject/match.ts';
+import { wireSubject } from '../subject/tokens.ts';
+import { type Allowance, filterOf, type Inquiry, Interruption, refuse } from './inquiry.ts';
+import {
+  checkContents,
+  copiesOf,
+  destinationsOf,
+  hiddenParts,
+  originOf,
+  sourcesIn,
+  transformOf,
+  transformsIn,
+} from './stream-contents.ts';
+import { intersection } from './subject-set.ts';
+
+const snapshotShape: GoShape = {
+  name: 'JSApiStreamSnapshotRequest',
+  fields: [field('deliver_subject', 'string')],
+};
+const restoreShape: GoShape = {
+  name: 'JSApiStreamRestoreRequest',
+  fields: [field('config', { struct: streamConfigShape })],
+};
+
+export function checkSees({ scope, place }: Inquiry): Allowance {
+  if (scope === undefined) return { rule: '' };
+  return { rule: scope.sees ?? refuse(`no right names the stream "${place.stream}"`) };
+}
+
+export function checkManages({ scope, place }: Inquiry): Allowance {
+  if (scope === undefined) return { rule: '' };
+  return { rule: scope.manages ?? refuse(`this needs "manage" on the stream "${place.stream}"`) };
+}
+
+/** Refuses unless the user's rights, if it has any, cover the filters. Returns the rule. */
+export function checkReads(
+  { policy }: Inquiry,
+  stream: string,
+  filters: readonly string[],
+): string {
+  if (!policy.hasRights) return '';
+  const { reads } = policy.scopeOf(stream);
+  const rules = filters.map((filter) => {
+    const rule = reads.covering(filter)?.rule;
+    if (rule !== undefined) return rule;
+    if (reads.isEmpty) refuse(`this needs "read" on the stream "${stream}"`);
+    const allowed = reads.entries.map(({ subject }) => `"${subject}"`).join(', ');
+    return refuse(`the user may read only ${allowed} of the stream "${stream}", not "${filter}"`);
+  });
+  return [...new Set(rules)].join(', ');
+}
+
+/** Whether the user may read whatever the filter matches, in the stream of the request. */
+export function readsAll({ policy, scope }: Inquiry, filter: string): boolean {
+  if (policy.hidden.touching(filter) !== undefined) return false;
+  return scope === undefined || scope.reads.covering(filter) !== undefined;
+}
+
+export function checkInfo(inquiry: Inquiry): Allowance {
+  const { rule } = checkSees(inquiry);
+  if (!inquiry.request.payload.includes('{')) return { rule };
+  const filter = textOf(inquiry.decode(shapes.info).subjects_filter);
+  return filter === '' || readsAll(inquiry, filterOf(filter))
+    ? { rule }
+    : { rule, review: 'subjects' };
+}
+
+/** Clients purge to remove the chunks of an object, and the markers of deleted keys. */
+export function checkPurge(inquiry: Inquiry): Allowance {
+  const { scope } = inquiry;
+  if (scope === undefined || scope.manages !== undefined || scope.purges.isEmpty)
+    return checkManages(inquiry);
+  // JetStream ignores a body that does not begin like JSON, and then purges everything.
+  const isObject = /^[ \t\n\r]*\{/.test(inquiry.request.payload.latin1Slice());
+  const filter = isObject ? filterOf(inquiry.decode(shapes.purge, true).filter) : '>';
+  const rule = scope.purges.covering(filter)?.rule;
+  return rule === undefined ? checkManages(inquiry) : { rule };
+}
+
+export function checkSnapshot(inquiry: Inquiry): Allowance {
+  const allowance = checkManages(inquiry);
+  const to = wireSubject(textOf(inquiry.decode(snapshotShape).deliver_subject));
+  if (to === '') return allowance;
+  inquiry.checkDestination('the deliver subject', to);
+  const advice = 'a backup needs a user who may read all of it';
+  checkContents(inquiry, inquiry.place, { filters: ['>'], depth: 'thorough', advice });
+  return allowance;
+}
+
+/** An archive can hold messages of any subject, and consumers that push them anywhere. */
+export function checkRestore(inquiry: Inquiry): Allowance {
+  const { hasRights, barredData } = inquiry.policy;
+  if (hasRights) refuse('no right allows a restore, because an archive can publish to any subject');
+  if (barredData !== undefined)
+    refuse(`an archive can hold subjects that ${barredData.rule} covers`);
+  if (!inquiry.policy.denied.isEmpty)
+    checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config));
+  return { rule: '' };
+}
+
+/** Creates or updates. The flows that a stream already has may stay, whoever has set them up. */
+export function checkStreamConfig(inquiry: Inquiry): Allowance {
+  const allowance = checkManages(inquiry);
+  const config = inquiry.decode(streamConfigRequestShape);
+  const known = (): Json => objectOf(inquiry.ask(`STREAM.INFO.${inquiry.place.stream}`)?.config);
+  for (const subject of listOf(config.subjects).map(filterOf)) {
+    const error = captureError(inquiry, subject);
+    if (error === undefined) continue;
+    if (!listOf(known().subjects).some((one) => isSubsetMatch(subject, filterOf(one))))
+      refuse(error);
+  }
+  try {
+    checkFlows(inquiry, config);
+  } catch (error) {
+    const isRefusal = error instanceof Interruption && 'reason' in error.outcome;
+    if (!isRefusal || flowsOf(known()) !== flowsOf(config)) throw error;
+  }
+  return allowance;
+}
+
+/** A stream subscribes to its subjects. */
+function captureError({ policy, scope, place }: Inquiry, subject: string): string | undefined {
+  const takesInboxes = subject.startsWith('_INBOX') || /^(?:>|\*\.(?:\*\.)*[*>])$/.test(subject);
+  if (takesInboxes && (policy.hasRights || !policy.denied.isEmpty))
+    return `a stream on "${subject}" would store the responses that other users get`;
+  if (scope === undefined || subject === place.stream || scope.writes.covering(subject))
+    return undefined;
+  if (policy.permissions.canSubscribe(subject) && !/^[$*]/.test(subject)) return undefined;
+  return `the user may not subscribe to "${subject}"; name it in the right, as in { manage: "${subject}" }`;
+}
+
+/** All that decides which messages enter the stream, and where they go from there. */
+function flowsOf(config: Json): string {
+  const ends = ({ name, external, consumer }: Json): unknown[] => [
+    name,
+    ...['api', 'deliver'].map((key) => textOf(objectOf(external)[key])),
+    ...['name', 'deliver_subject'].map((key) => textOf(objectOf(consumer)[key])),
+  ];
+  const exact = (value: unknown): unknown =>
+    value ? [filterOf(objectOf(value).src), textOf(objectOf(value).dest)] : null;
+  return goJson([
+    listOf(config.subjects),
+    exact(config.subject_transform),
+    exact(config.republish),
+    sourcesIn(config).map((source) => [
+      ends(source),
+      textOf(source.filter_subject),
+      listOf(source.subject_transforms).map(exact),
+    ]),
+  ]);
+}
+
+function checkFlows(inquiry: Inquiry, config: Json): void {
+  const copies = sourcesIn(config).flatMap(copiesOf);
+  const own = listOf(config.subjects).map(filterOf);
+  const entering = [
+    ...(own.length === 0 ? [inquiry.place.stream] : own),
+    ...copies.map(({ src, dest }) => dest ?? src),
+  ];
+  for (const { src, dest } of copies) if (dest !== undefined) checkRenaming(inquiry, [src], src);
+  for (const { dest } of transformsIn(config)) {
+    const denial = dest === undefined ? undefined : inquiry.policy.barred.touching(dest);
+    if (denial !== undefined) refuse(`the destination "${dest}" is denied by ${denial.rule}`);
+  }
+  const transform = config.subject_transform ? transformOf(config.subject_transform) : undefined;
+  if (transform?.dest !== undefined) {
+    checkRenaming(inquiry, entering, transform.src);
+    entering.push(transform.dest);
+  }
+  if (config.republish) {
+    const { src, dest } = objectOf(config.republish);
+    checkRenaming(inquiry, entering, filterOf(src));
+    for (const to of republishedTo(entering, filterOf(src), textOf(dest)))
+      inquiry.checkDestination('the destination', to);
+  }
+  for (const source of sourcesIn(config)) checkSource(inquiry, source);
+}
+
+/** `>` to `copy.>` says little by itself, so the subjects of the stream fill it in. */
+function republishedTo(entering: readonly string[], src: string, dest: string): string[] {
+  const to = destinationsOf(dest);
+  if (src !== '>' || to !== wireSubject(dest || '>') || !to.endsWith('>')) return [to];
+  return entering.map((subject) => to.slice(0, -1) + subject);
+}
+
+/** Under another subject no denial would find a message. So this must hold whatever an origin stores in future. */
+function checkRenaming(inquiry: Inquiry, entering: readonly string[], src: string): void {
+  const renamed = entering.flatMap((subject) => intersection(subject, src) ?? []);
+  const [found] = hiddenParts(inquiry, renamed);
+  if (found !== undefined)
+    refuse(`"${src}" would rename subjects that ${found.rule} covers; use a narrower source`);
+}
+
+function checkSource(inquiry: Inquiry, source: Json): void {
+  const { policy, place } = inquiry;
+  const origin = originOf(source, place.api) ?? refuse('a source has an invalid name or prefix');
+  if (source.consumer && (policy.hasRights || !policy.denied.isEmpty))
+    refuse(`the source "${origin.stream}" names a consumer, whose messages cannot be checked`);
+  if (source.external) checkExternal(inquiry, objectOf(source.external));
+  const filters = copiesOf(source).map(({ src }) => src);
+  checkReads(inquiry, origin.stream, filters);
+  checkLeavesMessages(inquiry, origin.stream, origin.api);
+  const advice = 'give the mirror or source a filter that leaves them out';
+  checkContents(inquiry, origin, { filters, depth: 'stored', advice });
+}
+
+/** The server publishes below both prefixes. */
+function checkExternal(inquiry: Inquiry, { api, deliver }: Json): void {
+  const prefix = wireSubject(textOf(api)).replace(/\.$/, '');
+  if (prefix !== '' && !/^\$JS\.[^.]+\.API$/.test(prefix))
+    inquiry.checkDestination('the API prefix', filterOf(`${textOf(api)}.CONSUMER.CREATE.>`));
+  if (textOf(deliver) !== '')
+    inquiry.checkDestination('the deliver prefix', filterOf(`${textOf(deliver)}.*.*`));
+}
+
+/** A consumer of a work queue removes what it reads, which `read` does not allow. */
+export function checkLeavesMessages(inquiry: Inquiry, stream: string, api: string): void {
+  const { policy } = inquiry;
+  if (!policy.hasRights || policy.scopeOf(stream).manages !== undefined) return;
+  const { retention } = objectOf(inquiry.learn(`STREAM.INFO.${stream}`, '', api).config);
+  if (retention === 'workqueue')
+    refuse(`a consumer would remove messages from the work queue "${stream}"; this needs "manage"`);
+}

@@ -130,6 +130,7 @@ export class PermissionSet {
 
   /** Without regard to response permits. `subject` is a latin1 string of the subject's bytes. */
   canPublish(subject: string): boolean {
+    if (this.rights?.isOfJetStream(subject)) return false;
     if (this.publishAllow && !this.publishAllow.match(subject).plain) return false;
     return !this.deniesPublish(subject);
   }

@@ -34,6 +34,7 @@ export interface Rights {
   /** The allow list for publishing, with the subjects of streams and without the rights themselves. */
   readonly publishable: readonly string[];
   isPrivateInbox(subject: string): boolean;
+  isOfJetStream(subject: string): boolean;
 }
 
 export const verbsOf: Readonly<Record<RightKind, readonly Verb[]>> = {
@@ -53,6 +54,11 @@ const usableName = /^(?![$_])[^.*>\s\p{Cc}\p{Cs}]+$/u;
 /** Whether the subject is below one inbox whose name cannot be guessed. */
 export function isPrivateInbox(subject: string): boolean {
   return privateInbox.test(subject);
+}
+
+/** Whether rights decide about the subject, and not the list of allowed subjects. */
+export function isOfJetStream(subject: string): boolean {
+  return /^\$(?:JS|KV|O)\./.test(subject);
 }
 
 /** Undefined for an entry that grants nothing. */
@@ -92,6 +98,7 @@ export function readRights(given: PermissionsInput, userName: string): Rights {
     granted: entries.flatMap((entry) => parseRight(wireSubject(entry)) ?? []),
     publishable: [...entries.filter((entry) => !entry.startsWith(rightPrefix)), ...ofStreams],
     isPrivateInbox,
+    isOfJetStream,
   };
 }
 

@@ -6,6 +6,7 @@
  * the pulls and acknowledgements of one consumer keep their order. Their allowance is remembered, and renewed in the background.
  */
 import type { Account } from '../account/account.ts';
+import { isOfJetStream } from '../auth/rights.ts';
 import { type Json, parseObject } from '../base/foreign-json.ts';
 import { goJson, utf8FromLatin1 } from '../base/go-json.ts';
 import type { Connection } from '../connection/connection.ts';
@@ -18,7 +19,6 @@ import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { quotedErrors } from '../wire/protocol-errors.ts';
 import {
   decide,
-  isOfJetStream,
   isQuestion,
   isRefusal,
   type Located,
@@ -26,7 +26,7 @@ import {
   noFacts,
   unknownRow,
 } from './decide.ts';
-import { DeliveryScreen } from './delivery-screen.ts';
+import { DeliveryScreen, revealsHidden } from './delivery-screen.ts';
 import { renamedToJetStream, resolveImport } from './imported-api.ts';
 import {
   type Allowance,
@@ -53,7 +53,10 @@ export const waitingMax = 4096;
 export const questionsMax = 256;
 const rememberedMax = 4096;
 const reasonBytesMax = 600;
+/** Ends the key of an allowance for which JetStream has not responded. Without it, each pull would wait for that. */
+const forInboxes = ' inboxes';
 const dollar = 0x24;
+const underscore = 0x5f;
 const noPayload = Buffer.alloc(0);
 
 /** A message that the guard has looked at more closely. */
@@ -113,8 +116,9 @@ class ConnectionGuard implements Guard {
         if (this.lanes.passes(msg, this.deliverer.nowMs)) return true;
       } else if (!isRenamed) {
         const { hasRights, permissions } = this.policy;
-        if (!hasRights || permissions.canPublishBytes(buffer, subjectStart, subjectEnd))
-          return true;
+        if (!hasRights) return true;
+        const isListed = permissions.canPublishBytes(buffer, subjectStart, subjectEnd);
+        if (isListed && this.lanes.allowsReply(msg)) return true;
       }
     }
     return this.examine(this.caseOf(msg, sender, isRenamed));
@@ -137,6 +141,8 @@ class ConnectionGuard implements Guard {
   withholds(msg: InboundMsg): boolean {
     const { hidden } = this.policy;
     const { buffer, subjectStart, subjectEnd, toStart, toEnd } = msg;
+    const first = buffer[subjectStart];
+    if ((first === dollar || first === underscore) && revealsHidden(this.policy, msg)) return true;
     if (toStart === toEnd || !hidden.matchesBytes(buffer, subjectStart, subjectEnd)) return false;
     const { rule } = hidden.touching(msg.subject()) ?? {};
     this.onWithheld(msg.destination(), `a consumer has sent a message that is denied by ${rule}`);
@@ -236,11 +242,14 @@ class ConnectionGuard implements Guard {
 
   private isRemembered(one: Case): boolean {
     const { nowMs } = this.deliverer;
-    const confirmedMs = this.allowed.get(one.key) ?? -Infinity;
+    const sureMs = this.allowed.get(one.key) ?? -Infinity;
+    const isInbox = one.request.reply.startsWith('_INBOX');
+    const guessedMs = isInbox ? this.allowed.get(one.key + forInboxes) : undefined;
+    const confirmedMs = Math.max(sureMs, guessedMs ?? -Infinity);
     const ageMs = Math.abs(nowMs - confirmedMs);
     if (ageMs >= allowedMs) return false;
     if (ageMs >= renewalMs) void this.connection.watch(this.decideOnce(copyOf(one)));
-    else if (one.subject === one.request.subject)
+    else if (one.subject === one.request.subject && confirmedMs === sureMs)
       this.lanes.open(one.subject, one.located, confirmedMs + renewalMs);
     return true;
   }
@@ -273,8 +282,10 @@ class ConnectionGuard implements Guard {
         this.deciding.delete(shared);
         if (isRefusal(verdict)) {
           if (verdict.code < 500) this.forget(key);
-        } else if (!verdict.isProvisional)
-          remember(this.allowed, key, this.connection.host.clock.nowMs());
+        } else if (verdict.isProvisional !== 'missing') {
+          const kept = verdict.isProvisional ? key + forInboxes : key;
+          remember(this.allowed, kept, this.connection.host.clock.nowMs());
+        }
         return verdict;
       });
       this.deciding.set(shared, decision);
@@ -295,7 +306,7 @@ class ConnectionGuard implements Guard {
 
   private forget(key?: string): void {
     if (key === undefined) this.allowed.clear();
-    else this.allowed.delete(key);
+    else for (const one of [key, key + forInboxes]) this.allowed.delete(one);
     this.lanes.clear();
   }
 

@@ -121,7 +121,7 @@ export function checkPull(inquiry: Inquiry): Allowance {
     const isUnknown = outcome !== undefined && 'code' in outcome && outcome.code !== 403;
     // Workers must not fail while a leader is elected. Each delivery to their inbox is still checked.
     if (!isUnknown || !request.reply.startsWith('_INBOX')) throw error;
-    return { rule: allowance.rule, isProvisional: true };
+    return { rule: allowance.rule, isProvisional: outcome.code === 503 ? 'unanswered' : 'missing' };
   }
 }
 

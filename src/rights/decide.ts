@@ -2,6 +2,7 @@
  * Decides one message of a user with denials or rights. It is a pure function: where it needs to know a stream or consumer, it returns
  * the question, and is called again with the response among the facts. The server and `tnatsd permissions` both use it.
  */
+import { isOfJetStream } from '../auth/rights.ts';
 import {
   type Allowance,
   type Facts,
@@ -32,7 +33,6 @@ export interface Located {
 export const usualApi = '$JS.API';
 export const noFacts: Facts = new Map();
 
-const ofJetStream = /^\$(?:JS|KV|O)\./;
 /** A stream or a domain can be named `API`, so `$JS.ACK.API.…` is tried as an acknowledgement first. */
 const apiPrefix = /^\$JS\.(?:API|[^.]+\.API)(?=\.)/;
 const split = (rows: readonly Row[]) => rows.map((row) => ({ row, words: row.pattern.split('.') }));
@@ -46,9 +46,6 @@ export const unknownRow: Row = {
   check: (inquiry) =>
     inquiry.policy.hasRights ? refuse('no right allows this request') : checkMessage(inquiry),
 };
-
-/** Whether rights decide about the subject, and not the list of allowed subjects. */
-export const isOfJetStream = (subject: string): boolean => ofJetStream.test(subject);
 
 export function locate({ subject, api, payload }: Request): Located {
   const nowhere = { api: api ?? usualApi, stream: '', consumer: '', rest: '' };
@@ -93,13 +90,13 @@ export function decide(
   { row, place }: Located = locate(request),
 ): Verdict {
   const { subject, reply } = request;
-  const isStored = row === messageRow || row === unknownRow || /^\$(?:KV|O)\./.test(row.pattern);
+  const isOrdinary = row === messageRow || row === unknownRow;
   const denial = policy.hasRights ? policy.barred.covering(subject) : undefined;
   if (denial !== undefined) return forbidden(`the subject is denied by ${denial.rule}`);
   const inquiry = new Inquiry(policy, request, place, facts);
   try {
-    // JetStream would publish stored messages there.
-    if (reply !== '' && !isStored) inquiry.checkDestination('the reply subject', reply);
+    // JetStream would publish there, and a stream might store that.
+    if (reply !== '' && !isOrdinary) inquiry.checkDestination('the reply subject', reply);
     return row.check(inquiry);
   } catch (error) {
     if (error instanceof Interruption) return error.outcome;

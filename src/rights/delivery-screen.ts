@@ -10,7 +10,7 @@ import type { StoredMsg } from '../store/stored-msg.ts';
 import type { SubscriptionFilter } from '../subject/subscription.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
-import { isOfServers, type Policy } from './policy.ts';
+import { type Policy, subjectsOfServers } from './policy.ts';
 import { subjectInHeader, subjectInPayload } from './reviews.ts';
 import { hasPrefix, type SubjectSet } from './subject-set.ts';
 
@@ -70,11 +70,10 @@ export class DeliveryScreen implements SubscriptionFilter {
     if (!this.isWide || (first !== dollar && first !== underscore)) return false;
     if (this.policy.hidden.matchesBytes(buffer, start, end)) return true;
     if (this.policy.hasRights) {
-      if (first === dollar)
-        return isOfServers(String.fromCharCode(...buffer.subarray(start, start + 7)));
+      if (subjectsOfServers.matchesBytes(buffer, start, end)) return true;
       if (this.takesAllInboxes && hasPrefix(buffer, start, end, inboxPrefix)) return true;
     }
-    return msg !== undefined && this.revealsHidden(msg);
+    return msg !== undefined && revealsHidden(this.policy, msg);
   }
 
   passesStored(stored: object, reply: object | string): boolean {
@@ -100,7 +99,7 @@ export class DeliveryScreen implements SubscriptionFilter {
       return true;
     if (!msg.hasReply) {
       const isKept = this.deniesBytes(buffer, subjectStart, subjectEnd);
-      return isKept || (this.isWide && this.revealsHidden(msg));
+      return isKept || (this.isWide && revealsHidden(this.policy, msg));
     }
     if (policy.hidden.matchesBytes(buffer, subjectStart, subjectEnd))
       return this.withhold(msg, `is denied by ${policy.hidden.touching(msg.subject())?.rule}`);
@@ -131,13 +130,11 @@ export class DeliveryScreen implements SubscriptionFilter {
     }
     return this.last.reads;
   }
+}
 
-  /** Whether it is a response of JetStream, to whomever, that has a hidden message or subject. */
-  private revealsHidden(msg: InboundMsg): boolean {
-    const { hidden } = this.policy;
-    if (hidden.isEmpty) return false;
-    return subjectsIn(msg).some((subject) => hidden.touching(subject) !== undefined);
-  }
+/** Whether it is a response of JetStream, to whomever, that has a hidden message or subject. */
+export function revealsHidden({ hidden }: Policy, msg: InboundMsg): boolean {
+  return !hidden.isEmpty && subjectsIn(msg).some((subject) => hidden.touching(subject));
 }
 
 function subjectsIn(msg: InboundMsg): string[] {

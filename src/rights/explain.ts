@@ -1,11 +1,11 @@
 /** What `tnatsd permissions` and `tnatsd -t` say about users. They have no running server, so a verdict can be "it depends". */
 import { clientMaySubscribe, PermissionSet } from '../auth/permissions.ts';
-import { isPrivateInbox, type Right, rightText } from '../auth/rights.ts';
+import { isOfJetStream, isPrivateInbox, type Right, rightText } from '../auth/rights.ts';
 import { goQuote } from '../base/go-quote.ts';
 import type { Options } from '../options/types.ts';
 import { isSubsetMatch, subjectsCollide } from '../subject/match.ts';
 import { wireSubject } from '../subject/tokens.ts';
-import { decide, isOfJetStream, isQuestion, isRefusal, noFacts } from './decide.ts';
+import { decide, isQuestion, isRefusal, noFacts } from './decide.ts';
 import type { Review } from './inquiry.ts';
 import { Policy } from './policy.ts';
 

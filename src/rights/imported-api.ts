@@ -1,8 +1,8 @@
 /** An account can import JetStream's subjects under other names. Requests are decided by the subject that JetStream gets. */
 import type { Account } from '../account/account.ts';
 import type { ServiceImport } from '../account/imports.ts';
+import { isOfJetStream } from '../auth/rights.ts';
 import { matchesSubject, subjectsCollide } from '../subject/match.ts';
-import { isOfJetStream } from './decide.ts';
 import { SubjectSet } from './subject-set.ts';
 
 const bordersMax = 4;

@@ -48,8 +48,8 @@ export interface Allowance {
   readonly review?: Review;
   /** Replaces the body of the request. */
   readonly payload?: Buffer;
-  /** It rests on a guess, and must not be remembered. */
-  readonly isProvisional?: true;
+  /** The consumer or its stream is not known, so it holds only for a pull into an inbox. */
+  readonly isProvisional?: 'missing' | 'unanswered';
 }
 
 export interface Refusal {

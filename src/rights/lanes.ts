@@ -1,7 +1,7 @@
 /**
  * Hot: the kinds of request that one connection was allowed last, as bytes. Acknowledgements, pulls, and reads and writes of keys that fit
  * one of them pass without a string being made. Budget: no allocation. What fits none is decided as usual, so a lane may only
- * pass what `decide` would allow; lanes.test.ts compares both.
+ * pass what `decide` would allow; test/rights/shortcuts.test.ts compares both.
  */
 import { inboxTokenMin } from '../auth/rights.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
@@ -64,7 +64,7 @@ export class Lanes {
       if (!hasPrefix(buffer, subjectStart, subjectEnd, lane.prefix)) continue;
       if (nowMs >= lane.untilMs || policy.barred.matchesBytes(buffer, subjectStart, subjectEnd))
         return false;
-      if (this.fits(lane, msg)) return lane.kind === 'put' || this.allowsReply(msg);
+      if (this.fits(lane, msg)) return this.allowsReply(msg);
     }
     return false;
   }
@@ -83,11 +83,14 @@ export class Lanes {
     return subjects?.matchesBytes(buffer, rest, subjectEnd) !== false;
   }
 
-  private allowsReply({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
+  /** False if the reply subject needs a closer look. */
+  allowsReply({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
     if (replyStart === replyEnd) return true;
-    const { barred, hasRights } = this.policy;
+    const { barred, hasRights, inboxes, denied } = this.policy;
     if (barred.matchesBytes(buffer, replyStart, replyEnd)) return false;
     if (!hasRights) return true;
+    if (inboxes.matchesBytes(buffer, replyStart, replyEnd))
+      return !denied.matchesBytes(buffer, replyStart, replyEnd);
     const tokenStart = replyStart + inboxPrefix.length;
     const tokenEnd = tokenStart + inboxTokenMin;
     if (tokenEnd > replyEnd || !hasPrefix(buffer, replyStart, replyEnd, inboxPrefix)) return false;

@@ -3,6 +3,7 @@ import { type PermissionSet, parseSubjectQueue } from '../auth/permissions.ts';
 import { type Right, rightText } from '../auth/rights.ts';
 import { perOwner } from '../base/per-owner.ts';
 import { deadLetterRoot } from '../jetstream/config/feature-keys.ts';
+import { directGetPrefix, factsPrefix } from './questions.ts';
 import { type Ruled, SubjectSet } from './subject-set.ts';
 
 /** What a user's rights say about one stream. Texts are rules, and undefined where there is none. */
@@ -31,7 +32,7 @@ const containers = [
   '$MQTT.qos2.>',
 ];
 /** Responses to the server's own requests, and the replication of streams. */
-const ofServers = ['$JSC.R.>', '$JS.S.*', '$NRG.>'];
+const ofServers = [`${factsPrefix}>`, `${directGetPrefix}*.*`, '$NRG.>'];
 const scopesMax = 256;
 
 export class Policy {
@@ -49,6 +50,8 @@ export class Policy {
   readonly publishable: SubjectSet;
   /** The subjects that `manage` names. */
   readonly managed: SubjectSet;
+  /** The inboxes that the user's list of subscriptions names. */
+  readonly inboxes: SubjectSet;
   private readonly scopes = new Map<string, Scope>();
 
   /** A leaf node is a server. It may keep its MQTT sessions here, and gets responses on the subjects of servers. */
@@ -63,6 +66,12 @@ export class Policy {
     const allowed = (permissions.rights?.publishable ?? []).map(parseSubjectQueue);
     this.publishable = new SubjectSet(
       allowed.map(({ subject }) => ({ subject, rule: `publish: "${subject}"` })),
+    );
+    const named = (subscribe?.allow ?? []).map(parseSubjectQueue);
+    this.inboxes = new SubjectSet(
+      named.flatMap(({ subject, queue }) =>
+        queue === '' && subject.startsWith('_INBOX') ? { subject, rule: '' } : [],
+      ),
     );
     const managing = permissions.rights?.granted.filter((one) => one.verb === 'manage' && one.part);
     this.managed = new SubjectSet(
@@ -89,7 +98,9 @@ export class Policy {
 
 export const policyOf = perOwner((permissions: PermissionSet) => new Policy(permissions));
 
-export const isOfServers = (subject: string): boolean => /^\$(?:JSC\.R|JS\.S|NRG)\./.test(subject);
+export const subjectsOfServers = new SubjectSet(
+  ofServers.map((subject) => ({ subject, rule: '' })),
+);
 
 function denialsOf(list: string, entries: readonly string[] = []): Ruled[] {
   return entries

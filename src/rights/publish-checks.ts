@@ -1,4 +1,5 @@
 /** The checks of messages that a stream may store: the keys of buckets, and headers that make a stream do more than store. */
+import { isOfJetStream } from '../auth/rights.ts';
 import { HeaderScan, headers } from '../jetstream/stream/header-scan.ts';
 import { isValidSubject } from '../subject/validate.ts';
 import { type Allowance, destinationError, type Inquiry, refuse } from './inquiry.ts';
@@ -37,8 +38,15 @@ export function checkMessage(inquiry: Inquiry): Allowance {
   const prefix = mqttPrefixes.find((one) => request.subject.startsWith(one));
   const denial = prefix && policy.barred.covering(request.subject.slice(prefix.length));
   if (denial) refuse(`MQTT devices would get it on a subject that ${denial.rule} covers`);
+  // A stream would acknowledge the message there.
+  if (policy.hasRights && request.reply !== '' && !isOwnReply(policy, request.reply))
+    inquiry.checkDestination('the reply subject', request.reply);
   checkHeaders(inquiry, request.subject);
   return { rule: '' };
+}
+
+function isOwnReply({ permissions }: Policy, reply: string): boolean {
+  return !isOfJetStream(reply) && permissions.canSubscribe(reply);
 }
 
 function checkHeaders(inquiry: Inquiry, subject: string): void {

@@ -1,13 +1,12 @@
 /**
  * The server's own requests in one account. They take the way that the user's request would take, so they also reach a nats-server, another
- * domain or an import. No client can publish to their reply subjects, and users with denials or rights receive nothing there.
+ * domain or an import. Users with denials or rights receive nothing on their reply subjects.
  */
 import type { Account } from '../account/account.ts';
 import type { ConnectionHost } from '../connection/connection-host.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
 import { InternalClient } from '../deliver/internal-client.ts';
 import type { Timer } from '../platform/clock.ts';
-import type { Subscription } from '../subject/subscription.ts';
 
 export interface Response {
   readonly header: Buffer | undefined;
@@ -19,6 +18,11 @@ interface Pending {
   readonly timer: Timer;
 }
 
+/** No client can publish there, so none can forge what a decision rests on. */
+export const factsPrefix = '$JSC.R.';
+/** Servers send no stored message to an internal subject. A forged one would tell the user nothing. */
+export const directGetPrefix = '_INBOX.tnatsd_check.';
+
 /** Less than the five seconds that clients wait. */
 export const responseMsMax = 2000;
 
@@ -27,8 +31,7 @@ export class Questions {
   private readonly deliverer: Deliverer;
   private readonly client: InternalClient;
   private readonly pending = new Map<string, Pending>();
-  /** Empty until the first request. */
-  private inbox = '';
+  private readonly inboxes = new Map<string, string>();
   private count = 0;
 
   constructor(host: ConnectionHost, deliverer: Deliverer, account: Account) {
@@ -38,42 +41,13 @@ export class Questions {
   }
 
   /** Resolves with undefined if nobody responds in time. */
-  ask(subject: string, payload: Buffer, header?: Buffer): Promise<Response | undefined> {
-    if (this.inbox === '') {
-      this.inbox = `$JSC.R.${this.newToken()}`;
-      this.listen(`${this.inbox}.*`);
-    }
-    return this.send(subject, `${this.inbox}.${++this.count}`, payload, header);
-  }
-
-  /** The same for a direct get. Its response is a stored message, which servers send only to the subjects of deliveries. */
-  async getDirectly(
+  ask(
     subject: string,
     payload: Buffer,
     header?: Buffer,
+    prefix = factsPrefix,
   ): Promise<Response | undefined> {
-    const sub = this.listen(`$JS.S.${this.newToken()}`);
-    const response = await this.send(subject, sub.subject, payload, header);
-    this.client.unsubscribe(sub);
-    return response;
-  }
-
-  private newToken(): string {
-    return this.host.random.bytes(12).toString('hex');
-  }
-
-  private listen(inbox: string): Subscription {
-    return this.client.subscribe(inbox, (subject, _reply, header, payload) =>
-      this.end(subject, { header, payload }),
-    );
-  }
-
-  private send(
-    subject: string,
-    reply: string,
-    payload: Buffer,
-    header: Buffer | undefined,
-  ): Promise<Response | undefined> {
+    const reply = `${this.inboxes.get(prefix) ?? this.listen(prefix)}.${++this.count}`;
     return new Promise((resolve) => {
       const timer = this.host.timers.after(responseMsMax, () => this.end(reply, undefined));
       this.pending.set(reply, { resolve, timer });
@@ -81,6 +55,15 @@ export class Questions {
       if (this.deliverer.publish(account, subject, reply, payload, header) === 0)
         this.end(reply, undefined);
     });
+  }
+
+  private listen(prefix: string): string {
+    const inbox = prefix + this.host.random.bytes(12).toString('hex');
+    this.inboxes.set(prefix, inbox);
+    this.client.subscribe(`${inbox}.*`, (subject, _reply, header, payload) =>
+      this.end(subject, { header, payload }),
+    );
+    return inbox;
   }
 
   private end(reply: string, response: Response | undefined): void {

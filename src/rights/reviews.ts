@@ -26,7 +26,7 @@ import {
   unavailable,
 } from './inquiry.ts';
 import type { Policy } from './policy.ts';
-import type { Questions, Response } from './questions.ts';
+import { directGetPrefix, factsPrefix, type Questions, type Response } from './questions.ts';
 
 export interface Reviewed {
   readonly policy: Policy;
@@ -44,8 +44,8 @@ export const pagesMax = 256;
 const subjectLine = '\r\nNats-Subject: ';
 
 export const reviews: Readonly<Record<Review, (reviewed: Reviewed) => Promise<Outcome>>> = {
-  message: (reviewed) => reviewMessage(reviewed, 'ask'),
-  'direct message': (reviewed) => reviewMessage(reviewed, 'getDirectly'),
+  message: (reviewed) => reviewMessage(reviewed, false),
+  'direct message': (reviewed) => reviewMessage(reviewed, true),
   subjects: reviewSubjects,
   'stream names': (reviewed) => reviewStreams(reviewed, textOf),
   'stream infos': (reviewed) =>
@@ -78,13 +78,14 @@ function readError({ policy, place }: Reviewed, subject: string): string | undef
   return `no right on the stream "${place.stream}" covers the subject of the message`;
 }
 
-async function reviewMessage(reviewed: Reviewed, way: 'ask' | 'getDirectly'): Promise<Outcome> {
+async function reviewMessage(reviewed: Reviewed, isDirect: boolean): Promise<Outcome> {
   const { questions, request } = reviewed;
-  const response = await questions[way](reviewed.subject, request.payload, request.header);
+  const prefix = isDirect ? directGetPrefix : factsPrefix;
+  const response = await questions.ask(reviewed.subject, request.payload, request.header, prefix);
   if (response === undefined) return undefined;
-  const subject = way === 'ask' ? subjectInPayload(response) : subjectInHeader(response);
+  const subject = isDirect ? subjectInHeader(response) : subjectInPayload(response);
   if (subject === undefined) {
-    const isError = response.payload.length === 0 || way === 'ask';
+    const isError = response.payload.length === 0 || !isDirect;
     return isError ? response : forbidden('the response does not tell the subject of its message');
   }
   const error = readError(reviewed, subject);

@@ -177,6 +177,7 @@ test('a subscription to everything overhears no denied message', async () => {
   app.collect('>');
   await app.flush();
   await app.tryApi('STREAM.MSG.GET.ALL', { seq: 1 });
+  await app.request('$JS.API.DIRECT.GET.ALL', { seq: 1 });
   await admin.api('STREAM.MSG.GET.ALL', { seq: 1 });
   await admin.request('$JS.API.DIRECT.GET.ALL', { seq: 1 });
   await admin.api('STREAM.INFO.ALL', { subjects_filter: '>' });

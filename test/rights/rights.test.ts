@@ -178,6 +178,19 @@ test('a device has its own keys, and cannot empty the bucket', async () => {
   assertRefused(await as('d.*').ask('$KV.config.devices.d.x'));
 });
 
+test('no acknowledgement or trace is stored where the user may not write', async () => {
+  const { as, admin, cluster } = await start();
+  const [device, shop, wide] = [as('d1'), as('shop'), as('wide')];
+  await device.store('$KV.config.devices.d1.state');
+  device.publish('$KV.config.devices.d1.state', '', {}, '$KV.config.secret');
+  shop.publish('orders.eu.2', '', {}, '$KV.config.secret');
+  wide.publish('x', '', { headers: { 'Nats-Trace-Dest': '$KV.config.secret' } });
+  await cluster.sleep(100);
+  for (const user of [device, shop, wide]) assert.match(user.errors.join(), /\$KV\.config\.secret/);
+  const secret = await admin.request('$JS.API.DIRECT.GET.KV_config.$KV.config.secret');
+  assert.equal(textOf(secret), '$KV.config.secret');
+});
+
 test('a user with rights gets no response of another user, whatever its lists allow', async () => {
   const { as, admin } = await start();
   const [reader, wide] = [as('eu'), as('wide')];
@@ -190,6 +203,7 @@ test('a user with rights gets no response of another user, whatever its lists al
   await admin.fetch('ORDERS', 'c');
   await admin.request('$JS.API.DIRECT.GET.ORDERS', { seq: 1 });
   await reader.tryApi('STREAM.MSG.GET.ORDERS', { seq: 1 });
+  await reader.request('$JS.API.DIRECT.GET.ORDERS', { seq: 1 });
   await wide.flush();
   assert.deepEqual(
     overheard.filter(({ subject }) => !/^\$(JS\.(API|EVENT)|SYS)\./.test(subject)),

@@ -1,0 +1,185 @@
+/** The same right through each kind of login and each protocol, on real processes. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type TestContext, test } from 'node:test';
+import {
+  decode,
+  encodeAuthorizationResponse,
+  encodeOperator,
+  encodeUser,
+  newScopedSigner,
+} from '@nats-io/jwt';
+import { Kvm } from '@nats-io/kv';
+import { createAccount } from '@nats-io/nkeys';
+import {
+  type ConnectionOptions,
+  jwtAuthenticator,
+  type NatsConnection,
+} from '@nats-io/transport-node';
+import mqtt from 'mqtt';
+import { accountJwt, ofAccountA, userJwt } from '../auth-matrix/operator-jwts.ts';
+import { keyPairOf, publicKeyOf } from '../conformance/keys.ts';
+import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { Api, basic, block } from '../http/api.ts';
+import { Issuer, logIn, pem, startServer } from '../oidc/issuer.ts';
+import { eventually } from '../patience.ts';
+
+const rule = 'buckets: { b: { write: "{{name()}}.>" } }';
+const entry = '$RIGHT.buckets.b.write.{{name()}}.>';
+const admin = { user: 'admin', pass: 'p' };
+const storeOf = (t: TestContext): string =>
+  `jetstream { store_dir: ${JSON.stringify(temporaryFolder(t))} }\n`;
+const users = (...more: string[]): string =>
+  `users: [{ user: admin, password: p }, ${more.join()}]`;
+
+async function fill(nc: NatsConnection): Promise<void> {
+  await (await new Kvm(nc).create('b')).put('other.key', 'secret');
+}
+
+async function hasOnlyOwnKeys(nc: NatsConnection, name: string): Promise<void> {
+  const kv = await new Kvm(nc).open('b');
+  await kv.put(`${name}.key`, 'mine');
+  assert.equal((await kv.get(`${name}.key`))?.string(), 'mine');
+  await assert.rejects(kv.get('other.key'), /permission denied/);
+  await assert.rejects(kv.put('other.key', 'x'), /permission denied/);
+}
+
+test('an OpenID Connect rule gives rights, with claims', async (t) => {
+  const issuer = await Issuer.start(t);
+  const rules = `{ match: { sub: bob }, permissions: { buckets: { b: { write: "{{claim(team)}}.>" } } } }, { permissions: { ${rule} } }`;
+  const server = await startServer(
+    t,
+    `${storeOf(t)}authorization { ${users()} }\n${issuer.config(rules)}`,
+  );
+  await fill(await logIn(t, server, admin));
+  const as = (claims: Record<string, string>) => logIn(t, server, { token: issuer.token(claims) });
+  await hasOnlyOwnKeys(await as({}), 'alice');
+  await hasOnlyOwnKeys(await as({ sub: 'bob', team: 'red' }), 'red');
+  await assert.rejects(
+    (await as({ sub: 'bob' })).subscribe('>')[Symbol.asyncIterator]().next(),
+    /Permissions Violation/,
+  );
+});
+
+test('a certificate maps to a user with rights', async (t) => {
+  const tls = `tls { cert_file: "${pem('server')}", key_file: "${pem('server-key')}", ca_file: "${pem('ca')}", verify_and_map: true }\n`;
+  const config = (permissions: string): string =>
+    `${store}${tls}authorization { users: [{ user: "derek@example.com", ${permissions} }] }`;
+  const store = storeOf(t);
+  const server = await startServer(t, config(''));
+  const files = { caFile: pem('ca'), certFile: pem('client'), keyFile: pem('client-key') };
+  const nc = await logIn(t, server, { tls: files, servers: `localhost:${server.clientPort}` });
+  await fill(nc);
+  await server.reload(config('permissions: { buckets: { b: { write: "derek.>" } } }'));
+  await hasOnlyOwnKeys(nc, 'derek');
+});
+
+test('a JWT, a scoped signing key and the defaults of an account give rights', async (t) => {
+  const pub = { allow: [entry], deny: [] };
+  const scope = newScopedSigner(publicKeyOf('account-scope'), 'device', {
+    pub,
+    subs: -1,
+    payload: -1,
+    data: -1,
+  });
+  const limits = { disk_storage: -1, mem_storage: -1, streams: -1, consumer: -1 };
+  const account = await accountJwt(
+    'account-a',
+    { signing_keys: [scope], default_permissions: { pub } },
+    { limits },
+  );
+  const server = await startServer(
+    t,
+    `${storeOf(t)}operator: ${await encodeOperator('O', keyPairOf('operator-o'))}
+    system_account: ${publicKeyOf('account-s')}
+    resolver: MEMORY
+    resolver_preload { ${publicKeyOf('account-a')}: ${account}, ${publicKeyOf('account-s')}: ${await accountJwt('account-s')} }`,
+  );
+  const as = async (jwt: Promise<string>): Promise<NatsConnection> =>
+    logIn(t, server, {
+      authenticator: jwtAuthenticator(await jwt, keyPairOf('user-client').getSeed()),
+    });
+  await fill(await as(userJwt('admin', { pub: { allow: ['>'], deny: [] } })));
+  await hasOnlyOwnKeys(await as(userJwt('own', { pub })), 'own');
+  await hasOnlyOwnKeys(await as(userJwt('plain')), 'plain');
+  await hasOnlyOwnKeys(
+    await as(userJwt('scoped', ofAccountA(), { issuer: 'account-scope', scopedUser: true })),
+    'scoped',
+  );
+});
+
+test('an auth callout gives rights', async (t) => {
+  const issuer = createAccount();
+  const callout = `auth_callout { issuer: ${issuer.getPublicKey()}, auth_users: [admin] }`;
+  const server = await startServer(t, `${storeOf(t)}authorization { ${users()}, ${callout} }`);
+  const service = await logIn(t, server, admin);
+  const respond = async (request: string): Promise<string> => {
+    const { nats } = decode<{ user_nkey: string; server_id: { id: string } }>(request);
+    const jwt = await encodeUser(
+      'called',
+      nats.user_nkey!,
+      issuer,
+      { pub: { allow: [entry], deny: [] } },
+      { aud: '$G' },
+    );
+    return encodeAuthorizationResponse(nats.user_nkey!, nats.server_id!.id, issuer, { jwt }, {});
+  };
+  service.subscribe('$SYS.REQ.USER.AUTH', {
+    callback: (_, msg) => void respond(msg.string()).then((text) => msg.respond(text)),
+  });
+  await fill(service);
+  const options: ConnectionOptions = { user: 'anybody', pass: 'x' };
+  await hasOnlyOwnKeys(await logIn(t, server, options), 'called');
+});
+
+const restricted = users(
+  `{ user: d1, password: p, permissions: { ${rule} } }`,
+  '{ user: app, password: p, permissions: { publish: ["$JS.API.>", "$KV.>"], subscribe: { deny: "$KV.b.other.>" } } }',
+);
+
+test('denials and rights hold over HTTP', async (t) => {
+  const server = await startServer(t, `${storeOf(t)}${block()}authorization { ${restricted} }`);
+  await fill(await logIn(t, server, admin));
+  for (const name of ['d1', 'app']) {
+    const api = Api.of(server, basic(name));
+    await api.text('PUT /kv/b/d1.key', 'mine');
+    assert.equal(await api.text('GET /kv/b/d1.key'), 'mine');
+    assert.deepEqual(await api.json('GET /kvm/buckets/b/keys?filter=d1.%3E'), ['d1.key']);
+    for (const line of [
+      'GET /kv/b/other.key',
+      'GET /kv/b/d1.key?revision=1',
+      'GET /kvm/buckets/b/keys',
+      'GET /js/streams/KV_b/events',
+    ])
+      assert.equal(await api.status(line), 403, `${name}: ${line}`);
+  }
+});
+
+test('denials and rights hold over MQTT', async (t) => {
+  const listener = 'server_name: n1\nmqtt { listen: "127.0.0.1:-1" }\n';
+  const server = await startServer(t, `${storeOf(t)}${listener}authorization { ${restricted} }`);
+  const nc = await logIn(t, server, admin);
+  await fill(nc);
+  const address = await eventually(
+    'MQTT',
+    () => /MQTT clients on \w+:\/\/(\S+)/.exec(server.log())?.[1],
+  );
+  const device = async (username: string) => {
+    const options = { username, password: 'p', protocolVersion: 5, reconnectPeriod: 0 } as const;
+    const client = await mqtt.connectAsync(`mqtt://${address}`, options);
+    t.after(() => client.end(true));
+    return client;
+  };
+  const [d1, app] = [await device('d1'), await device('app')];
+  await d1.publishAsync('$KV/b/d1/key', 'mine', { qos: 1 });
+  await assert.rejects(d1.publishAsync('$KV/b/other/key', 'x', { qos: 1 }), /Not authorized/);
+  await app.subscribeAsync('_INBOX/app');
+  const asking = { qos: 1, properties: { responseTopic: '_INBOX/app' } } as const;
+  await assert.rejects(
+    app.publishAsync('$JS/API/STREAM/MSG/GET/KV_b', '{"seq":1}', asking),
+    /Not authorized/,
+  );
+  const response = once(app as unknown as NodeJS.EventEmitter, 'message');
+  await app.publishAsync('$JS/API/STREAM/MSG/GET/KV_b', '{"last_by_subj":"$KV.b.d1.key"}', asking);
+  assert.equal(JSON.parse(String((await response)[1])).message.data, btoa('mine'));
+});

@@ -1,0 +1,95 @@
+/** The code on the hot path, against the plain code that it stands for. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { buildMsg } from '../../src/deliver/build-msg.ts';
+import { locate } from '../../src/rights/decide.ts';
+import { Lanes } from '../../src/rights/lanes.ts';
+import { intersection, SubjectSet } from '../../src/rights/subject-set.ts';
+import { matchesSubject } from '../../src/subject/match.ts';
+import { inbox, policyWith, requestTo, settle } from './pure.ts';
+
+const tokens = (...words: string[]) =>
+  fc.array(fc.constantFrom(...words), { minLength: 1, maxLength: 3 }).map((all) => all.join('.'));
+const literal = tokens('a', 'ab', 'b', '\xe9');
+const pattern = fc
+  .tuple(tokens('a', 'ab', '\xe9', '*'), fc.constantFrom('', '.>'))
+  .map((two) => two.join(''));
+
+test('a set of subjects matches bytes as the plain matcher does', () => {
+  const patterns = fc.array(pattern, { maxLength: 40, size: 'max' });
+  fc.assert(
+    fc.property(patterns, literal, (all, subject) => {
+      for (const some of [all, all.slice(0, 1)]) {
+        const set = new SubjectSet(some.map((one) => ({ subject: one, rule: '' })));
+        const bytes = Buffer.from(`.${subject}.`, 'latin1');
+        const expected = some.some((one) => matchesSubject(one, subject));
+        assert.equal(set.matchesBytes(bytes, 1, bytes.length - 1), expected);
+      }
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+test('the intersection of two filters matches what both match', () => {
+  fc.assert(
+    fc.property(pattern, pattern, literal, (a, b, subject) => {
+      const both = intersection(a, b);
+      const expected = matchesSubject(a, subject) && matchesSubject(b, subject);
+      assert.equal(both !== undefined && matchesSubject(both, subject), expected);
+    }),
+    { numRuns: 3000 },
+  );
+});
+
+test('a lane passes only what the table allows', () => {
+  const allow = [
+    '$RIGHT.buckets.b.write.k',
+    '$RIGHT.buckets.b.read.x.>',
+    '$RIGHT.consumers.KV_b.c.work',
+  ];
+  const policies = [
+    policyWith({ allow, deny: ['pay.>'] }, ['$KV.b.x.k']),
+    policyWith({ deny: ['pay.>'] }, ['$KV.b.x.>']),
+  ];
+  const subject = fc.oneof(
+    fc.tuple(
+      fc.constantFrom(
+        '$KV.b.',
+        '$JS.API.DIRECT.GET.KV_b.$KV.b.',
+        '$JS.API.CONSUMER.MSG.NEXT.KV_b.',
+      ),
+      tokens('k', 'k', 'x', 'c', 'own', '*', '>', ''),
+    ),
+    fc.tuple(
+      fc.constantFrom('$JS.ACK.KV_b.c.', '$JS.ACK.KV_b.own.', '$JS.ACK.KV_b.c.S.other.'),
+      fc.constant('1.1.1.1.1'),
+    ),
+  );
+  const request = fc
+    .tuple(
+      subject,
+      fc.constantFrom('', '', '+NXT', '{"seq":1}'),
+      fc.constantFrom(inbox, inbox, '', '_INBOX.a', 'pay.x'),
+    )
+    .map(([parts, body, reply]) => requestTo(parts.join(''), body, reply));
+  let passed = 0;
+  fc.assert(
+    fc.property(
+      fc.constantFrom(...policies),
+      fc.array(request, { minLength: 60, maxLength: 60 }),
+      (policy, requests) => {
+        const lanes = new Lanes(policy);
+        for (const one of requests) {
+          const verdict = settle(policy, one);
+          const isAllowed = 'rule' in verdict && verdict.review === undefined;
+          if (lanes.passes(buildMsg(one.subject, one.reply, one.payload, undefined), 0)) {
+            passed++;
+            assert.ok(isAllowed, `${one.subject} ${one.reply} ${one.payload}`);
+          } else if (isAllowed && !verdict.isProvisional) lanes.open(one.subject, locate(one), 1);
+        }
+      },
+    ),
+  );
+  assert.ok(passed > 100, `${passed}`);
+});

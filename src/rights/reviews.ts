@@ -133,9 +133,9 @@ function reviewConsumers(reviewed: Reviewed, kind: 'names' | 'list'): Promise<Ou
 
 interface List {
   readonly key: string;
-  isShown(item: unknown): boolean;
+  readonly isShown: (item: unknown) => boolean;
   /** For those that are missing or offline, and so have no info. */
-  isNamed(name: string): boolean;
+  readonly isNamed: (name: string) => boolean;
 }
 
 /** Reads all pages, because the user's offsets count only what it may see. */

@@ -71,7 +71,7 @@ test('tnatsd -t names the users whose denials apply to stored messages', (t) => 
   const output = runWith(t, `jetstream { store_dir: "@DIR@" }\n${users}`)('-t', '-c');
   assert.match(
     output,
-    /^0 [^]*note: Denied subjects also apply to stored messages .* for "app"\. /,
+    /^0 [\s\S]*note: Denied subjects also apply to stored messages .* for "app"\. /,
   );
 });
 
@@ -101,5 +101,5 @@ test('the options of the library keep the names in rights as they are', () => {
   const { text } = new ConfigText({
     authorization: { users: [{ user: 'u', password: 'p', permissions }] },
   });
-  assert.match(text, /"object_stores": \{\s*"myFiles": "read"[^]*"myOrders"/);
+  assert.match(text, /"object_stores": \{\s*"myFiles": "read"[\s\S]*"myOrders"/);
 });

@@ -80,6 +80,7 @@ const ofLetters = ['$JSC.DL.*', '$JSC.TNATSD.LETTER.*.A.*'];
 
 /** `reaches`: readers that the tour has to give real messages, or it would show little. */
 const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string[] }> = {
+  rights: { seeds: 6, reaches: ['$JSC.R.*', '_INBOX.*'] },
   server: { seeds: 20, reaches: ofEveryServer },
   cluster: { seeds: 18, reaches: [...ofEveryServer, ...ofClusters] },
   raft: { seeds: 3, reaches: ['$NRG.AE.*', '$NRG.V.*', '$NRG.R.*', '$NRG.CR.*'] },

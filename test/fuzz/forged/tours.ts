@@ -575,6 +575,29 @@ async function losses(cluster: SimJsCluster, answers: string[]): Promise<void> {
 const callout = `accounts { A { users: [{ user: a, password: a }] }, B {} }
 authorization { auth_callout { issuer: ${publicKeyOf('account-issuer')}, account: A, auth_users: [a] } }`;
 
+const restricted = accounts.replace(
+  '{ user: a, password: a }',
+  `$&, { user: r, password: r, permissions: {
+    streams: { o: { read: "o.>" } }, subscribe: { allow: "_INBOX.>", deny: "o.b" } } }`,
+);
+
+/** The server asks about streams and consumers, and reviews responses. */
+async function rights(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const admin = new Visitor(cluster, answers);
+  await admin.stream('n');
+  await admin.stream('o', { ...origin, sources: [{ name: 'n' }] });
+  await admin.ask('o.a', 'x');
+  const v = new Visitor(cluster, answers, 'R');
+  for (const name of ['c', 'd', 'e']) {
+    await v.consumer('o', name, { filter_subject: 'o.a' });
+    await v.consumer('o', 'all', { filter_subject: 'o.>' });
+    await v.api(`CONSUMER.MSG.NEXT.o.${name}`, { no_wait: true });
+    for (const get of ['DIRECT.GET.o', 'STREAM.MSG.GET.o']) await v.api(get, { seq: 1 });
+    await v.api('STREAM.INFO.o', { subjects_filter: '>' });
+    for (const list of ['STREAM.NAMES', 'STREAM.LIST', 'CONSUMER.NAMES.o']) await v.api(list);
+  }
+}
+
 const alone = (config: string) => (seed: number) => SimJsCluster.alone({ seed, accounts: config });
 const three = (seed: number) => SimJsCluster.start({ seed, accounts });
 
@@ -662,4 +685,11 @@ export const tours = {
   replicatedFeatures: { accounts: ['A'], oneIn: 3, start: three, play: features },
   callouts: { accounts: [], oneIn: 1, start: alone(callout), play: callouts },
   resolvers: { accounts: [], oneIn: 2, start: startOperated, play: resolvers },
+  rights: {
+    accounts: [],
+    oneIn: 2,
+    only: /^\$JSC\.R\.|^_INBOX\./,
+    start: alone(restricted),
+    play: rights,
+  },
 } satisfies Record<string, Tour>;

@@ -71,12 +71,14 @@ test('each pattern finds its own row, also behind the way to another cluster', (
 const isChosen = (file: string, subject: string): boolean =>
   file === 'src/jetstream/stream/ingest.ts' ||
   file === 'src/cluster/holds/brakes.ts' ||
+  // An ordinary inbox, whose responses the server only passes on.
+  (file === 'src/rights/questions.ts' && subject.startsWith('_INBOX.')) ||
   (file === 'src/cluster/holds/hold.ts' && !subject.startsWith('$')) ||
   (file === 'src/jetstream/sourcing/upstream.ts' && !subject.startsWith('$'));
 
 /** They call methods of these names on other things than an InternalClient. */
 const notInternal =
-  /^src\/(?:dashboard\/|cli\/|client\/subscriptions|http\/(?:inbox|routes\/subjects)\.ts|mqtt\/session\/(?:session|subscribe-packets)\.ts)/;
+  /^src\/(?:dashboard\/|cli\/|client\/subscriptions|rights\/connection-guard|http\/(?:inbox|routes\/subjects)\.ts|mqtt\/session\/(?:session|subscribe-packets)\.ts)/;
 
 function filesThatSubscribe(): string[] {
   return readdirSync(join(__PROJECT_ROOT__, 'src'), { recursive: true, encoding: 'utf8' })
@@ -114,6 +116,7 @@ test('every subscription of a server has a row', async (t) => {
     'resolvers',
     'offloading',
     'hub',
+    'rights',
   ] as const)
     await tours[name].play(await tours[name].start(1), []);
   // Simulated servers have no monitoring port, which would ask for this.

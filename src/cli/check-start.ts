@@ -3,6 +3,7 @@ import { certificateTimes, expiryProblems } from '../options/read/certificate-ti
 import type { Options } from '../options/types.ts';
 import { silentLogger } from '../platform/logger.ts';
 import { nodePlatform } from '../platform/node/node.ts';
+import { denialNote } from '../rights/explain.ts';
 import { dryStart } from '../server/dry-start.ts';
 import { certainRefusals, newRefusals } from '../server/listeners/peer-refusals.ts';
 import { print } from './print.ts';
@@ -29,6 +30,8 @@ export async function checkStart(options: Options, valid: string, next?: Options
     return 1;
   }
   for (const line of new Set(next?.slips)) complain(line);
+  const note = denialNote(next ?? options);
+  if (note !== undefined) print(2, `tnatsd: note: ${note}\n`);
   print(2, valid);
   return 0;
 }

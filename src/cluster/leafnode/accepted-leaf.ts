@@ -213,6 +213,10 @@ export class AcceptedLeaf extends LeafNode {
     if (connection.options.lang !== '') {
       return ['attempted to connect to leaf node port', closeReasons.wrongPort];
     }
+    if (connection.permissions?.rights !== undefined) {
+      const text = 'a user with rights on streams cannot log in as a leaf node';
+      return [text, closeReasons.authenticationViolation];
+    }
     // Both go into lines of the protocol and of the log.
     if (hasControls(connect.name)) {
       return ['server name cannot contain control characters', closeReasons.protocolViolation];

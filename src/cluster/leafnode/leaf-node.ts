@@ -342,8 +342,13 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     // The message may have passed the size limit only because of its subject. One that a mapping drops does no harm.
     const isMoved = msg !== inbound && msg.subjectEnd > msg.subjectStart;
     if (isMoved && msg.size > this.messageMax && !this.admitsLarge(msg, true)) return;
+    const { guard } = this.connection;
+    if (guard === null || guard.admits(msg, this)) this.sendAdmitted(msg);
+  }
+
+  sendAdmitted(msg: InboundMsg): void {
     super.deliver(
-      account,
+      this.account,
       msg.headerSize > 0 && msg.replyEnd > msg.replyStart ? this.withOwnAccount(msg) : msg,
     );
   }

@@ -15,7 +15,7 @@ import {
   writeRows,
 } from './listen-rows.ts';
 import { asChildren, type OptionRow } from './option-row.ts';
-import { permissionRows, readPermissions } from './permissions.ts';
+import { readPermissions, subjectPermissionRows } from './permissions.ts';
 import { pingRows } from './ping-rows.ts';
 import { factsOf, intRow } from './row-makers.ts';
 import { readTls, tlsRow } from './tls-block.ts';
@@ -78,7 +78,7 @@ function routePermissions(permissions: Permissions): ClusterOptions['permissions
 }
 
 function readClusterPermissions(context: ParseContext, node: ConfNode, { cluster }: Options): void {
-  const permissions = readPermissions(context, node.value, undefined);
+  const permissions = readPermissions(context, node.value, undefined, subjectPermissionRows);
   if (permissions.response !== undefined) {
     throw new ConfigError(node, 'Cluster permissions do not support dynamic responses');
   }
@@ -136,7 +136,7 @@ export const clusterRows: OptionRow<Options>[] = [
   {
     keys: ['permissions'],
     shape: 'block',
-    children: asChildren(permissionRows),
+    children: asChildren(subjectPermissionRows),
     ...factsOf({ doc: 'Subjects that routes import and export.', byDefault: 'all' }),
     read: readClusterPermissions,
   },

@@ -41,6 +41,7 @@ export function metaCatalog(cluster: ClusterView): Catalog {
     restoreStream: (call, config, state) => proposeRestore(cluster, call, config, state),
     createConsumer: (call, request) => proposeConsumer(cluster, call, request),
     deleteConsumer: (call, stream, name) => proposeConsumerRemoval(cluster, call, stream, name),
+    consumerConfig: (call, stream, name) => assignedConsumer(cluster, call, stream, name).config,
     changeConsumer: (call, stream, name, change) =>
       proposeConsumerChange(cluster, assignedConsumer(cluster, call, stream, name), change),
     streams: ({ account }) =>

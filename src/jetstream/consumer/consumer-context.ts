@@ -9,6 +9,7 @@ import type { GroupMembership } from '../context/membership.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { ConsumerEvents } from './consumer-events.ts';
 import type { ConsumerInfo } from './consumer-info.ts';
+import type { FirstValues } from './first-values.ts';
 import type { PendingCount } from './pending-count.ts';
 import type { Retention } from './retention.ts';
 import type { DeliveryState } from './state/delivery-state.ts';
@@ -26,13 +27,15 @@ export interface ConsumerContext {
   readonly createdNs: bigint;
   readonly config: ConsumerConfig;
   readonly settings: ConsumerSettings;
-  /** Undefined for a consumer of a mirror or source: its state is not kept. */
+  /** Undefined for a consumer of a mirror or source, and for a reader: their state is not stored. */
   readonly store: ConsumerStore | undefined;
   /** What is written, and what the stream's retention goes by. */
   readonly committed: DeliveryState;
   /** The newest that this server knows: on the leader of a group it is ahead of `committed`. */
   readonly state: DeliveryState;
   readonly skipList: SkipList;
+  /** Set while a watch or a list of keys delivers what was there at its beginning. */
+  readonly firstValues: FirstValues | undefined;
   readonly marks: InfoMarks;
   /** num_pending. */
   readonly count: PendingCount;

@@ -101,7 +101,8 @@ function deliveredOf({ state, store }: ConsumerContext): number {
 }
 
 /** Never more than there can be; from then on that counts, as in nats-server. */
-function pendingOf({ count, state, stream }: ConsumerContext): number {
+function pendingOf({ count, state, stream, firstValues }: ConsumerContext): number {
+  if (firstValues !== undefined && firstValues.size > 0) return count.reported;
   const { msgs, lastSequence } = stream.store.state();
   const left = lastSequence - state.nextSequence + 1;
   if (left <= 0) count.value = 0;

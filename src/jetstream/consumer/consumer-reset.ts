@@ -32,6 +32,7 @@ export async function resetConsumer(
     const isCounted = order !== undefined || deadLetters !== undefined;
     const resets = consumer.state.resets + (isCounted ? 1 : 0);
     const begin = (): void => {
+      consumer.firstValues?.end();
       consumer.state.start(first, resets);
       consumer.skipList.startAt(position);
       consumer.marks.onReset();

@@ -25,6 +25,7 @@ import type { ConsumerInfo } from './consumer-info.ts';
 import { consumerInfo } from './consumer-info.ts';
 import { resetConsumer } from './consumer-reset.ts';
 import { noteCopierStart } from './copier-start.ts';
+import type { FirstValues } from './first-values.ts';
 import { ConsumerLeader } from './leader/consumer-leader.ts';
 import { LocalCommitLog } from './local-commit-log.ts';
 import { PendingCount } from './pending-count.ts';
@@ -66,6 +67,7 @@ export class Consumer implements ConsumerContext {
   readonly store: ConsumerStore | undefined;
   readonly committed: DeliveryState;
   readonly skipList = new SkipList();
+  firstValues: FirstValues | undefined = undefined;
   readonly marks = new InfoMarks();
   readonly count: PendingCount;
   readonly events: ConsumerEvents;
@@ -179,6 +181,7 @@ export class Consumer implements ConsumerContext {
   stop(deleted: boolean): void {
     if (this.closed) return;
     this.closed = true;
+    this.firstValues?.end();
     this.ownLeader?.end(deleted);
   }
 
@@ -290,6 +293,7 @@ export class Consumer implements ConsumerContext {
     this.settings = settingsOf(config);
     this.ownLeader?.onConfig(oldConfig, old);
     if (old.filters.join(' ') === this.settings.filters.join(' ')) return;
+    this.firstValues?.end();
     this.consumers.refile(this);
     await this.retention.onFilters(this, old.filters);
     await this.count.recount();

@@ -9,7 +9,7 @@ import type { ConsumerContext } from './consumer-context.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'isAssigned' | 'hold'
+  'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'firstValues' | 'isAssigned' | 'hold'
 >;
 
 /** What goes while it is counted may be counted or not: then it is counted once more, so often. */
@@ -158,7 +158,8 @@ export class PendingCount {
     const take = (counted: MatchCount): void => {
       if (!this.running.includes(run)) return;
       const earlier = isAfterCut ? skipList.countIn(stream.store) : (basis?.pending ?? 0);
-      const total = earlier + counted.total + (counted.through === run.until ? run.later : 0);
+      const later = counted.through === run.until ? run.later : 0;
+      const total = earlier + counted.total + later + (this.consumer.firstValues?.size ?? 0);
       if (total < this.value) onFewer?.(this.value - total);
       this.value = total;
       this.through = counted.through;

@@ -30,6 +30,7 @@ import { Consumer } from './consumer.ts';
 import type { ConsumerCluster } from './consumer-cluster.ts';
 import { abstainWhileLacking } from './consumer-cluster.ts';
 import { deleteUnused } from './delete-consumer.ts';
+import { FirstValues, needsFirstValues } from './first-values.ts';
 import { FrontCuts } from './front-cuts.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
 import { PurgeNotices } from './purge-notices.ts';
@@ -76,6 +77,7 @@ export class StreamConsumers implements StreamPart {
   /** All consumers share them. */
   private storeParts: ConsumerStoreParts | undefined;
   private readonly cuts = new FrontCuts();
+  private readonly firstValues = new Set<FirstValues>();
   private readonly purgeNotices: PurgeNotices;
   /** Why consumers that are on disk do nothing, by name; see recover-consumers.ts. */
   readonly offline = new Map<string, string>();
@@ -107,6 +109,7 @@ export class StreamConsumers implements StreamPart {
   /** Called when the stream's store was replaced, or messages were added or removed without notifications. */
   onStoreChanged(): void {
     this.removals++;
+    for (const values of this.firstValues) values.end();
     this.retention.sweeps.ask('acked');
     for (const consumer of this.all) abstainWhileLacking(consumer);
     this.recount();
@@ -262,15 +265,29 @@ export class StreamConsumers implements StreamPart {
       const { config, settings } = consumer;
       const maxMsgsPerSubject = Number(this.stream.config.max_msgs_per_subject);
       consumer.skipList.mayEndEarly = this.stream.replica?.group.isCurrent === false;
-      const of = { store, config, settings, maxMsgsPerSubject };
+      const snapshot = this.keepFirstValues(consumer)?.snapshot;
+      const of = { store, config, settings, maxMsgsPerSubject, snapshot };
       const isLost = recovered === undefined && kept?.hasLostState === true;
       consumer.startAt(await (isLost ? this.startAgain(consumer, of) : startPosition(of)));
+      consumer.firstValues?.onStarted();
       if (recovered !== undefined) consumer.state.showUntouched();
     }
     await consumer.count.recount();
+    if (consumer.count.reported === 0) consumer.firstValues?.end();
     // A consumer for new messages must not begin elsewhere after a crash.
     if (kept?.recovered === undefined) await kept?.flush();
     if (this.stream.closed || consumer.closed) throw new Error('stream closed');
+  }
+
+  private keepFirstValues(consumer: Consumer): FirstValues | undefined {
+    if (consumer.closed || !needsFirstValues(consumer)) return undefined;
+    const values: FirstValues = new FirstValues(consumer, () => {
+      this.firstValues.delete(values);
+      consumer.firstValues = undefined;
+    });
+    this.firstValues.add(values);
+    consumer.firstValues = values;
+    return values;
   }
 
   private async startAgain({ name, createdNs }: Consumer, of: StartOf): Promise<StartPosition> {
@@ -377,6 +394,8 @@ export class StreamConsumers implements StreamPart {
   onRemoved(sequence: number, subject: string, _size: number, reason: RemovalReason): void {
     this.removals++;
     if (this.all.size === 0) return;
+    if (this.firstValues.size > 0 && reason === 'limit')
+      for (const values of this.firstValues) values.onOverwritten(sequence, subject);
     const quietly = reason === 'purge' || reason === 'rollup' || reason === 'ack';
     this.audiences.onRemoved(sequence, subject, quietly, this.isByLimits(reason));
   }
@@ -406,6 +425,7 @@ export class StreamConsumers implements StreamPart {
     this.removals++;
     this.audiences.collecting.notifyAll();
     for (const consumer of this.all) {
+      consumer.firstValues?.end();
       consumer.count.onRemoved(0);
       consumer.count.nothingUpTo(through);
     }
@@ -439,6 +459,7 @@ export class StreamConsumers implements StreamPart {
     if (this.stream.closed) return;
     const { firstSequence, lastSequence } = this.stream.store.state();
     if (filter === '') {
+      for (const values of this.firstValues) values.abandon();
       for (const consumer of this.all) consumer.leader?.onPurged(firstSequence);
       return;
     }

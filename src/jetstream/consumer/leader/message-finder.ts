@@ -7,9 +7,10 @@
  */
 
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import { headsOf, type MessageReads } from '../../../store/stream-store.ts';
+import { headsOf, type MessageReads, StoreClosedError } from '../../../store/stream-store.ts';
 import { isAheadOfReplica } from '../consumer-cluster.ts';
 import type { ConsumerContext } from '../consumer-context.ts';
+import type { FirstValues } from '../first-values.ts';
 import type { LeaderContext, OrderGate } from './leader-context.ts';
 
 type ConsumerView = Pick<
@@ -18,6 +19,7 @@ type ConsumerView = Pick<
   | 'settings'
   | 'state'
   | 'skipList'
+  | 'firstValues'
   | 'count'
   | 'events'
   | 'hold'
@@ -29,7 +31,7 @@ type LeaderView = Pick<LeaderContext, 'features' | 'signalAfter'>;
 
 /**
  * `end`: there is none. `full`: too much awaits acknowledgement. `cold`: it is being read, and the consumer is
- * held until then. `held`: one waits behind its key from now on; look again.
+ * held until then. `held`: one waits behind its key from now on, or is gone; look again.
  */
 export type Found = 'ok' | 'end' | 'full' | 'cold' | 'held';
 
@@ -145,6 +147,9 @@ export class MessageFinder {
     const { state, stream, skipList } = this.consumer;
     for (let sequence = skipList.first; sequence > 0; sequence = skipList.first) {
       state.nextSequence = sequence;
+      const { firstValues } = this.consumer;
+      const overwritten = firstValues?.first === sequence && this.nextOverwritten(firstValues);
+      if (overwritten) return overwritten;
       const read = this.reads.read(sequence, this.msg);
       if (read === 'cold') return this.warm(this.reads.warm(sequence, skipList.upcoming));
       if (read === 'ok') return 'ok';
@@ -155,9 +160,15 @@ export class MessageFinder {
   }
 
   private nextOfStream(): Found {
-    const { state, settings, stream, count } = this.consumer;
+    const { state, settings, stream, count, firstValues } = this.consumer;
     const { store } = stream;
     const read = this.reads.readNext(state.nextSequence, settings.filters, this.msg);
+    if (firstValues !== undefined && read !== 'cold') {
+      const next = read === 'ok' ? this.msg.sequence : Number.POSITIVE_INFINITY;
+      const { first, through } = firstValues;
+      if (first > 0 && first < next) return this.nextOverwritten(firstValues) ?? 'held';
+      if (next > through) firstValues.end();
+    }
     if (read === 'ok') {
       // Skip the messages that do not match, whether or not this one can be delivered.
       state.nextSequence = this.msg.sequence;
@@ -171,6 +182,27 @@ export class MessageFinder {
     state.passTo(lastSequence);
     count.nothingUpTo(lastSequence);
     return 'end';
+  }
+
+  /** Undefined: it was erased meanwhile. */
+  private nextOverwritten(firstValues: FirstValues): Found | undefined {
+    const { state, count } = this.consumer;
+    const { first, snapshot } = firstValues;
+    const read = snapshot.read(first, this.msg);
+    if (read === 'cold') {
+      const warming = snapshot.warm().catch((error: unknown) => {
+        if (!(error instanceof StoreClosedError)) throw error;
+        firstValues.abandon();
+      });
+      return this.warm(warming);
+    }
+    if (read === 'ok') {
+      state.nextSequence = first;
+      return 'ok';
+    }
+    count.value--;
+    firstValues.onPassed(first);
+    return undefined;
   }
 
   /** Holds the consumer until the message is loaded, and then searches again. */
@@ -205,7 +237,8 @@ export class MessageFinder {
 
   /** Moves past the new message that was found. */
   passed(sequence: number): void {
-    const { state, skipList } = this.consumer;
+    const { state, skipList, firstValues } = this.consumer;
     state.nextSequence = skipList.pass(sequence);
+    firstValues?.onPassed(sequence);
   }
 }

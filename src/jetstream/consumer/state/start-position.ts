@@ -5,7 +5,7 @@
 import { setNanosFromBigInt } from '../../../base/nanos.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import { StoredMsg } from '../../../store/stored-msg.ts';
-import type { StreamStore } from '../../../store/stream-store.ts';
+import type { StoreSnapshot, StreamStore } from '../../../store/stream-store.ts';
 import { headsOf } from '../../../store/stream-store.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import type { ConsumerSettings } from '../../config/consumer-settings.ts';
@@ -25,6 +25,8 @@ export interface StartOf {
   readonly settings: ConsumerSettings;
   /** The stream's limit. With 1, every message is the last of its subject. */
   readonly maxMsgsPerSubject: number;
+  /** Of this moment. With it, the search finds last messages that are overwritten meanwhile. */
+  readonly snapshot?: StoreSnapshot | undefined;
 }
 
 export async function startPosition(of: StartOf): Promise<StartPosition> {
@@ -76,7 +78,9 @@ async function chosenStart(of: StartOf): Promise<number | Float64Array> {
       return settings.filtered ? lastOf(store, settings.filters) : lastSequence;
     case 'last_per_subject': {
       if (of.maxMsgsPerSubject === 1) return firstSequence;
-      const last = await store.multiLast(settings.filters, Math.max(1, lastSequence), 0);
+      const upTo = Math.max(1, lastSequence);
+      const last = await (of.snapshot?.lasts(upTo, 0) ??
+        store.multiLast(settings.filters, upTo, 0));
       return last.length === 0 ? store.state().lastSequence : last;
     }
     case 'by_start_time':

@@ -45,7 +45,7 @@ const isReached = (most: number, { length }: readonly Neighbour[]): boolean =>
   most > 0 && length >= most;
 
 /** The server's limit counts only where neither stream nor account has one. */
-function consumersMax({ stream, account, defaultMaxConsumers }: ConsumerRules): {
+export function consumersMax({ stream, account, defaultMaxConsumers }: ConsumerRules): {
   ofStream: number;
   ofTier: number;
 } {

@@ -2,6 +2,7 @@
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { GroupMembership } from '../context/membership.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
+import type { WaitingRequest } from './leader/wait-queue.ts';
 
 interface Member {
   readonly stream: StreamContext;
@@ -24,6 +25,16 @@ export interface ConsumerCluster {
   streamCaughtUp(consumer: NewConsumer): Promise<void>;
   /** On its leader, again and again while nobody uses it. */
   onUnused(consumer: Pick<Member, 'stream' | 'name'>): void;
+}
+
+/** Stands in for the assignment and the store of a reader, and tells other servers of its state (meta/readers/). */
+export interface ReaderKeeper<Consumer = never> {
+  /** Sets the state of a reader that is continued. Returns undefined for a new one. */
+  begin(consumer: Consumer): Promise<void> | undefined;
+  /** Hot. */
+  onChanged(): void;
+  onRequest(request: WaitingRequest): void;
+  onStopped(deleted: boolean): void;
 }
 
 /** This server's replica of the stream does not reach so far. */

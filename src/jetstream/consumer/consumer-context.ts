@@ -7,6 +7,7 @@ import type { AccountContext } from '../context/account-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { GroupMembership } from '../context/membership.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
+import type { ReaderKeeper } from './consumer-cluster.ts';
 import type { ConsumerEvents } from './consumer-events.ts';
 import type { ConsumerInfo } from './consumer-info.ts';
 import type { FirstValues } from './first-values.ts';
@@ -29,6 +30,8 @@ export interface ConsumerContext {
   readonly settings: ConsumerSettings;
   /** Undefined for a consumer of a mirror or source, and for a reader: their state is not stored. */
   readonly store: ConsumerStore | undefined;
+  /** Set for a reader in a cluster. */
+  readonly keeper: ReaderKeeper | undefined;
   /** What is written, and what the stream's retention goes by. */
   readonly committed: DeliveryState;
   /** The newest that this server knows: on the leader of a group it is ahead of `committed`. */

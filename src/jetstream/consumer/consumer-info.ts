@@ -94,10 +94,14 @@ function reportedSequence({ marks }: ConsumerContext, sequence: number): number 
 }
 
 /** What was passed over counts only while nothing of the consumer was ever written. */
-function deliveredOf({ state, store }: ConsumerContext): number {
+function deliveredOf({ state, store, keeper, config, stream }: ConsumerContext): number {
   const { deliveredConsumer, deliveredStream, nextSequence } = state;
   const written = deliveredConsumer > 0 || deliveredStream > 0;
-  return written || !(store instanceof MemoryConsumerStore) ? deliveredStream : nextSequence - 1;
+  const isInMemory =
+    keeper === undefined
+      ? store instanceof MemoryConsumerStore
+      : config.mem_storage === true || stream.config.storage === 'memory';
+  return written || !isInMemory ? deliveredStream : nextSequence - 1;
 }
 
 /** Never more than there can be; from then on that counts, as in nats-server. */

@@ -19,6 +19,7 @@ import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { GroupMembership } from '../context/membership.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
 import type { CommitLog } from './commit-log.ts';
+import type { ReaderKeeper } from './consumer-cluster.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 import { ConsumerEvents } from './consumer-events.ts';
 import type { ConsumerInfo } from './consumer-info.ts';
@@ -43,6 +44,7 @@ export interface ConsumerParts {
   /** Complete and checked. */
   readonly config: ConsumerConfig;
   readonly store: ConsumerStore | undefined;
+  readonly keeper?: ReaderKeeper | undefined;
   readonly retention: Retention;
   /** The consumers of the same stream. */
   readonly consumers: {
@@ -65,6 +67,7 @@ export class Consumer implements ConsumerContext {
   config: ConsumerConfig;
   settings: ConsumerSettings;
   readonly store: ConsumerStore | undefined;
+  readonly keeper: ReaderKeeper | undefined;
   readonly committed: DeliveryState;
   readonly skipList = new SkipList();
   firstValues: FirstValues | undefined = undefined;
@@ -90,6 +93,7 @@ export class Consumer implements ConsumerContext {
     this.config = reportedConfig(parts.config);
     this.settings = settingsOf(parts.config);
     this.store = parts.store;
+    this.keeper = parts.keeper;
     this.committed = new DeliveryState(parts.config.ack_policy);
     this.retention = parts.retention;
     this.consumers = parts.consumers;
@@ -112,7 +116,7 @@ export class Consumer implements ConsumerContext {
   }
 
   get isAssigned(): boolean {
-    return this.account.js.isClustered && this.config.direct !== true;
+    return this.account.js.isClustered && this.config.direct !== true && this.keeper === undefined;
   }
 
   get isPaused(): boolean {
@@ -183,6 +187,7 @@ export class Consumer implements ConsumerContext {
     this.closed = true;
     this.firstValues?.end();
     this.ownLeader?.end(deleted);
+    this.keeper?.onStopped(deleted);
   }
 
   onUnused(): void {
@@ -260,6 +265,7 @@ export class Consumer implements ConsumerContext {
   /** In a group, the state is written when the change is applied. */
   changed(): void {
     if (this.state === this.committed) this.store?.markDirty();
+    this.keeper?.onChanged();
   }
 
   /** A view of the state that is to be written. */

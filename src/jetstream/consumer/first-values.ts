@@ -66,10 +66,10 @@ export class FirstValues {
 
   /** Called when the consumer has chosen its first messages, before it counts them. */
   onStarted(): void {
-    const early: number[] = [];
-    this.overwritten.forEach((sequence) => early.push(sequence) > 0);
+    const { overwritten } = this;
     this.hasStarted = true;
-    for (const sequence of early) if (!this.isToCome(sequence)) this.overwritten.delete(sequence);
+    for (let at = overwritten.next(1); at > 0; at = overwritten.next(at + 1))
+      if (!this.isToCome(at)) overwritten.delete(at);
   }
 
   onOverwritten(sequence: number, subject: string): void {

@@ -8,12 +8,13 @@ import type { ConsumerDelta } from '../../store/consumer-store.ts';
 import type { ConsumerStateView } from '../../store/format/consumer-state.ts';
 import type { CommitLog, Outlet } from './commit-log.ts';
 import type { ConsumerContext } from './consumer-context.ts';
+import type { WaitingRequest } from './leader/wait-queue.ts';
 import { DeliveryState } from './state/delivery-state.ts';
 import { stateView } from './state/recovered-state.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'host' | 'account' | 'store' | 'committed' | 'retention' | 'changed'
+  'host' | 'account' | 'store' | 'keeper' | 'committed' | 'retention' | 'changed'
 >;
 
 const noPayload = Buffer.alloc(0);
@@ -130,7 +131,11 @@ export class LocalCommitLog implements CommitLog {
   /** What is written is where the consumer will begin; it does so in the moment when that is durable. */
   async reset(first: number, resets: number, begin: () => void): Promise<void> {
     const { store } = this.consumer;
-    if (store === undefined) return begin();
+    if (store === undefined) {
+      begin();
+      this.consumer.changed();
+      return;
+    }
     this.afterReset = new DeliveryState(this.state.policy);
     this.afterReset.start(first, resets);
     await store.flush((error) => {
@@ -141,6 +146,10 @@ export class LocalCommitLog implements CommitLog {
 
   sendStatus(to: string, header: Buffer): void {
     this.consumer.account.publish(to, noPayload, header);
+  }
+
+  onRequest(request: WaitingRequest): void {
+    this.consumer.keeper?.onRequest(request);
   }
 
   // No other server has to know of these.

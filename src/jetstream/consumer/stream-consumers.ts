@@ -27,7 +27,7 @@ import type { StreamContext, StreamPart } from '../stream/stream-context.ts';
 import type { Audience } from './audience.ts';
 import { Audiences } from './audiences.ts';
 import { Consumer } from './consumer.ts';
-import type { ConsumerCluster } from './consumer-cluster.ts';
+import type { ConsumerCluster, ReaderKeeper } from './consumer-cluster.ts';
 import { abstainWhileLacking } from './consumer-cluster.ts';
 import { deleteUnused } from './delete-consumer.ts';
 import { FirstValues, needsFirstValues } from './first-values.ts';
@@ -51,6 +51,8 @@ export interface ConsumerOptions {
   readonly createdNs?: bigint | undefined;
   /** Where the state is committed, instead of what the configuration asks for. */
   readonly store?: ConsumerStore | undefined;
+  /** It is a reader in a cluster, and has no store. */
+  readonly keeper?: ReaderKeeper<Consumer> | undefined;
   /** The state of a consumer that is restored from a backup. */
   readonly state?: ConsumerState | undefined;
   /** The consumer existed before a restart. Its files are opened, and no advisory announces it as new. */
@@ -140,6 +142,11 @@ export class StreamConsumers implements StreamPart {
     for (const consumer of this.byName.values()) if (!consumer.config.direct) yield consumer;
   }
 
+  /** Those of them that need an assignment in a cluster. */
+  *assignable(): IterableIterator<Consumer> {
+    for (const consumer of this.listed()) if (consumer.keeper === undefined) yield consumer;
+  }
+
   /** The existing consumers and those being created. A new consumer must be compatible with all of them. */
   *neighbours(): IterableIterator<{ readonly name: string; readonly config: ConsumerConfig }> {
     yield* this.all;
@@ -200,6 +207,7 @@ export class StreamConsumers implements StreamPart {
       stream: this.stream,
       ...parts,
       store,
+      keeper: options.keeper,
       retention: this.retention,
       consumers: this,
     });
@@ -229,16 +237,16 @@ export class StreamConsumers implements StreamPart {
     else void this.delete(consumer).catch(() => {});
   }
 
-  /** Undefined for a consumer of a mirror or source, which keeps nothing. */
+  /** Undefined for a consumer of a mirror or source and for a reader, which store nothing. */
   private async openStore(
     config: ConsumerConfig,
     name: string,
     createdNs: bigint,
-    { recovering }: ConsumerOptions,
+    { recovering, keeper }: ConsumerOptions,
   ): Promise<ConsumerStore | undefined> {
     const { account, config: stream } = this.stream;
     const { js } = account;
-    if (config.direct === true) return undefined;
+    if (config.direct === true || keeper !== undefined) return undefined;
     if (config.mem_storage === true || stream.storage === 'memory') {
       return new MemoryConsumerStore(js.committer);
     }
@@ -256,11 +264,14 @@ export class StreamConsumers implements StreamPart {
   private async prepare(consumer: Consumer, options: ConsumerOptions): Promise<void> {
     const { store: kept } = consumer;
     const recovered = options.state ?? kept?.recovered;
-    if (recovered !== undefined && !startsAnew(consumer.config, recovered)) {
+    const continued = options.keeper?.begin(consumer);
+    if (continued !== undefined) await continued;
+    else if (recovered !== undefined && !startsAnew(consumer.config, recovered)) {
       restoreState(consumer.state, recovered);
       if (consumer.isLeader) await this.fit(consumer, options);
     } else {
-      if (this.stream.replica !== undefined) await this.cluster?.streamCaughtUp(consumer);
+      if (this.stream.replica !== undefined && options.keeper === undefined)
+        await this.cluster?.streamCaughtUp(consumer);
       const { store } = this.stream;
       const { config, settings } = consumer;
       const maxMsgsPerSubject = Number(this.stream.config.max_msgs_per_subject);
@@ -329,7 +340,7 @@ export class StreamConsumers implements StreamPart {
     }
     if (!quietly) consumer.events.deleted();
     this.forget(consumer);
-    const livesOn = quietly && consumer.isAssigned;
+    const livesOn = quietly && (consumer.isAssigned || consumer.keeper !== undefined);
     consumer.stop(!livesOn);
     const ended = this.remove(consumer, livesOn || keepsMessages);
     const settled = ended.catch(() => {});

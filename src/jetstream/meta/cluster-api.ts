@@ -27,6 +27,8 @@ import type { ClusterContext } from './cluster-context.ts';
 import { type Addressee, type Disposition, dispositionFor, suspicionMs } from './disposition.ts';
 import type { FullDisks } from './full-disks.ts';
 import { accountOf } from './group/assignment.ts';
+import { ReaderRequests } from './readers/reader-requests.ts';
+import type { Readers } from './readers/readers.ts';
 import { recoveryViewOf } from './recovery-view.ts';
 
 type ClusterView = Pick<
@@ -43,7 +45,7 @@ type ClusterView = Pick<
   | 'changes'
   | 'responses'
   | 'isStopped'
->;
+> & { readonly readers: Readers };
 
 interface AddressedRequest {
   readonly handler: ApiHandler;
@@ -68,6 +70,7 @@ export class ClusterApi {
   private readonly cluster: ClusterView;
   private readonly fullDisks: FullDisks;
   private readonly system: SystemApi;
+  private readonly readers: ReaderRequests;
   private readonly waiting = { count: 0, bytes: 0 };
 
   /** `peerApis` take the place of those with which a single server refuses. */
@@ -79,6 +82,7 @@ export class ClusterApi {
       ...apiHandlers,
     ]);
     this.system = new SystemApi(cluster.js, this.dispatch);
+    this.readers = new ReaderRequests(cluster, this.dispatch, (one) => this.countWait(one));
   }
 
   process(heard: ApiRequest): void {
@@ -94,7 +98,9 @@ export class ClusterApi {
     const account = accountOf({ client });
     this.fullDisks.onRequest(account, heard.subject);
     this.dispatch.pace.admit(account, heard, () => {
-      if (!this.cluster.isStopped) this.begin(this.address(handler, { ...heard, client }, account));
+      const request = { ...heard, client };
+      if (this.cluster.isStopped || this.readers.takes(handler, request, account)) return;
+      this.begin(this.address(handler, request, account));
     });
   }
 

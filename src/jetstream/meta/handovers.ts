@@ -20,7 +20,13 @@ import { majorityOf } from './majority.ts';
 type ClusterView = Pick<
   ClusterContext,
   'js' | 'host' | 'name' | 'self' | 'meta' | 'peers' | 'groups' | 'assets' | 'isStopped'
-> & { readonly api: { readonly dispatch: { readonly pace: RequestPace } } };
+> & {
+  readonly api: { readonly dispatch: { readonly pace: RequestPace } };
+  readonly readers: {
+    leave(): Promise<void>;
+    onRouteClosed(interest: ReadonlyMap<string, ReadonlySet<string>>): void;
+  };
+};
 
 const metaCommitMsMax = 2000;
 const pullPrefix = '$JS.API.CONSUMER.MSG.NEXT.';
@@ -131,6 +137,7 @@ export class Handovers implements ClusterPart {
   async leave(): Promise<void> {
     const { assets } = this.cluster;
     await this.handOverAll('all');
+    await this.cluster.readers.leave();
     await this.holds?.whenEmpty();
     const replicas = [...assets.all()].filter((one) => one.replica && !one.consumer);
     await this.endReads(replicas.map(({ stream }) => stream));
@@ -142,6 +149,7 @@ export class Handovers implements ClusterPart {
   onRouteClosed(server: string, interest: ReadonlyMap<string, ReadonlySet<string>>): void {
     const { js, meta, isStopped } = this.cluster;
     if (isStopped) return;
+    this.cluster.readers.onRouteClosed(interest);
     const lost = nameHash(server);
     const routed = this.routed();
     routed.delete(lost);

@@ -50,6 +50,7 @@ import { ClusterPeers } from './peers/cluster-peers.ts';
 import { reportUntilCurrent } from './peers/comeback.ts';
 import { RememberedPeers } from './place/remembered-peers.ts';
 import { Questions } from './questions.ts';
+import { Readers } from './readers/readers.ts';
 import { SharedUsage } from './shared-usage.ts';
 import { cutOffError } from './status/cut-off.ts';
 
@@ -74,6 +75,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly losses: PossibleLosses;
   readonly progress: StoreProgress;
   readonly handovers: Handovers;
+  readonly readers: Readers;
   readonly usage: SharedUsage;
   readonly fullDisks: FullDisks;
   readonly crashes: CrashWatch;
@@ -141,6 +143,7 @@ export class JetStreamCluster implements ClusterContext {
     this.losses = this.add(new PossibleLosses(this));
     this.progress = this.add(new StoreProgress(this));
     this.handovers = this.add(new Handovers(this));
+    this.readers = this.add(new Readers(this));
     this.usage = this.add(new SharedUsage(this));
     this.fullDisks = this.add(new FullDisks(this));
     this.crashes = new CrashWatch({

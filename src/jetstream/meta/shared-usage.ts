@@ -20,7 +20,7 @@ import {
   type UsageReport,
 } from './usage-report.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'readers'>;
 
 const pollEveryMs = 250;
 /** Looks after which it is told again though nothing has changed. */
@@ -126,6 +126,7 @@ class AccountShares implements UsageOfCluster {
       for (const consumer of applied.consumers(name, config.name)) {
         if (counts(replicasOf(consumer.config, config))) usage.consumers++;
       }
+      if (counts(1)) usage.consumers += this.cluster.readers.count(name, config.name);
       if (!counts(config.num_replicas)) continue;
       usage.streams++;
       const kind = config.storage === 'memory' ? 'reservedMemory' : 'reservedStore';

@@ -75,7 +75,7 @@ async function chosenStart(of: StartOf): Promise<number | Float64Array> {
   const { firstSequence, lastSequence } = store.state();
   switch (config.deliver_policy) {
     case 'last':
-      return settings.filtered ? lastOf(store, settings.filters) : lastSequence;
+      return settings.filtered ? lastMatch(store, settings.filters) : lastSequence;
     case 'last_per_subject': {
       if (of.maxMsgsPerSubject === 1) return firstSequence;
       const upTo = Math.max(1, lastSequence);
@@ -93,7 +93,8 @@ async function chosenStart(of: StartOf): Promise<number | Float64Array> {
   }
 }
 
-async function lastOf(store: StreamStore, filters: readonly string[]): Promise<number> {
+/** The last message that matches; 0: there is none. */
+export async function lastMatch(store: StreamStore, filters: readonly string[]): Promise<number> {
   const msg = new StoredMsg();
   let last = 0;
   for (const filter of filters) {

@@ -22,7 +22,16 @@ import { decodeStoreEnd, type StoreEnd, storeEndQuestion } from '../store-end.ts
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'self' | 'system' | 'meta' | 'assets' | 'peers' | 'questions' | 'changes' | 'isStopped'
+  | 'js'
+  | 'self'
+  | 'system'
+  | 'meta'
+  | 'assets'
+  | 'peers'
+  | 'questions'
+  | 'changes'
+  | 'readers'
+  | 'isStopped'
 >;
 type StreamView = Pick<StreamContext, 'account' | 'name'>;
 
@@ -61,9 +70,14 @@ export class AssetInfos {
     return {
       ...info,
       config: streamConfigOf({ ...info.config, placement, retention }),
-      state: { ...info.state, consumer_count: meta.applied.consumerCount(account.name, name) },
+      state: { ...info.state, consumer_count: this.consumerCount(account.name, name) },
       cluster: peers.clusterInfo(assignment),
     };
+  }
+
+  consumerCount(account: string, stream: string): number {
+    const { meta, readers } = this.cluster;
+    return meta.applied.consumerCount(account, stream) + readers.count(account, stream);
   }
 
   /** Of one that runs nowhere. */

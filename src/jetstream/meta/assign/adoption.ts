@@ -48,7 +48,7 @@ const consumersMax = 64;
 
 export function unassignedConsumers(assignments: Assignments, stream: Stream): Consumer[] {
   const { account, name, consumers } = stream;
-  return [...consumers.listed()].filter(
+  return [...consumers.assignable()].filter(
     (one) => assignments.consumer(account.name, name, one.name) === undefined,
   );
 }

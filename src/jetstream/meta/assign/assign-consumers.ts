@@ -23,7 +23,7 @@ import { isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes'
+  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes' | 'readers'
 >;
 
 /** How long the answer to a pause waits for the quorum, and then for the consumer's leader. */
@@ -83,7 +83,7 @@ export function proposeConsumer(
 }
 
 function checkRequest(
-  { meta }: ClusterView,
+  { meta, readers }: ClusterView,
   account: JsAccount,
   { stream, config }: StreamAssignment,
   request: ConsumerRequest,
@@ -91,7 +91,10 @@ function checkRequest(
   return checkConsumerRequest(request, {
     rules: consumerRules({ account, config }, request.config),
     known: (name) => meta.proposed.consumer(account.name, stream, name)?.config,
-    neighbours: () => [...meta.proposed.consumers(account.name, stream)],
+    neighbours: () => [
+      ...meta.proposed.consumers(account.name, stream),
+      ...readers.of(account.name, stream),
+    ],
     hasInterest: (subject) => account.client.hasInterest(subject),
     streams: () => account.configs(),
   });

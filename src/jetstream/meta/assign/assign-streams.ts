@@ -33,7 +33,10 @@ import {
 } from './offload-checks.ts';
 import { isSettled, unchangedResponse } from './unchanged.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos'>;
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'readers'
+>;
 
 /** Throws JSStreamNotFound. */
 export function assignedStream(
@@ -109,7 +112,10 @@ export function proposeStreamUpdate(
   const { config: given, pedantic } = request;
   const known = assignedStream(cluster, call, given.name);
   checkChangeable(cluster, known);
-  const consumers = cluster.meta.proposed.consumers(account.name, known.stream);
+  const consumers = [
+    ...cluster.meta.proposed.consumers(account.name, known.stream),
+    ...cluster.readers.of(account.name, known.stream),
+  ];
   const offload = replicas && { whyNotWhole: () => whyNotWhole(replicas, known) };
   const config = checkStreamUpdate(
     { account, config: known.config, consumers, offload },

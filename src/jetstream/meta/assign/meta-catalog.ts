@@ -23,7 +23,7 @@ import {
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes'
+  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'infos' | 'changes' | 'readers'
 >;
 
 const gatherMs = 4000;
@@ -54,9 +54,13 @@ export function metaCatalog(cluster: ClusterView): Catalog {
     consumers(call, stream, forInfos) {
       // As in nats-server, the infos of a stream that is not there are an empty list.
       if (!forInfos) assignedStream(cluster, call, stream);
-      return [...cluster.meta.applied.consumers(call.account.name, stream)].map((one) =>
-        listed(one, one.name),
-      );
+      const { applied } = cluster.meta;
+      const account = call.account.name;
+      const readers = cluster.readers.listed(account, stream);
+      return [
+        ...[...applied.consumers(account, stream)].map((one) => listed(one, one.name)),
+        ...readers.filter(({ name }) => applied.consumer(account, stream, name) === undefined),
+      ];
     },
   };
 }
@@ -75,7 +79,7 @@ async function describe(
   if (typeof reported.offline_reason === 'string')
     return { isMissing: true, reason: reported.offline_reason };
   // The text is passed on, for its 64-bit numbers. A nats-server counts only the consumers that it runs itself.
-  const count = () => `"consumer_count":${meta.applied.consumerCount(accountOf(assignment), name)}`;
+  const count = () => `"consumer_count":${infos.consumerCount(accountOf(assignment), name)}`;
   return {
     info: new JsonText(json.trim().replace(/"consumer_count":\d+/, count)),
     isMissing: false,

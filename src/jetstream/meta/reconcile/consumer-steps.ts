@@ -52,7 +52,8 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
   }
 
   private get consumer(): Consumer | undefined {
-    return this.parts.stream.consumers.get(this.parts.name);
+    const consumer = this.parts.stream.consumers.get(this.parts.name);
+    return consumer?.keeper === undefined ? consumer : undefined;
   }
 
   private get path(): string {
@@ -110,10 +111,14 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
     return record.running;
   }
 
-  private make(wanted: ConsumerAssignment): Promise<Consumer> {
+  private async make(wanted: ConsumerAssignment): Promise<Consumer> {
+    const { consumers } = this.parts.stream;
     checkNames(wanted);
+    // A reader may have been created with the same name at the same time.
+    const reader = consumers.get(this.parts.name);
+    if (reader?.keeper !== undefined) await consumers.delete(reader);
     const state = wanted.state && consumerStateOf(JSON.parse(wanted.state.text));
-    return this.parts.stream.consumers.create(consumerConfigOf(wanted.config), {
+    return consumers.create(consumerConfigOf(wanted.config), {
       name: this.parts.name,
       createdNs: createdNsOf(wanted),
       state,

@@ -170,7 +170,7 @@ export class StreamReconciler {
         this.waitsForRestore() || this.carryOut(this.streamSteps(account));
       if (!(await streamRecord.attempt(work))) this.markStream();
       this.reportLostRestore();
-      const local = streamRecord.running?.stream.consumers.listed() ?? [];
+      const local = streamRecord.running?.stream.consumers.assignable() ?? [];
       for (const one of [...this.assignedConsumers(), ...local]) this.markConsumer(one.name);
       for (const consumer of this.consumers.keys()) this.marked.add(consumer);
     }

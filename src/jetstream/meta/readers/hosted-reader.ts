@@ -1,0 +1,250 @@
+/** A reader that runs on this server: its consumer, and what the other servers are told of it. */
+import { omitEmpty } from '../../../base/omit-empty.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
+import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
+import type { Stream } from '../../local/stream.ts';
+import { endedStatus } from '../../replication/consumer/known-pullers.ts';
+import type { ClusterContext } from '../cluster-context.ts';
+import { continueAt, revealLoss } from './continue-reader.ts';
+import { anyEpoch, type ReaderDirectory } from './reader-directory.ts';
+import {
+  isNewer,
+  type Phase,
+  type Position,
+  type Pull,
+  ReaderDefinition,
+  type ReaderEntry,
+} from './reader-entry.ts';
+
+export interface HostParts {
+  readonly cluster: Pick<ClusterContext, 'js' | 'name' | 'self' | 'changes'>;
+  readonly directory: ReaderDirectory;
+  /** The readers of this server, by their entries. */
+  readonly hosted: Map<ReaderEntry, HostedReader>;
+  /** Those whose position is to be announced with the next tick. */
+  readonly moved: Set<HostedReader>;
+  /** Call it when there is work for the next ticks. */
+  wake(): void;
+}
+
+/** Of the reply subjects that were pulled from last. */
+const pullsMax = 8;
+/** How long a consumer of the same name may take to end. */
+const namesakeMs = 1000;
+/** How long a client may take to replace its reader after a crash. */
+const replacingMs = 10_000;
+
+export class HostedReader implements ReaderKeeper<Consumer> {
+  /** These two are set by `open`. */
+  consumer!: Consumer;
+  private entry!: ReaderEntry;
+  private readonly parts: HostParts;
+  private readonly from: Position | undefined;
+  private pulls: readonly Pull[];
+  private phase: Phase = 'running';
+  private releaseHold: (() => void) | undefined;
+  private lossAtMs: number | undefined;
+  private isMoved = false;
+
+  private constructor(parts: HostParts, from: Position | undefined) {
+    this.parts = parts;
+    this.from = from;
+    this.pulls = from?.pulls ?? [];
+  }
+
+  /**
+   * Starts a new reader, or continues `orphan`. That delivers nothing before `resume`. Undefined: another server was first, or the
+   * reader was deleted meanwhile. Rejects if the stream ends or cannot be read.
+   */
+  static async open(
+    parts: HostParts,
+    stream: Stream,
+    definition: ReaderDefinition,
+    orphan?: ReaderEntry,
+  ): Promise<HostedReader | undefined> {
+    const { cluster, directory, hosted } = parts;
+    const { name, createdNs, config } = definition;
+    const isFree = (): boolean => stream.consumers.get(name) === undefined;
+    if (!isFree()) await cluster.changes.until(isFree, namesakeMs);
+    const reader = new HostedReader(parts, orphan?.position);
+    const options = { name, createdNs, keeper: reader, recovering: orphan !== undefined };
+    const consumer = await stream.consumers.create(config, options);
+    reader.consumer = consumer;
+    const leader = cluster.js.host.serverName;
+    consumer.clusterInfo = () => ({ name: omitEmpty(cluster.name), leader });
+    const epoch = (orphan?.epoch ?? 0) + 1;
+    const { run } = directory.channel;
+    const entry = { definition, host: cluster.self, run, epoch, position: reader.position() };
+    const known = directory.get(definition);
+    const isOvertaken = known === undefined ? orphan !== undefined : !isNewer(entry, known);
+    if (isOvertaken || consumer.closed) {
+      await stream.consumers.delete(consumer, true);
+      return undefined;
+    }
+    reader.entry = entry;
+    hosted.set(entry, reader);
+    if (orphan?.position.phase === 'running') await reader.onLoss();
+    if (consumer.closed) return undefined;
+    entry.position = reader.position();
+    directory.announce(entry);
+    parts.wake();
+    return reader;
+  }
+
+  get definition(): ReaderDefinition {
+    return this.entry.definition;
+  }
+
+  private get isHosted(): boolean {
+    return this.parts.hosted.get(this.entry) === this;
+  }
+
+  /** It delivers nothing, because it is being given up or taken over. */
+  get isHeld(): boolean {
+    return this.releaseHold !== undefined;
+  }
+
+  /** After a crash, its client may be creating another reader, or has done so and left this one behind. */
+  get mayBeReplaced(): boolean {
+    const { lossAtMs, consumer } = this;
+    if (lossAtMs === undefined) return false;
+    return consumer.steadyMs - lossAtMs < replacingMs || consumer.leader?.push?.active === false;
+  }
+
+  private position(): Position {
+    const { phase, pulls } = this;
+    const { nextSequence, deliveredStream, deliveredConsumer } = this.consumer.state;
+    const listThrough = this.consumer.skipList.through;
+    return { phase, nextSequence, deliveredStream, deliveredConsumer, listThrough, pulls };
+  }
+
+  announcePosition(): void {
+    this.isMoved = false;
+    if (this.isHosted) this.parts.directory.announcePosition(this.entry, this.position());
+  }
+
+  announceConfig(): void {
+    const { hosted, directory } = this.parts;
+    if (!this.isHosted) return;
+    const { scope, name, createdNs } = this.definition;
+    const definition = new ReaderDefinition(scope, name, createdNs, this.consumer.config);
+    hosted.delete(this.entry);
+    this.entry = { ...this.entry, definition, position: this.position() };
+    hosted.set(this.entry, this);
+    directory.announce(this.entry);
+  }
+
+  // ---- what its consumer says ----
+
+  begin(consumer: Consumer): Promise<void> | undefined {
+    if (this.from === undefined) return undefined;
+    this.releaseHold = consumer.hold();
+    return continueAt(consumer, this.from);
+  }
+
+  onChanged(): void {
+    if (this.isMoved) return;
+    this.isMoved = true;
+    this.parts.moved.add(this);
+  }
+
+  /** A successor must know where the client waits, so a new reply subject is announced at once. */
+  onRequest({ reply, left, bytesLeft }: WaitingRequest): void {
+    const [, messages = 0, bytes = 0] = this.pulls.find(([known]) => known === reply) ?? [];
+    if (left <= messages && bytesLeft <= bytes) return;
+    const others = this.pulls.filter(([known]) => known !== reply).slice(1 - pullsMax);
+    const most = (one: number, other: number): number =>
+      Math.min(Math.max(one, other), Number.MAX_SAFE_INTEGER);
+    this.pulls = [...others, [reply, most(left, messages), most(bytesLeft, bytes)]];
+    this.announcePosition();
+  }
+
+  onStopped(deleted: boolean): void {
+    const { hosted, directory, cluster } = this.parts;
+    if (!this.isHosted) return;
+    this.phase = 'closed';
+    if (deleted) directory.announceRemoval(this.entry);
+    else this.announcePosition();
+    hosted.delete(this.entry);
+    cluster.changes.notify();
+  }
+
+  // ---- moving ----
+
+  /** Whether its client listens on one of these subjects. */
+  deliversTo(subjects: ReadonlySet<string>): boolean {
+    const { deliver_subject } = this.consumer.config;
+    if (deliver_subject) return subjects.has(wireSubject(deliver_subject));
+    return this.pulls.some(([reply]) => subjects.has(reply));
+  }
+
+  /** Call it when deliveries may not have reached the client. Never rejects. */
+  async onLoss(): Promise<void> {
+    const { consumer } = this;
+    this.lossAtMs = consumer.steadyMs;
+    if (await revealLoss(consumer).catch((error) => consumer.complain(error))) this.onChanged();
+  }
+
+  hold(): void {
+    this.releaseHold ??= this.consumer.hold();
+  }
+
+  /** Call it after `hold`, when the last deliveries have arrived. */
+  giveUp(): void {
+    this.phase = 'held';
+    this.announcePosition();
+  }
+
+  /** This server has given it up, and has become the leader itself. */
+  takeBack(): void {
+    this.phase = 'running';
+    this.announcePosition();
+    this.release();
+  }
+
+  /** Call it when the other servers know that it runs here. A host that still runs ends its waiting pull requests itself. */
+  resume(): void {
+    const { from } = this;
+    if (from !== undefined && from.phase !== 'held')
+      for (const [reply, messages, bytes] of from.pulls) this.endPull(reply, messages, bytes);
+    this.release();
+  }
+
+  private release(): void {
+    this.releaseHold?.();
+    this.releaseHold = undefined;
+  }
+
+  private endPull(reply: string, messages: number, bytes: number): void {
+    this.consumer.leader?.sendStatus(reply, endedStatus({ messages, bytes }));
+  }
+
+  // ---- the end ----
+
+  /** Deletes the reader in the whole cluster. */
+  delete(): Promise<void> {
+    if (this.parts.hosted.delete(this.entry))
+      this.parts.directory.announceRemoval(this.entry, anyEpoch);
+    return this.end(false);
+  }
+
+  /** Ends the consumer on this server, because another server runs the reader now or has deleted it. */
+  onSuperseded(isRemoved: boolean): void {
+    const { consumer } = this;
+    this.parts.hosted.delete(this.entry);
+    const waiting = isRemoved ? undefined : consumer.leader?.pull?.waiting;
+    for (let request = waiting?.head; request; request = request.next)
+      this.endPull(request.reply, request.left, request.bytesLeft);
+    this.end(!isRemoved).catch((error) => consumer.complain(error));
+  }
+
+  private async end(quietly: boolean): Promise<void> {
+    const { account, stream } = this.consumer;
+    const { js, changes } = this.parts.cluster;
+    const consumers = js.account(account.name)?.streams.get(stream.name)?.consumers;
+    changes.notify();
+    await consumers?.delete(this.consumer, quietly);
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * Readers: the ephemeral consumers without acknowledgements with which clients watch, list and read in order. They have no assignment
+ * and no file. README.md in this folder says how they work. This file connects the parts, and looks after them four times a second
+ * while there are any.
+ */
+import { parseObject, textOf } from '../../../base/foreign-json.ts';
+import { JsonText } from '../../../base/go-json.ts';
+import type { Timer } from '../../../platform/clock.ts';
+import type { Listed } from '../../api/catalog.ts';
+import { listedInfo } from '../../consumer/reported-info.ts';
+import type { ClusterContext, ReaderList } from '../cluster-context.ts';
+import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
+import { accountOf, type StreamAssignment } from '../group/assignment.ts';
+import type { HostedReader, HostParts } from './hosted-reader.ts';
+import { tickMs } from './reader-channel.ts';
+import { ReaderCreation } from './reader-creation.ts';
+import { ReaderDirectory } from './reader-directory.ts';
+import type { ReaderDefinition, ReaderEntry } from './reader-entry.ts';
+import { ReaderQuestions } from './reader-questions.ts';
+import { Takeovers } from './takeovers.ts';
+
+/** The ticks go on for this long after the last reader, so that other servers notice a removal that they have missed. */
+const idleTicksMax = 20;
+/** An orphan is offered again at this interval, and the readers of an unknown stream are dropped after it. */
+const slowTicks = 8;
+const offersMax = 256;
+const infoMs = 4000;
+/** How long a server that stops waits for its next reader to move, and for all of them. */
+const leaveMs = { next: 1000, all: 10_000 } as const;
+
+export class Readers implements ClusterPart, ReaderList, HostParts {
+  readonly cluster: ClusterContext;
+  readonly directory: ReaderDirectory;
+  readonly questions: ReaderQuestions;
+  readonly creation: ReaderCreation;
+  readonly hosted = new Map<ReaderEntry, HostedReader>();
+  readonly moved = new Set<HostedReader>();
+  private readonly takeovers: Takeovers;
+  private timer: Timer | undefined;
+  private ticks = 0;
+  private idleTicks = 0;
+  private isLookDue = false;
+  /** The scopes whose stream was unknown at the last slow tick. */
+  private unknown = new Set<string>();
+
+  constructor(cluster: ClusterContext) {
+    this.cluster = cluster;
+    this.directory = new ReaderDirectory(cluster, {
+      onHeard: (hasOrphans, hasWork) => {
+        if (hasWork) this.wake();
+        if (hasOrphans) this.lookSoon();
+      },
+      onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
+    });
+    this.questions = new ReaderQuestions(cluster, this.directory.channel);
+    this.creation = new ReaderCreation(cluster, this, this.questions);
+    this.takeovers = new Takeovers(cluster, this, this.questions);
+    this.questions.answers.set('info', ({ scope, name }) => {
+      const entry = this.directory.get({ scope: textOf(scope), name: textOf(name) });
+      const reader = entry && this.hosted.get(entry);
+      return reader === undefined ? {} : listedInfo(reader.consumer);
+    });
+  }
+
+  get isEmpty(): boolean {
+    return this.directory.scopes.size === 0;
+  }
+
+  /** Whether all servers know readers, and hear each other. Any other meta leader would create a second consumer. */
+  suit({ group }: StreamAssignment): boolean {
+    const { meta, peers } = this.cluster;
+    const { table } = peers;
+    return [...meta.group.core.members.peers, ...group.peers].every(
+      (id) =>
+        table.hasFeature(id, 'readers') && (table.isInside(id) || table.get(id) === undefined),
+    );
+  }
+
+  // ---- ReaderList ----
+
+  private entriesOf(account: string, stream: string): ReadonlyMap<string, ReaderEntry> {
+    return this.directory.of(this.cluster.meta.applied.stream(account, stream));
+  }
+
+  count(account: string, stream: string): number {
+    return this.entriesOf(account, stream).size;
+  }
+
+  *of(account: string, stream: string): Generator<ReaderDefinition> {
+    for (const { definition } of this.entriesOf(account, stream).values()) yield definition;
+  }
+
+  listed(account: string, stream: string): Listed[] {
+    return [...this.of(account, stream)].map((definition) => ({
+      name: definition.name,
+      describe: async () => {
+        const json = await this.infoOf(definition);
+        if (parseObject(json)?.name === undefined)
+          return { isMissing: this.directory.get(definition) !== undefined };
+        return { info: new JsonText(json), isMissing: false };
+      },
+    }));
+  }
+
+  private async infoOf(definition: ReaderDefinition): Promise<string> {
+    const { scope, name } = definition;
+    const entry = this.directory.get(definition);
+    if (entry === undefined || this.directory.channel.isGone(entry.host, entry.run)) return '';
+    return this.questions.ask(entry.host, { kind: 'info', scope, name }, infoMs);
+  }
+
+  // ---- what happens ----
+
+  onAssetLeader(asset: LocalAsset): void {
+    this.onAssetChange(asset);
+  }
+
+  onAssetChange({ assignment }: LocalAsset): void {
+    if (assignment.kind === 'stream' && this.directory.of(assignment).size > 0) this.lookSoon();
+  }
+
+  /** What was on its way to the clients of that server is lost. */
+  onRouteClosed(interest: ReadonlyMap<string, ReadonlySet<string>>): void {
+    for (const reader of this.hosted.values()) {
+      const subjects = interest.get(reader.consumer.account.name);
+      if (subjects !== undefined && reader.deliversTo(subjects)) void reader.onLoss();
+    }
+    if (!this.isEmpty) this.lookSoon();
+  }
+
+  /** Call it before the server stops, when it leads no stream any more. Resolves when other servers have its readers. */
+  async leave(): Promise<void> {
+    const { changes, js } = this.cluster;
+    const { hosted, takeovers, directory } = this;
+    const endMs = js.host.clock.monotonicMs() + leaveMs.all;
+    takeovers.isLeaving = true;
+    const canMove = ([scope, entries]: [string, Map<string, ReaderEntry>]): boolean => {
+      const stream = directory.streamOf(scope);
+      if (stream === undefined || !takeovers.mustGiveUp(stream)) return false;
+      for (const entry of entries.values()) if (hosted.has(entry)) return true;
+      return false;
+    };
+    while ([...directory.scopes].some(canMove) && js.host.clock.monotonicMs() < endMs) {
+      const { size } = hosted;
+      this.lookSoon();
+      if (!(await changes.until(() => hosted.size < size, leaveMs.next))) return;
+    }
+  }
+
+  stop(): void {
+    this.timer?.clear();
+  }
+
+  // ---- looking after them ----
+
+  wake(): void {
+    const { js, isStopped } = this.cluster;
+    this.idleTicks = 0;
+    if (!isStopped) this.timer ??= js.host.timers.every(tickMs, () => this.tick());
+  }
+
+  private tick(): void {
+    for (const reader of this.moved) reader.announcePosition();
+    this.moved.clear();
+    this.directory.tick();
+    const isSlow = ++this.ticks % slowTicks === 0;
+    if (isSlow) this.dropUnknown();
+    this.look(isSlow);
+    this.idleTicks = this.isEmpty ? this.idleTicks + 1 : 0;
+    if (this.idleTicks < idleTicksMax) return;
+    this.timer?.clear();
+    this.timer = undefined;
+  }
+
+  private lookSoon(): void {
+    if (this.isLookDue) return;
+    this.isLookDue = true;
+    this.cluster.js.host.scheduler.endOfTurn(() => {
+      this.isLookDue = false;
+      if (!this.cluster.isStopped) this.look(false);
+    });
+  }
+
+  private dropUnknown(): void {
+    const { directory } = this;
+    const { meta } = this.cluster;
+    if (!meta.hasCaughtUp || !meta.group.isCurrent) return;
+    const unknown = [...directory.scopes.keys()].filter((one) => !directory.streamOf(one));
+    for (const scope of unknown) if (this.unknown.has(scope)) directory.scopes.delete(scope);
+    this.unknown = new Set(unknown);
+  }
+
+  private look(isSlow: boolean): void {
+    const { directory, hosted, takeovers } = this;
+    const isOrphan = directory.orphanTest();
+    for (const [scope, entries] of directory.scopes) {
+      const stream = directory.streamOf(scope);
+      if (stream === undefined) continue;
+      const orphans: ReaderEntry[] = [];
+      const own: HostedReader[] = [];
+      for (const entry of entries.values()) {
+        const reader = hosted.get(entry);
+        if (isOrphan(entry)) orphans.push(entry);
+        else if (reader?.isHeld === false) own.push(reader);
+      }
+      this.endDisplaced(stream, own, isSlow);
+      if (own.length > 0 && takeovers.mustGiveUp(stream)) void takeovers.giveUp(stream, own);
+      if (orphans.length > 0) this.lookAfterOrphans(stream, orphans, isSlow);
+    }
+  }
+
+  private isDisplaced(stream: StreamAssignment, { name }: ReaderDefinition): boolean {
+    const assigned = this.cluster.meta.applied.consumer(accountOf(stream), stream.stream, name);
+    return assigned !== undefined || stream.config.retention !== 'limits';
+  }
+
+  /** A consumer with an assignment wins a race for a name. An interest stream must know all its consumers from their assignments. */
+  private endDisplaced(stream: StreamAssignment, own: HostedReader[], isSlow: boolean): void {
+    if (!isSlow && stream.config.retention === 'limits') return;
+    for (const reader of own) {
+      if (!this.isDisplaced(stream, reader.definition)) continue;
+      reader.delete().catch((error) => reader.consumer.complain(error));
+    }
+  }
+
+  private lookAfterOrphans(stream: StreamAssignment, all: ReaderEntry[], isSlow: boolean): void {
+    const { directory, hosted } = this;
+    const leads = this.cluster.assets.of(stream)?.leads === true;
+    if (leads) {
+      const isOver = (one: ReaderEntry): boolean =>
+        !hosted.has(one) && this.isDisplaced(stream, one.definition);
+      for (const entry of all.filter(isOver)) directory.announceRemoval(entry);
+      void this.takeovers.takeOver(stream, all);
+    } else if (isSlow && stream.group.peers.some((peer) => directory.channel.isReachable(peer))) {
+      // The leader may not know of them.
+      for (const entry of all.slice(0, offersMax)) directory.offer(entry);
+    }
+  }
+}

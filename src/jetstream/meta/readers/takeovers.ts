@@ -1,0 +1,123 @@
+/**
+ * Moves readers. The leader of a stream continues its orphans, and a server that cannot serve its readers much longer gives them up.
+ * A host stops delivering before it announces its last position, so such a move repeats no message and leaves none out.
+ */
+import { mapConcurrently } from '../../../base/concurrently.ts';
+import { errorText } from '../../../base/error-text.ts';
+import { turnsOfAccount } from '../../../platform/work-turns.ts';
+import type { Stream } from '../../local/stream.ts';
+import type { ClusterContext } from '../cluster-context.ts';
+import { accountOf, type StreamAssignment } from '../group/assignment.ts';
+import { targetPeers } from '../place/peer-sets.ts';
+import { HostedReader, type HostParts } from './hosted-reader.ts';
+import type { ReaderEntry } from './reader-entry.ts';
+import { confirmLead, type ReaderQuestions } from './reader-questions.ts';
+
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'assets' | 'peers' | 'responses' | 'changes' | 'delays' | 'isStopped'
+>;
+
+const piece = 32;
+const retryMs = 1000;
+
+export class Takeovers {
+  /** This server is about to stop. */
+  isLeaving = false;
+  private readonly cluster: ClusterView;
+  private readonly parts: HostParts;
+  private readonly questions: ReaderQuestions;
+  private readonly working = new Set<Stream>();
+
+  constructor(cluster: ClusterView, parts: HostParts, questions: ReaderQuestions) {
+    this.cluster = cluster;
+    this.parts = parts;
+    this.questions = questions;
+  }
+
+  /** Does nothing unless this server leads the stream. Never rejects. */
+  async takeOver(assignment: StreamAssignment, orphans: readonly ReaderEntry[]): Promise<void> {
+    const stream = this.cluster.assets.of(assignment)?.stream;
+    if (stream?.leads !== true || this.working.has(stream)) return;
+    this.working.add(stream);
+    try {
+      // A leader that is cut off finds all other hosts gone.
+      if (!(await confirmLead(stream))) return;
+      for (
+        let at = 0;
+        at < orphans.length && stream.leads && !this.cluster.isStopped;
+        at += piece
+      ) {
+        if (at > 0) await turnsOfAccount(stream.account).next();
+        await this.takeOverSome(assignment, stream, orphans.slice(at, at + piece));
+      }
+    } finally {
+      this.working.delete(stream);
+    }
+  }
+
+  private async takeOverSome(
+    assignment: StreamAssignment,
+    stream: Stream,
+    entries: readonly ReaderEntry[],
+  ): Promise<void> {
+    const { directory, hosted } = this.parts;
+    const isOrphan = directory.orphanTest();
+    const orphans = entries.filter((one) => directory.get(one.definition) === one && isOrphan(one));
+    let failure: unknown;
+    const opened = await mapConcurrently(orphans, piece, async (orphan) => {
+      const own = hosted.get(orphan);
+      if (own !== undefined) return void own.takeBack();
+      return HostedReader.open(this.parts, stream, orphan.definition, orphan).catch(
+        (error: unknown) => void (failure = error),
+      );
+    });
+    const readers = opened.filter((reader) => reader !== undefined);
+    const formerHosts = orphans.filter(({ position }) => position.phase === 'held');
+    if (readers.length > 0) void this.resume(assignment, readers, formerHosts);
+    if (failure === undefined || stream.closed) return;
+    stream.account.js.warnOfLimits(
+      `JetStream stream ${stream.label} cannot continue a consumer of another server, and will try again: ${errorText(failure)}`,
+    );
+    await this.cluster.delays.wait(retryMs);
+  }
+
+  private async resume(
+    assignment: StreamAssignment,
+    readers: readonly HostedReader[],
+    held: readonly ReaderEntry[],
+  ): Promise<void> {
+    const hosts = held.map(({ host }) => host);
+    await Promise.all([this.questions.whenKnownTo(hosts), this.roundTrip(assignment)]);
+    for (const reader of readers) reader.resume();
+    this.cluster.changes.notify();
+  }
+
+  private roundTrip(stream: StreamAssignment): Promise<void> {
+    return this.cluster.responses.whenAnnounced({ client: { acc: accountOf(stream) } });
+  }
+
+  /** Whether this server's readers of the stream are better off with its leader. */
+  mustGiveUp(assignment: StreamAssignment): boolean {
+    const { js, self, assets, peers } = this.cluster;
+    const replica = assets.of(assignment)?.stream.replica;
+    if (replica === undefined) return false;
+    const { leader } = replica.group.core;
+    if (leader === '' || leader === self || peers.table.isLeaving(leader)) return false;
+    const isUnfit =
+      this.isLeaving ||
+      peers.table.isLeaving(self) ||
+      !targetPeers(assignment.group).includes(self) ||
+      !replica.rights.leads ||
+      replica.isTooStale ||
+      (js.isDiskExhausted && assignment.config.storage === 'file');
+    return isUnfit && this.parts.directory.channel.isReachable(leader);
+  }
+
+  async giveUp(assignment: StreamAssignment, readers: readonly HostedReader[]): Promise<void> {
+    for (const reader of readers) reader.hold();
+    // The successor's first deliveries must not overtake the last ones of this server.
+    await this.roundTrip(assignment);
+    for (const reader of readers) reader.giveUp();
+  }
+}

@@ -4,6 +4,7 @@ import type { TargetKind } from '../test/conformance/target.ts';
 import { gatherLeaders, killLeader, plannedOperations } from '../test/maintenance/operations.ts';
 import { addBallast, startSite } from '../test/maintenance/site.ts';
 import type { Figures } from '../test/maintenance/tally.ts';
+import { crashes, playCrash } from '../test/maintenance/watchers.ts';
 import { portable, Workload } from '../test/maintenance/workload.ts';
 import { withCleanup } from '../test/offload/outside-tests.ts';
 
@@ -62,3 +63,24 @@ printRow(...heads);
 printRow(...heads.map(() => '---'));
 for (const kind of ['tnatsd', 'nats-server'] as const)
   if (kind.includes(only)) await withCleanup((t) => measure(t, kind));
+
+/** Longer than JavaScript's watch needs to find out by itself. */
+const blindMsMax = 100_000;
+
+async function measureWatchers(t: Cleanup, kind: TargetKind, title: string): Promise<void> {
+  const { blindMs } = await playCrash(t, kind, crashes[title]!, blindMsMax);
+  const shown = (ms: number): string =>
+    ms > blindMsMax ? `over ${blindMsMax / 1000} s` : `${(ms / 1000).toFixed(2)} s`;
+  printRow(kind, title, ...[...blindMs.values()].map(shown));
+}
+
+if (!isQuick) {
+  const readers = ['Go', 'Python', 'JavaScript'].flatMap((one) => [`${one} watch`, 'ordered']);
+  console.log('\nThe time from `kill -9`, or from reconnecting, until the next change is seen:\n');
+  printRow('Server', 'Killed', ...readers);
+  printRow('---', '---', ...readers.map(() => '---'));
+  for (const kind of ['tnatsd', 'nats-server'] as const) {
+    for (const title of kind.includes(only) ? Object.keys(crashes) : [])
+      await withCleanup((t) => measureWatchers(t, kind, title));
+  }
+}

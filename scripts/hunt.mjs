@@ -1,4 +1,4 @@
-// npm run hunt -- [minutes] [tables|tests|sim|replication|durability|balance|offload|histories|maintenance|sleep|fuzz…]: plays what is random in the tests and in .ci/run with fresh
+// npm run hunt -- [minutes] [tables|tests|sim|replication|durability|balance|offload|histories|maintenance|sleep|readers|fuzz…]: plays what is random in the tests and in .ci/run with fresh
 // seeds, for so many minutes (10). Before that, `tables` plays once and whole what the tests otherwise sample.
 // Prints the command that repeats each failure, and ends with 1 if there was any.
 import { spawn } from 'node:child_process';
@@ -76,6 +76,7 @@ const parts = {
   balance: (seed) => playProgram('sim', seed, '--only', 'balance'),
   offload: (seed) => playProgram('sim', seed, '--only', 'offload'),
   maintenance: (seed) => playProgram('sim', seed, '--only', 'maintenance'),
+  readers: (seed) => playProgram('sim', seed, '--only', 'readers'),
   sleep: (seed) => playProgram('sim', seed, '--only', 'sleep'),
   histories: (seed) => playProgram('sim', seed, '--only', 'histories'),
   fuzz: (seed) => playProgram('fuzz', seed),

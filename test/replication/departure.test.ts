@@ -16,8 +16,8 @@ import { addConsumer, filled, settled } from './peers-world.ts';
 
 const single = { num_replicas: 1, inactive_threshold: 300e9 };
 
-/** `node` has the watcher W. `client` is connected to another server. */
-async function watched(isMetaLeader = false, servers = 3) {
+/** `node` has the watcher W. `client` is connected to another server. Without acknowledgements, W has no assignment. */
+async function watched(isMetaLeader = false, servers = 3, ack_policy = 'none') {
   const cluster = await SimJsCluster.start({ seed, servers });
   const first = cluster.client();
   await filled(first, { name: 'S', num_replicas: 3 });
@@ -25,7 +25,7 @@ async function watched(isMetaLeader = false, servers = 3) {
     ...single,
     name: 'W',
     deliver_subject: 'w',
-    ack_policy: 'none',
+    ack_policy,
     mem_storage: true,
   };
   const node = cluster.node((await addConsumer(first, 'S', config)).cluster.leader);
@@ -38,6 +38,8 @@ async function watched(isMetaLeader = false, servers = 3) {
   await cluster.sleep(2000);
   return { cluster, node, client, got };
 }
+
+const watchedWithAssignment = () => watched(false, 3, 'explicit');
 
 async function timeToStop(cluster: SimJsCluster, nodes: SimJsNode[]): Promise<number> {
   const beganMs = cluster.time.nowMs();
@@ -65,7 +67,7 @@ for (const isMetaLeader of [false, true]) {
 }
 
 test('a watcher moves before the consumers that nobody uses', async () => {
-  const { cluster, node, client } = await watched();
+  const { cluster, node, client } = await watchedWithAssignment();
   for (let i = 0; i < 20; i++) await addConsumer(client, 'S', { ...single, name: `U${i}` });
   await cluster.connect(node);
   node.program!.lameDuck();
@@ -117,14 +119,14 @@ test('a meta leader that has missed the announcement places no consumer on a lam
 });
 
 test('a cluster that stops as a whole moves nothing, and hardly waits', async () => {
-  const { cluster, node } = await watched();
+  const { cluster, node } = await watchedWithAssignment();
   assert.ok((await timeToStop(cluster, cluster.nodes)) < 500);
   await cluster.startAll();
   await settled(cluster, 'S.W', [node.name]);
 });
 
 test('a shutdown waits only briefly for servers that do not respond', async () => {
-  const { cluster, node } = await watched();
+  const { cluster, node } = await watchedWithAssignment();
   for (const other of cluster.others(node)) await other.kill();
   assert.ok((await timeToStop(cluster, [node])) < departureTimes.shutdownMs + 500);
   assert.equal(logged(cluster, /have not moved in time .*: 1$/).length, 1);
@@ -132,7 +134,7 @@ test('a shutdown waits only briefly for servers that do not respond', async () =
 
 test('a consumer works again if the rest of the cluster stops in the middle of its move', async () => {
   for (let afterMs = 100; afterMs < 500; afterMs += 45) {
-    const { cluster, node } = await watched();
+    const { cluster, node } = await watchedWithAssignment();
     const rest = cluster.sleep(afterMs).then(() => timeToStop(cluster, cluster.others(node)));
     assert.ok((await timeToStop(cluster, [node])) < afterMs + 1000);
     await rest;
@@ -203,7 +205,7 @@ test('a server that is back gets new consumers only when its streams have caught
 });
 
 test('a watcher that cannot move does not hold up the other consumers', async (t) => {
-  const { cluster, node, client } = await watched();
+  const { cluster, node, client } = await watchedWithAssignment();
   for (let i = 0; i < 20; i++) await addConsumer(client, 'S', { ...single, name: `U${i}` });
   const patches = new Patches();
   t.after(() => patches.undo());

@@ -160,7 +160,7 @@ test('a hub that has fallen silent delays only the first handover', async () => 
 
 test('a server in lame duck mode keeps its connection to the hub until its watchers have moved', async () => {
   const { cluster, members, hub, client } = await scene();
-  const config = { name: 'W', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
+  const config = { name: 'W', ack_policy: 'explicit', mem_storage: true, num_replicas: 1 };
   const created = await client.api('CONSUMER.CREATE.S.W', { stream_name: 'S', config });
   const home = cluster.node(created.cluster.leader);
   const watcher = cluster.client(hub[members.indexOf(home)]);

@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { RaftGroup } from '../../src/jetstream/replication/driver/raft-group.ts';
 import type { JsClient } from './harness/js-client.ts';
 import { streamReplicaOf } from './harness/replica-of.ts';
+import type { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { patchesOf, streamOn, withStream } from './healing-steps.ts';
 
@@ -17,11 +18,22 @@ function deafen(t: TestContext, ...nodes: SimJsNode[]): () => void {
 
 /** Creates enough consumers that each server gets some. Resolves with the distinct pairs of server and pending count. */
 async function pendingByServer(client: JsClient): Promise<string[]> {
-  const body = { stream_name: 'S', config: { ack_policy: 'none', mem_storage: true } };
+  const body = { stream_name: 'S', config: { ack_policy: 'explicit', mem_storage: true } };
   const infos = await Promise.all(
     Array.from({ length: 20 }, () => client.api('CONSUMER.CREATE.S', body, { timeoutMs: 20_000 })),
   );
   return [...new Set(infos.map((info) => `${info.cluster.leader}: ${info.num_pending}`))].sort();
+}
+
+/** The distinct pending counts of readers whose clients are on each of the servers. */
+async function pendingOfReaders(cluster: SimJsCluster): Promise<number[]> {
+  const body = { stream_name: 'S', config: { ack_policy: 'none' } };
+  const infos = await Promise.all(
+    cluster.nodes.map((node) =>
+      cluster.client(node).api('CONSUMER.CREATE.S', body, { timeoutMs: 20_000 }),
+    ),
+  );
+  return [...new Set(infos.map((info) => info.num_pending))];
 }
 
 const everywhere = (count: number): string[] => ['n1', 'n2', 'n3'].map((n) => `${n}: ${count}`);
@@ -31,6 +43,7 @@ test('a consumer on a follower waits for the messages that were acknowledged bef
   await client.store('S.a');
   cluster.time.after(3000, deafen(t, n3));
   await client.store('S.a');
+  assert.deepEqual(await pendingOfReaders(cluster), [2]);
   assert.deepEqual(await pendingByServer(client), everywhere(2));
 });
 
@@ -46,7 +59,8 @@ test('so does a consumer on a leader that does not know that it was replaced', a
   client.publish('S.a');
   await cluster.until('its message', () => streamOn(n2).store.state().msgs === 2);
   cluster.time.after(500, hear);
-  assert.deepEqual(await pendingByServer(client), everywhere(2));
+  const both = await Promise.all([pendingByServer(client), pendingOfReaders(cluster)]);
+  assert.deepEqual(both, [everywhere(2), [2]]);
 });
 
 async function withoutLeader(t: TestContext, config: object = {}) {
@@ -60,7 +74,8 @@ async function withoutLeader(t: TestContext, config: object = {}) {
 }
 
 test('without a leader it is refused', async (t) => {
-  const { client } = await withoutLeader(t);
+  const { cluster, client } = await withoutLeader(t);
+  await assert.rejects(pendingOfReaders(cluster), /"err_code":10008/);
   await assert.rejects(pendingByServer(client), /"err_code":10008/);
 });
 
@@ -70,6 +85,7 @@ test('without a leader it begins after ten seconds, if the stream allows stale r
   const beganMs = cluster.time.nowMs();
   assert.deepEqual(await pendingByServer(client), everywhere(1));
   assert.equal(Math.round((cluster.time.nowMs() - beganMs) / 1000), 10);
+  assert.deepEqual(await pendingOfReaders(cluster), [1]);
 });
 
 test('replicas that are current cause no wait', async () => {

@@ -313,6 +313,7 @@ test('a server that has only its reserve serves no old values, and passes on its
   const { cluster, client, victim } = await scene(t, 1);
   await client.api('STREAM.CREATE.K', { name: 'K', num_replicas: 3, allow_direct: true });
   await client.store('K', 'old');
+  const creator = cluster.client(victim);
   const watch = async (name: string) => {
     const seen = client.collect(name);
     const config = {
@@ -322,7 +323,7 @@ test('a server that has only its reserve serves no old values, and passes on its
       mem_storage: true,
       num_replicas: 1,
     };
-    const info = await client.api(`CONSUMER.CREATE.K.${name}`, { stream_name: 'K', config });
+    const info = await creator.api(`CONSUMER.CREATE.K.${name}`, { stream_name: 'K', config });
     return { seen, server: info.cluster.leader };
   };
   const watchers = await Promise.all(upTo(12).map((n) => watch(`early${n}`)));

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { type Topology, topologies } from './cluster/topology.ts';
 
-export const usage = `usage: node scripts/sim.mjs [--seconds 60] [--seed N] [--runs N] [--length ms] [--only server|cluster|disk|admin|raft|replication|durability|balance|offload|histories|maintenance|sleep] [--topology cluster|gateways|leafnodes|all] [--steps N,N…] [--luck N] [--shrink] [--spin N] [--go-on] [--verbose] [--log FILE]
+export const usage = `usage: node scripts/sim.mjs [--seconds 60] [--seed N] [--runs N] [--length ms] [--only server|cluster|disk|admin|raft|replication|durability|balance|offload|histories|maintenance|sleep|readers] [--topology cluster|gateways|leafnodes|all] [--steps N,N…] [--luck N] [--shrink] [--spin N] [--go-on] [--verbose] [--log FILE]
   --seconds  real time to spend (default 60)
   --seed     first seed; the next runs count up (default: a fresh one, printed)
   --runs     stop after so many runs
@@ -33,6 +33,7 @@ export const kinds = [
   'histories',
   'maintenance',
   'sleep',
+  'readers',
 ] as const;
 export type Kind = (typeof kinds)[number];
 

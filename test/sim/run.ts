@@ -11,6 +11,7 @@ import { type Topology, topologies } from './cluster/topology.ts';
 import { playRaft } from './raft/play-raft.ts';
 import { simulateHistories } from './replication/history-simulation.ts';
 import { simulateMaintenance } from './replication/maintenance-simulation.ts';
+import { simulateReaders } from './replication/reader-simulation.ts';
 import { simulateOffload, simulateReplication } from './replication/replication-simulation.ts';
 import { simulateSleep } from './replication/sleep-simulation.ts';
 import { type Arguments, type Kind, parseArguments, usage } from './run-arguments.ts';
@@ -55,6 +56,7 @@ function play(seed: number, { kind, topology }: Scene, given: Arguments): Promis
     durability: () => simulateReplication(seed, onLine, 'replicated'),
     balance: () => simulateReplication(seed, onLine, 'balanced'),
     maintenance: () => simulateMaintenance(seed),
+    readers: () => simulateReaders(seed),
     sleep: () => simulateSleep(seed),
     histories: () => simulateHistories(seed),
     offload: () => simulateOffload(seed, onLine),
@@ -80,6 +82,7 @@ function again(
     histories: '',
     maintenance: '',
     sleep: '',
+    readers: '',
     admin: `${steps === undefined ? '' : ` --steps ${steps}`}${luck === 0 ? '' : ` --luck ${luck}`}`,
   };
   return `--seed ${seed} --runs 1 --only ${kind}${more[kind]}`;

@@ -172,6 +172,7 @@ export class JetStreamCluster implements ClusterContext {
       await cluster.remembered.open(js.host.disk, js.storeDir);
       await cluster.losses.open();
       await cluster.progress.open();
+      await cluster.readers.open();
       await cluster.meta.open(expectedServers(listedServers(js.host.options, host.clusterName)));
       await cluster.extension?.open();
     } catch (error) {
@@ -238,6 +239,7 @@ export class JetStreamCluster implements ClusterContext {
     group.drain = () => this.handovers.drainMeta();
     this.creations.start();
     this.progress.start();
+    this.readers.start();
     group.start();
     void reportUntilCurrent(this);
     this.clockWatch.start();
@@ -304,7 +306,11 @@ function hooksOf(cluster: JetStreamCluster): ClusterHooks {
     },
     consumersOf: (stream) => infos.consumersOf(stream),
     onAccountChange: (name) => usage.follow(name),
-    stop: () => cluster.stop(),
+    async stop() {
+      const saving = cluster.readers.save();
+      await cluster.stop();
+      await saving;
+    },
     close: () => cluster.close(),
   };
 }

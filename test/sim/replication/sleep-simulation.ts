@@ -18,7 +18,7 @@ const devices = 8;
 const faultsPerRun = 3;
 const ackWaitMs = 3000;
 /** An election takes up to 9 s, and may fail once. A leader that hears nobody gives up after 20 s. */
-const electedMs = 35_000;
+export const electedMs = 35_000;
 
 export const groupsOf = (node: SimJsNode) =>
   [...clusterOf(node.jetstream)!.groups.all.values()].filter(({ sleep }) => sleep !== undefined);
@@ -26,9 +26,9 @@ export const groupsOf = (node: SimJsNode) =>
 export const allSleep = (nodes: readonly SimJsNode[]): boolean =>
   nodes.flatMap(groupsOf).every(({ core }) => core.isAsleep);
 
-type Fault = (cluster: SimJsCluster, victim: SimJsNode) => unknown;
+export type Fault = (cluster: SimJsCluster, victim: SimJsNode) => unknown;
 
-const faults: Record<string, Fault> = {
+export const faults: Record<string, Fault> = {
   'is killed': (_, victim) => victim.kill(),
   stops: (_, victim) => victim.stop(),
   'loses its disk': (_, victim) => victim.wipe(),

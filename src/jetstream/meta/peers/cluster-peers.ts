@@ -20,6 +20,7 @@ import { OperatorRequests } from './operator-requests.ts';
 import { peerApis } from './peer-apis.ts';
 import { Reassignments } from './reassignments.ts';
 import { ServerRemoval } from './server-removal.ts';
+import { StrandedConsumers } from './stranded-consumers.ts';
 import { StuckChanges } from './stuck-changes.ts';
 
 export class ClusterPeers implements PeerDirectory {
@@ -58,6 +59,7 @@ export class ClusterPeers implements PeerDirectory {
       cluster.notify((part) => part.onPeerArrived?.());
     };
     cluster.add(new StuckChanges(cluster));
+    cluster.add(new StrandedConsumers(cluster));
     cluster.add(new LeaderMigration(cluster));
     cluster.add(new OperatorRequests(cluster, operatorApis(parts, reassignments, removal)));
     cluster.add(

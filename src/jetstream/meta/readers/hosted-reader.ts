@@ -223,6 +223,12 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   // ---- the end ----
 
+  /** Stops its deliveries. The last of them may not arrive any more, so the position does not count as final. */
+  lastEntry(): ReaderEntry {
+    this.hold();
+    return { ...this.entry, position: { ...this.position(), phase: 'running' } };
+  }
+
   /** Deletes the reader in the whole cluster. */
   delete(): Promise<void> {
     if (this.parts.hosted.delete(this.entry))

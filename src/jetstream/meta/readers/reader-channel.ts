@@ -118,7 +118,8 @@ export class ReaderChannel {
   /** A route leads to it, or it is in another cluster and was heard lately. */
   isReachable(peer: PeerId): boolean {
     const { self, host, name, peers } = this.cluster;
-    const known = peers.table.get(peer);
+    // A message may arrive while the cluster is being opened.
+    const known = peers?.table.get(peer);
     if (peer === self) return true;
     if (known !== undefined && known.cluster !== name) return peers.table.isOnline(peer);
     const routed = host.routedServers();

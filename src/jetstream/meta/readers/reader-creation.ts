@@ -163,7 +163,8 @@ export class ReaderCreation {
     const { self, peers, js } = this.cluster;
     if (replica === undefined || !leads || client.server === js.host.serverName) return undefined;
     const peer = targetPeers(group).find((id) => peers.table.nameOf(id) === client.server);
-    if (peer === undefined || peer === self || peers.table.isLeaving(peer)) return undefined;
+    if (peer === undefined || peer === self) return undefined;
+    if (peers.table.isLeaving(peer) || peers.table.isBehind(peer)) return undefined;
     const isMember = replica.group.core.members.peers.includes(peer);
     return isMember && replica.lagOf(peer) === 0 ? peer : undefined;
   }

@@ -240,7 +240,7 @@ export class ReaderDirectory {
 
   // ---- the table ----
 
-  private set(entry: ReaderEntry): void {
+  set(entry: ReaderEntry): void {
     const { scope, name } = entry.definition;
     const entries = this.scopes.get(scope) ?? new Map<string, ReaderEntry>();
     this.scopes.set(scope, entries.set(name, entry));

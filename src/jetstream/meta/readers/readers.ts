@@ -17,13 +17,14 @@ import { ReaderCreation } from './reader-creation.ts';
 import { ReaderDirectory } from './reader-directory.ts';
 import type { ReaderDefinition, ReaderEntry } from './reader-entry.ts';
 import { ReaderQuestions } from './reader-questions.ts';
+import { saveReaders, takeSavedReaders } from './saved-readers.ts';
 import { Takeovers } from './takeovers.ts';
 
 /** The ticks go on for this long after the last reader, so that other servers notice a removal that they have missed. */
 const idleTicksMax = 20;
 /** An orphan is offered again at this interval, and the readers of an unknown stream are dropped after it. */
 const slowTicks = 8;
-const offersMax = 256;
+const offersMax = 2048;
 const infoMs = 4000;
 /** How long a server that stops waits for its next reader to move, and for all of them. */
 const leaveMs = { next: 1000, all: 10_000 } as const;
@@ -39,6 +40,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   private timer: Timer | undefined;
   private ticks = 0;
   private idleTicks = 0;
+  private hasStarted = false;
   private isLookDue = false;
   /** The scopes whose stream was unknown at the last slow tick. */
   private unknown = new Set<string>();
@@ -60,6 +62,27 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
       const reader = entry && this.hosted.get(entry);
       return reader === undefined ? {} : listedInfo(reader.consumer);
     });
+  }
+
+  async open(): Promise<void> {
+    for (const entry of await takeSavedReaders(this.cluster.js)) this.directory.set(entry);
+  }
+
+  start(): void {
+    this.hasStarted = true;
+    if (!this.isEmpty) this.wake();
+  }
+
+  /** Call it when the server has stopped moving readers. Never rejects. */
+  save(): Promise<void> {
+    const { scopes } = this.directory;
+    const own = [...scopes.values()].flatMap((entries) =>
+      [...entries.values()].filter(({ host }) => host === this.cluster.self),
+    );
+    return saveReaders(
+      this.cluster.js,
+      own.map((entry) => this.hosted.get(entry)?.lastEntry() ?? entry),
+    );
   }
 
   get isEmpty(): boolean {
@@ -156,7 +179,8 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   wake(): void {
     const { js, isStopped } = this.cluster;
     this.idleTicks = 0;
-    if (!isStopped) this.timer ??= js.host.timers.every(tickMs, () => this.tick());
+    if (this.hasStarted && !isStopped)
+      this.timer ??= js.host.timers.every(tickMs, () => this.tick());
   }
 
   private tick(): void {
@@ -177,7 +201,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.isLookDue = true;
     this.cluster.js.host.scheduler.endOfTurn(() => {
       this.isLookDue = false;
-      if (!this.cluster.isStopped) this.look(false);
+      if (this.hasStarted && !this.cluster.isStopped) this.look(false);
     });
   }
 

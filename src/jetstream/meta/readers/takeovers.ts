@@ -15,7 +15,7 @@ import { confirmLead, type ReaderQuestions } from './reader-questions.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'self' | 'assets' | 'peers' | 'responses' | 'changes' | 'delays' | 'isStopped'
+  'self' | 'assets' | 'peers' | 'responses' | 'changes' | 'delays' | 'isStopped'
 >;
 
 const piece = 32;
@@ -99,7 +99,7 @@ export class Takeovers {
 
   /** Whether this server's readers of the stream are better off with its leader. */
   mustGiveUp(assignment: StreamAssignment): boolean {
-    const { js, self, assets, peers } = this.cluster;
+    const { self, assets, peers } = this.cluster;
     const replica = assets.of(assignment)?.stream.replica;
     if (replica === undefined) return false;
     const { leader } = replica.group.core;
@@ -110,7 +110,7 @@ export class Takeovers {
       !targetPeers(assignment.group).includes(self) ||
       !replica.rights.leads ||
       replica.isTooStale ||
-      (js.isDiskExhausted && assignment.config.storage === 'file');
+      peers.table.isBehind(self);
     return isUnfit && this.parts.directory.channel.isReachable(leader);
   }
 

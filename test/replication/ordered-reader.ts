@@ -1,6 +1,7 @@
 /**
  * A watch or an ordered consumer as nats.js runs it, which of the official clients notices least: it ignores the sequence in a
- * heartbeat, and starts again after a wrong consumer sequence or a minute of silence.
+ * heartbeat, and starts again after a wrong consumer sequence or a minute of silence. It keeps its count of requested
+ * messages when it starts again.
  */
 import type { Timer } from '../../src/platform/clock.ts';
 import type { JsClient, Json, Received } from './harness/js-client.ts';
@@ -101,6 +102,7 @@ export class OrderedReader {
     this.silence?.clear();
     this.silence = this.cluster.time.after(2 * heartbeatMs, () => {
       this.silences++;
+      this.asked = 0;
       this.restart();
     });
   }
@@ -116,7 +118,7 @@ export class OrderedReader {
     if (this.isClosed) return;
     this.unsubscribe?.();
     const serial = ++this.serial;
-    [this.delivered, this.asked, this.info] = [0, 0, undefined];
+    [this.delivered, this.info] = [0, undefined];
     this.listen();
     const push = { deliver_subject: this.inbox, flow_control: true };
     const config = {
@@ -136,11 +138,11 @@ export class OrderedReader {
       return;
     }
     this.info = info;
-    this.pull();
+    this.pull(true);
   }
 
-  private pull(): void {
-    if (this.options.mode === 'push' || this.asked > batch / 2) return;
+  private pull(isForced = false): void {
+    if (this.options.mode === 'push' || (this.asked > batch / 2 && !isForced)) return;
     const request = { batch: batch - this.asked, expires: 30e9, idle_heartbeat: 15e9 };
     this.asked = batch;
     const subject = `$JS.API.CONSUMER.MSG.NEXT.${this.options.stream}.${this.name}`;
@@ -151,14 +153,17 @@ export class OrderedReader {
     this.expectMore();
     if (reply.startsWith('$JS.ACK.')) {
       const [sequence = 0, delivery] = reply.split('.').slice(-4).map(Number);
-      if (delivery !== ++this.delivered) return this.restart();
+      if (delivery !== ++this.delivered) {
+        this.restart();
+        return;
+      }
       this.sequences.push(sequence);
       this.asked = Math.max(0, this.asked - 1);
       this.pull();
     } else if (reply !== '') this.client.publish(reply);
-    else if (header.startsWith('NATS/1.0 408')) {
+    else if (/^NATS\/1.0 40[89]/.test(header)) {
       this.asked -= Number(/Nats-Pending-Messages: (\d+)/.exec(header)?.[1] ?? 0);
-      this.pull();
+      if (header.startsWith('NATS/1.0 408')) this.pull();
     }
   }
 }

@@ -3,6 +3,7 @@ import { omitEmpty } from '../../../base/omit-empty.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
+import { pendingStatus } from '../../consumer/leader/pull-request.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
 import type { Stream } from '../../local/stream.ts';
 import { endedStatus } from '../../replication/consumer/known-pullers.ts';
@@ -17,6 +18,7 @@ import {
   ReaderDefinition,
   type ReaderEntry,
 } from './reader-entry.ts';
+import { isOrdered } from './reader-rules.ts';
 
 export interface HostParts {
   readonly cluster: Pick<ClusterContext, 'js' | 'name' | 'self' | 'changes'>;
@@ -36,6 +38,9 @@ const namesakeMs = 1000;
 /** How long a client may take to replace its reader after a crash. */
 const replacingMs = 10_000;
 
+const most = (one: number, other: number): number =>
+  Math.min(Math.max(one, other), Number.MAX_SAFE_INTEGER);
+
 export class HostedReader implements ReaderKeeper<Consumer> {
   /** These two are set by `open`. */
   consumer!: Consumer;
@@ -46,6 +51,8 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   private phase: Phase = 'running';
   private releaseHold: (() => void) | undefined;
   private lossAtMs: number | undefined;
+  /** The reply subjects from before a loss that have not pulled again. */
+  private interrupted: readonly Pull[] = [];
   private isMoved = false;
 
   private constructor(parts: HostParts, from: Position | undefined) {
@@ -55,37 +62,37 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   }
 
   /**
-   * Starts a new reader, or continues `orphan`. That delivers nothing before `resume`. Undefined: another server was first, or the
+   * Starts a new reader, or continues `former`. That delivers nothing before `resume`. Undefined: another server was first, or the
    * reader was deleted meanwhile. Rejects if the stream ends or cannot be read.
    */
   static async open(
     parts: HostParts,
     stream: Stream,
     definition: ReaderDefinition,
-    orphan?: ReaderEntry,
+    former?: ReaderEntry,
   ): Promise<HostedReader | undefined> {
     const { cluster, directory, hosted } = parts;
     const { name, createdNs, config } = definition;
     const isFree = (): boolean => stream.consumers.get(name) === undefined;
     if (!isFree()) await cluster.changes.until(isFree, namesakeMs);
-    const reader = new HostedReader(parts, orphan?.position);
-    const options = { name, createdNs, keeper: reader, recovering: orphan !== undefined };
+    const reader = new HostedReader(parts, former?.position);
+    const options = { name, createdNs, keeper: reader, recovering: former !== undefined };
     const consumer = await stream.consumers.create(config, options);
     reader.consumer = consumer;
     const leader = cluster.js.host.serverName;
     consumer.clusterInfo = () => ({ name: omitEmpty(cluster.name), leader });
-    const epoch = (orphan?.epoch ?? 0) + 1;
+    const epoch = (former?.epoch ?? 0) + 1;
     const { run } = directory.channel;
     const entry = { definition, host: cluster.self, run, epoch, position: reader.position() };
     const known = directory.get(definition);
-    const isOvertaken = known === undefined ? orphan !== undefined : !isNewer(entry, known);
+    const isOvertaken = known === undefined ? former !== undefined : !isNewer(entry, known);
     if (isOvertaken || consumer.closed) {
       await stream.consumers.delete(consumer, true);
       return undefined;
     }
     reader.entry = entry;
     hosted.set(entry, reader);
-    if (orphan?.position.phase === 'running') await reader.onLoss();
+    if (former?.position.phase === 'running') await reader.onLoss();
     if (consumer.closed) return undefined;
     entry.position = reader.position();
     directory.announce(entry);
@@ -153,12 +160,24 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   /** A successor must know where the client waits, so a new reply subject is announced at once. */
   onRequest({ reply, left, bytesLeft }: WaitingRequest): void {
     const [, messages = 0, bytes = 0] = this.pulls.find(([known]) => known === reply) ?? [];
+    if (this.interrupted.length > 0)
+      this.clearCount(reply, most(left, messages), most(bytesLeft, bytes));
     if (left <= messages && bytesLeft <= bytes) return;
     const others = this.pulls.filter(([known]) => known !== reply).slice(1 - pullsMax);
-    const most = (one: number, other: number): number =>
-      Math.min(Math.max(one, other), Number.MAX_SAFE_INTEGER);
     this.pulls = [...others, [reply, most(left, messages), most(bytesLeft, bytes)]];
     this.announcePosition();
+  }
+
+  /**
+   * JavaScript's `consume()` keeps its count of requested messages when it starts again, and would ask its new consumer for none.
+   * This is the only status that clears the count without causing another request. A single fetch would fail on it, but that does not
+   * pull twice with one reply subject.
+   */
+  private clearCount(reply: string, messages: number, bytes: number): void {
+    const { interrupted, consumer } = this;
+    this.interrupted = interrupted.filter(([known]) => known !== reply);
+    if (this.interrupted.length === interrupted.length) return;
+    consumer.leader?.sendStatus(reply, pendingStatus(409, 'Batch Completed', { messages, bytes }));
   }
 
   onStopped(deleted: boolean): void {
@@ -184,6 +203,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   async onLoss(): Promise<void> {
     const { consumer } = this;
     this.lossAtMs = consumer.steadyMs;
+    if (isOrdered(consumer.name, consumer.config)) this.interrupted = this.pulls;
     if (await revealLoss(consumer).catch((error) => consumer.complain(error))) this.onChanged();
   }
 

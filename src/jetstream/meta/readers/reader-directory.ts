@@ -2,7 +2,7 @@
  * The readers of the whole cluster, as this server knows them. It is only in memory.
  *
  * What a host says of its own readers is the truth. A server that has missed a message asks that host for its whole list. A reader
- * whose host is gone or has given it up is an _orphan_. All servers keep it, and offer it to each other until the leader of its stream
+ * whose host is gone or has given it up is _unhosted_. All servers keep it, and offer it to each other until the leader of its stream
  * takes it over. Of two entries with one name the newer one wins, and the host of the other one ends its consumer.
  */
 import { countOf, listOf, textOf } from '../../../base/foreign-json.ts';
@@ -29,8 +29,8 @@ type ClusterView = Pick<
 >;
 
 export interface DirectoryListener {
-  /** Another server has sent something. `hasOrphans`: it has given up a reader. */
-  onHeard(hasOrphans: boolean, hasWork: boolean): void;
+  /** Another server has sent something. `hasUnhosted`: it has given up a reader. */
+  onHeard(hasUnhosted: boolean, hasWork: boolean): void;
   /** Another server has replaced the entry, or removed it. */
   onSuperseded(entry: ReaderEntry, isRemoved: boolean): void;
 }
@@ -81,7 +81,7 @@ export class ReaderDirectory {
   }
 
   /** Returns a test for this moment, which is cheap for many entries. */
-  orphanTest(): (entry: ReaderEntry) => boolean {
+  unhostedTest(): (entry: ReaderEntry) => boolean {
     const gone = new Map<string, boolean>();
     return ({ position, host, run }) => {
       if (!gone.has(run)) gone.set(run, this.channel.isGone(host, run));
@@ -120,13 +120,13 @@ export class ReaderDirectory {
 
   private async sendList(): Promise<void> {
     const { channel } = this;
-    const isOrphan = this.orphanTest();
+    const isUnhosted = this.unhostedTest();
     let count = 0;
     this.ownList = 'sending';
     channel.send(['list']);
     for (const entries of this.scopes.values()) {
       for (const entry of entries.values()) {
-        if (entry.run !== channel.run && !isOrphan(entry)) continue;
+        if (entry.run !== channel.run && !isUnhosted(entry)) continue;
         this.offer(entry);
         const isPieceFull = ++count % listPiece.entries === 0;
         if (isPieceFull && !(await this.cluster.delays.wait(listPiece.pauseMs))) return;
@@ -139,11 +139,12 @@ export class ReaderDirectory {
   // ---- what other servers say ----
 
   private process(sender: Sender, records: readonly unknown[]): void {
-    let hasOrphans = false;
+    let hasUnhosted = false;
     for (const record of records) {
       const [kind, ...fields] = listOf(record);
       if (kind === 'entry') this.processEntry(sender, decodeEntry(fields[0]));
-      else if (kind === 'position') hasOrphans = this.processPosition(sender, fields) || hasOrphans;
+      else if (kind === 'position')
+        hasUnhosted = this.processPosition(sender, fields) || hasUnhosted;
       else if (kind === 'removed') this.processRemoval(fields);
       else if (kind === 'forget') this.processForget(fields);
       else if (kind === 'ask') this.processAsk(textOf(fields[0]));
@@ -152,7 +153,7 @@ export class ReaderDirectory {
     }
     if (!sender.isComplete) this.askForList(sender);
     if (records.length > 0) this.cluster.changes.notify();
-    this.listener.onHeard(hasOrphans, records.length > 0 || !sender.isComplete);
+    this.listener.onHeard(hasUnhosted, records.length > 0 || !sender.isComplete);
   }
 
   private askForList(sender: Sender): void {
@@ -180,7 +181,7 @@ export class ReaderDirectory {
     if (known === undefined || known.run === entry.run) return;
     if (known.run === channel.run) this.listener.onSuperseded(known, false);
     // The two hosts may be unable to hear each other.
-    else if (isFromHost && !this.orphanTest()(known)) this.offer(entry);
+    else if (isFromHost && !this.unhostedTest()(known)) this.offer(entry);
   }
 
   private acceptsOffer({ definition, host, run }: ReaderEntry): boolean {
@@ -218,7 +219,7 @@ export class ReaderDirectory {
   private processForget(fields: readonly unknown[]): void {
     const entry = this.named(fields);
     if (entry === undefined || entry.run !== fields[2] || entry.run === this.channel.run) return;
-    if (this.orphanTest()(entry)) this.delete(entry);
+    if (this.unhostedTest()(entry)) this.delete(entry);
   }
 
   private processListBegin(sender: Sender): void {

@@ -207,14 +207,14 @@ export class ReaderRequests {
       const waitMs = isOffline(this.cluster, asked.stream) ? suspicionMs : takeoverMs;
       if (!(await this.wait(asked, isSettled, waitMs))) return;
       await host.lookUpAccount(accountOf(asked.stream));
-      if (!isSettled()) return this.respondForOrphan(asked);
+      if (!isSettled()) return this.respondForUnhosted(asked);
     }
     const entry = this.entryOf(asked);
     const reader = entry && readers.hosted.get(entry);
     if (reader !== undefined) this.start(asked, (call) => this.carryOut(asked, call, reader));
   }
 
-  private respondForOrphan(asked: Asked): void {
+  private respondForUnhosted(asked: Asked): void {
     const { meta, readers } = this.cluster;
     const entry = this.entryOf(asked);
     if (entry === undefined || readers.hosted.has(entry)) return;

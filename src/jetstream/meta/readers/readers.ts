@@ -22,7 +22,7 @@ import { Takeovers } from './takeovers.ts';
 
 /** The ticks go on for this long after the last reader, so that other servers notice a removal that they have missed. */
 const idleTicksMax = 20;
-/** An orphan is offered again at this interval, and the readers of an unknown stream are dropped after it. */
+/** An unhosted reader is offered again at this interval, and the readers of an unknown stream are dropped after it. */
 const slowTicks = 8;
 const offersMax = 2048;
 const infoMs = 4000;
@@ -48,9 +48,9 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   constructor(cluster: ClusterContext) {
     this.cluster = cluster;
     this.directory = new ReaderDirectory(cluster, {
-      onHeard: (hasOrphans, hasWork) => {
+      onHeard: (hasUnhosted, hasWork) => {
         if (hasWork) this.wake();
-        if (hasOrphans) this.lookSoon();
+        if (hasUnhosted) this.lookSoon();
       },
       onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
     });
@@ -216,20 +216,20 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
 
   private look(isSlow: boolean): void {
     const { directory, hosted, takeovers } = this;
-    const isOrphan = directory.orphanTest();
+    const isUnhosted = directory.unhostedTest();
     for (const [scope, entries] of directory.scopes) {
       const stream = directory.streamOf(scope);
       if (stream === undefined) continue;
-      const orphans: ReaderEntry[] = [];
+      const unhosted: ReaderEntry[] = [];
       const own: HostedReader[] = [];
       for (const entry of entries.values()) {
         const reader = hosted.get(entry);
-        if (isOrphan(entry)) orphans.push(entry);
+        if (isUnhosted(entry)) unhosted.push(entry);
         else if (reader?.isHeld === false) own.push(reader);
       }
       this.endDisplaced(stream, own, isSlow);
       if (own.length > 0 && takeovers.mustGiveUp(stream)) void takeovers.giveUp(stream, own);
-      if (orphans.length > 0) this.lookAfterOrphans(stream, orphans, isSlow);
+      if (unhosted.length > 0) this.lookAfterUnhosted(stream, unhosted, isSlow);
     }
   }
 
@@ -247,7 +247,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     }
   }
 
-  private lookAfterOrphans(stream: StreamAssignment, all: ReaderEntry[], isSlow: boolean): void {
+  private lookAfterUnhosted(stream: StreamAssignment, all: ReaderEntry[], isSlow: boolean): void {
     const { directory, hosted } = this;
     const leads = this.cluster.assets.of(stream)?.leads === true;
     if (leads) {

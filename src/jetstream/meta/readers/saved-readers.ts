@@ -1,5 +1,5 @@
 /**
- * The readers that a server still had when it stopped, as when a whole cluster stops. They are orphans after its next start, so their
+ * The readers that a server still had when it stopped, as when a whole cluster stops. They are unhosted after its next start, so their
  * clients go on. The file is only a hint: without it they start again when they miss their heartbeats.
  *
  *     JSON { "readers": [entry, …] }

@@ -1,5 +1,5 @@
 /**
- * Moves readers. The leader of a stream continues its orphans, and a server that cannot serve its readers much longer gives them up.
+ * Moves readers. The leader of a stream continues its unhosted readers, and a server that cannot serve its readers much longer gives them up.
  * A host stops delivering before it announces its last position, so such a move repeats no message and leaves none out.
  */
 import { mapConcurrently } from '../../../base/concurrently.ts';
@@ -36,7 +36,7 @@ export class Takeovers {
   }
 
   /** Does nothing unless this server leads the stream. Never rejects. */
-  async takeOver(assignment: StreamAssignment, orphans: readonly ReaderEntry[]): Promise<void> {
+  async takeOver(assignment: StreamAssignment, unhosted: readonly ReaderEntry[]): Promise<void> {
     const stream = this.cluster.assets.of(assignment)?.stream;
     if (stream?.leads !== true || this.working.has(stream)) return;
     this.working.add(stream);
@@ -45,11 +45,11 @@ export class Takeovers {
       if (!(await confirmLead(stream))) return;
       for (
         let at = 0;
-        at < orphans.length && stream.leads && !this.cluster.isStopped;
+        at < unhosted.length && stream.leads && !this.cluster.isStopped;
         at += piece
       ) {
         if (at > 0) await turnsOfAccount(stream.account).next();
-        await this.takeOverSome(assignment, stream, orphans.slice(at, at + piece));
+        await this.takeOverSome(assignment, stream, unhosted.slice(at, at + piece));
       }
     } finally {
       this.working.delete(stream);
@@ -62,18 +62,20 @@ export class Takeovers {
     entries: readonly ReaderEntry[],
   ): Promise<void> {
     const { directory, hosted } = this.parts;
-    const isOrphan = directory.orphanTest();
-    const orphans = entries.filter((one) => directory.get(one.definition) === one && isOrphan(one));
+    const isUnhosted = directory.unhostedTest();
+    const unhosted = entries.filter(
+      (one) => directory.get(one.definition) === one && isUnhosted(one),
+    );
     let failure: unknown;
-    const opened = await mapConcurrently(orphans, piece, async (orphan) => {
-      const own = hosted.get(orphan);
+    const opened = await mapConcurrently(unhosted, piece, async (former) => {
+      const own = hosted.get(former);
       if (own !== undefined) return void own.takeBack();
-      return HostedReader.open(this.parts, stream, orphan.definition, orphan).catch(
+      return HostedReader.open(this.parts, stream, former.definition, former).catch(
         (error: unknown) => void (failure = error),
       );
     });
     const readers = opened.filter((reader) => reader !== undefined);
-    const formerHosts = orphans.filter(({ position }) => position.phase === 'held');
+    const formerHosts = unhosted.filter(({ position }) => position.phase === 'held');
     if (readers.length > 0) void this.resume(assignment, readers, formerHosts);
     if (failure === undefined || stream.closed) return;
     stream.account.js.warnOfLimits(

@@ -1,4 +1,4 @@
-/** 20,000 watches of the JavaScript client on real processes. */
+/** Thousands of watches of the JavaScript client on real processes: 20,000 with WHOLE=1. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Kvm } from '@nats-io/kv';
@@ -7,15 +7,15 @@ import { mapConcurrently } from '../../src/base/concurrently.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
 import { monitor, serversOf } from '../replication/peers-world.ts';
 
-const watchers = 20_000;
+const watchers = process.env.WHOLE ? 20_000 : 2000;
 const keys = Array.from({ length: 200 }, (_, i) => `k${i}`);
 const megabytesMax = 800;
 
-test('20,000 watchers survive the crash of their server together', async (t) => {
+test('thousands of watchers survive the crash of their server together', async (t) => {
   const hooks: (() => unknown)[] = [];
   t.after(() => Promise.all(hooks.map((hook) => hook())));
   const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'tnatsd', 'tnatsd', 'tnatsd']);
-  const config = { subjects: ['$KV.W.>'], max_msgs_per_subject: 1, max_consumers: watchers };
+  const config = { subjects: ['$KV.W.>'], max_msgs_per_subject: 1, max_consumers: 2 * watchers };
   const admin = cluster.client();
   const info = await admin.api('STREAM.CREATE.KV_W', { name: 'KV_W', num_replicas: 3, ...config });
   admin.close();
@@ -27,7 +27,7 @@ test('20,000 watchers survive the crash of their server together', async (t) => 
   const change = async (value: string): Promise<void> => {
     for (const key of keys)
       await cluster.until('a put', () => bucket.put(key, value).catch(() => 0));
-    await cluster.until(`all watchers see ${value}`, () => seen.get(value) === watchers, 50_000);
+    await cluster.until(`all watchers see ${value}`, () => seen.get(value) === watchers, 150_000);
   };
 
   let beganMs = performance.now();

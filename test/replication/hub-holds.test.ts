@@ -161,8 +161,12 @@ test('a hub that has fallen silent delays only the first handover', async () => 
 test('a server in lame duck mode keeps its connection to the hub until its watchers have moved', async () => {
   const { cluster, members, hub, client } = await scene();
   const config = { name: 'W', ack_policy: 'explicit', mem_storage: true, num_replicas: 1 };
-  const created = await client.api('CONSUMER.CREATE.S.W', { stream_name: 'S', config });
-  const home = cluster.node(created.cluster.leader);
+  // The first server has a client, and would not begin its shutdown before the move has ended.
+  const home = await cluster.until('a consumer on a server without clients', async () => {
+    await client.tryApi('CONSUMER.DELETE.S.W');
+    const created = await client.api('CONSUMER.CREATE.S.W', { stream_name: 'S', config });
+    return members.slice(1).find(({ name }) => name === created.cluster.leader);
+  });
   const watcher = cluster.client(hub[members.indexOf(home)]);
   const got = watcher.collect('inbox');
   watcher.publish('$JS.API.CONSUMER.MSG.NEXT.S.W', { batch: 10, expires: 60e9 }, {}, 'inbox');

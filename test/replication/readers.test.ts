@@ -85,6 +85,26 @@ test('the API, advisories and monitoring know a reader on every server', async (
   }
 });
 
+test('a reader is created and read through an imported API', async () => {
+  const accounts = `accounts {
+    A { jetstream: enabled, users: [{ user: a, password: a }],
+      exports: [{ service: "$JS.API.>", response_type: stream }] }
+    B { users: [{ user: b, password: b }],
+      imports: [{ service: { account: A, subject: "$JS.API.>" }, to: "FROM.A.>" }] }
+    SYS { users: [{ user: sys, password: sys }] }
+  }
+  system_account: SYS`;
+  const { cluster, follower } = await start({}, { accounts });
+  const guest = await cluster.connect(follower, 'B');
+  const { name } = await guest.ask('FROM.A.CONSUMER.CREATE.S', creation({}));
+  assert.deepEqual(cluster.nodes.flatMap(hostedOn), [name]);
+  const got = guest.collect('inbox');
+  guest.publish(`FROM.A.CONSUMER.MSG.NEXT.S.${name}`, { batch: 3 }, {}, 'inbox');
+  await cluster.sleep(100);
+  assert.equal(got.filter(({ subject }) => subject === 'S.a').length, 3);
+  assert.equal((await guest.ask(`FROM.A.CONSUMER.DELETE.S.${name}`)).success, true);
+});
+
 test('a changed and paused reader stays so after a crash', async () => {
   const { cluster, client, follower } = await start();
   await add(cluster.client(follower), 'R');

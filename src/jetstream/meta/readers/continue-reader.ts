@@ -9,10 +9,9 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import { lastMatch } from '../../consumer/state/start-position.ts';
 import { rebuildSkipList } from '../../replication/consumer/resume-skip-list.ts';
 import type { Position } from './reader-entry.ts';
-import { isOrdered } from './reader-rules.ts';
 
 /** More than a client can be ahead by messages that were removed since. */
-export const sequenceGap = 1_000_000;
+const sequenceGap = 1_000_000;
 
 export async function continueAt(consumer: Consumer, position: Position): Promise<void> {
   const { state } = consumer;
@@ -22,20 +21,13 @@ export async function continueAt(consumer: Consumer, position: Position): Promis
   await rebuildSkipList(consumer, position.listThrough);
 }
 
-/** Returns whether the consumer's state has changed. */
-export async function revealLoss(consumer: Consumer): Promise<boolean> {
-  const { state, count, stream, settings } = consumer;
-  if (!isOrdered(consumer.name, consumer.config)) return false;
+/** For an ordered reader that is held. Returns whether its last message is going to be sent again. */
+export async function revealLoss({ state, count, stream, settings }: Consumer): Promise<boolean> {
   if (state.deliveredConsumer === 0 || count.reported > 0) return false;
-  const release = consumer.hold();
-  try {
-    const last = await lastMatch(stream.store, settings.filters);
-    if (last === 0 || last >= state.nextSequence) return false;
-    state.nextSequence = last;
-    state.deliveredConsumer += sequenceGap;
-    count.value++;
-    return true;
-  } finally {
-    release();
-  }
+  const last = await lastMatch(stream.store, settings.filters);
+  if (last === 0 || last >= state.nextSequence) return false;
+  state.nextSequence = last;
+  state.deliveredConsumer += sequenceGap;
+  count.value++;
+  return true;
 }

@@ -19,6 +19,7 @@ import {
   type ReaderEntry,
 } from './reader-entry.ts';
 import { isOrdered } from './reader-rules.ts';
+import type { RestartPace } from './restart-pace.ts';
 
 export interface HostParts {
   readonly cluster: Pick<ClusterContext, 'js' | 'name' | 'self' | 'changes'>;
@@ -27,6 +28,7 @@ export interface HostParts {
   readonly hosted: Map<ReaderEntry, HostedReader>;
   /** Those whose position is to be announced with the next tick. */
   readonly moved: Set<HostedReader>;
+  readonly restarts: RestartPace;
   /** Call it when there is work for the next ticks. */
   wake(): void;
 }
@@ -35,8 +37,8 @@ export interface HostParts {
 const pullsMax = 8;
 /** How long a consumer of the same name may take to end. */
 const namesakeMs = 1000;
-/** How long a client may take to replace its reader after a crash. */
-const replacingMs = 10_000;
+/** How long a client may take to replace its reader after a crash, among thousands. */
+const replacingMs = 60_000;
 
 const most = (one: number, other: number): number =>
   Math.min(Math.max(one, other), Number.MAX_SAFE_INTEGER);
@@ -203,8 +205,14 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   async onLoss(): Promise<void> {
     const { consumer } = this;
     this.lossAtMs = consumer.steadyMs;
-    if (isOrdered(consumer.name, consumer.config)) this.interrupted = this.pulls;
-    if (await revealLoss(consumer).catch((error) => consumer.complain(error))) this.onChanged();
+    if (!isOrdered(consumer.name, consumer.config)) return;
+    this.interrupted = this.pulls;
+    const release = consumer.hold();
+    const isRevealed = await revealLoss(consumer).catch((error) => consumer.complain(error));
+    if (isRevealed === true) this.onChanged();
+    if (consumer.count.reported > 0 && !consumer.closed)
+      this.parts.restarts.add(consumer, isRevealed === true);
+    release();
   }
 
   hold(): void {

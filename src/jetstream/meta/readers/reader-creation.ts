@@ -74,7 +74,10 @@ export class ReaderCreation {
     const definition = new ReaderDefinition(scopeOf(assignment), name, createdNs, config);
     const done = this.place(assignment, stream, definition, call.requester);
     opening.set(name, { name, config, done });
-    return done.finally(() => opening.delete(name));
+    return done.finally(() => {
+      opening.delete(name);
+      this.parts.restarts.onCreated();
+    });
   }
 
   private check(

@@ -85,6 +85,7 @@ export class ReaderRequests {
   private decodeCreation(request: ApiRequest, account: string): Asked | undefined {
     const { js, meta, readers } = this.cluster;
     if (readers.isEmpty && hasAcks.test(request.payload.latin1Slice())) return undefined;
+    if (this.isForOthers(request, account)) return undefined;
     try {
       const decoded = decodeCreateRequest(new ApiCall(js, undefined, request));
       const stream = meta.applied.stream(account, decoded.stream);
@@ -113,7 +114,25 @@ export class ReaderRequests {
 
   private becomesReader(stream: StreamAssignment, { config }: ConsumerCreateRequest): boolean {
     if (stream.unsupported !== undefined || isBeingRestored(stream)) return false;
-    return isReaderConfig(config, stream.config) && !isOffline(this.cluster, stream);
+    return isReaderConfig(config, stream.config) && !this.isAway(stream);
+  }
+
+  private isAway(stream: StreamAssignment): boolean {
+    const { channel } = this.cluster.readers.directory;
+    return (
+      isOffline(this.cluster, stream) && !stream.group.peers.some((id) => channel.isReachable(id))
+    );
+  }
+
+  /** Whether the subject of a creation shows that this server has nothing to do, whatever the body says. */
+  private isForOthers({ subject }: ApiRequest, account: string): boolean {
+    const { meta, self, readers } = this.cluster;
+    const { leader } = meta.group.core;
+    const [, , , verb, streamName = '', name] = utf8FromLatin1(subject).split('.');
+    if (leader === '' || leader === self || verb !== 'CREATE' || name === undefined) return false;
+    const stream = meta.applied.stream(account, streamName);
+    if (stream === undefined || readers.directory.of(stream).has(name)) return false;
+    return this.roleIn(stream) === 'none';
   }
 
   private entryOf({ stream, name }: Asked): ReaderEntry | undefined {
@@ -204,7 +223,7 @@ export class ReaderRequests {
     };
     if (!isSettled()) {
       if (!meta.leads && !asked.stream.group.peers.includes(self)) return;
-      const waitMs = isOffline(this.cluster, asked.stream) ? suspicionMs : takeoverMs;
+      const waitMs = this.isAway(asked.stream) ? suspicionMs : takeoverMs;
       if (!(await this.wait(asked, isSettled, waitMs))) return;
       await host.lookUpAccount(accountOf(asked.stream));
       if (!isSettled()) return this.respondForUnhosted(asked);

@@ -17,6 +17,7 @@ import { ReaderCreation } from './reader-creation.ts';
 import { ReaderDirectory } from './reader-directory.ts';
 import type { ReaderDefinition, ReaderEntry } from './reader-entry.ts';
 import { ReaderQuestions } from './reader-questions.ts';
+import { RestartPace } from './restart-pace.ts';
 import { saveReaders, takeSavedReaders } from './saved-readers.ts';
 import { Takeovers } from './takeovers.ts';
 
@@ -36,12 +37,15 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   readonly creation: ReaderCreation;
   readonly hosted = new Map<ReaderEntry, HostedReader>();
   readonly moved = new Set<HostedReader>();
+  readonly restarts: RestartPace;
   private readonly takeovers: Takeovers;
   private timer: Timer | undefined;
   private ticks = 0;
   private idleTicks = 0;
   private hasStarted = false;
   private isLookDue = false;
+  /** By stream, at the last slow tick that found any. */
+  private readonly unhostedCounts = new WeakMap<StreamAssignment, number>();
   /** The scopes whose stream was unknown at the last slow tick. */
   private unknown = new Set<string>();
 
@@ -54,6 +58,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
       },
       onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
     });
+    this.restarts = new RestartPace(cluster.js.host.timers);
     this.questions = new ReaderQuestions(cluster, this.directory.channel);
     this.creation = new ReaderCreation(cluster, this, this.questions);
     this.takeovers = new Takeovers(cluster, this, this.questions);
@@ -171,6 +176,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   }
 
   stop(): void {
+    this.restarts.stop();
     this.timer?.clear();
   }
 
@@ -253,10 +259,14 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     if (leads) {
       const isOver = (one: ReaderEntry): boolean =>
         !hosted.has(one) && this.isDisplaced(stream, one.definition);
-      for (const entry of all.filter(isOver)) directory.announceRemoval(entry);
+      const isDue = isSlow || stream.config.retention !== 'limits';
+      for (const entry of isDue ? all.filter(isOver) : []) directory.announceRemoval(entry);
       void this.takeovers.takeOver(stream, all);
     } else if (isSlow && stream.group.peers.some((peer) => directory.channel.isReachable(peer))) {
-      // The leader may not know of them.
+      // The leader may not know of them, unless their number falls.
+      const before = this.unhostedCounts.get(stream) ?? 0;
+      this.unhostedCounts.set(stream, all.length);
+      if (all.length < before) return;
       for (const entry of all.slice(0, offersMax)) directory.offer(entry);
     }
   }

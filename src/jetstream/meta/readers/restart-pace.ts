@@ -1,0 +1,68 @@
+/**
+ * After a crash, ordered clients replace their readers as soon as they get a message. Thousands at once would make their requests time
+ * out, and each retry would leave a reader behind. So only some are let go at a time, and the next ones when those are replaced.
+ */
+import type { Timer, Timers } from '../../../platform/clock.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+
+const windowSize = 128;
+const stepMs = 20;
+/** Of the waiting readers, so many are looked at in one step. */
+const looksMax = 1024;
+/** How long a reader keeps its place, if its client has to replace it, and if it only may. */
+const placeMs = { certain: 2000, possible: 100 } as const;
+
+const hasClient = ({ leader }: Consumer): boolean =>
+  leader?.push?.active === true || (leader?.pull?.waiting.size ?? 0) > 0;
+
+export class RestartPace {
+  private readonly timers: Timers;
+  private readonly waiting = new Map<Consumer, { release(): void; ms: number }>();
+  /** With the time at which each loses its place. */
+  private readonly going = new Map<Consumer, number>();
+  private timer: Timer | undefined;
+
+  constructor(timers: Timers) {
+    this.timers = timers;
+  }
+
+  /** Holds the consumer's deliveries until it has a client and a place. */
+  add(consumer: Consumer, isCertain: boolean): void {
+    if (this.waiting.has(consumer)) return;
+    const ms = isCertain ? placeMs.certain : placeMs.possible;
+    this.waiting.set(consumer, { release: consumer.hold(), ms });
+    this.timer ??= this.timers.every(stepMs, () => this.step());
+  }
+
+  /** Call it when this server has created a reader. It may be the replacement of any of those that were let go. */
+  onCreated(): void {
+    const [oldest] = this.going.keys();
+    if (oldest !== undefined) this.going.delete(oldest);
+  }
+
+  private step(): void {
+    const { waiting, going } = this;
+    for (const [consumer, untilMs] of going) {
+      // Only the leader of the stream sees the new reader.
+      const isReplaced = consumer.closed && !consumer.stream.leads;
+      if (isReplaced || consumer.steadyMs >= untilMs) going.delete(consumer);
+    }
+    let looks = Math.min(waiting.size, looksMax);
+    for (const [consumer, one] of waiting) {
+      if (looks-- === 0 || going.size >= windowSize) break;
+      waiting.delete(consumer);
+      if (consumer.closed) continue;
+      if (!hasClient(consumer)) waiting.set(consumer, one);
+      else {
+        going.set(consumer, consumer.steadyMs + one.ms);
+        one.release();
+      }
+    }
+    if (waiting.size === 0 && going.size === 0) this.stop();
+  }
+
+  stop(): void {
+    this.timer?.clear();
+    this.timer = undefined;
+  }
+}

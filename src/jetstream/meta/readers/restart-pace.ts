@@ -5,12 +5,12 @@
 import type { Timer, Timers } from '../../../platform/clock.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 
-const windowSize = 128;
+const windowSize = 64;
 const stepMs = 20;
 /** Of the waiting readers, so many are looked at in one step. */
 const looksMax = 1024;
 /** How long a reader keeps its place, if its client has to replace it, and if it only may. */
-const placeMs = { certain: 2000, possible: 100 } as const;
+const placeMs = { certain: 5000, possible: 100 } as const;
 
 const hasClient = ({ leader }: Consumer): boolean =>
   leader?.push?.active === true || (leader?.pull?.waiting.size ?? 0) > 0;

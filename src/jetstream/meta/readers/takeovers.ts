@@ -8,17 +8,18 @@ import { turnsOfAccount } from '../../../platform/work-turns.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { accountOf, type StreamAssignment } from '../group/assignment.ts';
-import { targetPeers } from '../place/peer-sets.ts';
+import { targetPeers, without } from '../place/peer-sets.ts';
 import { HostedReader, type HostParts } from './hosted-reader.ts';
 import type { ReaderEntry } from './reader-entry.ts';
 import { confirmLead, type ReaderQuestions } from './reader-questions.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'self' | 'assets' | 'peers' | 'responses' | 'changes' | 'delays' | 'isStopped'
+  'self' | 'meta' | 'assets' | 'peers' | 'responses' | 'changes' | 'delays' | 'isStopped'
 >;
 
 const piece = 32;
+const burst = 4 * piece;
 const retryMs = 1000;
 
 export class Takeovers {
@@ -49,11 +50,17 @@ export class Takeovers {
         at += piece
       ) {
         if (at > 0) await turnsOfAccount(stream.account).next();
+        if (at > 0 && at % burst === 0) await this.awaitOthers(unhosted[at]!);
         await this.takeOverSome(assignment, stream, unhosted.slice(at, at + piece));
       }
     } finally {
       this.working.delete(stream);
     }
+  }
+
+  /** Each reader costs the other servers some work too. If that piled up, commits and requests would wait behind it. */
+  private awaitOthers({ host }: ReaderEntry): Promise<void> {
+    return this.questions.whenKnownTo(without(this.cluster.meta.group.core.members.peers, [host]));
   }
 
   private async takeOverSome(
@@ -69,7 +76,8 @@ export class Takeovers {
     let failure: unknown;
     const opened = await mapConcurrently(unhosted, piece, async (former) => {
       const own = hosted.get(former);
-      if (own !== undefined) return void own.takeBack();
+      own?.takeBack();
+      if (own !== undefined) return undefined;
       return HostedReader.open(this.parts, stream, former.definition, former).catch(
         (error: unknown) => void (failure = error),
       );

@@ -53,12 +53,17 @@ test('watchers go on through a rolling upgrade from 0.9.0, and through a restart
   await bucket.watchAt(cluster.nodes[0]!);
   for (const node of cluster.nodes) {
     assert.ok(await add(`before-${node.name}`), 'a cluster with an older server has no readers');
-    await node.stop();
+    // A plain shutdown of 0.9.0 gives its consumers only two seconds to move.
+    node.target!.signal('SIGUSR2');
+    await node.target!.exited;
+    await node.kill();
     await restartAsThis(bucket, node);
     assert.deepEqual(await bucket.change(20_000), []);
   }
   assert.deepEqual(bucket.disordered, []);
-  assert.equal(await add('after'), false);
+  let count = 0;
+  const isKnown = async (): Promise<boolean> => !(await add(`after-${++count}`));
+  await cluster.until('all servers hear of the last upgrade', isKnown, 15_000, 500);
 
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   await cluster.startAll();

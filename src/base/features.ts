@@ -58,6 +58,8 @@ const features = [
   'creation_mark',
   /** Servers remember how far each other's stores have come (jetstream/meta/loss/store-progress.ts). */
   'store_progress',
+  /** Watchers and ordered consumers need no assignment (jetstream/meta/readers/). */
+  'readers',
 ] as const;
 
 export type Feature = (typeof features)[number];

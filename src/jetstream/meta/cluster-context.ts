@@ -6,6 +6,8 @@
 import type { InternalClient } from '../../deliver/internal-client.ts';
 import type { Waits } from '../../platform/waits.ts';
 import type { PeerId } from '../../raft/words.ts';
+import type { Listed } from '../api/catalog.ts';
+import type { Neighbour } from '../config/check-consumer-capacity.ts';
 import type { Condition } from '../context/condition.ts';
 import type { JetStream } from '../local/jetstream.ts';
 import type { Stream } from '../local/stream.ts';
@@ -44,6 +46,7 @@ export interface ClusterContext {
   readonly meta: MetaGroup;
   readonly assets: AssetDirectory;
   readonly peers: PeerDirectory;
+  readonly readers: ReaderList;
   readonly remembered: RememberedPeers;
   readonly infos: AssetInfos;
   readonly responses: ClusterResponses;
@@ -109,6 +112,13 @@ export interface AssetDirectory {
   revisit(account: string, stream: string): void;
   /** Begins the work that is due. */
   proceed(): void;
+}
+
+/** The consumers of a stream that have no assignment, on whatever servers (readers/readers.ts). */
+export interface ReaderList {
+  count(account: string, stream: string): number;
+  of(account: string, stream: string): Iterable<Neighbour>;
+  listed(account: string, stream: string): Listed[];
 }
 
 /** The servers of the cluster, and which of them are to run what (peers/cluster-peers.ts). */

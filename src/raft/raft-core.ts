@@ -416,9 +416,9 @@ export class RaftCore {
     onMemberAwake(this.state, peer);
   }
 
-  wake(nowMs: number, silentMs = 0): void {
+  wake(nowMs: number, silentMs = 0, hasWork = false): void {
     this.advance(nowMs);
-    wake(this.state, silentMs);
+    wake(this.state, silentMs, hasWork);
   }
 
   /** Its election is overdue, as is that of the other members. They campaign in turns, beginning with 0. */

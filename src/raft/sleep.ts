@@ -99,8 +99,11 @@ export function hasSleepingQuorum({ leadership, members }: RaftState): boolean {
   return count >= members.quorum;
 }
 
-/** A follower that has not heard of its leader for `silentMs` has waited for that long already. */
-export function wake(state: RaftState, silentMs: number): void {
+/**
+ * A follower that has not heard of its leader for `silentMs` has waited for that long already. It still waits a random time, which
+ * spreads the elections of many groups. That time is short if it `hasWork` and has waited for about the longest election timeout.
+ */
+export function wake(state: RaftState, silentMs: number, hasWork = false): void {
   const { leadership } = state;
   if (leadership?.hasOffered) {
     leadership.withdrawOffer();
@@ -108,5 +111,6 @@ export function wake(state: RaftState, silentMs: number): void {
   } else if (isAsleep(state)) {
     state.awaitLeader();
     state.electionMs -= Math.min(silentMs, raftTimes.electionMin - raftTimes.turn);
+    if (hasWork && silentMs >= raftTimes.electionMax - raftTimes.heartbeat) state.awaitSuccessor();
   }
 }

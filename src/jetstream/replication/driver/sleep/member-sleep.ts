@@ -140,15 +140,15 @@ export class MemberSleep {
     if (digest !== (group.machine.digest?.() ?? '')) group.machine.onOtherDigest?.();
   }
 
-  private wakeFollower({ lastContactMs }: Contact): void {
-    this.group.act((core, nowMs) => core.wake(nowMs, nowMs - lastContactMs));
+  private wakeFollower({ lastContactMs }: Contact, hasWork = false): void {
+    this.group.act((core, nowMs) => core.wake(nowMs, nowMs - lastContactMs, hasWork));
   }
 
   /** Hot. Wakes a follower whose leader's server is silent, and returns whether it did. */
   wakeIfSilent(): boolean {
     const { contact } = this;
     if (contact === undefined || (contact.isOpen && !contact.isSilent)) return false;
-    this.wakeFollower(contact);
+    this.wakeFollower(contact, true);
     return true;
   }
 

@@ -178,9 +178,8 @@ export class MessageLog {
     }
     if (last !== undefined) this.tidy(this.slabs.length - 1, true);
     // A busy stream gets the whole slab at once.
-    const rows = last === undefined ? rowsFirst : storeSizes.slabRows;
-    const bytes = last === undefined ? bytesFirst : storeSizes.slabBytes;
-    const slab = new Slab(rows, Math.max(bytes, length));
+    const slab =
+      last === undefined ? new Slab(rowsFirst, Math.max(bytesFirst, length)) : wholeSlab(length);
     this.slabs.push(slab);
     return slab;
   }
@@ -456,6 +455,14 @@ export class MessageLog {
 
 /** nats-server adds this many bytes to subject, header and payload, for the sequence and the time. */
 export const messageOverhead = 16;
+
+/** For large records it has no room to spare, because a slab with an unused end is copied when it is closed. */
+function wholeSlab(length: number): Slab {
+  const { slabRows, slabBytes } = storeSizes;
+  const fitting = Math.max(1, Math.floor(slabBytes / length));
+  if (fitting >= rowsFirst) return new Slab(slabRows, slabBytes);
+  return new Slab(Math.min(fitting, slabRows), fitting * (length + (length >> 6)));
+}
 
 function restart(slab: Slab): void {
   slab.rows = 0;

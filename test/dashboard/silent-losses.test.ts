@@ -1,9 +1,11 @@
 /** Losses that no client is told of, and the healthy states that look like them, on simulated servers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { KnownConsumers } from '../../src/jetstream/meta/assets/known-consumers.ts';
 import { buildMetrics } from '../../src/monitor/metrics.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import { addConsumer, addStream } from '../replication/meta-steps.ts';
+import { streamsOf } from '../sim/replication/replicas.ts';
 import { findingsOf } from './sim-findings.ts';
 
 /** `causes` takes a new look at the whole cluster. */
@@ -70,6 +72,19 @@ for (const replicas of [1, 3]) {
     await mirror();
     await cluster.sleep(15_000);
     assert.deepEqual(await causes(), []);
+  });
+
+  test(`an interest stream reports what it stored before it knew that it has no consumer: ${replicas} replicas`, async (t) => {
+    const { cluster, causes, stream, store } = await serversWith(replicas);
+    const unknown = t.mock.method(KnownConsumers.prototype, 'knowsAll', () => false);
+    await stream('S', { retention: 'interest' });
+    await store('S', 2);
+    unknown.mock.restore();
+    for (const node of cluster.nodes) for (const one of streamsOf(node)) one.consumers.onKnown();
+    await cluster.sleep(1000);
+    assert.deepEqual(await causes(), [
+      'The stream A > S has interest retention and no consumer, so it has discarded its last 2 messages.',
+    ]);
   });
 
   test(`an interest stream that has lost its consumer is a finding until it has one: ${replicas} replicas`, async () => {

@@ -35,6 +35,8 @@ export class Retention {
   private readonly stream: StreamContext;
   private readonly cluster: ConsumerCluster | undefined;
   private readonly msg = new StoredMsg();
+  /** What is removed after a change of consumers or retention was asked for, so it does not count as discarded. */
+  private hasInterestChanged = false;
 
   constructor(
     stream: StreamContext,
@@ -154,6 +156,7 @@ export class Retention {
    */
   private async follow(kind: SweepKind, removal: () => Promise<void>): Promise<void> {
     const { stream, sweeps } = this;
+    this.hasInterestChanged = true;
     if (stream.config.retention !== 'interest' || stream.closed) return;
     if (stream.replica !== undefined || !sweeps.mayRemove) sweeps.ask(kind);
     else await removal().catch((error: unknown) => sweeps.onSweepFailed(kind, 1, error));
@@ -173,8 +176,10 @@ export class Retention {
     const { stream } = this;
     const { all } = this.consumers;
     if (stream.config.retention !== 'interest' || !this.sweeps.allows('unwanted', from)) return;
-    const { firstSequence, lastSequence } = stream.store.state();
+    const { firstSequence, lastSequence, msgs } = stream.store.state();
     if (all.size === 0 && from <= Math.max(1, firstSequence)) {
+      // A new stream of a cluster stores its first messages until it knows that it has no consumer.
+      if (msgs > 0 && !this.hasInterestChanged) stream.onDiscarded(lastSequence, msgs);
       if (lastSequence > 0) await stream.purge({ filter: '', below: lastSequence + 1, keep: 0 });
       stream.onEmptied();
       return;

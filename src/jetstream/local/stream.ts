@@ -187,6 +187,10 @@ export class Stream implements StreamContext, StoreListener {
     return this.consumers.isInterested(subject);
   }
 
+  onDiscarded(sequence: number, count: number): void {
+    this.ingest.stager.discards.note(sequence, this.host.clock.nowMs(), count);
+  }
+
   onEmptied(): void {
     this.beginsGiven = true;
   }

@@ -5,8 +5,9 @@ export class DiscardStreak {
   lastMs = 0;
   private lastSequence = 0;
 
-  note(sequence: number, nowMs: number): void {
-    this.count = sequence === this.lastSequence + 1 ? this.count + 1 : 1;
+  /** Records the `count` messages that end with `sequence`. */
+  note(sequence: number, nowMs: number, count = 1): void {
+    this.count = sequence === this.lastSequence + count ? this.count + count : count;
     this.lastSequence = sequence;
     this.lastMs = nowMs;
   }

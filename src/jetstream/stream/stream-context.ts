@@ -46,6 +46,8 @@ export interface StreamContext {
   publishInternal(msg: InternalMsg): void;
   /** Would a consumer get a message on this subject? */
   hasInterest(subject: string): boolean;
+  /** The `count` messages that end with `sequence` are removed, because the stream has no consumer. */
+  onDiscarded(sequence: number, count: number): void;
   /** Removes messages, durably, and moves consumers over them. Resolves with how many. */
   purge(request: PurgeRequest): Promise<number>;
   add<Part extends StreamPart>(part: Part): Part;

@@ -461,7 +461,8 @@ function wholeSlab(length: number): Slab {
   const { slabRows, slabBytes } = storeSizes;
   const fitting = Math.max(1, Math.floor(slabBytes / length));
   if (fitting >= rowsFirst) return new Slab(slabRows, slabBytes);
-  return new Slab(Math.min(fitting, slabRows), fitting * (length + (length >> 6)));
+  const bytes = Math.min(slabBytes, fitting * (length + (length >> 6)));
+  return new Slab(Math.min(fitting, slabRows), Math.max(length, bytes));
 }
 
 function restart(slab: Slab): void {

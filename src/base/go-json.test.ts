@@ -44,3 +44,9 @@ test('bytes that are no UTF-8 print as one U+FFFD each', () => {
   assert.equal(goJson(utf8FromLatin1('\xef\xbf\xbd')), '"\ufffd"');
   assert.equal(goJson(utf8FromLatin1('\xed\xa0\x80')), '"\ufffd\ufffd\ufffd"');
 });
+
+test('what an application adds to all objects is not printed', (t) => {
+  Object.assign(Object.prototype, { added: 1 });
+  t.after(() => Reflect.deleteProperty(Object.prototype, 'added'));
+  assert.equal(goJson({ own: {} }), '{"own":{}}');
+});

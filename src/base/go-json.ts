@@ -70,10 +70,8 @@ function encodeArray(values: unknown[], newline: string, step: string): string {
 function encodeMembers(members: Record<string, unknown>, newline: string, step: string): string {
   const inner = newline === '' ? '' : newline + step;
   let text = '';
-  for (const key in members) {
-    const value = members[key];
-    if (value !== undefined) text = withMember(text, key, encodeJson(value, inner, step), inner);
-  }
+  for (const key of Object.keys(members))
+    text = withMember(text, key, encodeJson(members[key], inner, step), inner);
   return text === '' ? '{}' : `{${text}${newline}}`;
 }
 

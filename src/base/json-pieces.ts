@@ -129,8 +129,7 @@ function hasList(value: unknown): boolean {
   if (value instanceof JsonLater) return true;
   if (Array.isArray(value)) return value.some(isOrHasList);
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  for (const key in value) if (isOrHasList(value[key as keyof object])) return true;
-  return false;
+  return Object.values(value).some(isOrHasList);
 }
 
 function isOrHasList(value: unknown): boolean {

@@ -37,9 +37,7 @@ const over = { isOver: true } as const;
 const poisons = process.env.TNATSD_EXIT_ON_FAULT === '1';
 
 function shelfFor(bytes: number): number {
-  let shelf = 0;
-  while (shelf < sizes.length && sizes[shelf]! < bytes) shelf++;
-  return shelf;
+  return sizes.findIndex((size) => size >= bytes);
 }
 
 /** Returns uninitialised memory for a short time. */

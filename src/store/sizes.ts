@@ -106,6 +106,8 @@ export const storeSizes = {
   listedPerKey: 96,
   /** The positions of this many messages of a stream are known, which takes 100 MB. */
   listedPerStream: 2 ** 23,
+  /** A larger stream that is no bucket starts without the lists of its subjects, because to read it would delay the start. */
+  listedAtStartBytes: 1 << 30,
   /** The plan of a search looks at this many subjects. A reader that is fewer messages from the end needs no plan. */
   fewSubjects: 256,
   /** With more subjects, a Bloom filter says yes too often to be worth reading. */

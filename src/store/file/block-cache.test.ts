@@ -76,3 +76,9 @@ test('a file that refuses its bytes does not keep the memory of others', () => {
   const reused = cache.allocate(storeSizes.segmentBytes).buffer;
   assert.ok(others.some(({ buffer }) => buffer.buffer === reused));
 });
+
+test('a segment counts all the memory that the pool has given it', () => {
+  const bytes = segmentMemory(140_000);
+  assert.ok(bytes.buffer.byteLength > 190_000);
+  assert.ok(new Segment(undefined as never, 0, bytes, 0).memoryBytes >= bytes.buffer.byteLength);
+});

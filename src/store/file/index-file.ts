@@ -132,7 +132,8 @@ class IndexReader {
   /** Undefined: a start cannot go on from this index, or would gain nothing. */
   private async savedState(db: IndexDb): Promise<SavedState | undefined> {
     const { core } = this;
-    if (!core.openNote.wasLeft || !gainsFromSavedState(db.messages, core)) return undefined;
+    if (!core.openNote.wasLeft || !gainsFromSavedState(core, db.messages, db.bytes))
+      return undefined;
     const companion = await this.readCompanion(db);
     if (companion?.isSynced !== true) return undefined;
     const blocks = db.blocks.map((known, i) =>

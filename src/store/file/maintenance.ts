@@ -132,15 +132,13 @@ export class Maintenance {
   private isFarBehind(): boolean {
     const { core } = this;
     const changes = core.changes - this.tried;
-    return (
-      changes >= changesBetweenSaves(core.subjects.size) && gainsFromSavedState(core.msgs, core)
-    );
+    return changes >= changesBetweenSaves(core.subjects.size) && gainsFromSavedState(core);
   }
 
   /** With many subjects the delay is longer, so that the share of the processor stays the same. */
   private isIndexDue(): boolean {
     const { core } = this;
-    if (this.isOutdated && gainsFromSavedState(core.msgs, core)) return true;
+    if (this.isOutdated && gainsFromSavedState(core)) return true;
     const factor = Math.max(1, core.subjects.size / storeSizes.subjectsPerIndexDelay);
     const isTime =
       core.parts.clock.monotonicMs() - this.indexMs >= storeSizes.indexDelayMs * factor;

@@ -134,9 +134,6 @@ function readTimedIn(core: StoreCore, block: Block, segment: Segment, from: Time
   }
 }
 
-/** A larger stream that is no bucket does without the lists of its subjects, because to read it would delay the start. */
-const readAtStartMax = 1 << 30;
-
 /**
  * Finds the last sequence of each subject, reading backwards from the last block until all are known. If the stream keeps
  * a history per subject, it reads all blocks and records every message of each subject.
@@ -144,7 +141,7 @@ const readAtStartMax = 1 << 30;
 async function findLasts(core: StoreCore, loader: Loader): Promise<void> {
   const { subjects } = core;
   const { index } = subjects;
-  const isHistory = subjects.isBucketHistory || (subjects.isHistory && core.bytes < readAtStartMax);
+  const isHistory = subjects.isListedAtStart(core.bytes);
   let unknown = isHistory ? Number.POSITIVE_INFINITY : index.size;
   for (let i = core.blocks.length - 1; i >= 0 && unknown > 0; i--) {
     const block = core.blocks[i] as Block;

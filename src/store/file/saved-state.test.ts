@@ -56,6 +56,17 @@ for (const key of [undefined, 'secret']) {
     }));
 }
 
+test('so does a stream with a high limit for each subject, when it is too large to list its subjects at a start', (t) =>
+  withSizes({ listedAtStartBytes: 1 << 20 }, () =>
+    run({ config: { maxMsgsPerSubject: 70 } }, async (world) => {
+      await publish(world, 3 * total);
+      const counted = await countedAfterKill(t, world);
+      assert.ok(counted < 1.5 * changesPerIndex, `${counted} were counted`);
+      await publish(world, 2000);
+      assert.equal(world.store.countOf(deviceOf(1)), 70);
+    }),
+  ));
+
 for (const compression of ['none', 's2'] as const) {
   for (const [what, change] of Object.entries({
     'deletes in every block': async ({ store }: World) => {

@@ -8,9 +8,14 @@ import type { Block } from './block.ts';
 import type { StoreCore } from './store-core.ts';
 
 /** Whether a start from index.db saves much. Loading a subject costs about as much as counting a few messages. */
-export function gainsFromSavedState(msgs: number, { subjects }: StoreCore): boolean {
-  // In a bucket with a history, adding before subtracting would make the lists of positions overflow.
-  return msgs >= changesBetweenSaves(subjects.size) && !subjects.isHistory;
+export function gainsFromSavedState(
+  core: StoreCore,
+  msgs = core.msgs,
+  bytes = core.bytes,
+): boolean {
+  const { subjects } = core;
+  // The saved state has no lists of positions, and adding before subtracting would make them overflow.
+  return msgs >= changesBetweenSaves(subjects.size) && !subjects.isListedAtStart(bytes);
 }
 
 /** A large stream writes index.db after so many changes. This keeps the cost of each change the same for any number of subjects. */

@@ -9,7 +9,7 @@
  * subject per message, made when first asked for, and for a few filters the list of messages that match.
  */
 
-import { takeUnsharedMemory } from '../../base/reused-memory.ts';
+import { isReusedMemory, takeUnsharedMemory } from '../../base/reused-memory.ts';
 import { type HighwayKey, RecordChecks } from '../../codec/highway-hash.ts';
 import type { FilterSet } from '../filter-set.ts';
 import type { SubjectIndex } from '../format/subject-index.ts';
@@ -82,9 +82,11 @@ export class Segment implements CacheEntry {
     return this.start + this.used;
   }
 
-  /** Its approximate memory use. */
+  /** Its approximate memory use. The pool rounds sizes up. */
   get memoryBytes(): number {
-    return this.buffer.length + this.offsets.length * 4 + 300;
+    const { buffer } = this;
+    const bytes = isReusedMemory(buffer) ? buffer.buffer.byteLength : buffer.length;
+    return bytes + this.offsets.length * 4 + 300;
   }
 
   onEvicted(): void {

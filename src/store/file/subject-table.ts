@@ -53,9 +53,10 @@ export class SubjectTable {
     return maxMsgsPerSubject > 1 && maxMsgsPerSubject <= historyMax;
   }
 
-  /** Whether the lists are worth reading all messages at a start, because gets of a bucket depend on them. */
-  get isBucketHistory(): boolean {
-    return this.isHistory && this.stream.config.maxMsgsPerSubject <= bucketHistoryMax;
+  /** Whether the lists are worth a look at all messages at a start. The gets of a bucket depend on them, whatever its size. */
+  isListedAtStart(bytes: number): boolean {
+    const isBucket = this.stream.config.maxMsgsPerSubject <= bucketHistoryMax;
+    return this.isHistory && (isBucket || bytes < storeSizes.listedAtStartBytes);
   }
 
   /** The subject's entry, or -1 if no message has this subject. */

@@ -51,7 +51,7 @@ export class Indexer {
     this.nextNumber = core.blocks.at(-1)?.number ?? 0;
     const intact = core.blocks.filter((block) => block.closed && !block.mustCompact);
     // The next crash may come before the next index.db.
-    const wantsFormers = core.openNote.wasLeft && gainsFromSavedState(core.msgs, core);
+    const wantsFormers = core.openNote.wasLeft && gainsFromSavedState(core);
     const found = await this.files.keepOnly(core.keptIndexes ? intact : [], wantsFormers);
     for (const block of found.indexed) block.index = new BlockIndex('found');
     this.formers.adopt(found.formers);
@@ -105,7 +105,7 @@ export class Indexer {
   /** The file of the block was replaced or deleted. It never rejects. */
   retire(block: Block): Promise<void> {
     const { core } = this;
-    if (!block.hasIndex || this.erased.has(block) || !gainsFromSavedState(core.msgs, core))
+    if (!block.hasIndex || this.erased.has(block) || !gainsFromSavedState(core))
       return this.drop(block);
     core.cache.dropIndex(block);
     return this.formers.keep(block);
@@ -125,7 +125,7 @@ export class Indexer {
     if (block.appliedSize !== block.size) return false;
     // In a large stream, a start after a crash needs the index of a small block when that block is gone.
     const isLarge = Math.max(block.size, block.bytes) >= storeSizes.indexedBytesMin;
-    return isLarge || gainsFromSavedState(this.core.msgs, this.core);
+    return isLarge || gainsFromSavedState(this.core);
   }
 
   private inLine(work: () => Promise<unknown>): Promise<void> {

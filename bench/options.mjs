@@ -31,6 +31,8 @@ npm run bench -- wide [options]: many short rows of ordinary operations; 2 round
   --scale N        multiplies the data that the rows work on (1)
   --profile        also says where the time of all threads goes; needs perf
 
+npm run bench -- timeline [options]: each step from publish to delivery on three replicas; takes --scale too
+
 npm run bench -- large [options]: large requests and large data
 
   --scale N        multiplies the sizes; it may be a fraction (1)

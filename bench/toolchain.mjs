@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 export const referenceVersion = 'v2.15.4';
 /** The reference needs it. An older `go` fetches it like a module. */
@@ -72,18 +72,29 @@ export function ensureGenerator(root) {
   return binary;
 }
 
-/** What to put before a command so that its syncs take `ms` longer. It compiles slow-sync.c. */
-export function slowSyncPrefix(root, ms) {
-  if (process.platform !== 'linux') throw new SetupError('--sync-delay needs Linux');
-  const library = join(root, '.cache', 'slow-sync.so');
+/** Compiles a file of bench/ to a library for LD_PRELOAD. */
+function compileLibrary(root, name) {
+  const library = join(root, '.cache', `${basename(name, '.c')}.so`);
   mkdirSync(join(root, '.cache'), { recursive: true });
-  const source = join(root, 'bench', 'slow-sync.c');
+  const source = join(root, 'bench', name);
   const result = spawnSync('cc', ['-O2', '-shared', '-fPIC', '-o', library, source, '-ldl'], {
     encoding: 'utf8',
   });
   if (result.status !== 0) {
     const why = result.error?.message ?? result.stderr;
-    throw new SetupError(`--sync-delay needs a C compiler that is called cc, such as gcc: ${why}`);
+    throw new SetupError(`${name} needs a C compiler that is called cc, such as gcc: ${why}`);
   }
-  return ['env', `LD_PRELOAD=${library}`, `BENCH_SYNC_DELAY_US=${Math.round(ms * 1000)}`];
+  return library;
+}
+
+/** What to put before a command so that its syncs take longer, or its calls are recorded for the timeline. */
+export function preloadPrefix(root, { syncDelayMs, isTraced }) {
+  const sources = [isTraced && 'timeline/trace.c', syncDelayMs && 'slow-sync.c'].filter(Boolean);
+  if (sources.length === 0) return [];
+  if (process.platform !== 'linux') throw new SetupError(`bench/${sources[0]} needs Linux`);
+  return [
+    'env',
+    `LD_PRELOAD=${sources.map((name) => compileLibrary(root, name)).join(':')}`,
+    `BENCH_SYNC_DELAY_US=${Math.round((syncDelayMs ?? 0) * 1000)}`,
+  ];
 }

@@ -17,9 +17,9 @@ import { renderTable, renderThreads, summarize, verdict } from '../bench/table.m
 import {
   ensureGenerator,
   ensureReference,
+  preloadPrefix,
   referenceVersion,
   SetupError,
-  slowSyncPrefix,
 } from '../bench/toolchain.mjs';
 import { perfFlags } from '../bench/wide/perf.mjs';
 import { compareWide } from '../bench/wide/run.mjs';
@@ -33,8 +33,7 @@ function command(path, options, extraFlags = []) {
 
 function testedArms(options, extraFlags) {
   const given = options.server.length > 0 ? options.server : [join(root, 'bin', 'nats-server.cjs')];
-  const { syncDelayMs } = options;
-  const prefix = syncDelayMs === undefined ? [] : slowSyncPrefix(root, syncDelayMs);
+  const prefix = preloadPrefix(root, options);
   const arms = given.map((text, i) => {
     const named = /^(\w[\w.-]*)=(.+)$/.exec(text);
     const label = named?.[1] ?? (i === 0 ? 'tnatsd' : `server ${i + 1}`);
@@ -285,6 +284,16 @@ async function wide(options) {
   return context.problems.length > 0 ? 1 : 0;
 }
 
+async function timeline(options) {
+  ensureInstalled();
+  if (options.server.length === 0) await ensureBuilt();
+  const { printTimeline } = await import('../bench/timeline/run.mjs');
+  const storeParent = checkStoreParent(options.store ?? join(root, '.cache'));
+  const [arm] = testedArms({ ...options, isTraced: true });
+  await printTimeline({ storeParent }, arm, options.quick ? 50 : Math.ceil(3000 * options.scale));
+  return 0;
+}
+
 async function main() {
   const options = parseCommandLine(process.argv.slice(2));
   if (options.help) return console.log(help);
@@ -297,7 +306,7 @@ async function main() {
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
   const ownRun = new Map(
-    Object.entries({ idle, large, maintenance, offload, sizing, spread, wide }),
+    Object.entries({ idle, large, maintenance, offload, sizing, spread, timeline, wide }),
   ).get(options.names.join());
   if (ownRun !== undefined) {
     process.exitCode = await ownRun(options);

@@ -14,7 +14,6 @@ import type { CheckExchange, CheckReport } from './check-exchange.ts';
 import {
   type Comparison,
   hasMajority,
-  isExceeded,
   showsDifference,
   type Testimony,
   type Verdict,
@@ -77,7 +76,6 @@ export class ReplicaCheck {
   private readonly replayedThrough: number;
   /** Whether it has warned of a difference that could not be decided. It does so once per start. */
   private hasWarned = false;
-  private hasWarnedOfExcess = false;
   /** It could not make a digest for the last check. */
   private hasMissedDigest = false;
   private wantsCheck = true;
@@ -185,7 +183,6 @@ export class ReplicaCheck {
     if (showsDifference(verdict)) this.suspicion = verdict;
     else if (check.isRepeat) this.suspicion = undefined;
     if (isSure) this.report(verdict);
-    if (isSure && verdict === 'outvotes') this.reportExcess(comparison);
     if (isSure && verdict === 'disputed') this.dispute = check;
     else if (hasMajority(verdict) && isSameRange(this.dispute, check)) this.dispute = undefined;
     this.checked.onVerdict(verdict, check, isSure);
@@ -198,18 +195,6 @@ export class ReplicaCheck {
       mayTestify: (peer) => this.parts.hasFeature(peer, 'replica_check'),
       hasMore: this.checked.hasMore ?? (() => false),
     };
-  }
-
-  /** An older version believes that more messages always win, so it neither reports nor repairs its copy. */
-  private reportExcess(comparison: Comparison): void {
-    const { logger, exchange } = this.parts;
-    const { digest } = comparison.testimonies.get(exchange.self)!;
-    if (this.hasWarnedOfExcess || !isExceeded(digest, comparison)) return;
-    this.hasWarnedOfExcess = true;
-    logger.warn(
-      `JetStream ${this.checked.label} has messages on another server that the majority of its replicas has deleted. ` +
-        'That server repairs its copy. If it runs tnatsd 0.6.0, it does so only after an upgrade',
-    );
   }
 
   private report(verdict: Verdict): void {

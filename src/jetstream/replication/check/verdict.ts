@@ -91,7 +91,7 @@ function prevails(digest: string, comparison: Comparison): boolean {
 }
 
 /** Whether any member has more messages than this digest shows. */
-export const isExceeded = (digest: string, comparison: Comparison): boolean =>
+const isExceeded = (digest: string, comparison: Comparison): boolean =>
   testimoniesOf(comparison).some((one) => comparison.hasMore(one.digest, digest));
 
 export const showsDifference = (verdict: Verdict): boolean =>

@@ -1,10 +1,5 @@
 /** Decides what `tnatsd repair` does with the replicas of a stream. This is pure, and its cases are in repair-plan.test.ts. */
-import { faults } from '../../jetstream/context/replica-state.ts';
-import type { ReplicaReport } from '../../jetstream/recovery/recovery-protocol.ts';
-
-export interface FoundReplica extends ReplicaReport {
-  readonly server: string;
-}
+import { type CopyReport, mayLead } from '../../jetstream/replication/check/copy-report.ts';
 
 export type Diagnosis =
   | 'sound'
@@ -17,11 +12,7 @@ export type Diagnosis =
   /** They differ, and no majority has the same data. */
   | 'disputed';
 
-export const hasFault = ({ state }: ReplicaReport): boolean => faults.some((one) => one === state);
-export const mayLead = (replica: ReplicaReport): boolean =>
-  !hasFault(replica) && replica.state !== 'fetching';
-
-export function diagnose(replicas: readonly ReplicaReport[]): Diagnosis {
+export function diagnose(replicas: readonly CopyReport[]): Diagnosis {
   const able = replicas.filter(mayLead);
   if (able.length === 0) return 'faulty';
   const disputed = able.filter(({ state }) => state === 'disputed').length;
@@ -29,17 +20,4 @@ export function diagnose(replicas: readonly ReplicaReport[]): Diagnosis {
   // The replica that was chosen stays disputed until the next comparison.
   if (disputed > 0 || able.length < replicas.length) return 'repairing';
   return able.some(({ state }) => state === 'lost') ? 'lost' : 'sound';
-}
-
-/**
- * The copy that loses least. The longest comes first, so that no sequence is used twice. One that is outvoted comes last, so
- * that a repeated command stays with its choice.
- */
-export function mostComplete(replicas: readonly FoundReplica[]): FoundReplica | undefined {
-  const rank = ({ state }: FoundReplica): number => Number(state === 'outvoted');
-  return replicas
-    .filter(hasFault)
-    .sort(
-      (a, b) => rank(a) - rank(b) || b.lastSequence - a.lastSequence || b.messages - a.messages,
-    )[0];
 }

@@ -1,6 +1,12 @@
 /** Shows the replicas of a stream, and carries out the operator's decision if the servers cannot repair it by themselves. */
 import { objectOf } from '../../base/foreign-json.ts';
-import { decodeReplica } from '../../jetstream/recovery/recovery-protocol.ts';
+import { bestCopy } from '../../jetstream/replication/check/best-copy.ts';
+import {
+  type CopyReport,
+  copyReport,
+  hasFault,
+  mayLead,
+} from '../../jetstream/replication/check/copy-report.ts';
 import { digits } from '../../monitor/findings/wording.ts';
 import {
   askServer,
@@ -12,14 +18,7 @@ import {
 import { waitFor } from '../client/wait-for.ts';
 import { tableLines } from '../table-lines.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
-import {
-  type Diagnosis,
-  diagnose,
-  type FoundReplica,
-  hasFault,
-  mayLead,
-  mostComplete,
-} from './repair-plan.ts';
+import { type Diagnosis, diagnose } from './repair-plan.ts';
 
 export interface Decision {
   readonly acceptsLoss: boolean;
@@ -59,14 +58,14 @@ export async function repairStream(named: NamedStream, decision: Decision): Prom
   return [];
 }
 
-const hasLoss = ({ state }: FoundReplica): boolean => state === 'lost';
+const hasLoss = ({ state }: CopyReport): boolean => state === 'lost';
 
 /** Returns undefined if no replica has to be chosen. Throws if a decision is missing or cannot be followed. */
 function choose(
-  replicas: readonly FoundReplica[],
+  replicas: readonly CopyReport[],
   diagnosis: Diagnosis,
   { acceptsLoss, server }: Decision,
-): FoundReplica | undefined {
+): CopyReport | undefined {
   const named = replicas.find((one) => one.server === server);
   if (server !== undefined && named === undefined)
     throw new Error(`${server} has no replica of the stream: name one of the servers above`);
@@ -75,7 +74,7 @@ function choose(
   if (diagnosis === 'sound' || diagnosis === 'repairing') return undefined;
   if (diagnosis === 'lost' && (acceptsLoss || named)) return undefined;
   const chosen =
-    named ?? (acceptsLoss && diagnosis === 'faulty' ? mostComplete(replicas) : undefined);
+    named ?? (acceptsLoss && diagnosis === 'faulty' ? bestCopy(replicas, 'repair') : undefined);
   if (chosen === undefined) throw new Error(advice[diagnosis]);
   return chosen;
 }
@@ -86,8 +85,8 @@ function choose(
  */
 async function goOnWith(
   named: NamedStream,
-  chosen: FoundReplica,
-  replicas: readonly FoundReplica[],
+  chosen: CopyReport,
+  replicas: readonly CopyReport[],
   onProgress: OnProgress,
 ): Promise<void> {
   say(`The stream goes on with the copy on ${chosen.server}. The other copies go to quarantine.`);
@@ -99,7 +98,7 @@ async function goOnWith(
 
 function makeLeader(
   named: NamedStream,
-  { server }: FoundReplica,
+  { server }: CopyReport,
   onProgress: OnProgress,
 ): Promise<void> {
   const { login, stream } = named;
@@ -116,7 +115,7 @@ function makeLeader(
 async function tell(
   named: NamedStream,
   action: string,
-  replicas: readonly FoundReplica[],
+  replicas: readonly CopyReport[],
 ): Promise<void> {
   await Promise.all(replicas.map(({ server }) => askServer(named, { action, server })));
 }
@@ -133,21 +132,16 @@ function awaitRepair(named: NamedStream, onProgress: OnProgress): Promise<void> 
   return waitFor(ask, Math.max(patienceMsMin, named.login.timeoutMs), onProgress);
 }
 
-async function survey(
-  named: NamedStream,
-): Promise<{ replicas: FoundReplica[]; failures: string[] }> {
+async function survey(named: NamedStream): Promise<{ replicas: CopyReport[]; failures: string[] }> {
   const servers = (await serversOf(named)).filter(({ hasReplica }) => hasReplica);
   if (servers.length === 0)
     throw new Error(`no server has the stream ${labelOf(named)}: check the name and the context`);
   const { responses, failures } = await surveyServers(named, servers, 'replica');
-  const replicas = responses.map(({ server, json }) => ({
-    ...decodeReplica(objectOf(json.replica)),
-    server,
-  }));
+  const replicas = responses.map(({ server, json }) => copyReport(server, objectOf(json.replica)));
   return { replicas, failures };
 }
 
-function printReplicas(replicas: readonly FoundReplica[]): void {
+function printReplicas(replicas: readonly CopyReport[]): void {
   const rows = replicas.map(({ server, state, leads, messages, lastSequence }) => [
     leads ? `${server} (leader)` : server,
     state,

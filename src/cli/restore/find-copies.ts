@@ -1,17 +1,16 @@
 /** Asks all servers which copies of a stream their quarantines have. */
 
-import { listOf, textOf } from '../../base/foreign-json.ts';
-import { decodeCopy } from '../../jetstream/recovery/recovery-protocol.ts';
+import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { type CopyReport, copyReport } from '../../jetstream/replication/check/copy-report.ts';
 import { digits } from '../../monitor/findings/wording.ts';
 import { type NamedStream, serversOf, surveyServers } from '../client/named-stream.ts';
 import { timeText } from '../offload/list-streams.ts';
 import { bucketStreamsOf, meantStream } from '../stream-names.ts';
 import { tableLines } from '../table-lines.ts';
 import { say, withProgress } from '../terminal.ts';
-import type { FoundCopy } from './choose-copy.ts';
 
 export interface FoundCopies {
-  readonly copies: readonly FoundCopy[];
+  readonly copies: readonly CopyReport[];
   /** The server on which an earlier command has begun to restore the stream. */
   readonly arrivingOn: string | undefined;
   /** The entry of the quarantine from which the stream that exists was restored. */
@@ -25,7 +24,7 @@ export async function findCopies(named: NamedStream): Promise<FoundCopies> {
   );
   return {
     copies: responses.flatMap(({ server, json }) =>
-      listOf(json.copies).map((copy) => ({ ...decodeCopy(copy), server })),
+      listOf(json.copies).map((copy) => copyReport(server, objectOf(copy))),
     ),
     arrivingOn: responses.find(({ json }) => json.isArriving === true)?.server,
     restoredFrom: responses.map(({ json }) => textOf(json.restoredFrom)).find(Boolean),
@@ -62,7 +61,7 @@ export async function locateCopies({ login, stream: name }: NamedStream): Promis
   return found;
 }
 
-export function printCopies(copies: readonly FoundCopy[]): void {
+export function printCopies(copies: readonly CopyReport[]): void {
   const rows = copies.map(({ server, deletedMs, messages, lastSequence, entry, error }) => [
     server,
     deletedMs > 0 ? timeText(deletedMs) : '-',

@@ -1,6 +1,7 @@
 /** Copies a stream from the bucket into the quarantine of the server on this machine, from where it is restored like any other copy. */
 
 import { bucketFolderPrefix } from '../../jetstream/recovery/recovery-protocol.ts';
+import type { CopyReport } from '../../jetstream/replication/check/copy-report.ts';
 import { orphansFolder } from '../../jetstream/replication/quarantine.ts';
 import { readOptions } from '../check-config.ts';
 import { withCommandHost } from '../offload/command-host.ts';
@@ -11,7 +12,6 @@ import { SourceBucket } from '../offload/source-bucket.ts';
 import { meantStream } from '../stream-names.ts';
 import { say } from '../terminal.ts';
 import type { Destination } from './bring-stream.ts';
-import type { FoundCopy } from './choose-copy.ts';
 import { findCopies, locateCopies } from './find-copies.ts';
 import { type Provider, restoreCopy } from './restore-copy.ts';
 
@@ -41,8 +41,8 @@ async function identify(context: RestoreContext): Promise<{ id: string; stream: 
 function fromBucket(to: Destination, configFile: string, given: RestoreRequest): Provider {
   const offers = (entry: string): boolean =>
     entry.startsWith(`${orphansFolder}/${bucketFolderPrefix}${given.id}`);
-  const isCopied = ({ entry }: FoundCopy): boolean => offers(entry);
-  const provide = async (copies: readonly FoundCopy[]): Promise<FoundCopy> => {
+  const isCopied = ({ entry }: CopyReport): boolean => offers(entry);
+  const provide = async (copies: readonly CopyReport[]): Promise<CopyReport> => {
     const earlier = copies.find(isCopied);
     if (earlier !== undefined) {
       say(`Using ${earlier.entry} on ${earlier.server}, which an earlier attempt has copied.`);

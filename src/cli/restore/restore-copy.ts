@@ -3,6 +3,8 @@
  * servers how far the last attempt has come, and goes on from there.
  */
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { bestCopy } from '../../jetstream/replication/check/best-copy.ts';
+import type { CopyReport } from '../../jetstream/replication/check/copy-report.ts';
 import { counted } from '../../monitor/findings/wording.ts';
 import { isApiError, SilenceError } from '../client/client-errors.ts';
 import { askServer, labelOf } from '../client/named-stream.ts';
@@ -10,13 +12,13 @@ import { waitFor } from '../client/wait-for.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
 import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
-import { chooseCopy, doubtsAbout, type FoundCopy } from './choose-copy.ts';
+import { doubtsAbout } from './copy-doubts.ts';
 import { type FoundCopies, printCopies } from './find-copies.ts';
 import { isUnused, removeIfUnused } from './unused-stream.ts';
 
 export interface Provider {
   /** Chooses or makes the copy to restore. It gets those that the quarantines have. */
-  provide(copies: readonly FoundCopy[]): FoundCopy | Promise<FoundCopy>;
+  provide(copies: readonly CopyReport[]): CopyReport | Promise<CopyReport>;
   /** Whether it could have provided this entry. */
   offers(entry: string): boolean;
 }
@@ -36,7 +38,8 @@ export async function restoreCopy(
     return say(
       `An earlier command has restored ${label} from ${restoredFrom}, so nothing was changed.`,
     );
-  else if (existing !== undefined && !isUnused(existing)) throw existsError(to, chooseCopy(copies));
+  else if (existing !== undefined && !isUnused(existing))
+    throw existsError(to, bestCopy(copies, 'restore'));
   else if (!(await bringStream(to, copySource(await provider.provide(copies)))))
     throw existsError(to);
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
@@ -50,7 +53,7 @@ export async function restoreCopy(
   );
 }
 
-function existsError(to: Destination, copy?: FoundCopy): Error {
+function existsError(to: Destination, copy?: CopyReport): Error {
   const choice = copy ? ` with --server ${copy.server} --entry '${copy.entry}'` : '';
   return new Error(
     `stream ${labelOf(to)} exists and has had messages, so nothing was changed
@@ -61,7 +64,7 @@ Then add them with "tnatsd restore ${to.stream} --backup <dir> --append".`,
 
 /** `entry` and `server` narrow the choice. */
 export function fromQuarantine(to: Destination, entry?: string, server?: string): Provider {
-  const provide = (all: readonly FoundCopy[]): FoundCopy => {
+  const provide = (all: readonly CopyReport[]): CopyReport => {
     if (all.length === 0)
       throw new Error(
         `no server has a copy of ${labelOf(to)} in its quarantine\nA deleted stream is kept only with the option keep_deleted, and while the disk has space. Check the name and the context, or use --backup or --bucket.`,
@@ -69,7 +72,7 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
     const named = all.filter(
       (one) => one.entry === (entry ?? one.entry) && one.server === (server ?? one.server),
     );
-    const copy = chooseCopy(named);
+    const copy = bestCopy(named, 'restore');
     if (copy === undefined) {
       printCopies(all);
       throw new Error('choose one of these copies with --server and --entry');
@@ -83,7 +86,7 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
   return { provide, offers: (one) => one === (entry ?? one) };
 }
 
-function copySource({ server, entry }: FoundCopy): Source {
+function copySource({ server, entry }: CopyReport): Source {
   return async (to, onProgress) => {
     onProgress(`${server} opens the files`);
     await askServer(to, { action: 'take', server, entry, replicas: to.replicas }).catch((error) => {

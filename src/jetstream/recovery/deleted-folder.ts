@@ -2,7 +2,7 @@
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import { SmallFile } from '../../store/small-file.ts';
 import type { DeletedCopy } from '../local/stream-keeper.ts';
-import { decodeDeleted } from './recovery-protocol.ts';
+import { decodeDeleted } from '../replication/check/copy-report.ts';
 
 /** A folder has this name while it is being removed. */
 export const leavingFolder = 'deleted-leaving';

@@ -8,10 +8,13 @@ import { storeNames, streamFolders } from '../../store/format/meta-files.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { JsAccount } from '../local/js-account.ts';
 import { decodeDefinition } from '../local/recover-account.ts';
+import type { CopyReport } from '../replication/check/copy-report.ts';
 import { orphansFolder } from '../replication/quarantine.ts';
 import { replicaFile } from '../stream/replica-file.ts';
 import { deletedAtMs, deletedNote, leavingFolder } from './deleted-folder.ts';
-import { type QuarantinedCopy, wantedReplicasKey } from './recovery-protocol.ts';
+import { wantedReplicasKey } from './recovery-protocol.ts';
+
+type QuarantinedCopy = Omit<CopyReport, 'server' | 'state' | 'leads'>;
 
 /** A response describes this many copies at most, and the last deleted one is among them. */
 const copiesMax = 50;

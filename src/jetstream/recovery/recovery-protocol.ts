@@ -4,9 +4,8 @@
  * the meta leader if it names none.
  */
 
-import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { objectOf, textOf } from '../../base/foreign-json.ts';
 import { shellWord } from '../../base/shell-word.ts';
-import type { DeletedCopy } from '../local/stream-keeper.ts';
 
 export const recoveryMember = 'tnatsd_recovery';
 /** A restored stream has this metadata until it has got that number of replicas, so that a repeated command can go on. */
@@ -38,59 +37,7 @@ export interface RecoveryServer {
   readonly hasReplica: boolean;
 }
 
-/** A copy of a stream in the quarantine of one server. Its numbers are known only if it was deleted, and are 0 otherwise. */
-export interface QuarantinedCopy extends DeletedCopy {
-  /** Its path below the quarantine, as `tnatsd store list` shows it. */
-  readonly entry: string;
-  /** Why it cannot be restored, or empty. */
-  readonly error: string;
-  readonly replicas: number;
-  readonly deletedMs: number;
-}
-
-export interface ReplicaReport {
-  /** A `ReplicaState`, `disputed`, or `lost` for the only copy after a loss. */
-  readonly state: string;
-  readonly leads: boolean;
-  readonly messages: number;
-  readonly lastSequence: number;
-}
-
 export function decodeServer(value: unknown): RecoveryServer {
   const { name, mayRespond, hasReplica } = objectOf(value);
   return { name: textOf(name), mayRespond: mayRespond === true, hasReplica: hasReplica === true };
-}
-
-export function decodeDeleted(json: Json): DeletedCopy {
-  return {
-    created: textOf(json.created),
-    messages: countOf(json.messages),
-    lastSequence: countOf(json.lastSequence),
-    term: countOf(json.term),
-    index: countOf(json.index),
-    isFaulty: json.isFaulty === true,
-    wasAway: json.wasAway === true,
-    consumers: listOf(json.consumers).map(textOf),
-    consumersInMemory: listOf(json.consumersInMemory).map(textOf),
-  };
-}
-
-export function decodeCopy(value: unknown): QuarantinedCopy {
-  const json = objectOf(value);
-  return {
-    ...decodeDeleted(json),
-    entry: textOf(json.entry),
-    error: textOf(json.error),
-    replicas: countOf(json.replicas),
-    deletedMs: countOf(json.deletedMs),
-  };
-}
-
-export function decodeReplica({ state, leads, messages, lastSequence }: Json): ReplicaReport {
-  return {
-    state: textOf(state),
-    leads: leads === true,
-    messages: countOf(messages),
-    lastSequence: countOf(lastSequence),
-  };
 }

@@ -1,14 +1,14 @@
 /** What `tnatsd repair` does to the copy of a stream on this server: it accepts the copy as it is, or has it replaced. */
 import type { ApiCall } from '../api/api-call.ts';
 import type { Stream } from '../local/stream.ts';
+import type { CopyReport } from '../replication/check/copy-report.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
-import type { ReplicaReport } from './recovery-protocol.ts';
 
 export function reportReplica(
   call: ApiCall,
   name: string,
   cluster?: RecoveryCluster,
-): ReplicaReport {
+): Pick<CopyReport, 'state' | 'leads' | 'messages' | 'lastSequence'> {
   const account = call.account.name;
   if (cluster?.isMissing(account, name))
     return { state: 'lost', leads: false, messages: 0, lastSequence: 0 };

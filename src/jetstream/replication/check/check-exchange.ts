@@ -4,8 +4,8 @@ import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { Timers } from '../../../platform/clock.ts';
 import { isPeerId, type PeerId } from '../../../raft/words.ts';
 import { decodeSources } from '../driver/copy-sources.ts';
-import type { CopyReport } from './best-copy.ts';
 import { CheckPace } from './check-pace.ts';
+import { type CopyReport, copyReport, mayLead } from './copy-report.ts';
 
 export interface CheckReport {
   readonly group: string;
@@ -22,7 +22,7 @@ export interface CheckReport {
   readonly copiedFrom: readonly PeerId[] | undefined;
 }
 
-/** A part of a poll (stream/copy-poll.ts). Older versions ignore it, because it has no `peer`. */
+/** A part of a poll (stream/copy-poll.ts). */
 export interface PollMessage {
   readonly group: string;
   /** The sender wants a response. */
@@ -64,7 +64,7 @@ export class CheckExchange {
   }
 
   notify(members: readonly PeerId[], report: CheckReport | PollMessage): void {
-    const body = Buffer.from(JSON.stringify(report));
+    const body = Buffer.from(JSON.stringify('copy' in report ? encodePoll(report) : report));
     for (const peer of members) {
       if (peer !== this.self && /^\w+$/.test(peer)) this.system.publish(`$JSC.CHECK.${peer}`, body);
     }
@@ -80,20 +80,20 @@ function addListener<T>(listeners: Map<string, T>, group: string, listener: T): 
   return () => listeners.get(group) === listener && listeners.delete(group);
 }
 
-function decodePoll({ group, asks, copy }: Json): PollMessage | undefined {
-  const { peer, mayLead, isUnverified, last, msgs } = objectOf(copy);
-  if (!isPeerId(peer)) return undefined;
-  return {
-    group: textOf(group),
-    asks: asks === true,
-    copy: {
-      peer,
-      mayLead: mayLead !== false,
-      isUnverified: isUnverified === true,
-      last: countOf(last),
-      msgs: countOf(msgs),
-    },
-  };
+/** A poll carries only these facts of a report, under the names that 0.9.0 reads. */
+function encodePoll({ group, asks, copy }: PollMessage): Json {
+  const { server: peer, lastSequence: last, messages: msgs } = copy;
+  const isUnverified = copy.state === 'unverified';
+  return { group, asks, copy: { peer, mayLead: mayLead(copy), isUnverified, last, msgs } };
+}
+
+function decodePoll(json: Json): PollMessage | undefined {
+  const sent = objectOf(json.copy);
+  if (!isPeerId(sent.peer)) return undefined;
+  const unable = sent.isUnverified === true ? 'unverified' : 'lacking';
+  const state = sent.mayLead === false ? unable : 'sound';
+  const copy = copyReport(sent.peer, { state, lastSequence: sent.last, messages: sent.msgs });
+  return { group: textOf(json.group), asks: json.asks === true, copy };
 }
 
 function decodeReport(json: Json): CheckReport | undefined {

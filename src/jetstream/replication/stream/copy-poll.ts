@@ -2,15 +2,16 @@
  * An unverified replica waits for a sound one, but there may be none. So it asks all servers of the stream for their state, once a
  * second. If all of them respond and none may lead, the best copy counts as sound, and the others are compared with it.
  *
- * A server that is down is waited for, because it may have the sound copy. nats-server and tnatsd up to 0.8.0 do not respond. They
- * count as unable to lead when they have been online for a minute in which the group had no leader.
+ * A server that is down is waited for, because it may have the sound copy. A nats-server does not respond. It
+ * counts as unable to lead when it has been online for a minute in which the group had no leader.
  */
 import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { type ReplicaState, replicaRights } from '../../context/replica-state.ts';
 import type { Stream } from '../../local/stream.ts';
-import { bestCopy, type CopyReport } from '../check/best-copy.ts';
+import { bestCopy } from '../check/best-copy.ts';
 import type { PollMessage } from '../check/check-exchange.ts';
+import { type CopyReport, copyReport } from '../check/copy-report.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import type { ReplicaParts } from '../replica.ts';
 import type { ReplicaFault } from './replica-fault.ts';
@@ -71,7 +72,7 @@ export class CopyPoll {
     const { tailSequence } = this.host.store.local;
     return this.others.some((peer) => {
       const report = this.reportOf(peer);
-      return report?.isUnverified === true && report.last > tailSequence;
+      return report?.state === 'unverified' && report.lastSequence > tailSequence;
     });
   }
 
@@ -86,13 +87,12 @@ export class CopyPoll {
     const { state, store, group, parts } = this.host;
     const { self } = parts.checks;
     const isVoter = !group.core.isJoining && group.core.members.peers.includes(self);
-    return {
-      peer: self,
-      mayLead: replicaRights[state].leads && isVoter,
-      isUnverified: state === 'unverified',
-      last: store.local.tailSequence,
-      msgs: store.local.state().msgs,
-    };
+    return copyReport(self, {
+      // A member that does not vote yet cannot lead, however sound its store is.
+      state: replicaRights[state].leads && !isVoter ? 'fetching' : state,
+      lastSequence: store.local.tailSequence,
+      messages: store.local.state().msgs,
+    });
   }
 
   private reportOf(peer: PeerId): CopyReport | undefined {
@@ -109,9 +109,9 @@ export class CopyPoll {
 
   private onMessage({ group, asks, copy }: PollMessage): void {
     const { stream, parts } = this.host;
-    if (!this.others.includes(copy.peer)) return;
-    this.heard.set(copy.peer, { report: copy, atMs: stream.host.clock.monotonicMs() });
-    if (asks) parts.checks.notify([copy.peer], { group, asks: false, copy: this.own });
+    if (!this.others.includes(copy.server)) return;
+    this.heard.set(copy.server, { report: copy, atMs: stream.host.clock.monotonicMs() });
+    if (asks) parts.checks.notify([copy.server], { group, asks: false, copy: this.own });
   }
 
   private onTimer(): void {
@@ -122,7 +122,7 @@ export class CopyPoll {
       parts.rules.servers?.() !== undefined &&
       silent.every((peer) => parts.isOnline(peer) && !parts.hasFeature(peer, 'copy_poll'));
     const reports = [this.own, ...others.flatMap((peer) => this.reportOf(peer) ?? [])];
-    if (!isComplete || bestCopy(reports) !== parts.checks.self) this.wins = 0;
+    if (!isComplete || bestCopy(reports, 'poll')?.server !== parts.checks.self) this.wins = 0;
     else if (!(group.hearsLeader && silent.includes(group.core.leader))) this.wins++;
     const needed = silent.length === 0 ? pollsNeeded.ifAllRespond : pollsNeeded.otherwise;
     if (this.wins >= needed) this.accept();

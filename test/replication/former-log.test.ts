@@ -6,7 +6,7 @@ import { nameHash } from '../../src/base/name-hash.ts';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { foldStore } from '../../src/cli/fold-store.ts';
 import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
-import { MessageFetch } from '../../src/jetstream/replication/stream/fetch-messages.ts';
+import { TailFetch } from '../../src/jetstream/replication/stream/tail-fetch.ts';
 import { silentLogger } from '../../src/platform/logger.ts';
 import { GroupFiles } from '../../src/store/raft/group-files.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -390,7 +390,7 @@ test('a detached replica that was still fetching says what it lacks, and gives n
   const leader = await cluster.leaderOf('S');
   for (let i = 0; i < 3; i++) await client.store('S', 'missed');
   await cluster.time.drive(assetsOf(leader)[0]!.replica!.group.snapshots.take());
-  patchesOf(t).around(MessageFetch, 'take', () => false);
+  patchesOf(t).around(TailFetch, 'take', () => false);
   await node.start();
   await cluster.until('the fetch', () => streamOf(node, 'S')?.replica?.lag);
   await cluster.sleep(3000);

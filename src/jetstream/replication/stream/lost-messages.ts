@@ -4,24 +4,15 @@ import type { RestoredMsg } from '../../../store/file/restore-messages.ts';
 import { messageSizeOf } from '../../../store/file/stub.ts';
 import { StoreFormatError } from '../../../store/format/format-error.ts';
 import type { StoreConfig, StreamStore } from '../../../store/stream-store.ts';
-import { indexOfCorrection, isCorrection, stateOfCorrection } from './correction.ts';
-import { MessageOp, streamOps } from './stream-op.ts';
+import type { Fetcher } from './fetcher.ts';
+import type { MessageOp } from './stream-op.ts';
 import { decodeStreamState, type StreamState } from './stream-state.ts';
-import type { SyncRounds } from './sync-round.ts';
 
 export interface LostMessages {
   /** Ascending. */
   readonly messages: readonly RestoredMsg[];
   /** The leader's state. Messages that it does not have are removed here too (correction.ts). */
   readonly correction: Buffer;
-}
-
-/** The state of another member when it had applied `index`. */
-export interface ReportedState {
-  readonly index: number;
-  readonly state: StreamState;
-  /** Both as a correction. */
-  readonly bytes: Buffer;
 }
 
 type Range = readonly [first: number, last: number];
@@ -33,65 +24,34 @@ const messageBytes = 300;
 
 /** `index`: what the store has applied. Undefined: too much is lost, or the leader does not answer as a tnatsd would. */
 export async function fetchLost(
-  rounds: SyncRounds,
+  fetcher: Fetcher,
   store: StreamStore,
   index: number,
 ): Promise<LostMessages | undefined> {
-  const last = store.tailSequence;
-  const reported = await askState(rounds, last, index);
+  const reported = await fetcher.askState(store.tailSequence, index);
   const ranges = reported && lostRanges(store, reported.state);
   if (reported === undefined || ranges === undefined || ranges.length > lostMax.ranges)
     return undefined;
   const messages: RestoredMsg[] = [];
   let bytes = 0;
   for (const [first, through] of ranges) {
-    await rounds.ask({ first, last: through, index }, (op) => {
-      if (op[0] === streamOps.gap) return true;
-      const msg = decodeMessage(op, rounds.takesStubs);
-      const previous = Math.max(first - 1, messages.at(-1)?.sequence ?? 0);
-      if (msg === undefined || msg.sequence <= previous || msg.sequence > through) return false;
-      if (msg.subject !== '') messages.push(msg);
+    let next = first;
+    const take = (taken: number, op: MessageOp | undefined): boolean => {
+      next = taken + 1;
+      if (op === undefined) return true;
+      const { subject, header, payload, timeHi, timeLo, isStub } = op;
+      messages.push({ sequence: taken, subject, header, payload, timeHi, timeLo, isStub });
       // A stub counts as its message, or a single block could get more of them than can ever come back.
-      bytes += messageSizeOf(msg) + messageBytes;
+      bytes += messageSizeOf(messages.at(-1)!) + messageBytes;
       return bytes <= lostMax.bytes;
-    });
+    };
+    const range = { first, last: through, index };
+    await fetcher.fetch(range, { keepsMessages: true, next: () => next, take });
     if (bytes > lostMax.bytes) return undefined;
   }
   return ranges.length > 0 && messages.length === 0
     ? undefined
     : { messages, correction: reported.bytes };
-}
-
-/** A request for no messages is answered with the state alone. */
-export async function askState(
-  rounds: SyncRounds,
-  last: number,
-  index: number,
-): Promise<ReportedState | undefined> {
-  let bytes: Buffer | undefined;
-  await rounds.ask({ first: last + 1, last, index }, (response) => {
-    if (isCorrection(response)) bytes = response;
-    return false;
-  });
-  try {
-    return bytes && { index: indexOfCorrection(bytes), state: stateOfCorrection(bytes), bytes };
-  } catch (error) {
-    if (error instanceof StoreFormatError) return undefined;
-    throw error;
-  }
-}
-
-/** Returns undefined if the bytes are not a message. */
-function decodeMessage(bytes: Buffer, takesStubs: boolean): RestoredMsg | undefined {
-  const { message, compressed, stub } = streamOps;
-  if (bytes[0] !== message && bytes[0] !== compressed && bytes[0] !== stub) return undefined;
-  try {
-    const op = new MessageOp().decodeFetched(bytes, takesStubs);
-    const { number, subject, header, payload, timeHi, timeLo, isStub } = op;
-    return { sequence: number, subject, header, payload, timeHi, timeLo, isStub };
-  } catch {
-    return undefined;
-  }
 }
 
 /**

@@ -3,10 +3,10 @@ import type { InternalClient } from '../../../deliver/internal-client.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
+import type { SyncHost } from './fetcher.ts';
 import { decodeIdsRequest, encodeIdsResponse, type IdsRequest, idsSubject } from './id-transfer.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 import { syncSilenceMs } from './sync-request.ts';
-import type { SyncHost } from './sync-round.ts';
 
 export interface IdsHost extends SyncHost {
   readonly store: Pick<ReplicatedStore, 'local'>;

@@ -12,11 +12,11 @@ import { storeNames } from '../../../store/format/meta-files.ts';
 import { openStore } from '../../local/stream-life.ts';
 import { orphanPlace } from '../quarantine.ts';
 import type { AppliedConfig } from './applied-config.ts';
-import type { FetchHost } from './fetch-messages.ts';
+import type { Fetcher } from './fetcher.ts';
 import { keepOutvoted } from './keep-outvoted.ts';
 import { fetchLost } from './lost-messages.ts';
 import type { ApplierHost } from './stream-applier.ts';
-import type { SyncRounds } from './sync-round.ts';
+import type { FetchHost } from './tail-fetch.ts';
 
 export interface MendingHost extends FetchHost, Pick<ApplierHost, 'fetch'> {
   readonly config: Pick<AppliedConfig, 'hasOrphanedStubs' | 'onEmptied' | 'onCompared'>;
@@ -48,13 +48,13 @@ export class StoreMending {
   /** Where the files of an outvoted replica go. */
   private keptIn: string | undefined;
   private readonly host: MendingHost;
-  private readonly rounds: SyncRounds;
+  private readonly fetcher: Fetcher;
 
-  constructor(host: MendingHost, rounds: SyncRounds, plan: MendingPlan) {
+  constructor(host: MendingHost, fetcher: Fetcher, plan: MendingPlan) {
     this.plan = plan;
     this.step = plan.isUseless ? 'emptying' : 'patching';
     this.host = host;
-    this.rounds = rounds;
+    this.fetcher = fetcher;
   }
 
   get isPatched(): boolean {
@@ -68,7 +68,7 @@ export class StoreMending {
     // A failure may have left the store closed.
     if (failures > 0 && this.step !== 'emptying') await this.exchange(async () => {});
     const patched = this.isPatched ? await this.patch(this.plan.through) : undefined;
-    if (this.rounds.isCancelled) throw new Error('the stream was closed');
+    if (this.fetcher.isCancelled) throw new Error('the stream was closed');
     this.outcome = patched === undefined ? await this.refill() : `${patched} messages were fetched`;
   }
 
@@ -88,9 +88,9 @@ export class StoreMending {
   private async patch(through: number): Promise<number | undefined> {
     const { store, group, applier, committer } = this.host;
     let fetched = 0;
-    for (let patches = 0; patches <= patchesMax && !this.rounds.isCancelled; patches++) {
+    for (let patches = 0; patches <= patchesMax && !this.fetcher.isCancelled; patches++) {
       const { local } = store;
-      const lost = await fetchLost(this.rounds, local, group.applied);
+      const lost = await fetchLost(this.fetcher, local, group.applied);
       if (lost === undefined || !(local instanceof FileStreamStore)) return undefined;
       // A store knows exactly what it has only after it was rebuilt from all its blocks.
       if (patches > 0 && lost.messages.length === 0) {

@@ -18,10 +18,10 @@ import { Waits } from '../../../platform/waits.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { isOfMessages } from '../../stream/damage-mark.ts';
 import { searchDamage } from './damage-search.ts';
-import { askState, lostRanges, type ReportedState } from './lost-messages.ts';
+import { Fetcher, type ReportedState } from './fetcher.ts';
+import { lostRanges } from './lost-messages.ts';
 import type { ReplicaFault } from './replica-fault.ts';
 import { type MendingHost, StoreMending } from './store-mending.ts';
-import { SyncRounds } from './sync-round.ts';
 
 export interface RepairHost extends MendingHost {
   readonly fault: ReplicaFault;
@@ -37,7 +37,7 @@ const againAfterMs = { first: 60_000, most: 3_600_000 } as const;
 export class StoreRepair {
   private readonly host: RepairHost;
   private readonly wakeup: Waits;
-  private readonly rounds: SyncRounds;
+  private readonly fetcher: Fetcher;
   /** The last refill of a replica that differed, and how long the next one waits after it. */
   private refilled = { atMs: Number.NEGATIVE_INFINITY, restMs: 0 };
   private isRunning = false;
@@ -47,7 +47,7 @@ export class StoreRepair {
   constructor(host: RepairHost) {
     this.host = host;
     this.wakeup = new Waits(host.stream.host.timers);
-    this.rounds = new SyncRounds(host);
+    this.fetcher = new Fetcher(host);
   }
 
   get isMending(): boolean {
@@ -66,7 +66,7 @@ export class StoreRepair {
     if (store.storage !== 'file' || store.state().msgs === 0) return;
     const isKept = (): boolean => store.local === local && store.exchanging === undefined;
     const goesOn = (): boolean =>
-      !this.rounds.isCancelled && isKept() && (fault.current ?? 'unverified') === 'unverified';
+      !this.fetcher.isCancelled && isKept() && (fault.current ?? 'unverified') === 'unverified';
     searchDamage(stream.account.js, local, this.wakeup, goesOn);
   }
 
@@ -74,7 +74,7 @@ export class StoreRepair {
   checkStubs(): void {
     const { stream, config, fault, group } = this.host;
     if (!config.hasOrphanedStubs || fault.current !== undefined) return;
-    if (this.rounds.isCancelled || group.core.members.size <= 1) return;
+    if (this.fetcher.isCancelled || group.core.members.size <= 1) return;
     stream.host.logger.warn(
       `JetStream stream ${stream.label} has stopped offloading while this server was away. It fetches all messages from another replica, so keep the other servers running`,
     );
@@ -95,7 +95,7 @@ export class StoreRepair {
 
   private get isOver(): boolean {
     const { group, fault } = this.host;
-    if (fault.current === undefined || this.rounds.isCancelled) return true;
+    if (fault.current === undefined || this.fetcher.isCancelled) return true;
     return group.isClosed || group.faults.error !== undefined;
   }
 
@@ -134,7 +134,7 @@ export class StoreRepair {
     let isComparing = false;
     await group.queue.pause(async () => {
       const isForeign = parts.isForeign(leader);
-      const reported = isForeign ? undefined : await askState(this.rounds, 0, group.applied);
+      const reported = isForeign ? undefined : await this.fetcher.askState(0, group.applied);
       if (this.isOver || !isLed() || (reported === undefined && !isForeign)) return;
       if (reported === undefined || fault.current !== 'unverified' || config.hasOrphanedStubs)
         return this.mend(reported);
@@ -179,7 +179,7 @@ export class StoreRepair {
     if (through < store.local.tailSequence) this.onSurplus(through);
     const isOutvoted = fault.current === 'outvoted';
     const isUseless = isOutvoted || config.hasOrphanedStubs || reported === undefined;
-    const mending = new StoreMending(this.host, this.rounds, { through, isUseless, isOutvoted });
+    const mending = new StoreMending(this.host, this.fetcher, { through, isUseless, isOutvoted });
     await this.insistOn(() => mending.attempt());
     if (isOutvoted) this.noteRefilled(stream.host.clock.monotonicMs());
     store.local.listener = stream;
@@ -213,7 +213,7 @@ export class StoreRepair {
         .catch(onError)
         .then(() => never),
     );
-    const isDone = !this.rounds.isCancelled && (await this.attempts.finish());
+    const isDone = !this.fetcher.isCancelled && (await this.attempts.finish());
     this.attempts = undefined;
     if (failure !== undefined || !isDone) throw failure ?? new Error('the stream was closed');
   }
@@ -238,7 +238,7 @@ export class StoreRepair {
 
   /** Prevents further repairs from starting. */
   stop(): void {
-    this.rounds.cancel();
+    this.fetcher.cancel();
     void this.attempts?.stop();
     this.wakeup.wake();
   }

@@ -43,7 +43,6 @@ import type { ConfigSource } from './applied-config.ts';
 import { CensusTaker } from './census-taker.ts';
 import { CopyPoll } from './copy-poll.ts';
 import { drainStream } from './drain-stream.ts';
-import { MessageFetch } from './fetch-messages.ts';
 import { isBeyond, isChangedBy, lacksMessagesOf } from './lost-messages.ts';
 import { MissingIds } from './missing-ids.ts';
 import { OffloadPeers } from './offload-peers.ts';
@@ -58,6 +57,7 @@ import { StoreRepair } from './store-repair.ts';
 import { StreamApplier } from './stream-applier.ts';
 import { decodeRemove, streamOps } from './stream-op.ts';
 import { leaderlessSubject } from './sync-request.ts';
+import { TailFetch } from './tail-fetch.ts';
 import { UnreadableBlocks } from './unreadable-blocks.ts';
 import type { UnwantedMessagesParts } from './unwanted-messages.ts';
 import { UnwantedMessages } from './unwanted-messages.ts';
@@ -110,7 +110,7 @@ export class StreamReplica implements Replica, StateMachine {
   private acknowledged: AcknowledgedWait | undefined;
   /** Serves messages while the group has no leader. */
   private standIn: MessageServer | undefined;
-  private fetching: MessageFetch | undefined;
+  private fetching: TailFetch | undefined;
   private joinTimer: Timer | undefined;
   /** Set for an interest stream in a group with a nats-server. */
   private unwanted: UnwantedMessages | undefined;
@@ -547,7 +547,7 @@ export class StreamReplica implements Replica, StateMachine {
 
   async fetch(through: number, index: number): Promise<void> {
     if (this.isEnding) throw new Error('the stream was closed');
-    this.fetching = new MessageFetch(this, through, index);
+    this.fetching = new TailFetch(this, through, index);
     this.onState();
     await this.fetching.run();
     this.fetching = undefined;

@@ -7,7 +7,7 @@ import { HoldTable } from '../../src/cluster/holds/hold-table.ts';
 import { Stream } from '../../src/jetstream/local/stream.ts';
 import { ConsumerReplica } from '../../src/jetstream/replication/consumer/consumer-replica.ts';
 import { Succession } from '../../src/jetstream/replication/consumer/succession.ts';
-import { StreamReplica } from '../../src/jetstream/replication/stream/stream-replica.ts';
+import { StreamMachine } from '../../src/jetstream/replication/stream/stream-machine.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import { addConsumer } from './peers-world.ts';
@@ -18,7 +18,7 @@ const steps: [{ prototype: object }, string[]][] = [
   [HoldTable, ['begin', 'end']],
   [HoldExchange, ['flush', 'onServing', 'release']],
   [Stream, ['setLeads']],
-  [StreamReplica, ['onLeader']],
+  [StreamMachine, ['onLeader']],
   [ConsumerReplica, ['onLeader']],
   [Succession, ['bequeath', 'resume']],
 ];

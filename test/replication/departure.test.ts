@@ -7,7 +7,7 @@ import { clusterOf } from '../../src/jetstream/meta/cluster-of.ts';
 import { departureTimes } from '../../src/jetstream/meta/peers/departure.ts';
 import { Migration } from '../../src/jetstream/meta/peers/migration.ts';
 import { vacatingMax } from '../../src/jetstream/meta/peers/vacate-server.ts';
-import { StreamReplica } from '../../src/jetstream/replication/stream/stream-replica.ts';
+import { StreamMachine } from '../../src/jetstream/replication/stream/stream-machine.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import { logged } from './balance-world.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
@@ -187,7 +187,7 @@ test('a server that is back gets new consumers only when its streams have caught
   const patches = new Patches();
   t.after(() => patches.undo());
   const caughtUp = new Promise<void>((resolve) => cluster.time.after(20_000, resolve));
-  patches.around(StreamReplica, 'restoreSnapshot', (_, restore) => caughtUp.then(() => restore()));
+  patches.around(StreamMachine, 'restoreSnapshot', (_, restore) => caughtUp.then(() => restore()));
   await node.start();
   const placed = async (prefix: string): Promise<boolean> => {
     const names = Array.from({ length: 20 }, (_, i) => prefix + i);

@@ -298,7 +298,7 @@ test('what a sender had removed in entries that are lost takes no later messages
   await client.store('S.k');
   await client.api('STREAM.PURGE.S');
   await cluster.sleep(1000);
-  const lost = await cluster.time.drive(replicaOf('LOST').encodeState());
+  const lost = await cluster.time.drive(replicaOf('LOST').encodeSettledState());
   const replica = replicaOf('S');
   replica.applier.correction.keep(encodeCorrection(replica.group.applied + 4, lost!), 1);
   for (let i = 0; i < 5; i++) await client.store('S.k');
@@ -312,7 +312,7 @@ test('a group elects when its best log is on a member that still lacks messages'
   await client.store('S.early');
   await cluster.sleep(130_000);
   // The leader goes before it has served the messages.
-  streamReplicaOf(n1.jetstream!.account('A')!.streams.get('S')!)['server']!.close();
+  streamReplicaOf(n1.jetstream!.account('A')!.streams.get('S')!).leadership.server!.close();
   await n3.start();
   await cluster.sleep(5000);
   await n2.kill();

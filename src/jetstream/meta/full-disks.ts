@@ -134,7 +134,7 @@ export class FullDisks implements ClusterPart {
     reportBehind(this.cluster, isStalled);
     if (!isStalled) return;
     for (const { replica } of this.cluster.assets.all())
-      if (replica instanceof StreamReplica) replica.leaveReadsToOthers();
+      if (replica instanceof StreamReplica) replica.reads.leaveToOthers();
   }
 
   private readonly lacksSpace = (account: string, stream: string): boolean => {

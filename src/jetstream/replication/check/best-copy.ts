@@ -3,7 +3,7 @@ import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import { type CopyReport, hasFault, mayLead, wasCurrent } from './copy-report.ts';
 
 interface Occasion {
-  isCandidate(copy: CopyReport, all: readonly CopyReport[]): boolean;
+  readonly isCandidate: (copy: CopyReport, all: readonly CopyReport[]) => boolean;
   /** Servers choose without a leader, so all of them, also those of the previous release, must break a tie in the same way. */
   readonly tie?: 'lowest id' | 'highest id';
 }

@@ -1,58 +1,60 @@
 /** Keeps the census of a replica (store/file/census.ts) in step with what its store hands to the journal. */
-import type { Timer, Timers } from '../../../platform/clock.ts';
+import type { Timer } from '../../../platform/clock.ts';
 import { censusKey, takeCensus } from '../../../store/file/census.ts';
 import { FileStreamStore } from '../../../store/file/file-store.ts';
 import type { DeferredCommitter } from '../../../store/raft/deferred-committer.ts';
 import type { StreamStore } from '../../../store/stream-store.ts';
+import type { Stream } from '../../local/stream.ts';
 import { unsettledSuffix } from '../../stream/forgotten-removals.ts';
 
-export interface CensusParts {
+export interface CensusHost {
+  readonly stream: Stream;
   readonly committer: DeferredCommitter;
-  readonly timers: Timers;
-  /** Of the stream's folder, relative to the store directory. */
-  readonly path: string;
-  /** Undefined: it is being repaired. */
-  store(): StreamStore | undefined;
+  readonly store: { readonly local: StreamStore };
+  /** A store with a fault has no census. */
+  readonly fault: { readonly current: string | undefined };
 }
 
 const retryMs = 250;
 
 export class CensusTaker {
-  private readonly parts: CensusParts;
+  private readonly host: CensusHost;
+  private readonly path: string;
   /** Empty: there is none. */
   private noted = '';
   private retry: Timer | undefined;
 
-  constructor(parts: CensusParts) {
-    this.parts = parts;
-    parts.committer.beforeFlush = () => this.update();
+  constructor(host: CensusHost) {
+    this.host = host;
+    this.path = host.stream.account.storeParts(host.stream.name).path;
+    host.committer.beforeFlush = () => this.update();
   }
 
   /** In the middle of a removal, the census is only an upper bound: a start would finish the removal, and find fewer messages. */
   update(): void {
-    const { committer, timers } = this.parts;
+    const { stream, committer, fault } = this.host;
     if (committer.beforeFlush === undefined) return;
-    const store = this.parts.store();
+    const store = fault.current === undefined ? this.host.store.local : undefined;
     const isFiled = store instanceof FileStreamStore;
     this.note(isFiled ? takeCensus(store) + (store.isSettled ? '' : unsettledSuffix) : '');
     if (!isFiled || store.isSettled) return;
-    this.retry ??= timers.after(retryMs, () => {
+    this.retry ??= stream.host.timers.after(retryMs, () => {
       this.retry = undefined;
       this.update();
     });
   }
 
   private note(census: string): void {
-    const { committer, path } = this.parts;
+    const { committer } = this.host;
     if (census === this.noted) return;
     this.noted = census;
-    committer.voidNotes(censusKey(path));
-    if (census !== '') committer.note(censusKey(path), Buffer.from(census));
+    committer.voidNotes(censusKey(this.path));
+    if (census !== '') committer.note(censusKey(this.path), Buffer.from(census));
   }
 
   close(): void {
     this.retry?.clear();
-    this.parts.committer.beforeFlush = undefined;
+    this.host.committer.beforeFlush = undefined;
     this.note('');
   }
 }

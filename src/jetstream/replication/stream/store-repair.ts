@@ -50,10 +50,6 @@ export class StoreRepair {
     this.fetcher = new Fetcher(host);
   }
 
-  get isMending(): boolean {
-    return this.attempts !== undefined;
-  }
-
   /** Why the last attempt of the repair has failed. */
   get error(): string | undefined {
     return this.attempts?.error;
@@ -79,6 +75,17 @@ export class StoreRepair {
       `JetStream stream ${stream.label} has stopped offloading while this server was away. It fetches all messages from another replica, so keep the other servers running`,
     );
     fault.raise('outvoted');
+  }
+
+  /** Ends the fault without a repair, because an operator has chosen this copy. */
+  async acceptCopy(): Promise<void> {
+    const { stream, store, fault } = this.host;
+    const isMending = (): boolean => this.attempts !== undefined;
+    if (isMending()) throw new Error('this replica is being repaired from another one');
+    await stream.dropDamage(store.local);
+    if (isMending() || this.fetcher.isCancelled || fault.current === undefined) return;
+    fault.lower(undefined);
+    stream.onCommitted();
   }
 
   /** Begins a repair if the replica has a fault, unless one is under way. */

@@ -12,6 +12,7 @@ import type { DeferredCommitter } from '../../../store/raft/deferred-committer.t
 import { StoredMsg } from '../../../store/stored-msg.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
+import type { ReplicaParts } from '../replica.ts';
 import type { ReplicatedStore } from './replicated-store.ts';
 
 const everyMs = 1000;
@@ -19,24 +20,23 @@ const everyMs = 1000;
 const messagesMax = 20_000;
 const everything = ['>'];
 
-export interface UnwantedMessagesParts {
+export interface UnwantedHost {
   readonly stream: Stream;
   readonly store: Pick<ReplicatedStore, 'local'>;
   readonly committer: DeferredCommitter;
   readonly group: RaftGroup;
-  /** The assignments here are at least as new as they were at that time of the monotonic clock. */
-  readonly hasAssignmentsOf: (ms: number) => boolean;
-  /** Its leader is known to be no tnatsd. */
-  isForeign(): boolean;
-  /** A member is. */
-  isMixed(): boolean;
-  /** All members are known to be tnatsd, and nothing is left to remove. */
-  onNeedless(): void;
-  hasOnlyTnatsd(): boolean;
+  readonly parts: Pick<ReplicaParts, 'isMixed' | 'hasFeature'> & {
+    /** The assignments here are at least as new as they were at that time of the monotonic clock. */
+    readonly hasAssignmentsOf: (ms: number) => boolean;
+    readonly isForeign: (peer: string) => boolean;
+  };
 }
 
+export const hasOnlyTnatsd = ({ group, parts }: UnwantedHost): boolean =>
+  group.core.members.peers.every((peer) => parts.hasFeature(peer, 'ordered_config'));
+
 export class UnwantedMessages {
-  private readonly parts: UnwantedMessagesParts;
+  private readonly host: UnwantedHost;
   private readonly timer: Timer;
   private readonly looked = new StoredMsg();
   private next = 1;
@@ -46,9 +46,10 @@ export class UnwantedMessages {
   private end: number | undefined;
   private wasMixed = false;
 
-  constructor(parts: UnwantedMessagesParts) {
-    this.parts = parts;
-    this.timer = parts.stream.host.timers.every(everyMs, () => this.round());
+  /** `onNeedless` is called when all members are known to be tnatsd, and nothing is left to remove. */
+  constructor(host: UnwantedHost, onNeedless: () => void) {
+    this.host = host;
+    this.timer = host.stream.host.timers.every(everyMs, () => this.round(onNeedless));
   }
 
   close(): void {
@@ -60,18 +61,17 @@ export class UnwantedMessages {
     return this.wasMixed && (this.end === undefined || this.next <= this.end);
   }
 
-  private round(): void {
-    const { parts } = this;
-    const { stream, store, group, committer } = parts;
+  private round(onNeedless: () => void): void {
+    const { stream, store, group, committer, parts } = this.host;
     this.wasMixed ||= parts.isMixed();
-    if (parts.isForeign()) this.end = undefined;
+    if (parts.isForeign(group.core.leader)) this.end = undefined;
     if (!this.hasWork) {
-      if (parts.hasOnlyTnatsd()) parts.onNeedless();
+      if (hasOnlyTnatsd(this.host)) onNeedless();
       return;
     }
     if (group.queue.isWaiting || !group.isCurrent) return;
     const { lastSequence } = store.local.state();
-    if (!parts.isForeign()) this.end ??= lastSequence;
+    if (!parts.isForeign(group.core.leader)) this.end ??= lastSequence;
     if (this.next <= this.mark.sequence) {
       if (!parts.hasAssignmentsOf(this.mark.ms)) return;
       this.removeMarked();
@@ -83,8 +83,8 @@ export class UnwantedMessages {
 
   private removeMarked(): void {
     const { looked, mark } = this;
-    const { local } = this.parts.store;
-    const { consumers, leads } = this.parts.stream;
+    const { local } = this.host.store;
+    const { consumers, leads } = this.host.stream;
     if (consumers.retention.sweeps.keepsUnwanted()) return;
     for (let left = messagesMax; left > 0 && this.next <= mark.sequence; left--) {
       const found = local.readNext(this.next, everything, looked);

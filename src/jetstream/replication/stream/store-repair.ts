@@ -1,14 +1,6 @@
 /**
- * Ends the fault of a replica (context/replica-state.ts). Nothing is changed before a replica that may be copied has responded.
- *
- * | Fault | Repair |
- * | --- | --- |
- * | `unverified` | It gets the leader's state, lets its log reach the same index, and removes what the leader does not have. |
- * | `lacking`, `damaged` | It fetches the lost messages. If that does not do, it begins empty. |
- * | `outvoted` | It begins empty, and its former messages stay in the quarantine. |
- *
- * A nats-server does not tell its state, so under such a leader every repair begins empty. A repair that the disk interrupts is
- * repeated, and the log stays paused until it has succeeded.
+ * Ends the fault of a replica (context/replica-state.ts), in the ways that README.md lists. Nothing is changed before a replica that
+ * may be copied has responded. A repair that the disk interrupts is repeated, and the log stays paused until it has succeeded.
  */
 
 import { errorText } from '../../../base/error-text.ts';

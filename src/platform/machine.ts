@@ -17,7 +17,7 @@ export interface Machine {
   bootId?(): string | undefined;
   /** What tells a folder from its copies. Undefined: it does not exist. */
   identifyFolder?(path: string): Promise<FolderIdentity | undefined>;
-  /** A text that changes when the file system of an existing path is mounted again. Undefined: the system does not say. */
+  /** A text that changes when the file system of an existing path may have been mounted again. Undefined: the system does not say. */
   mountId?(path: string): Promise<string | undefined>;
   /** The folder for temporary files. */
   tempDir(): string;
@@ -56,7 +56,7 @@ export const nodeMachine: Machine = {
   // Only offloading and clusters need these two, so most starts do not load them.
   identifyFolder: async (path) =>
     (await import('./files/folder-identity.ts')).identifyFolder(path, nodeMachine.bootId?.()),
-  mountId: async (path) => (await import('./files/mount-id.ts')).mountIdOf(path),
+  mountId: async (path) => (await import('./files/folder-identity.ts')).mountIdOf(path),
   tempDir: () => goTempDir(process.env, process.platform),
   defaultStore: (temporaryStore) =>
     chooseDefaultStore(temporaryStore, process.env.TNATSD_STORE_VOLUME),

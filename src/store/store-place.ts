@@ -24,6 +24,9 @@ export function whyCopy(before: StorePlace, now: StorePlace): string | undefined
   const from = `its store comes from ${before.place}`;
   if (differs('namespace')) return `${from} in the namespace ${before.folder?.namespace}`;
   if (differs('disk')) return `${from} on another disk`;
+  if (differs('volume')) return `${from} in the volume ${before.folder?.volume}`;
+  if (isKnown('machine') && !sharesAddress(before.folder!, now.folder!))
+    return `${from} on another machine`;
   // Some network file systems give new inode numbers at each mount.
   const files = isKnown('born') ? 'born' : 'inode';
   if (differs(files)) return `${from}, whose files were copied`;
@@ -37,13 +40,20 @@ export function whyCopy(before: StorePlace, now: StorePlace): string | undefined
   return isSameFolder ? undefined : from;
 }
 
+/** A machine stays the same when it gains or loses a network card. */
+function sharesAddress(one: FolderIdentity, other: FolderIdentity): boolean {
+  return one.machine.split(' ').some((address) => other.machine.split(' ').includes(address));
+}
+
 export function decodeFolder(value: unknown): FolderIdentity | undefined {
   if (value === undefined) return undefined;
-  const { born, inode, disk, namespace, mount } = objectOf(value);
+  const { born, inode, disk, volume, machine, namespace, mount } = objectOf(value);
   return {
     born: textOf(born),
     inode: textOf(inode),
     disk: textOf(disk),
+    volume: textOf(volume),
+    machine: textOf(machine),
     namespace: textOf(namespace),
     mount: textOf(mount),
   };

@@ -10,7 +10,15 @@ import { MockS3 } from './mock-s3.ts';
 import { alone, OffloadCluster } from './offload-cluster.ts';
 import { metadata, OffloadServer } from './offload-server.ts';
 
-const volume = { born: '100', inode: '12', disk: 'vol1', namespace: 'prod', mount: 'boot 8' };
+const volume = {
+  born: '100',
+  inode: '12',
+  disk: 'vol1',
+  volume: '/pvc-1',
+  machine: 'aa',
+  namespace: 'prod',
+  mount: 'boot 8',
+};
 
 /** Without `changes`, the server notes no more of its folder than version 0.9.0 does. */
 function startOn(cluster: OffloadCluster, node: SimJsNode, changes?: Partial<FolderIdentity>) {
@@ -42,7 +50,13 @@ function play(
   );
 }
 
-for (const changes of [{ born: '200' }, { disk: 'vol2' }, { namespace: 'staging' }])
+for (const changes of [
+  { born: '200' },
+  { disk: 'vol2' },
+  { volume: '/pvc-2' },
+  { machine: 'bb' },
+  { namespace: 'staging' },
+])
   for (const request of ['PURGE', 'DELETE'])
     test(`while the original is down, a ${request} on a copy with ${JSON.stringify(changes)} deletes no object`, () =>
       play({}, async (cluster, original, copy) => {

@@ -182,6 +182,30 @@ function load(file, program) {
   return script.runInThisContext();
 }
 
+/**
+ * V8 fixes the limit of its heap when Node starts, at no more than 4 GiB, and ends the process there. So a server replaces its process
+ * with a Node whose limit follows the machine, which keeps the process id. That takes as long as a start of Node, so commands and
+ * servers without a configuration file do without it. So does whoever has given Node flags or files that would not survive it.
+ */
+function raiseHeapLimit() {
+  const { execPath, execArgv, argv, env } = process;
+  const args = argv.slice(2);
+  if (sea || !process.execve || process.platform === 'win32') return;
+  if (!args[0]?.startsWith('-') || !args.some((arg) => /^--?(c|config)(=|$)/.test(arg))) return;
+  if (execArgv.length > 0 || /old[-_]space[-_]size/.test(env.NODE_OPTIONS ?? '')) return;
+  if (process.channel || args.some((arg) => arg.includes('/fd/'))) return;
+  const bytes = Math.min(require('node:os').totalmem(), process.constrainedMemory() || Infinity);
+  const flag = `--max-old-space-size=${Math.floor((0.9 * bytes) / 2 ** 20)}`;
+  if (!(bytes > 0)) return;
+  try {
+    process.execve(execPath, [execPath, flag, ...argv.slice(1)], env);
+  } catch {
+    // Node's permissions forbid it, or the system cannot do it.
+  }
+}
+
+raiseHeapLimit();
+
 const program = {
   parts: new Map(),
   expect: (files) => sea || files.forEach(keep),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
@@ -63,6 +63,38 @@ test('a damaged cache is ignored and replaced', (t) => {
     const again = fs.readFileSync(file);
     assert.ok(again.length > 20 && !again.equals(damage));
   }
+});
+
+test("the heap's limit of a server with a configuration file follows the machine", {
+  skip: !('execve' in process) || process.platform === 'win32',
+}, (t) => {
+  const { dir } = install(t);
+  const facts =
+    'process.pid,require("v8").getHeapStatistics().heap_size_limit,process.argv.slice(2)';
+  const program = `(function(require){console.log(JSON.stringify([${facts}]))})`;
+  fs.writeFileSync(join(dir, 'dist/tnatsd.cjs'), program);
+  const limitMib = (args: string[], NODE_OPTIONS = ''): number => {
+    const { pid, stdout, stderr } = spawnSync(process.execPath, ['bin/tnatsd.cjs', ...args], {
+      cwd: dir,
+      env: { ...process.env, NODE_OPTIONS },
+      encoding: 'utf8',
+    });
+    const [ownPid, limit, ownArgs] = JSON.parse(stdout) as [number, number, string[]];
+    assert.deepEqual([ownPid, ownArgs, stderr], [pid, args, '']);
+    return limit / 2 ** 20;
+  };
+  const memoryMib = Math.min(totalmem(), process.constrainedMemory() || Infinity) / 2 ** 20;
+  for (const args of [
+    ['-c', 'a file'],
+    ['-js', '--config=file'],
+  ])
+    assert.ok(limitMib(args) >= Math.floor(0.9 * memoryMib));
+  assert.ok(limitMib(['-c', 'file'], '--max-old-space-size=100') < 400);
+  for (const args of [
+    ['doctor', '-c', 'file'],
+    ['-c', '/dev/fd/3'],
+  ])
+    assert.equal(limitMib(args), limitMib([]));
 });
 
 function flipped(bytes: Buffer): Buffer {

@@ -329,7 +329,9 @@ export class Upstream {
   private noteProgress(pending: number): void {
     const { consumerSequence, lastContactMs } = this;
     if (this.refusal !== undefined) return;
-    this.freshness.onProgress(consumerSequence, consumerSequence + pending, lastContactMs!);
+    // Messages that wait for offloading or compaction cannot be read yet.
+    const taken = consumerSequence - this.inflow!.untaken;
+    this.freshness.onProgress(taken, consumerSequence + pending, lastContactMs!);
     if (!this.isFresh) this.checkFreshness();
   }
 

@@ -115,8 +115,8 @@ test('the limits of the stream count whole messages, and those of the server wha
     world.js.maxStore = 40_000;
     assert.equal(await world.configure('CREATE', offloaded, { max_bytes: 200 * 433 }), undefined);
     await world.fill(50);
-    // So small a store has smaller blocks. Two messages are less than local_bytes, so the block before them may stay too.
-    await world.until('stubs', () => world.status.offloadedBytes >= 38 * 433);
+    // So small a store has smaller blocks.
+    await world.until('stubs', () => world.status.offloadedBytes >= 40 * 433);
     assert.equal(world.js.reserved.file, 1024n);
     for (let last = 100; last <= 300; last += 50) {
       await world.fill(last, last - 49);

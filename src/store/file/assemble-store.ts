@@ -187,6 +187,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
     changes,
     ledger,
     lineage,
+    tail,
     close,
   });
   const background = { pace, remover, remains, retry };

@@ -19,6 +19,7 @@ import type { Maintenance } from './maintenance.ts';
 import { sizeAt } from './record.ts';
 import type { RemovalLedger } from './removal-ledger.ts';
 import type { StoreCore } from './store-core.ts';
+import type { Tail } from './tail.ts';
 import type { WholeReads } from './whole-reads.ts';
 
 export type { RemovalWatcher } from './removal-ledger.ts';
@@ -55,6 +56,7 @@ export interface OffloadStoreParts {
   readonly changes: Pick<StreamChanges, 'settled'>;
   readonly ledger: RemovalLedger;
   readonly lineage: LineageFile;
+  readonly tail: Pick<Tail, 'limitBlocks'>;
   /** Ends the block if it is the last one. */
   close(block: Block): void;
 }
@@ -220,6 +222,11 @@ export class OffloadStore {
   /** Only closed blocks can be replaced, and the last block of a quiet stream would stay open for good. */
   close(block: BlockView): void {
     this.parts.close(block as Block);
+  }
+
+  /** Further blocks end at this size, if it is below the usual one. */
+  limitBlocks(bytes: number): void {
+    this.parts.tail.limitBlocks(bytes);
   }
 }
 

@@ -30,6 +30,8 @@ export class Tail {
   block: Block;
   segment: Segment;
   blockBytesMax: number;
+  /** The size at which a block ends. It is below `blockBytesMax` for an offloaded stream with a small budget. */
+  private endBytes: number;
   /** Bytes that no batch has taken. */
   uncollected = 0;
   private readonly host: TailHost;
@@ -44,13 +46,22 @@ export class Tail {
     this.host = host;
     this.block = block;
     this.blockBytesMax = blockBytesMax;
+    this.endBytes = blockBytesMax;
     this.segment = this.beginSegment(last, storeSizes.firstSegmentBytes);
+  }
+
+  /** Blocks keep a sixteenth of their usual size, so that a budget near zero does not give each message a file. */
+  limitBlocks(bytes: number): void {
+    this.endBytes = Math.min(
+      this.blockBytesMax,
+      Math.max(Math.floor(bytes), this.blockBytesMax >> 4),
+    );
   }
 
   /** Makes room for a record of `size` bytes at `segment.used`. `last` is the last staged sequence. */
   reserve(size: number, last: number, sequence: number): Segment {
     const { block } = this;
-    const full = block.size > 0 && block.size + size > this.blockBytesMax;
+    const full = block.size > 0 && block.size + size > this.endBytes;
     if (full || (sequence - last > 1 && block.size > 0 && isSparse(block, last, sequence))) {
       this.roll(last);
     }

@@ -65,7 +65,7 @@ export class BlockMoves {
   async run(): Promise<number> {
     const { store, owner, shared, signal } = this.context;
     await store.local.classify();
-    this.closeLargeTail();
+    this.limitBlocks();
     await this.keepReserve();
     this.acceptAfterRemovals();
     const { direction } = owner;
@@ -85,8 +85,10 @@ export class BlockMoves {
     return isMoved ? 0 : restMs;
   }
 
-  private closeLargeTail(): void {
+  /** The last block may have grown under a larger budget. */
+  private limitBlocks(): void {
     const { store, owner } = this.context;
+    store.limitBlocks(owner.direction === 'bucket' ? stepBytesOf(owner) : Number.POSITIVE_INFINITY);
     const last = store.blocks.at(-1)!;
     const isLarge =
       last.isOffloaded === false && last.msgs > 0 && last.fileBytes >= stepBytesOf(owner);

@@ -12,7 +12,6 @@ import type { StreamContext } from '../../stream/stream-context.ts';
 import { reportUnused } from '../assign/member-requests.ts';
 import type { AssetDirectory, ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
-import { isOffline } from '../disposition.ts';
 import {
   type Assignment,
   accountOf,
@@ -28,10 +27,10 @@ import { isOnlyHolder } from '../place/peer-sets.ts';
 import { GroupFolders } from '../reconcile/group-folders.ts';
 import type { ClusterKnowledge } from '../reconcile/run.ts';
 import { type ReconcilerParts, StreamReconciler } from '../reconcile/stream-reconciler.ts';
+import { respondForAbsent } from './absent-members.ts';
 import type { AssetRecord } from './asset-record.ts';
 import { whenInEffect } from './consumer-in-effect.ts';
 import { KnownConsumers } from './known-consumers.ts';
-import { respondToRemoval } from './pending-responses.ts';
 
 /** The name of a stream has no dot. */
 const keyOf = (account: string, stream: string): string => `${stream}.${account}`;
@@ -191,8 +190,8 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
     }
     if (op.op === 'remove' && assignment.kind === 'consumer')
       this.of(assignment)?.stream.consumers.retention.sweeps.onConsumerUnassigned();
-    if (op.op === 'remove' && cluster.meta.leads && isOffline(cluster, assignment))
-      respondToRemoval(cluster, assignment, true);
+    if (op.op === 'remove' && cluster.meta.leads)
+      void respondForAbsent(cluster, assignment, this.of(assignment)?.replica?.group.core.leader);
     const account = cluster.js.account(accountOf(assignment));
     if (before === undefined && assignment.kind === 'stream' && account !== undefined) {
       cluster.js.upstreams.onStream({ name: assignment.stream, account });

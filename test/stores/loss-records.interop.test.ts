@@ -1,4 +1,4 @@
-/** The stores of 0.9.0 get `progress.tnatsd`, `losses.tnatsd`, the creation mark and the start of a source, and can go back. */
+/** The stores of 0.9.0 get `progress.tnatsd`, `losses.tnatsd`, the creation mark and the records of a source, and can go back. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
@@ -142,4 +142,53 @@ test('the stores of 0.9.0 get the records about losses', { skip: !hasHistory }, 
       await untilCopied(4);
     },
   );
+
+  await t.test('a source remembers how far it had copied a lost origin', async (t) => {
+    const cluster = await prepare(t, 3);
+    const copies = { ONE: onFirst, THREE: { num_replicas: 3 } };
+    const origin = { num_replicas: 3, subjects: ['S.*'] };
+    /** Resolves with the subjects of each copy, once it has this new message. */
+    const publish = async (subject: string): Promise<string[]> => {
+      await store(cluster, subject);
+      const lists = [];
+      for (const name of Object.keys(copies)) {
+        const subjects = await cluster.until(`${name} has ${subject}`, async () => {
+          const request = { subjects_filter: '>' };
+          const info = await cluster.client().tryApi(`STREAM.INFO.${name}`, request);
+          return info?.state?.subjects?.[subject] && info.state.subjects;
+        });
+        lists.push(JSON.stringify(Object.entries(subjects).sort()));
+      }
+      return lists;
+    };
+    await create(cluster, 'S', origin);
+    for (const [name, more] of Object.entries(copies))
+      await create(cluster, name, { ...more, sources: [{ name: 'S' }] });
+    await publish('S.a');
+    const { message } = await cluster.client().api('STREAM.MSG.GET.ONE', { seq: 1 });
+    const header = Buffer.from(message.hdrs, 'base64').toString();
+    const identity = /Nats-Stream-Source: S 1 > > S\.a (\S+)/.exec(header)![1];
+
+    await restartAll(cluster, []);
+    await publish('S.b');
+    await cluster.client().api('STREAM.DELETE.S');
+    await create(cluster, 'S', origin);
+    await publish('S.c');
+    for (const node of cluster.nodes) await node.stop();
+    const saved = readFileSync(fileOf(cluster.node('n1'), 'A/streams/ONE/sources.db'), 'latin1');
+    assert.match(saved, /S > > tnatsd\.former/);
+
+    // 0.9.0 keeps the record without knowing it, also when it writes the file and its snapshots again.
+    await restartAll(cluster, asRelease);
+    await publish('S.d');
+    for (const node of cluster.nodes) await node.stop();
+    await restartAll(cluster, []);
+    await publish('S.e');
+    for (const [subject, sequence] of Object.entries({ 'S.copied': 2, 'S.missed': 3 })) {
+      const headers = { 'Tnatsd-Restored': `1 ${sequence} ${identity}` };
+      await cluster.client().store(subject, '', { headers });
+    }
+    const all = JSON.stringify([...'abcdef', 'missed'].map((token) => [`S.${token}`, 1]));
+    assert.deepEqual(await publish('S.f'), [all, all]);
+  });
 });

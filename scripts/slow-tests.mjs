@@ -28,6 +28,7 @@ export const slowTests = [
   'replication/possible-loss.test.ts',
   'replication/no-false-loss.test.ts',
   'replication/missing-stream.test.ts',
+  'replication/delete-after-failure.test.ts',
   'recovery/from-bucket.test.ts',
   'recovery/undelete.test.ts',
   'recovery/backups.test.ts',

@@ -13,7 +13,6 @@ import { nameHash } from '../base/name-hash.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import { markQueuePrefix, type Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
-import type { PeerInfo } from '../wire/peer-info.ts';
 import type { Passage } from './forward.ts';
 
 /** What is to wait. All subjects are wire subjects. */
@@ -47,8 +46,6 @@ export interface BrakeOrder extends Pick<HoldOrder, 'key' | 'account'> {
 }
 
 export const brakeMs = 300;
-/** What another server may give as the key of an order. */
-export const holdKeyForm = /^\w{1,32}$/;
 
 export interface HoldCounts {
   held: number;
@@ -65,7 +62,6 @@ export interface Holds {
   intercept(passage: Passage): 'taken' | readonly string[];
   /** Call it when this server, or another one of the cluster, turns out to run JetStream. */
   listen(): void;
-  onLeafNotice(from: Connection, notice: Partial<PeerInfo>): void;
   /** Resolves when the servers hold, or have had their time. `distant` counts those of other clusters that will confirm it. */
   holdEverywhere(order: HoldOrder, distant: number): Promise<void>;
   holdHere(order: HoldOrder): void;

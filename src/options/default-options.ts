@@ -128,7 +128,7 @@ export function emptyLeafNode(): LeafNodeOptions {
     remotes: [],
     minVersion: '',
     isolateLeafnodeInterest: false,
-    allowBackPressure: false,
+    allowBackPressure: undefined,
     dialTimeoutNs: 0n,
   };
 }

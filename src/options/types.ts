@@ -193,8 +193,8 @@ export interface LeafNodeOptions {
   remotes: RemoteLeafOptions[];
   minVersion: string;
   isolateLeafnodeInterest: boolean;
-  /** Leaf nodes that have dialled this server may pause its publishers. */
-  allowBackPressure?: boolean;
+  /** Whether leaf nodes may pause the publishers of this server. If it is not set, they may for 30 seconds at a time. */
+  allowBackPressure?: boolean | undefined;
   dialTimeoutNs: bigint;
 }
 

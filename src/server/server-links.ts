@@ -39,20 +39,18 @@ export class ServerLinks {
     const { cluster, gateway, leafNode } = this.host.options;
     const ports = [cluster.port, gateway.port, leafNode.port];
     if (ports.every((port) => port === 0) && leafNode.remotes.length === 0) return;
-    this.leafNodes = await createLeafNodes(this.host);
+    const leafNodes = await this.openLeafNodes();
+    const holds = this.holds!;
+    const isClustered = cluster.port !== 0 || gateway.port !== 0;
     const isHub = leafNode.port !== 0 || leafNode.remotes.some(({ hub }) => hub);
-    if (cluster.port !== 0 || gateway.port !== 0 || isHub) {
-      this.holds = await createHolds(this.host, this);
-      this.host.deliverer.holds = this.holds;
-      const isClustered = cluster.port !== 0 || gateway.port !== 0;
-      const hasOrders = this.host.options.jetstream.enabled || leafNode.allowBackPressure === true;
-      if (isClustered && hasOrders) this.holds.listen();
-    }
+    if (isClustered || isHub) this.host.deliverer.holds = holds;
+    if (isClustered && this.host.options.jetstream.enabled) holds.listen();
     if (cluster.port !== 0) this.routes = await createRoutes(this.host);
     if (gateway.port === 0) return;
     this.gateways = await createGateways(this.host, this.routes ?? alone);
     if (this.routes !== undefined) this.routes.gateways = this.gateways;
-    this.leafNodes.followBeyond(this.gateways.beyond);
+    leafNodes.followBeyond(this.gateways.beyond);
+    this.gateways.beyond.watch((_, sub, change) => holds.channel.onInterest(sub, change));
     await opened('gateway', this.host.options, this.gateways.start());
   }
 
@@ -148,8 +146,12 @@ export class ServerLinks {
 
   /** A server that stood alone may get its first remote. */
   async reloadLeafNodes(old: Options): Promise<void> {
-    this.leafNodes ??= await createLeafNodes(this.host);
-    this.leafNodes.reload(old.leafNode);
+    (await this.openLeafNodes()).reload(old.leafNode);
+  }
+
+  private async openLeafNodes(): Promise<LeafNodes> {
+    this.holds ??= await createHolds(this.host, this);
+    return (this.leafNodes ??= await createLeafNodes(this.host, this.holds.border));
   }
 
   /** The options are those of now already. */

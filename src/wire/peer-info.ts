@@ -41,13 +41,13 @@ export interface PeerInfo extends ServerInfo {
   tnatsd_relogin?: true | undefined;
   // Leaf nodes
   leafnode_urls?: string[] | undefined;
-  /** The key and the subjects of an order to pause publishers (cluster/holds/brakes.ts). Other servers ignore them. */
+  /** The key and the subjects of an order to pause publishers (cluster/holds/leaf-lines.ts). Other servers ignore them. */
   tnatsd_brake?: string | undefined;
   tnatsd_brake_subjects?: string[] | undefined;
   tnatsd_brake_urgent?: true | undefined;
   /** The server that was dialled follows such orders too. */
   tnatsd_brakes?: true | undefined;
-  /** cluster/holds/leaf-notices.ts says what these mean. */
+  /** cluster/holds/README.md says what these mean. */
   tnatsd_holds?: true | undefined;
   tnatsd_hold?: string | undefined;
   tnatsd_hold_subjects?: string[] | undefined;

@@ -117,14 +117,62 @@ async function slowStreamBelowHub(leafnodes: string, leader = 0) {
   return { cluster, members, hub, flood };
 }
 
-for (const at of [0, 3])
-  test(`with allow_back_pressure, a flood from server ${at} of a hub loses nothing`, async () => {
-    const { hub, flood } = await slowStreamBelowHub('allow_back_pressure: true');
-    assert.equal(await flood(hub[at]!), 2000);
-  });
+test('a hub pauses its clients for a stuck leaf node for 30 seconds, or longer if it trusts it', async () => {
+  for (const [leafnodes, isTrusted] of [
+    ['', false],
+    ['allow_back_pressure: true', true],
+  ] as const) {
+    const { cluster, members, hub } = await slowStreamBelowHub(leafnodes);
+    const [link] = members[0]!.program!.server.links.leafConnections();
+    const order = () => link!.link!.brake!({ key: 'k', subjects: ['S.>'] });
+    members[0]!.program!.server.timers.every(100, order);
+    const arePaused = async (): Promise<boolean[]> => {
+      const clients = [cluster.client(hub[0]), cluster.client(hub[3])];
+      const areRead = clients.map(() => false);
+      for (const [i, client] of clients.entries()) {
+        for (let sent = 0; sent < 2; sent++) client.publish('S.a', 'x'.repeat(70_000));
+        client.subscribe(`probe.${i}`, () => (areRead[i] = true));
+        client.publish(`probe.${i}`, '');
+      }
+      await cluster.sleep(500);
+      return areRead.map((isRead) => !isRead);
+    };
+    await cluster.sleep(25_000);
+    assert.deepEqual(await arePaused(), [true, true]);
+    await cluster.sleep(7000);
+    assert.deepEqual(await arePaused(), [isTrusted, isTrusted]);
+  }
+});
 
-test('without it, a leaf node cannot pause the clients of its hub, even if it asks', async () => {
-  const { members, hub, flood } = await slowStreamBelowHub('');
+test('a single leaf node pauses the clients of its hub that flood it, and no others', async () => {
+  const cluster = new SimJsCluster({ servers: 1, jetstream: 'max_buffered_msgs: 400' });
+  const [leaf, hub] = [cluster.node('n1'), cluster.add()];
+  hub.config = `authorization { user: a, password: a }
+${leafListener}`;
+  leaf.config = leaf.config.replace(/^cluster \{[^}]*\}/m, '');
+  leaf.config += `leafnodes { remotes: [{ url: "nats://a:a@${hub.address}:${ports.leaf}", account: A }] }`;
+  await hub.start();
+  await leaf.start();
+  const [admin, publisher, other] = [
+    cluster.client(leaf),
+    cluster.client(hub),
+    cluster.client(hub),
+  ];
+  await create(admin, 'S', { num_replicas: 1 });
+  await cluster.sleep(1000);
+  leaf.disk.costMs = { read: 0, sync: 700 };
+  for (let round = 0; round < 200; round++) {
+    for (let i = 0; i < 10; i++) publisher.publish('S.a', 'x'.repeat(1000));
+    if (round % 20 === 0) other.publish('S.b', 'x');
+    assert.ok(await other.request('nobody', '', { timeoutMs: 50 }));
+    await cluster.sleep(20);
+  }
+  await cluster.sleep(30_000);
+  assert.equal((await admin.api('STREAM.INFO.S')).state.messages, 2010);
+});
+
+test('with allow_back_pressure: false, a leaf node cannot pause the clients of its hub, even if it asks', async () => {
+  const { members, hub, flood } = await slowStreamBelowHub('allow_back_pressure: false');
   for (const node of members)
     for (const leaf of node.program!.server.links.allLeafNodes()) leaf['sendBrakes']();
   assert.ok((await flood(hub[0]!)) < 2000);
@@ -133,10 +181,7 @@ test('without it, a leaf node cannot pause the clients of its hub, even if it as
 
 for (const leader of [0, 2])
   test(`the orders end with the flood, also if both sides publish and subscribe: leader ${leader}`, async (t) => {
-    const { cluster, members, hub, flood } = await slowStreamBelowHub(
-      'allow_back_pressure: true',
-      leader,
-    );
+    const { cluster, members, hub, flood } = await slowStreamBelowHub('', leader);
     const clients = [...members, ...hub].map((node) => cluster.client(node));
     for (const client of clients) client.subscribe('S.>', () => {});
     assert.equal(await flood(hub[0]!, members[1]!), 2000);

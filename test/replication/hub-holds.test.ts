@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HubHolds } from '../../src/cluster/holds/hub-holds.ts';
+import { OrderChannel } from '../../src/cluster/holds/order-channel.ts';
 import { encodePeerInfo } from '../../src/wire/peer-info.ts';
 import { Patches } from '../sim/replication/patches.ts';
 import type { Received } from './harness/js-client.ts';
@@ -99,7 +99,11 @@ test('a leaf node can have only those subjects held that it receives', async () 
 test('nothing is held if one server of the hub would not know the marks', async (t) => {
   const patches = new Patches();
   t.after(() => patches.undo());
-  patches.around(HubHolds, 'listen', (one, listen) => one['host'].serverName === 'n4' || listen());
+  patches.around(
+    OrderChannel,
+    'listen',
+    (one, listen) => one['host'].serverName === 'n4' || listen(),
+  );
   const { cluster, members, hub, client } = await scene();
   // The leader asks its own server of the hub, which has to be one that knows the marks.
   await lead(cluster, 'S', members[1]!);

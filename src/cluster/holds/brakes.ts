@@ -2,49 +2,56 @@
  * A stream on another server cannot keep up. That server does not pause its connection to this one, which carries the messages of others
  * too. So this server pauses those of its own clients that publish to the stream. Their messages are passed on as usual.
  */
-import { isTexts, type Json, textOf } from '../../base/foreign-json.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { Brake } from '../../deliver/brake.ts';
-import { type BrakeOrder, brakeMs, holdKeyForm } from '../../deliver/holds.ts';
+import { type BrakeOrder, brakeMs } from '../../deliver/holds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { scopes } from '../../subject/subscription.ts';
-import { isValidSubject } from '../../subject/validate.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 
-export type BrakesHost = Pick<ClusterHost, 'accounts' | 'deliverer' | 'clock' | 'timers'>;
+type HostView = Pick<ClusterHost, 'accounts' | 'deliverer' | 'clock' | 'timers'>;
 
 interface Applied {
   readonly client: InternalClient;
   readonly brake: Brake;
-  timer: Timer | undefined;
+  timer?: Timer;
+  /** The order never goes back to the leaf node connection that it came from, where it would keep itself alive. */
+  source?: Connection | undefined;
+  /** Since then it has been in force without a break, by the monotonic clock. */
+  sinceMs?: number | undefined;
 }
 
 const easing = { stepMs: 5, firstBytes: 64 << 10, lastBytes: 64 << 20, growth: 4 } as const;
+/** From so many brakes on, leaf node connections cannot add any. */
+const brakesMax = 10_000;
 
 export class Brakes {
-  private readonly host: BrakesHost;
-  private readonly source: Connection | null;
+  private readonly host: HostView;
   private readonly applied = new Map<string, Applied>();
 
-  /** Orders never go back to their `source`, where they would keep themselves alive. */
-  constructor(host: BrakesHost, source: Connection | null = null) {
+  constructor(host: HostView) {
     this.host = host;
-    this.source = source;
   }
 
-  /** It ends after `brakeMs`, unless the order is repeated. */
-  apply(order: BrakeOrder): void {
+  /** It ends after `brakeMs`, unless the order is repeated. Returns false if it is not followed, as when it has lasted `limitMs`. */
+  apply(order: BrakeOrder, source?: Connection, limitMs = Number.POSITIVE_INFINITY): boolean {
     const isOn = order.subjects.length > 0;
-    const applied = this.applied.get(order.key) ?? (isOn ? this.begin(order) : undefined);
-    if (applied === undefined) return;
+    const mayBegin = isOn && (source === undefined || this.applied.size < brakesMax);
+    const applied = this.applied.get(order.key) ?? (mayBegin ? this.begin(order) : undefined);
+    if (applied === undefined) return false;
+    const nowMs = this.host.clock.monotonicMs();
+    const ended = { ...order, subjects: [] };
+    applied.source = source;
+    applied.sinceMs = isOn ? (applied.sinceMs ?? nowMs) : undefined;
     applied.timer?.clear();
-    if (isOn)
-      applied.timer = this.host.timers.after(brakeMs, () => this.apply({ ...order, subjects: [] }));
+    if (isOn) applied.timer = this.host.timers.after(brakeMs, () => this.apply(ended, source));
     else this.ease(order.key, applied, easing.firstBytes);
-    applied.brake.allowedBytes = 0;
-    applied.brake.follow(order);
+    const isFollowed = nowMs - (applied.sinceMs ?? nowMs) < limitMs;
+    applied.brake.allowedBytes = isFollowed ? 0 : Number.POSITIVE_INFINITY;
+    applied.brake.follow(isFollowed ? order : ended);
+    return isFollowed;
   }
 
   close(): void {
@@ -73,23 +80,14 @@ export class Brakes {
     if (account === undefined) return undefined;
     const client = new InternalClient(this.host.deliverer, account, true);
     const brake = new Brake(this.host.clock, { stopsAtOnce: true });
+    const applied: Applied = { client, brake };
     const sink = (from: Connection | null, { size, hasReply }: InboundMsg): boolean => {
-      if (from !== null && from !== this.source) brake.note(from, size, hasReply);
+      if (from !== null && from !== applied.source) brake.note(from, size, hasReply);
       return false;
     };
     for (const subject of subjects)
       client.subscribeSink(subject, sink, '', () => false, scopes.here);
-    const applied = { client, brake, timer: undefined };
     this.applied.set(key, applied);
     return applied;
   }
-}
-
-export function decodeBrake({ key, account, subjects, isUrgent }: Json): BrakeOrder | undefined {
-  const isValid =
-    holdKeyForm.test(textOf(key)) &&
-    isTexts(subjects) &&
-    subjects.every((one) => isValidSubject(one));
-  if (!isValid) return undefined;
-  return { key: textOf(key), account: textOf(account), subjects, isUrgent: isUrgent === true };
 }

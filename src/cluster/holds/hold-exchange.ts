@@ -1,47 +1,28 @@
-/**
- * How servers tell each other when to hold messages, in the system account. Servers without JetStream take part too.
- *
- * | Notice | Sent by | Says |
- * | --- | --- | --- |
- * | `hold` | a leader that is about to hand over | what is to wait |
- * | `confirms` | a server of another cluster | that it holds. Within a cluster, a round trip shows that |
- * | `serves` | a new leader, or one that was asked | the keys that it serves |
- * | `asks` | a server that holds | the keys that it waits for, because it may have missed their notice |
- * | `needs` | a server that holds after a crash | the groups for which messages wait, so that these elect first |
- * | `brake` | a stream that cannot keep up | whose publishers are to be paused (brakes.ts) |
- */
-import { isTexts, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+/** Gives and follows the orders for publishers (README.md), whichever link they come over. Servers without JetStream take part too. */
 import { nameHash } from '../../base/name-hash.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
 import type { BrakeOrder, HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
-import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Timer } from '../../platform/clock.ts';
-import { within } from '../../platform/waits.ts';
-import { scopes } from '../../subject/subscription.ts';
-import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
-import { Brakes, decodeBrake } from './brakes.ts';
+import { Brakes } from './brakes.ts';
 import { holdLimits } from './hold.ts';
-import { confirmedMsMax, decodeOrder, type HoldLinks } from './hold-notices.ts';
 import { HoldTable } from './hold-table.ts';
-import { HubHolds } from './hub-holds.ts';
-import { LeafNotices } from './leaf-notices.ts';
+import { LeafBorder } from './leaf-border.ts';
+import { OrderChannel, type Sender } from './order-channel.ts';
+import { confirmedMsMax, type Orders, type ServerConnections } from './orders.ts';
 import { isOverdue, roundTrips } from './round-trips.ts';
 
-const prefix = '$JSC.TNATSD.HOLD.';
-const everyCluster = `${prefix}ALL`;
 const askEveryMs = 250;
-const keysPerNotice = 2000;
+const keysPerOrder = 2000;
 
 export class HoldExchange implements Holds {
   private readonly host: ClusterHost;
-  private readonly links: HoldLinks;
-  private readonly table: HoldTable;
-  private readonly brakes: Brakes;
-  private readonly asHub: HubHolds;
-  private readonly leafNotices: LeafNotices;
-  private system: InternalClient | undefined;
+  private readonly links: ServerConnections;
+  readonly table: HoldTable;
+  readonly brakes: Brakes;
+  readonly channel: OrderChannel;
+  readonly border: LeafBorder;
   private timer: Timer | undefined;
   /** The hashes of the names of the servers at the other ends. */
   private readonly routeIds = new WeakMap<Connection, string>();
@@ -51,20 +32,15 @@ export class HoldExchange implements Holds {
   /** When a leader last ended a hold, by the monotonic clock. */
   private releasedMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
-  /** Called for each server of another cluster that has begun to hold, by key. */
-  private readonly confirmations = new Map<string, () => void>();
+  private hubOrders = 0;
 
-  constructor(host: ClusterHost, links: HoldLinks) {
+  constructor(host: ClusterHost, links: ServerConnections) {
     this.host = host;
     this.links = links;
     this.table = new HoldTable(host, (id) => this.routesTo(id));
     this.brakes = new Brakes(host);
-    this.asHub = new HubHolds(host, links, {
-      begin: (order) => this.begin(order),
-      release: (keys, leader) => void this.release(keys, leader, false),
-      subjectBytesFor: (leafCluster) => this.table.subjectBytesFor(leafCluster),
-    });
-    this.leafNotices = new LeafNotices(host, this.asHub);
+    this.channel = new OrderChannel(host, (orders, sender) => this.process(orders, sender));
+    this.border = new LeafBorder(host, this);
   }
 
   get isActive(): boolean {
@@ -80,52 +56,59 @@ export class HoldExchange implements Holds {
   }
 
   listen(): void {
-    const { deliverer, systemAccount, clusterName } = this.host;
-    if (this.system !== undefined || this.isClosed) return;
-    this.system = new InternalClient(deliverer, systemAccount);
-    for (const subject of [everyCluster, prefix + nameHash(clusterName)]) {
-      this.system.subscribe(
-        subject,
-        (_subject, _reply, _header, payload) => this.process(parseObject(payload.toString()) ?? {}),
-        '',
-        scopes.others,
-      );
-    }
-  }
-
-  onLeafNotice(from: Connection, notice: Partial<PeerInfo>): void {
-    this.leafNotices.process(from, notice);
+    this.channel.listen();
   }
 
   close(): void {
     this.isClosed = true;
-    this.asHub.close();
-    this.system?.close();
+    this.channel.close();
     this.timer?.clear();
     this.brakes.close();
     for (const hold of this.table.holds.values()) this.table.end(hold);
   }
 
-  private send(isWide: boolean, notice: Json): void {
-    const { serverName: server, clusterName: cluster } = this.host;
-    const subject = isWide ? everyCluster : prefix + nameHash(cluster);
-    this.system?.publish(subject, Buffer.from(JSON.stringify({ server, cluster, ...notice })));
+  private send(isWide: boolean, orders: Orders): void {
+    this.channel.send(isWide ? 'everywhere' : 'cluster', orders);
   }
 
-  private process(notice: Json): void {
-    const { clusterName, otherClusters = [] } = this.host;
-    const cluster = textOf(notice.cluster);
-    const isDistant = cluster !== clusterName;
-    if (isDistant && !otherClusters.includes(cluster)) return;
-    const order = decodeOrder(objectOf(notice.hold));
-    if (order !== undefined) this.begin(order);
-    if (order !== undefined && isDistant) void this.confirm(order.key);
-    const brake = decodeBrake(objectOf(notice.brake));
+  private process(orders: Orders, { server, isDistant }: Sender): void {
+    const { brake, hold, id, confirms, needs = [], asks, serves } = orders;
     if (brake !== undefined) this.brakes.apply(brake);
-    this.confirmations.get(textOf(notice.confirms))?.();
-    if (isTexts(notice.needs)) for (const group of notice.needs) this.host.onGroupNeeded(group);
-    if (isTexts(notice.asks)) void this.announce(notice.asks, isDistant);
-    if (isTexts(notice.serves)) void this.release(notice.serves, textOf(notice.server), isDistant);
+    if (hold !== undefined) this.begin(hold);
+    if (id !== undefined)
+      void this.settle(orders).then(() => this.channel.send('hub', { confirms: id }));
+    // A leader counts only the servers with JetStream of other clusters. Within its own, a round trip is confirmation enough.
+    else if (hold !== undefined && isDistant && this.host.options.jetstream.enabled)
+      void this.settle(orders).then(() => this.send(true, { confirms: hold.key }));
+    if (confirms !== undefined) this.channel.onConfirmed(confirms);
+    for (const group of needs) this.host.onGroupNeeded(group);
+    if (asks !== undefined) void this.announce(asks, isDistant);
+    if (serves !== undefined) void this.release(serves, server, isDistant);
+  }
+
+  /** Resolves when what this server had sent before the orders has taken its next step towards the leader. */
+  private settle({ hold, drains }: Orders): Promise<void> {
+    const { links, host } = this;
+    if (hold?.leafCluster !== undefined) return roundTrips(host.timers, links.routeConnections());
+    if (hold !== undefined) return roundTrips(host.timers, links.outboundGateways());
+    const isDrained = ({ link }: Connection): boolean =>
+      !link!.spoke && link!.remoteCluster === drains;
+    return roundTrips(host.timers, [...links.leafConnections()].filter(isDrained));
+  }
+
+  async orderHub(orders: Orders): Promise<void> {
+    const { channel, host } = this;
+    this.process(orders, { server: host.serverName, isDistant: false });
+    if (orders.serves !== undefined) return channel.send('hub', orders);
+    const id = `${nameHash(host.serverName)}${++this.hubOrders}`;
+    const confirmed = channel.whenConfirmed(id, this.routedServers().length, confirmedMsMax / 2);
+    const settled = this.settle(orders);
+    channel.send('hub', { ...orders, id });
+    await Promise.all([settled, confirmed]);
+  }
+
+  routedServers(): string[] {
+    return [...new Set([...this.links.routeConnections()].map(({ link }) => link!.remoteName))];
   }
 
   brakeElsewhere(brake: BrakeOrder): void {
@@ -148,40 +131,28 @@ export class HoldExchange implements Holds {
   }
 
   async holdEverywhere(order: HoldOrder, distant: number): Promise<void> {
-    const { timers, deliverer } = this.host;
+    const { border, channel, host } = this;
     // The hubs go first, so that the clients here do not wait for them.
-    const hubs = order.isWide ? [] : this.leafNotices.holdingHubs();
-    if (hubs.length > 0) await this.leafNotices.holdAtHubs(order, hubs);
-    let missing = distant;
-    const confirmed = new Promise<void>((resolve) => {
-      this.confirmations.set(order.key, () => --missing === 0 && resolve());
-    });
-    await new Promise<void>((resolve) => deliverer.afterwards(resolve));
+    if (!order.isWide && border.holdingHubs().length > 0) await border.holdAtHubs(order);
+    await new Promise<void>((resolve) => host.deliverer.afterwards(resolve));
     this.begin(order);
     this.send(order.isWide, { hold: order });
-    await Promise.all([this.flush(), distant > 0 && within(timers, confirmedMsMax, confirmed)]);
-    this.confirmations.delete(order.key);
+    await Promise.all([this.flush(), channel.whenConfirmed(order.key, distant, confirmedMsMax)]);
   }
 
   /** A server of a hub cannot pass on a request that another one has sent it for a leaf node which has just withdrawn. */
   async withdrawInterest(orders: readonly HoldOrder[], withdraw: () => void): Promise<void> {
-    const { leafNotices } = this;
-    const hubs = leafNotices.holdingHubs();
-    if (hubs.length > 0) await Promise.all(orders.map((one) => leafNotices.holdAtHubs(one, hubs)));
+    const { border } = this;
+    if (border.holdingHubs().length > 0)
+      await Promise.all(orders.map((one) => border.holdAtHubs(one)));
     withdraw();
     await this.flush();
-    leafNotices.announce(orders.map(({ key }) => key));
-  }
-
-  /** What this server has sent before its hold began is in the leader's cluster by then. */
-  private async confirm(key: string): Promise<void> {
-    await roundTrips(this.host.timers, this.links.outboundGateways());
-    this.send(true, { confirms: key });
+    border.announce(orders.map(({ key }) => key));
   }
 
   async flush(): Promise<boolean> {
     const routes = [...this.links.routeConnections()];
-    await roundTrips(this.host.timers, [...routes, ...this.leafNotices.holdingHubs()]);
+    await roundTrips(this.host.timers, [...routes, ...this.border.holdingHubs()]);
     return !routes.every(isOverdue);
   }
 
@@ -193,7 +164,7 @@ export class HoldExchange implements Holds {
     host.scheduler.endOfTurn(() => {
       const keys = serving.splice(0).filter((one) => host.servesAsset(one));
       const isWide = keys.some((one) => table.holds.get(one)?.order.isWide);
-      this.leafNotices.announce(keys);
+      this.border.announce(keys);
       void this.announce(keys, isWide);
       void this.release(keys, host.serverName, false);
     });
@@ -207,7 +178,7 @@ export class HoldExchange implements Holds {
     if (serves.length > 0) this.send(isWide, { serves });
   }
 
-  /** The leader's subscriptions travel on other connections than its notice, and have to be here first. */
+  /** The leader's subscriptions travel on other connections than its order, and have to be here first. */
   private async release(
     keys: readonly string[],
     leader: string,
@@ -245,8 +216,8 @@ export class HoldExchange implements Holds {
     }
     const waiting = [...table.holds.values()].filter(({ order }) => !order.leafCluster);
     const isWide = waiting.some(({ order }) => order.isWide);
-    for (let at = 0; at < waiting.length; at += keysPerNotice) {
-      const some = waiting.slice(at, at + keysPerNotice);
+    for (let at = 0; at < waiting.length; at += keysPerOrder) {
+      const some = waiting.slice(at, at + keysPerOrder);
       const needs = some.flatMap(
         ({ messages, order }) => (messages.length > 0 && order.group) || [],
       );

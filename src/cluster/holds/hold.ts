@@ -6,7 +6,7 @@ import { InternalClient } from '../../deliver/internal-client.ts';
 import { scopes } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { type HeldKind, type HeldMessage, heldBytesOf } from './held-message.ts';
-import { subjectBytesOf } from './hold-notices.ts';
+import { subjectBytesOf } from './orders.ts';
 
 export const holdLimits = {
   /** Most clients wait five seconds for a response. */

@@ -1,4 +1,4 @@
-/** How a message that a hub has held (hub-holds.ts) reaches the leaf nodes that it was kept from. */
+/** How a message that a hub has held (leaf-border.ts) reaches the leaf nodes that it was kept from. */
 import { type Connection, connectionKinds } from '../../connection/connection.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
 import type { Passage } from '../../deliver/forward.ts';

@@ -111,8 +111,7 @@ export class AcceptedLeaf extends LeafNode {
 
   /** The first INFO names the compression that the other end offers. */
   protected processInfo(info: PeerInfo): void {
-    if (this.host.options.leafNode.allowBackPressure) this.followBrake(info);
-    if (this.processHoldNotice(info) || !this.mayAgree) return;
+    if (this.processOrders(info) || !this.mayAgree) return;
     this.mayAgree = false;
     const { connection } = this;
     const { mode } = this.compressionOptions;
@@ -263,15 +262,16 @@ export class AcceptedLeaf extends LeafNode {
       connection.close(closeReasons.serverShutdown);
       return;
     }
-    this.sendBinding();
+    this.sendBinding(connect.tnatsd_brakes || connect.tnatsd_holds);
     this.begin();
-    if (connect.tnatsd_holds) this.processHoldNotice({ tnatsd_holds: true });
+    if (connect.tnatsd_holds) this.processOrders({ tnatsd_holds: true });
     registry.onOpen(this);
   }
 
   /** Tells which account the other end is bound to, and what it may do there. */
-  private sendBinding(): void {
+  private sendBinding(wantsBrakes = false): void {
     const { connection, host, registry } = this;
+    const offersBrakes = wantsBrakes || host.options.leafNode.allowBackPressure === true;
     const { publish, subscribe } = connection.user?.permissions?.source ?? {};
     const ruleOf = (rule: BorderRule | undefined) =>
       rule && { allow: listOf(rule.allow), deny: listOf(rule.deny) };
@@ -285,7 +285,7 @@ export class AcceptedLeaf extends LeafNode {
         import: ruleOf(subscribe),
         export: ruleOf(publish),
         tnatsd_holds: this.wantsHolds || undefined,
-        tnatsd_brakes: host.options.leafNode.allowBackPressure || undefined,
+        tnatsd_brakes: (offersBrakes && registry.border.followsBrakes(connection)) || undefined,
       }),
     );
   }

@@ -33,8 +33,10 @@ export interface LeafConnect {
   /** The account at the end that dials. */
   remote_account: string;
   protocol: number;
-  /** It wants the hub to hold messages during its handovers (cluster/holds/leaf-notices.ts). */
+  /** It wants the hub to hold messages during its handovers (cluster/holds/README.md). */
   tnatsd_holds: boolean;
+  /** It wants the other end to pause the publishers of its slow streams. */
+  tnatsd_brakes: boolean;
   /** It is in the system account, and keeps its own JetStream whatever its domain is. Only the hub's log depends on this. */
   tnatsd_apart: boolean;
 }
@@ -61,6 +63,7 @@ const empty: LeafConnect = {
   remote_account: '',
   protocol: 0,
   tnatsd_holds: false,
+  tnatsd_brakes: false,
   tnatsd_apart: false,
 };
 

@@ -35,8 +35,8 @@ import type { MessageOperation, PeerOperation } from '../../wire/peer-parser.ts'
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { agreeOnCompression, compressionModes, levelOf, mayCompress } from '../compression.ts';
+import { ordersIn, sendToLeaf } from '../holds/leaf-lines.ts';
 import { Peer } from '../peer.ts';
-import { brakeLinesOf, LeafBrakes } from './leaf-brakes.ts';
 import { type InterestedLeaf, LeafInterest, loopPrefix } from './leaf-interest.ts';
 import { LeafPermissions } from './leaf-permissions.ts';
 import type { LeafRegistry } from './leaf-registry.ts';
@@ -74,7 +74,6 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** The account at the other end. */
   remoteAccount = '';
   protected interest: LeafInterest | undefined;
-  private brakes: LeafBrakes | undefined;
   /** Restores the permissions that are held back. */
   release: (() => void) | undefined;
 
@@ -128,26 +127,27 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     return this.link.spoke && jetstream.enabled && cluster.port !== 0;
   }
 
-  /** Returns whether the INFO is a notice about holds, and nothing else. */
-  protected processHoldNotice(info: Partial<PeerInfo>): boolean {
-    const { tnatsd_holds, tnatsd_hold, tnatsd_held, tnatsd_serves, server_id } = info;
-    const list = tnatsd_serves ?? info.tnatsd_hold_subjects;
-    if (!this.open || !(tnatsd_holds ?? tnatsd_hold ?? tnatsd_held ?? list)) return false;
-    this.host.deliverer.holds?.onLeafNotice(this.connection, info);
-    return !server_id;
+  /** A slow stream may be on this server, or on a leaf node behind it. */
+  get wantsBrakes(): boolean {
+    const { jetstream, leafNode } = this.host.options;
+    return jetstream.enabled || leafNode.port !== 0;
   }
 
-  /** A nats-server takes each INFO for a whole one, so `info` gives the other fields. */
-  protected sendBrakes(info: () => Partial<PeerInfo> = () => ({})): void {
-    this.link.brake = (order) => {
-      for (const line of this.connection.closed ? [] : brakeLinesOf(order))
-        this.connection.sendUtf8(encodePeerInfo({ ...info(), ...line }));
-    };
+  /** Returns whether the INFO is about orders for publishers, and nothing else. */
+  protected processOrders(info: Partial<PeerInfo>): boolean {
+    const { connection, registry } = this;
+    const orders = ordersIn(info);
+    if (!this.open || !(orders ?? info.tnatsd_holds)) return false;
+    if (orders !== undefined) registry.border.process(connection, orders);
+    else {
+      registry.border.onKnowsHolds(connection);
+      if (!this.link.spoke) connection.sendUtf8(encodePeerInfo({ tnatsd_holds: true }));
+    }
+    return !info.server_id;
   }
 
-  protected followBrake(info: PeerInfo): void {
-    if (info.tnatsd_brake === undefined || !this.open) return;
-    (this.brakes ??= new LeafBrakes(this.host, this.connection)).follow(info);
+  protected sendBrakes(info?: () => Partial<PeerInfo>): void {
+    this.link.brake = (brake) => sendToLeaf(this.connection, { brake }, info?.());
   }
 
   // ---- compression ----
@@ -297,7 +297,6 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   /** Drops all interest that came over this connection, which has closed. */
   dropInterest(): void {
     this.interest?.stop();
-    this.brakes?.close();
     const { host, subs } = this.connection;
     void leaveInTurns(host.flushQueue.scheduler, subs.takeAll(), (sub) => this.withdraw(sub));
   }

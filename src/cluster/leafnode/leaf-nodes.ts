@@ -18,6 +18,7 @@ import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import { protocolErrors } from '../../wire/protocol-errors.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { InterestBeyond } from '../gateway/interest-beyond.ts';
+import type { LeafBorder } from '../holds/leaf-border.ts';
 import { AcceptedLeaf } from './accepted-leaf.ts';
 import { drawJetStreamBorder } from './jetstream-border.ts';
 import { loopPrefix } from './leaf-interest.ts';
@@ -35,6 +36,7 @@ const nonceBytes = 11;
 
 export class LeafNodes implements LeafRegistry {
   strangersMax = strangersMax;
+  readonly border: LeafBorder;
   private readonly host: ClusterHost;
   private readonly nuid: Nuid;
   private listener: ServerListener | undefined;
@@ -52,7 +54,8 @@ export class LeafNodes implements LeafRegistry {
 
   private beyond: InterestBeyond | undefined;
 
-  constructor(host: ClusterHost) {
+  constructor(host: ClusterHost, border: LeafBorder) {
+    this.border = border;
     this.host = host;
     this.nuid = new Nuid(host.random);
     host.accounts.observe(this);

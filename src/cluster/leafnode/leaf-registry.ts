@@ -2,12 +2,15 @@
 import type { Account } from '../../account/account.ts';
 import type { Sublist } from '../../subject/sublist.ts';
 import type { PeerInfo } from '../../wire/peer-info.ts';
+import type { LeafBorder } from '../holds/leaf-border.ts';
 import type { LeafNode } from './leaf-node.ts';
 import type { OversizeMessages } from './oversize-messages.ts';
 
 export interface LeafRegistry {
   /** The cluster of this server; a server with remotes and none counts as one of its own name. */
   readonly clusterName: string;
+  /** Takes the orders for publishers that come from the other end. */
+  readonly border: LeafBorder;
   /** INFO of this server as a hub, without what belongs to one connection. */
   info(): Partial<PeerInfo>;
   /** `$LDS.…` of an account. */

@@ -130,16 +130,15 @@ export class SolicitedLeaf extends LeafNode {
   // ---- INFO ----
 
   protected processInfo(info: PeerInfo): void {
-    if (this.processHoldNotice(info)) return;
+    if (this.processOrders(info)) return;
     if (this.greeted) {
       this.remote.useInfo(info);
       this.registry.noteRemoteAccount(this.account, info.remote_account);
       this.remoteAccount = info.remote_account ?? this.remoteAccount;
       this.takePermissions(info);
       if (info.connect_info === true) this.finish();
-      if (info.connect_info === true) this.processHoldNotice(info);
+      if (info.connect_info === true) this.processOrders(info);
       if (info.tnatsd_brakes) this.sendBrakes();
-      this.followBrake(info);
     } else if (this.connection.tls !== undefined || !this.mustSecure(info)) this.greet(info);
     else this.greetSecured(info);
   }
@@ -253,6 +252,7 @@ export class SolicitedLeaf extends LeafNode {
         remote_account: connection.account.name,
         protocol: registry.info().proto ?? 0,
         tnatsd_holds: this.wantsHolds,
+        tnatsd_brakes: this.wantsBrakes,
         tnatsd_apart:
           connection.account === host.systemAccount && host.jetStreamSharing(true) === 'apart',
       }),

@@ -1,7 +1,7 @@
 /**
  * Hot: how much of a stream may wait in memory. First its publishers have to wait, then messages are refused. Only the connections of
  * clients wait. A route, gateway or leaf node connection carries the messages of others too, so it is never paused for one stream.
- * Instead, the other servers are asked to pause their clients that publish there (cluster/holds/brakes.ts).
+ * Instead, the other servers are asked to pause their clients that publish there (cluster/holds/README.md).
  */
 
 import { budgeted } from '../../base/memory-budget.ts';

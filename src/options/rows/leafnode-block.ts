@@ -220,8 +220,7 @@ export const leafNodeRows: OptionRow<Options>[] = [
   boolRow(
     ['allow_back_pressure'],
     {
-      doc: 'Lets a leaf node [pause the publishers](CLUSTERS.md#slow-streams-on-a-leaf-node) of its slow streams on this server. Only tnatsd has this option.',
-      byDefault: 'false',
+      doc: 'Whether a leaf node may [pause the publishers](CLUSTERS.md#slow-streams-on-a-leaf-node) of its slow streams on this server. If it is not set, it may for 30 seconds at a time. Only tnatsd has this option.',
     },
     ({ leafNode }, value) => {
       leafNode.allowBackPressure = value;

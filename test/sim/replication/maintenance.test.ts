@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { HoldTable } from '../../../src/cluster/holds/hold-table.ts';
-import { HubHolds } from '../../../src/cluster/holds/hub-holds.ts';
+import { LeafBorder } from '../../../src/cluster/holds/leaf-border.ts';
 import { HandoverNotes } from '../../../src/jetstream/replication/handover-notes.ts';
 import { withSizesOfSeed } from '../../../src/store/test-support/shrink-sizes.ts';
 import { simulateMaintenance } from './maintenance-simulation.ts';
@@ -47,7 +47,7 @@ for (const [when, expected, spoil] of sabotages) {
 test('it is noticed when a hub holds nothing', async (t) => {
   const patches = new Patches();
   t.after(() => patches.undo());
-  patches.around(HubHolds, 'holdFor', async () => {});
+  patches.around(LeafBorder, 'holdFor', async () => {});
   assert.match((await simulateMaintenance(8)).problems.join('\n'), /^error:/m);
 });
 

@@ -55,7 +55,7 @@ export class Login {
   private readonly client: LoginClient;
   private readonly context: LoginContext;
   /** The stream is paused because of `suspended`. */
-  private held = false;
+  private paused = false;
   /** The peer has finished sending, and waits for what it said to be done. */
   private leaving = false;
   /** CONNECTs seen: an answer about an earlier one is worth nothing. */
@@ -208,17 +208,17 @@ export class Login {
     this.client.parseKept();
     if (this.client.suspended) this.holdMuch();
     else if (this.leaving) this.client.connection.onStreamClosed(undefined);
-    else if (this.held) {
-      this.held = false;
-      this.client.connection.release();
+    else if (this.paused) {
+      this.paused = false;
+      this.client.connection.resume();
     }
   }
 
   /** Stops reading when much has arrived while the answer is awaited. */
   holdMuch(): void {
-    if (this.held || this.client.bufferedBytes <= heldWhileAsking) return;
-    this.held = true;
-    this.client.connection.hold();
+    if (this.paused || this.client.bufferedBytes <= heldWhileAsking) return;
+    this.paused = true;
+    this.client.connection.pause();
   }
 
   /**

@@ -26,8 +26,8 @@ export function announceInTurns(
 export function announceBeforeReading(connection: Connection, pieces: Pieces<void>): void {
   const announcing = announceInTurns(connection, pieces);
   if (announcing === undefined) return;
-  connection.hold();
-  void connection.watch(announcing.then(() => connection.release()));
+  connection.pause();
+  void connection.watch(announcing.then(() => connection.resume()));
 }
 
 function* whileOpen(connection: Connection, pieces: Pieces<void>): Pieces<undefined> {

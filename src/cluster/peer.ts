@@ -47,8 +47,8 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   private lastAccount: Account | undefined;
   /** The other side has to say who it is before anything else. */
   protected awaitsConnect = false;
-  /** Reading waits for an answer (`holdFor`). */
-  private held = false;
+  /** Reading waits for an answer (`pauseFor`). */
+  private paused = false;
   /** Set once the connection is compressed. */
   protected compressed: S2Link | null = null;
 
@@ -123,7 +123,7 @@ export abstract class Peer implements StreamHandler, PeerOperations {
 
   private readCompressed(): void {
     const { compressed } = this;
-    if (!this.switching || compressed === null || this.held || this.closed) return;
+    if (!this.switching || compressed === null || this.paused || this.closed) return;
     this.switching = false;
     compressed.feed(this.parser.takeRest());
   }
@@ -240,19 +240,19 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   }
 
   /** Leaves what comes behind this line unread until `answer` is there. */
-  protected holdFor<Result>(answer: Promise<Result>, then: (answer: Result) => void): void {
+  protected pauseFor<Result>(answer: Promise<Result>, then: (answer: Result) => void): void {
     const { connection } = this;
     this.switching = true;
-    this.held = true;
-    connection.hold();
+    this.paused = true;
+    connection.pause();
     const read = answer.then((result) => {
       if (this.closed) return;
       this.switching = false;
-      this.held = false;
+      this.paused = false;
       then(result);
       if (!this.closed) this.parser.resume();
       this.readCompressed();
-      connection.release();
+      connection.resume();
     });
     void connection.watch(read);
   }

@@ -121,7 +121,7 @@ export class Connection {
   private authTimer: Timer | null = null;
   private deadlineTimer: Timer | null = null;
   /** How many want this connection not to be read now: a stall, a password being compared. */
-  private holds = 0;
+  private pauses = 0;
   private readonly onEnd: (connection: Connection) => void;
 
   constructor(
@@ -394,17 +394,17 @@ export class Connection {
 
   // ---- back-pressure ----
 
-  /** Stops reading until as many `release` as `hold` were called. */
-  hold(): void {
-    if (this.holds++ === 0) this.stream.pause();
+  /** Stops reading until as many `resume` as `pause` were called. */
+  pause(): void {
+    if (this.pauses++ === 0) this.stream.pause();
   }
 
   get isHeld(): boolean {
-    return this.holds > 0;
+    return this.pauses > 0;
   }
 
-  release(): void {
-    if (--this.holds === 0 && !this.closed) this.stream.resume();
+  resume(): void {
+    if (--this.pauses === 0 && !this.closed) this.stream.resume();
   }
 
   // ---- OutboundEvents ----

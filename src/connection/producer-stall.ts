@@ -49,7 +49,7 @@ export class ProducerStall {
   private begin(receiver: Connection): void {
     this.receiver = receiver;
     receiver.stall.producers.push(this);
-    this.connection.hold();
+    this.connection.pause();
   }
 
   /** Every 2 to 5 ms. `taken` is what the receiver had taken `waitedMs` ago. */
@@ -78,7 +78,7 @@ export class ProducerStall {
     const { producers } = receiver.stall;
     const at = producers.indexOf(this);
     if (at >= 0) producers.splice(at, 1);
-    this.connection.release();
+    this.connection.resume();
   }
 
   /** How many producers are not read because of this connection. */

@@ -63,7 +63,7 @@ export class Brake {
     if (isRequest) this.requesters.set(client, nowMs + requesterMsMax);
     const stopsAtOnce = this.stopsAtOnce || !isRequest;
     this.paused.set(client, stopsAtOnce ? client.reader?.suspend() : undefined);
-    client.hold();
+    client.pause();
   }
 
   /** The first message is free, however large it is. */
@@ -105,6 +105,6 @@ export class Brake {
     if (!this.paused.delete(client)) return;
     this.requesters.delete(client);
     parseAgain?.();
-    client.release();
+    client.resume();
   }
 }

@@ -90,7 +90,7 @@ export class InboundGateway extends Peer {
     }
     const admitted = this.claims.admit(connect);
     if (typeof admitted === 'boolean') this.judge(admitted, connect);
-    else this.holdFor(admitted, (answer) => this.judge(answer, connect));
+    else this.pauseFor(admitted, (answer) => this.judge(answer, connect));
   }
 
   /** After a reload, closes the connection if its credentials are no longer accepted. */

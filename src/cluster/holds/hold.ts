@@ -100,7 +100,7 @@ export class Hold {
       giveUp(message);
     }
     for (const { passage } of overdue)
-      if (passage.from !== null && this.paused.delete(passage.from)) passage.from.release();
+      if (passage.from !== null && this.paused.delete(passage.from)) passage.from.resume();
   }
 
   private subscribe(account: Account, kind: HeldKind): InternalClient {
@@ -125,13 +125,13 @@ export class Hold {
     const isCrowded = this.bytes >= holdLimits.pauseBytes || allBytes >= holdLimits.bytes / 2;
     if (!isCrowded || from?.kind !== connectionKinds.client || this.paused.has(from)) return;
     this.paused.add(from);
-    from.hold();
+    from.pause();
   }
 
   /** Its messages are passed on by `send`, before paused clients can overtake them. */
   close(send: (message: HeldMessage) => void): void {
     for (const client of this.clients) client.close();
     for (const message of this.messages) send(message);
-    for (const connection of this.paused) connection.release();
+    for (const connection of this.paused) connection.resume();
   }
 }

@@ -168,7 +168,7 @@ export class AcceptedLeaf extends LeafNode {
         return false;
       },
     );
-    this.holdFor(known, () => this.admit(answer, connect));
+    this.pauseFor(known, () => this.admit(answer, connect));
   }
 
   /** If a reload replaces the users while the answer is awaited, the new ones are asked. */

@@ -153,7 +153,7 @@ export class SolicitedLeaf extends LeafNode {
     if (remote.needsTls) {
       // The handshake and the OCSP responder have time limits of their own.
       this.timer?.clear();
-      this.holdFor(this.secure(), (secured) => {
+      this.pauseFor(this.secure(), (secured) => {
         if (!secured) return;
         this.awaitInfo();
         this.greet(info);

@@ -172,7 +172,7 @@ export class Route extends Peer {
     }
     const admitted = this.claims.admit(connect);
     if (typeof admitted === 'boolean') this.judge(admitted, connect);
-    else this.holdFor(admitted, (answer) => this.judge(answer, connect));
+    else this.pauseFor(admitted, (answer) => this.judge(answer, connect));
   }
 
   /** After a reload, sends the credentials again if they have changed. */

@@ -30,13 +30,13 @@ function setUp() {
 
 test('a client with many waiting requests is not read until they have begun', async () => {
   const { send, finish } = setUp();
-  const client = { holds: 0, hold: () => client.holds++, release: () => client.holds-- };
-  send(client, jobsInTurnMax + requestPace.holdsClient.count);
-  assert.equal(client.holds, 0);
+  const client = { pauses: 0, pause: () => client.pauses++, resume: () => client.pauses-- };
+  send(client, jobsInTurnMax + requestPace.pausesClient.count);
+  assert.equal(client.pauses, 0);
   send(client, 10);
-  assert.ok(client.holds > 0);
+  assert.ok(client.pauses > 0);
   await finish();
-  assert.equal(client.holds, 0);
+  assert.equal(client.pauses, 0);
 });
 
 test('requests from another server wait up to a limit, and none is dropped', async () => {

@@ -1,6 +1,6 @@
 /**
  * A burst of API requests is spread over turns of the event loop, and accounts take turns. No request is dropped here. A client
- * whose account has many requests waiting is not read until its own have begun. A link to another server cannot be held up,
+ * whose account has many requests waiting is not read until its own have begun. A link to another server cannot be paused,
  * so beyond a second limit each new request makes the oldest one begin at once.
  */
 import type { Logger } from '../../platform/logger.ts';
@@ -9,7 +9,7 @@ import type { ApiRequest } from '../local/api-listener.ts';
 
 /** Counts are of one account, and bytes are of all. */
 export const requestPace = {
-  holdsClient: { count: 256, bytes: 4 << 20 },
+  pausesClient: { count: 256, bytes: 4 << 20 },
   waitingMax: { count: 10_000, bytes: 32 << 20 },
 } as const;
 
@@ -29,13 +29,14 @@ export class RequestPace {
   admit(account: string, request: ApiRequest, begin: () => void): void {
     const { from, payload, header } = request;
     const bytes = payload.length + (header?.length ?? 0);
-    const held = !from?.link && this.exceeds(account, requestPace.holdsClient) ? from : undefined;
-    held?.hold();
+    const paused =
+      !from?.link && this.exceeds(account, requestPace.pausesClient) ? from : undefined;
+    paused?.pause();
     this.waitingBytes += bytes;
     this.jobs.run(account, () => {
       this.waitingBytes -= bytes;
       if (this.jobs.waitingOf(account) === 0) this.accounts.delete(account);
-      held?.release();
+      paused?.resume();
       try {
         begin();
       } catch (error) {

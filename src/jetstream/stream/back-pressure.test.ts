@@ -8,10 +8,10 @@ test('publishers pause while much waits for the disk', async () => {
   const f = new IngestFixture();
   f.options.jetstream.streamMaxBufferedMsgs = 8;
   await f.openStream(plainConfig());
-  let holds = 0;
+  let pauses = 0;
   const publisher = {
-    hold: () => holds++,
-    release: () => holds--,
+    pause: () => pauses++,
+    resume: () => pauses--,
   } as unknown as Connection;
   const { sublist } = f.client.account;
   const publish = (): void => {
@@ -22,12 +22,12 @@ test('publishers pause while much waits for the disk', async () => {
   };
   publish();
   publish();
-  assert.equal(holds, 0);
+  assert.equal(pauses, 0);
   publish();
   publish();
-  assert.equal(holds, 1, 'once, however many more come');
+  assert.equal(pauses, 1, 'once, however many more come');
   await f.settle();
-  assert.equal(holds, 0);
+  assert.equal(pauses, 0);
   assert.equal(f.stream.store.state().msgs, 4);
 });
 
@@ -35,7 +35,7 @@ test('a connection to another server is never paused, and what exceeds the limit
   const f = new IngestFixture();
   f.options.jetstream.streamMaxBufferedMsgs = 8;
   await f.openStream(plainConfig());
-  const route = { link: {}, hold: () => assert.fail('it was paused') } as unknown as Connection;
+  const route = { link: {}, pause: () => assert.fail('it was paused') } as unknown as Connection;
   for (let i = 0; i < 10; i++)
     assert.ok(f.stream.ingest['take'](route, buildMsg('s.x', '', Buffer.from('x'), undefined)));
   await f.settle();
@@ -46,13 +46,13 @@ test('a publisher is paused while many messages wait behind another one', async 
   const f = new IngestFixture();
   f.options.jetstream.streamMaxBufferedMsgs = 8;
   await f.openStream(plainConfig());
-  let holds = 0;
-  const publisher = { hold: () => holds++, release: () => holds-- } as unknown as Connection;
+  let pauses = 0;
+  const publisher = { pause: () => pauses++, resume: () => pauses-- } as unknown as Connection;
   const goOn = f.stream.ingest.hold();
   for (let i = 0; i < 4; i++)
     f.stream.ingest['take'](publisher, buildMsg('s.x', '', Buffer.alloc(70_000), undefined));
-  assert.equal(holds, 1);
+  assert.equal(pauses, 1);
   goOn();
   await f.settle(100);
-  assert.deepEqual([holds, f.stream.store.state().msgs], [0, 4]);
+  assert.deepEqual([pauses, f.stream.store.state().msgs], [0, 4]);
 });

@@ -39,7 +39,7 @@ export class BackPressure {
   private readonly maxBytes: number;
   private readonly parts: PressureParts;
   /** Publishers that read on after the next commit. */
-  private readonly held = new Set<Connection>();
+  private readonly paused = new Set<Connection>();
   /** For waits that outlast a commit. */
   private brake: Brake | undefined = undefined;
   private braking: Timer | undefined = undefined;
@@ -86,10 +86,10 @@ export class BackPressure {
 
   /** A message has come while the disk is behind, or the stream is outpaced. */
   slowDown(from: Connection, size: number, isRequest: boolean): void {
-    const { parts, held } = this;
+    const { parts, paused } = this;
     if (!from.link && this.isDiskBehind(false)) {
-      if (!held.has(from)) from.hold();
-      held.add(from);
+      if (!paused.has(from)) from.pause();
+      paused.add(from);
       return;
     }
     if (from.link && !this.hasDistantPublishers) {
@@ -121,10 +121,10 @@ export class BackPressure {
   /** A commit has ended. */
   release(): void {
     if (this.braking !== undefined && !this.isOutpaced) this.brake?.release();
-    if (this.held.size === 0) return;
-    const held = [...this.held];
-    this.held.clear();
-    for (const connection of held) connection.release();
+    if (this.paused.size === 0) return;
+    const paused = [...this.paused];
+    this.paused.clear();
+    for (const connection of paused) connection.resume();
   }
 
   stop(): void {

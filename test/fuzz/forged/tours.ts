@@ -540,7 +540,7 @@ async function moves(cluster: SimJsCluster, answers: string[]): Promise<void> {
   for (let i = 0; i < 12; i++)
     await client.tryApi('CONSUMER.CREATE.S', {
       stream_name: 'S',
-      config: { inactive_threshold: 300e9 },
+      config: { ack_policy: 'explicit', inactive_threshold: 300e9 },
     });
   const config = { name: 'M', storage: 'memory' };
   const node = cluster.node((await client.api('STREAM.CREATE.M', config)).cluster.leader);

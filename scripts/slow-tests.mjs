@@ -59,6 +59,8 @@ export const slowTests = [
   'replication/forgotten-messages.test.ts',
   'replication/interrupted-moves.test.ts',
   'replication/handover.test.ts',
+  'replication/order-table.test.ts',
+  'replication/back-pressure.test.ts',
   'sim/replication/balance.test.ts',
   'release/instances.test.ts',
   'offload/check.test.ts',

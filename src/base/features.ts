@@ -18,8 +18,8 @@
  *    (jetstream/replication/driver/raft-transport.ts).
  * 8. A subscription to `$JSC.TNATSD.IDS.<peer>` says that the peer sends message ids (jetstream/replication/stream/id-transfer.ts).
  * 9. Leaf nodes and hubs share no STATSZ. `tnatsd_holds` in their handshake says that they tell each other of handovers
- *    (cluster/holds/leaf-notices.ts). A subscription to `$JSC.TNATSD.LEAFHOLD.<cluster>` says that a server of a hub holds messages.
- *    `tnatsd_brakes` in that handshake says that a hub pauses its publishers for a leaf node (cluster/leafnode/leaf-brakes.ts).
+ *    (cluster/holds/README.md). A subscription to `$JSC.TNATSD.LEAFHOLD.<cluster>` says that a server of a hub holds messages.
+ *    `tnatsd_brakes` in that handshake asks the dialled server to pause its publishers for a slow stream, and in its INFO says that it does.
  */
 
 /** The cluster features that this version has beyond those of nats-server. */

@@ -58,7 +58,7 @@ export const storeFiles = {
     effect: 'After a crash, those messages may be [delivered again](SAFETY.md#deliveries) as if for the first time.' },
   'remembered peers': { folder: 'system', names: ['members.tnatsd'], holds: 'the names and features of the other servers', format: 'JSON', hasChecksum: true,
     effect: 'A server that is down has no name and no features until it returns.' },
-  'saved readers': { folder: 'system', names: ['readers.tnatsd'], holds: 'the watchers and ordered consumers that could not move before a clean shutdown', format: 'JSON', hasChecksum: true,
+  'saved readers': { folder: 'system', names: ['readers.tnatsd'], holds: 'the watchers and ordered consumers that run on this server', format: 'JSON', hasChecksum: true,
     effect: 'Their clients create new ones when they miss their heartbeats. Those of an older copy end after their inactive threshold.' },
   progress: { folder: 'system', names: ['progress.tnatsd'], holds: 'how far this store and those of the other servers have come', format: 'JSON', hasChecksum: true,
     effect: 'The other servers take the store for [an older copy](SAFETY.md#a-store-that-is-an-older-copy) or another one, so the members of all groups are in doubt.' },

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { firstValuesIdleMs } from '../../src/jetstream/consumer/first-values.ts';
 import type { Json, Received } from '../replication/harness/js-client.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
-import { addConsumer } from '../replication/peers-world.ts';
+import { addConsumer, serversOf } from '../replication/peers-world.ts';
 
 const keys = ['a', 'b', 'c', 'd', 'e'];
 const shown = ({ subject, payload, reply }: Received): string =>
@@ -65,4 +65,48 @@ test('a list that nobody reads lets go of overwritten values', async () => {
   await client.store('S.b', 'new');
   await cluster.sleep(2 * firstValuesIdleMs);
   assert.deepEqual(await fetch(), ['c=old 3', 'd=old 2', 'e=old 1', 'b=new 0']);
+});
+
+/** Flow control stops the list after three keys, until `goOn`. The client's server has no replica. */
+async function stalled() {
+  const cluster = await SimJsCluster.start({ servers: 4 });
+  const config = { name: 'S', subjects: ['S.*'], max_msgs_per_subject: 1, num_replicas: 3 };
+  const members = serversOf(await cluster.client().api('STREAM.CREATE.S', config));
+  const client = cluster.client(cluster.nodes.find(({ name }) => !members.includes(name)));
+  for (const key of keys) await client.store(`S.${key}`, Buffer.alloc(900_000));
+  const got = client.collect('to');
+  await addConsumer(client, 'S', {
+    name: 'L',
+    ack_policy: 'none',
+    deliver_policy: 'last_per_subject',
+    filter_subject: 'S.*',
+    deliver_subject: 'to',
+    flow_control: true,
+    idle_heartbeat: 600e9,
+  });
+  await cluster.sleep(100);
+  for (const key of ['a', 'e']) await client.store(`S.${key}`, 'new');
+  /** Resolves with as many keys as were pending at the beginning, which is where Go's client ends its list. */
+  const goOn = async (): Promise<string[]> => {
+    client.publish(got.find(({ reply }) => reply.startsWith('$JS.FC.'))!.reply);
+    await cluster.sleep(1000);
+    const listed = got.filter(({ subject }) => subject.startsWith('S.'));
+    return listed.slice(0, keys.length).map(({ subject }) => subject.slice(2));
+  };
+  return { cluster, goOn };
+}
+
+test('a slow client keeps its list complete', async () => {
+  const slow = await stalled();
+  await slow.cluster.sleep(3 * firstValuesIdleMs);
+  assert.deepEqual(await slow.goOn(), keys);
+});
+
+test('a server that stops lets a list end before its reader moves', async () => {
+  const { cluster, goOn } = await stalled();
+  const leader = await cluster.leaderOf('S');
+  const stopped = leader.program!.shutdown();
+  await cluster.sleep(2000);
+  assert.deepEqual(await goOn(), keys);
+  await cluster.time.drive(stopped);
 });

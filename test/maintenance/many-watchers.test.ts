@@ -15,7 +15,7 @@ test('thousands of watchers survive the crash of their server together', async (
   const hooks: (() => unknown)[] = [];
   t.after(() => Promise.all(hooks.map((hook) => hook())));
   const cluster = await ProcessJsCluster.start(t, ['tnatsd', 'tnatsd', 'tnatsd', 'tnatsd']);
-  const config = { subjects: ['$KV.W.>'], max_msgs_per_subject: 1, max_consumers: 2 * watchers };
+  const config = { subjects: ['$KV.W.>'], max_msgs_per_subject: 1 };
   const admin = cluster.client();
   const info = await admin.api('STREAM.CREATE.KV_W', { name: 'KV_W', num_replicas: 3, ...config });
   admin.close();

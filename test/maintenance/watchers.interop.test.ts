@@ -53,10 +53,7 @@ test('watchers go on through a rolling upgrade from 0.9.0, and through a restart
   await bucket.watchAt(cluster.nodes[0]!);
   for (const node of cluster.nodes) {
     assert.ok(await add(`before-${node.name}`), 'a cluster with an older server has no readers');
-    // A plain shutdown of 0.9.0 gives its consumers only two seconds to move.
-    node.target!.signal('SIGUSR2');
-    await node.target!.exited;
-    await node.kill();
+    await node.stop();
     await restartAsThis(bucket, node);
     assert.deepEqual(await bucket.change(20_000), []);
   }

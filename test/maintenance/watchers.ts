@@ -69,10 +69,7 @@ export class WatchedBucket {
       for (const hook of hooks) await hook();
     });
     const cluster = await ProcessJsCluster.prepare(t, kinds);
-    for (const node of cluster.nodes) {
-      node.under = under;
-      node.config += 'lame_duck_grace_period: "1s"\nlame_duck_duration: "30s"\n';
-    }
+    for (const node of cluster.nodes) node.under = under;
     await cluster.startAll();
     await cluster.ready();
     const config = { subjects: ['$KV.W.>'], max_msgs_per_subject: 1, num_replicas: 3 };

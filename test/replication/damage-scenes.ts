@@ -147,7 +147,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   ledger: {},
   'receipt log': 'test/replication/receipts.test.ts plays it.',
   'early log': 'test/replication/durability.test.ts plays it.',
-  'saved readers': 'Only a cluster that stops as a whole has it, so readers.test.ts plays it.',
+  'saved readers': 'Only a cluster with watchers has it, so readers.test.ts plays it.',
   'remembered peers': {},
   progress: {},
   'possible losses': 'Only a loss makes it, and test/replication/possible-loss.test.ts damages it.',

@@ -36,6 +36,7 @@ export class OrderedReader {
   private unsubscribe: (() => void) | undefined;
   private silence: Timer | undefined;
   private isClosed = false;
+  private deafClient: JsClient | undefined;
 
   private constructor(cluster: JsCluster, options: ReaderOptions) {
     this.cluster = cluster;
@@ -70,8 +71,14 @@ export class OrderedReader {
     this.client = this.cluster.client(node);
   }
 
-  async reconnect(node: JsNode): Promise<void> {
-    this.client.close();
+  /** Its connection loses all that follows. */
+  goDeaf(): void {
+    this.deafClient = this.client;
+  }
+
+  /** Unless `closes`, its former server does not notice that it has left. */
+  async reconnect(node: JsNode, closes = true): Promise<void> {
+    if (closes) this.client.close();
     this.connect(node);
     if (this.info === undefined) return this.create();
     this.listen();
@@ -91,9 +98,9 @@ export class OrderedReader {
   }
 
   private listen(): void {
-    const { inbox } = this;
+    const { inbox, client } = this;
     this.unsubscribe = this.client.subscribe(inbox, (message) => {
-      if (inbox === this.inbox) this.process(message);
+      if (inbox === this.inbox && client !== this.deafClient) this.process(message);
     });
     this.expectMore();
   }

@@ -100,7 +100,7 @@ test('a read on a busy follower waits only for the next commit', async () => {
   for (let i = 0; i < 20; i++) {
     await replica.group.changes.until(() => replica.isBehindLog, 100);
     const { lastIndex } = core;
-    await replica.caughtUp();
+    await replica.reach({ index: lastIndex }, 100);
     assert.equal(replica.group.applied, lastIndex);
   }
   await publishing;

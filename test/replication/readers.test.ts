@@ -29,6 +29,9 @@ async function start(stream: Json = {}, options: SimJsClusterOptions = {}) {
 const add = (client: JsClient, name: string, more: Json = {}): Promise<Json> =>
   addConsumer(client, 'S', { name, ...reader, ...more });
 const creation = (config: Json): Json => ({ stream_name: 'S', config: { ...reader, ...config } });
+const savedPath = ({ jetstream }: SimJsNode): string =>
+  `${jetstream!.storeDir}/${jetstream!.host.systemAccount.name}/readers.tnatsd`;
+const watch = { deliver_subject: 'to', flow_control: true, idle_heartbeat: 5e9, max_deliver: 1 };
 const metaIndex = (node: SimJsNode): number => clusterOf(node.jetstream)!.meta.group.core.lastIndex;
 
 test('a thousand readers add no meta entry and no file', async () => {
@@ -161,6 +164,77 @@ test('readers and other consumers share max_consumers', async () => {
   assert.match(await errorOf(client, 'CONSUMER.CREATE.S.E', more), /^10026/);
 });
 
+test('the default limit of consumers does not count readers, unless somebody has set it', async () => {
+  const limits = 'limits { default_max_consumers: 1000 }';
+  const starts = [
+    SimJsCluster.start(),
+    SimJsCluster.alone(),
+    SimJsCluster.alone({ jetstream: limits }),
+  ];
+  const codes: number[] = [];
+  for (const cluster of await Promise.all(starts)) {
+    const client = cluster.client();
+    await client.api('STREAM.CREATE.S', { name: 'S', storage: 'memory' });
+    for (const i of upTo(1000)) await add(client, `R${i}`);
+    for (const config of [{}, { durable_name: 'X' }]) {
+      const name = config.durable_name ?? 'R';
+      const { error } = await client.tryApi(`CONSUMER.CREATE.S.${name}`, creation(config));
+      codes.push(error?.err_code ?? 0);
+    }
+  }
+  assert.deepEqual(codes, [0, 0, 0, 0, 10026, 10026]);
+});
+
+test('only a watch that lasts is saved, and only until it is deleted', async () => {
+  const { cluster, follower } = await start();
+  const client = await cluster.connect(follower);
+  const saved = () =>
+    cluster.time.drive(follower.disk.readFile(savedPath(follower)).then(String, () => ''));
+  for (const i of upTo(40)) {
+    const unsubscribe = client.subscribe(`to.${i}`, () => {});
+    await add(client, `L${i}`, { ...watch, deliver_subject: `to.${i}` });
+    await cluster.sleep(100);
+    unsubscribe();
+  }
+  assert.equal(await saved(), '');
+  client.collect('to');
+  await add(client, 'lasting', watch);
+  await cluster.sleep(2500);
+  assert.match(await saved(), /lasting/);
+  await client.api('CONSUMER.DELETE.S.lasting');
+  await cluster.sleep(1500);
+  assert.match(await saved(), /"readers":\[\]/);
+});
+
+test("a watch on its client's server waits for no other server to hear of it, and the client still finds it", async (t) => {
+  const { cluster, follower, other } = await start();
+  for (const node of [follower, other]) {
+    const client = await cluster.connect(node);
+    const ask = t.mock.method(clusterOf(node.jetstream)!.readers.questions, 'ask');
+    client.collect('to');
+    for (const i of upTo(20)) {
+      await add(client, `R${i}`, watch);
+      assert.equal((await client.api(`CONSUMER.INFO.S.R${i}`)).cluster.leader, node.name);
+      assert.equal((await client.api('STREAM.INFO.S')).state.consumer_count, 1);
+      await client.api(`CONSUMER.DELETE.S.R${i}`);
+      assert.equal(await errorOf(client, `CONSUMER.INFO.S.R${i}`), '10014 consumer not found');
+    }
+    assert.equal(ask.mock.callCount(), 0);
+  }
+});
+
+test('a reader on another server hears the responses to its flow control', async () => {
+  const { cluster, client, outside } = await start({}, { servers: 4 });
+  for (const _ of upTo(8)) await client.store('S.a', Buffer.alloc(900_000));
+  const one = await OrderedReader.start(cluster, outside[0]!, {
+    stream: 'S',
+    id: 'R',
+    mode: 'push',
+  });
+  await cluster.sleep(500);
+  assert.deepEqual(one.sequences, upTo(11));
+});
+
 test('readers work while the meta group has no leader', async () => {
   const { cluster, leader, follower, other, outside } = await start({}, { servers: 5 });
   await Promise.all([other, ...outside].map((node) => node.kill()));
@@ -253,9 +327,8 @@ for (const mode of ['push', 'pull'] as const) {
     test(`a ${mode} reader goes on after a restart of the whole cluster${isDamaged ? ', a minute later if its file is damaged' : ''}`, async () => {
       const { cluster, follower } = await start();
       const one = await OrderedReader.start(cluster, follower, options);
-      const { host, storeDir } = follower.jetstream!;
+      const path = savedPath(follower);
       await Promise.all(cluster.nodes.map((node) => node.stop()));
-      const path = `${storeDir}/${host.systemAccount.name}/readers.tnatsd`;
       if (isDamaged) await cluster.time.drive(follower.disk.writeFile(path, '{\t"checksum":'));
       await cluster.form();
       await cluster.leaderOf('S');
@@ -263,6 +336,27 @@ for (const mode of ['push', 'pull'] as const) {
       await cluster.client().store('S.a');
       await cluster.sleep(isDamaged ? 61_000 : 3000);
       assert.deepEqual(one.sequences, upTo(4));
+    });
+  }
+
+  for (const jetstream of ['', 'key: "a secret of the store"']) {
+    test(`a ${mode} reader goes on after all servers lose power${jetstream && ', in an encrypted store'}`, async () => {
+      const { cluster, client, follower } = await start({}, { jetstream });
+      const one = await OrderedReader.start(cluster, follower, options);
+      await cluster.sleep(2500);
+      await client.store('S.a');
+      await cluster.sleep(100);
+      const file = (
+        await cluster.time.drive(follower.disk.readFile(savedPath(follower)))
+      ).toString();
+      assert.equal(file.includes('inbox.R_1'), jetstream === '');
+      for (const node of cluster.nodes) node.powerCut();
+      await cluster.form();
+      await cluster.leaderOf('S');
+      await cluster.client().store('S.a');
+      await one.reconnect(follower);
+      await cluster.sleep(2000);
+      assert.deepEqual(one.sequences, upTo(5));
     });
   }
 

@@ -5,7 +5,10 @@ import { apiError } from '../errors/error-table.ts';
 import { filtersOfConfig } from './check-consumer-config.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import type { ConsumerRules } from './consumer-rules.ts';
-import { replicasOf } from './consumer-rules.ts';
+import { isReaderLike, replicasOf } from './consumer-rules.ts';
+
+/** Of a stream for which nobody has chosen a limit. Clients make a reader for every watch, and leave many behind for minutes. */
+export const readersMax = 50_000;
 
 /** A consumer that is there. */
 export interface Neighbour {
@@ -24,7 +27,7 @@ export function checkConsumerCapacity(
   isRestored = false,
 ): void {
   const { stream, hasTiers = false } = rules;
-  const most = consumersMax(rules);
+  const most = consumersMax(config, rules);
   if (isRestored) most.ofStream = 0;
   const isLimited = most.ofStream > 0 || most.ofTier > 0;
   const isWorkQueue = stream.retention === 'workqueue';
@@ -36,7 +39,10 @@ export function checkConsumerCapacity(
   const ofTier = countable.filter(
     (other) => !hasTiers || replicasOf(other.config, stream) === replicas,
   );
-  if (isReached(most.ofStream, countable) || isReached(most.ofTier, ofTier))
+  const ofStream = countsReadersApart(rules)
+    ? countable.filter((other) => isReaderLike(other.config) === isReaderLike(config))
+    : countable;
+  if (isReached(most.ofStream, ofStream) || isReached(most.ofTier, ofTier))
     throw apiError('JSMaximumConsumersLimit');
   if (isWorkQueue) checkWorkQueue(config, countable);
 }
@@ -44,14 +50,29 @@ export function checkConsumerCapacity(
 const isReached = (most: number, { length }: readonly Neighbour[]): boolean =>
   most > 0 && length >= most;
 
+/** Whether one more fits beside so many others, whatever they are. That saves listing them. */
+export function hasRoom(config: ConsumerConfig, rules: ConsumerRules, count: number): boolean {
+  const limits = Object.values(consumersMax(config, rules));
+  return (
+    rules.stream.retention !== 'workqueue' && limits.every((most) => most <= 0 || count < most)
+  );
+}
+
 /** The server's limit counts only where neither stream nor account has one. */
-export function consumersMax({ stream, account, defaultMaxConsumers }: ConsumerRules): {
-  ofStream: number;
-  ofTier: number;
-} {
-  const ofStream = Number(stream.max_consumers);
-  const ofTier = account.maxConsumers;
-  return { ofStream: ofStream <= 0 && ofTier <= 0 ? defaultMaxConsumers : ofStream, ofTier };
+const usesDefault = ({ stream, account }: ConsumerRules): boolean =>
+  stream.max_consumers <= 0 && account.maxConsumers <= 0;
+
+const countsReadersApart = (rules: ConsumerRules): boolean =>
+  rules.hasReaderLimit === true && rules.stream.retention === 'limits' && usesDefault(rules);
+
+function consumersMax(
+  config: ConsumerConfig,
+  rules: ConsumerRules,
+): { ofStream: number; ofTier: number } {
+  const ofTier = rules.account.maxConsumers;
+  if (!usesDefault(rules)) return { ofStream: Number(rules.stream.max_consumers), ofTier };
+  const isReader = countsReadersApart(rules) && isReaderLike(config);
+  return { ofStream: isReader ? readersMax : rules.defaultMaxConsumers, ofTier };
 }
 
 function checkWorkQueue(config: ConsumerConfig, others: readonly Neighbour[]): void {

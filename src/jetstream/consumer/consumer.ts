@@ -29,6 +29,7 @@ import { noteCopierStart } from './copier-start.ts';
 import type { FirstValues } from './first-values.ts';
 import { ConsumerLeader } from './leader/consumer-leader.ts';
 import { LocalCommitLog } from './local-commit-log.ts';
+import { isOrdered, OrderedClient } from './ordered-client.ts';
 import { PendingCount } from './pending-count.ts';
 import type { Retention } from './retention.ts';
 import { DeliveryState } from './state/delivery-state.ts';
@@ -68,6 +69,8 @@ export class Consumer implements ConsumerContext {
   settings: ConsumerSettings;
   readonly store: ConsumerStore | undefined;
   readonly keeper: ReaderKeeper | undefined;
+  /** Set for a watch or an ordered consumer. */
+  readonly ordered: OrderedClient | undefined;
   readonly committed: DeliveryState;
   readonly skipList = new SkipList();
   firstValues: FirstValues | undefined = undefined;
@@ -100,6 +103,8 @@ export class Consumer implements ConsumerContext {
     this.count = new PendingCount(this, parts.consumers);
     this.events = new ConsumerEvents(this);
     this.localLog = new LocalCommitLog(this);
+    const isWatch = parts.stream.config.retention === 'limits' && isOrdered(this.name, this.config);
+    this.ordered = isWatch ? new OrderedClient(this) : undefined;
     if (!this.isAssigned) this.lead();
   }
 
@@ -186,6 +191,7 @@ export class Consumer implements ConsumerContext {
     if (this.closed) return;
     this.closed = true;
     this.firstValues?.end();
+    this.ordered?.stop();
     this.ownLeader?.end(deleted);
     this.keeper?.onStopped(deleted);
   }

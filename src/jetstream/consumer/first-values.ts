@@ -12,14 +12,18 @@ import type { StoreSnapshot } from '../../store/stream-store.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import type { ConsumerContext } from './consumer-context.ts';
+import { hasClient, type PacedConsumer } from './restart-pace.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
   'host' | 'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'count' | 'complain'
->;
+> &
+  Pick<PacedConsumer, 'leader'>;
 
-/** A snapshot keeps blocks on the disk, so it ends when its client has taken nothing for this long. */
+/** A snapshot keeps blocks on the disk, so it ends when its client has taken nothing for this long, and is gone. */
 export const firstValuesIdleMs = 60_000;
+/** A client that is still there may be working through what flow control has let pass. It gets this many intervals. */
+const slowIntervalsMax = 60;
 
 export function needsFirstValues({ config, settings, stream }: ConsumerView): boolean {
   const { filters } = settings;
@@ -44,6 +48,7 @@ export class FirstValues {
   private readonly timer: Timer;
   private hasStarted = false;
   private deliveredBefore = 0;
+  private idleIntervals = 0;
 
   constructor(consumer: ConsumerView, onEnd: () => void) {
     const { store } = consumer.stream;
@@ -92,7 +97,8 @@ export class FirstValues {
 
   private endIfIdle(): void {
     const { deliveredConsumer } = this.consumer.state;
-    if (deliveredConsumer === this.deliveredBefore) this.abandon();
+    this.idleIntervals = deliveredConsumer === this.deliveredBefore ? this.idleIntervals + 1 : 0;
+    if (this.idleIntervals >= (hasClient(this.consumer) ? slowIntervalsMax : 1)) this.abandon();
     this.deliveredBefore = deliveredConsumer;
   }
 

@@ -15,7 +15,7 @@ import { stateView } from './state/recovered-state.ts';
 type ConsumerView = Pick<
   ConsumerContext,
   'host' | 'account' | 'store' | 'keeper' | 'committed' | 'retention' | 'changed'
->;
+> & { readonly ordered: { onRequest(request: WaitingRequest): void } | undefined };
 
 const noPayload = Buffer.alloc(0);
 const noTime: Nanos = { hi: 0, lo: 0 };
@@ -149,6 +149,7 @@ export class LocalCommitLog implements CommitLog {
   }
 
   onRequest(request: WaitingRequest): void {
+    this.consumer.ordered?.onRequest(request);
     this.consumer.keeper?.onRequest(request);
   }
 

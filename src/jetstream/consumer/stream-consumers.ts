@@ -155,6 +155,11 @@ export class StreamConsumers implements StreamPart {
     }
   }
 
+  /** At least their number. */
+  get neighboursMax(): number {
+    return this.all.size + this.making.size;
+  }
+
   get(name: string): Consumer | undefined {
     return this.byName.get(name);
   }

@@ -86,6 +86,7 @@ export function consumerRules(
     maxRequestBatch: server.maxRequestBatch,
     maxAckPending: server.maxAckPending,
     defaultMaxConsumers: server.defaultMaxConsumers,
+    hasReaderLimit: !server.defaultMaxConsumersSet,
     account: limits,
     hasTiers: tier !== '',
   };

@@ -6,7 +6,7 @@
 import type { Account } from '../../account/account.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 
-/** Called in the middle of SUB or UNSUB: note it and act later. */
+/** Called in the middle of SUB or UNSUB: note it and act later. While there is interest, it also hears that the listeners change. */
 export type InterestCallback = (interest: boolean) => void;
 
 interface Watched {
@@ -55,7 +55,7 @@ export class InterestWatch {
     const entry = this.watched.get(`${subject} ${queue}`);
     if (entry === undefined) return;
     const interest = this.isListened(subject, queue);
-    if (interest === entry.interest) return;
+    if (!interest && !entry.interest) return;
     entry.interest = interest;
     for (const callback of [...entry.callbacks]) callback(interest);
   }

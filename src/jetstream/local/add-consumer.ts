@@ -8,6 +8,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { byteLength, nameMax } from '../config/asset-names.ts';
 import {
   checkConsumerCapacity,
+  hasRoom,
   isFilterUnique,
   type Neighbour,
 } from '../config/check-consumer-capacity.ts';
@@ -43,6 +44,8 @@ export interface ConsumerSurroundings {
   readonly rules: ConsumerRules;
   known(name: string): ConsumerConfig | undefined;
   neighbours(): readonly Neighbour[];
+  /** At least their number. */
+  readonly count?: number;
   /** The subject is as on the wire. */
   hasInterest(deliverSubject: string): boolean;
   /** Of the account. */
@@ -71,7 +74,13 @@ export function checkConsumerRequest(
     return complete;
   }
   if (request.action === 'update') throw apiError('JSConsumerDoesNotExist');
-  checkConsumerCapacity(complete, rules, () => around.neighbours(), request.restored !== undefined);
+  if (!hasRoom(complete, rules, around.count ?? Number.POSITIVE_INFINITY))
+    checkConsumerCapacity(
+      complete,
+      rules,
+      () => around.neighbours(),
+      request.restored !== undefined,
+    );
   if (byteLength(name) > nameMax) throw apiError('JSConsumerNameTooLong', nameMax);
   return complete;
 }
@@ -102,6 +111,7 @@ export async function addConsumer(stream: Stream, request: ConsumerRequest): Pro
     rules: consumerRules(stream, request.config),
     known: (name) => consumers.get(name)?.config,
     neighbours: () => [...consumers.neighbours()],
+    count: consumers.neighboursMax,
     hasInterest: (subject) => account.client.hasInterest(subject),
     streams: () => account.configs(),
   });

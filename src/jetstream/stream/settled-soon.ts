@@ -11,13 +11,16 @@ import type { StreamContext, StreamPart } from './stream-context.ts';
 
 /** Longer than a healthy disk needs for two commit batches, and shorter than clients wait for a response. */
 const waitMaxMs = 500;
+/** How long a follower waits to hear that what its log has is committed. */
+const commitWaitMs = 100;
 
 export function settledSoon({
   store,
   account,
   replica,
 }: Pick<StreamContext, 'account' | 'store' | 'replica'>): Promise<void> {
-  if (replica?.isBehindLog) return replica.caughtUp();
+  if (replica?.isBehindLog)
+    return replica.reach({ index: replica.group.core.lastIndex }, commitWaitMs).then(() => {});
   const wait = startWait<void>(account.host.timers, waitMaxMs, () => {});
   const done = (): void => wait.end();
   // Messages that the disk refused are dropped, and their publishers were told.

@@ -93,8 +93,8 @@ export interface StreamMembership extends GroupMembership {
   lagOf(peer: PeerId): number;
   /** A follower's log has more than its store. */
   readonly isBehindLog: boolean;
-  /** Resolves when the store has what the log has now, or after a short time. */
-  caughtUp(): Promise<void>;
+  /** Resolves with whether the store has come so far in time. A follower applies at once while somebody waits. */
+  reach(point: LogPoint, withinMs: number): Promise<boolean>;
   /** Its data may be too old to be read, and the stream does not allow stale reads. */
   readonly isTooStale: boolean;
   /** A follower that is too stale stops taking direct gets until it has caught up. */
@@ -111,6 +111,12 @@ export interface StreamMembership extends GroupMembership {
   proposePosition(name: string, position: { sequence: number; identity: string }): void;
   /** Limits or the disk have refused a message. */
   onRefused(error: ApiError): void;
+}
+
+/** A place in the history of a replicated stream, by the index in its log, by its last message, or by both. */
+export interface LogPoint {
+  readonly index?: number;
+  readonly lastSequence?: number;
 }
 
 /** What hangs on a stream hears what its store applied. All optional; never called from inside `stage`. */

@@ -9,6 +9,7 @@ import { wireSubject } from '../../../subject/tokens.ts';
 import type { NewConsumer } from '../../consumer/consumer-cluster.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
+import { confirmLead } from '../../stream/confirm-lead.ts';
 import type { StreamContext, StreamMembership } from '../../stream/stream-context.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { consumerReplicas } from '../place/peer-sets.ts';
@@ -56,15 +57,14 @@ async function reachLeader(
 ): Promise<boolean> {
   const { clock } = stream.host;
   let last: number | undefined;
-  const isThere = (): boolean => stream.store.state().lastSequence >= last!;
   for (let tried = 0; tried < tries && clock.nowMs() < endMs; tried++) {
     if (cluster.isStopped || stream.closed) return false;
     if (stream.leads) {
       // It may have been replaced without knowing it.
-      if (await new Promise<boolean>((read) => replica.passBarrier(read))) return true;
+      if (await confirmLead(stream)) return true;
     } else {
       last ??= await lastSequenceOfLeader(cluster, stream);
-      if (last !== undefined && (await replica.group.changes.until(isThere, tryMs))) return true;
+      if (last !== undefined && (await replica.reach({ lastSequence: last }, tryMs))) return true;
     }
   }
   return false;

@@ -10,12 +10,14 @@ import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { scopes } from '../../../subject/subscription.ts';
 import { tokenAt } from '../../../subject/tokens.ts';
+import { InterestWatch } from '../../context/interest-watch.ts';
 import type { JetStream } from '../../local/jetstream.ts';
 import type { JetStreamClusterHost } from '../cluster-host.ts';
 import type { MetaGroup } from '../group/meta-group.ts';
 import { decodeStatsz, freeBytes, type Peer, type ReportedPeer } from './peer.ts';
 import type { RememberedPeer, RememberedPeers } from './remembered-peers.ts';
 
+const statszSubject = '$SYS.SERVER.*.STATSZ';
 /** Beyond that, the one that was silent for longest is forgotten, unless it is in the meta group. */
 export const peersMax = 10_000;
 /** Three broadcasts are missing. */
@@ -53,6 +55,8 @@ export class PeerTable {
   /** When members of the meta group were last known to be catching up. */
   private readonly behind = new Map<PeerId, number>();
   private asking: Timer | undefined;
+  private readonly listeners: InterestWatch;
+  private greeting: Timer | undefined;
   /** In the order in which they were heard last. */
   private readonly heard = new Map<PeerId, KnownPeer>();
 
@@ -64,7 +68,7 @@ export class PeerTable {
     this.self = nameHash(serverName);
     this.own = ownPeer(cluster);
     this.client = new InternalClient(deliverer, systemAccount);
-    for (const subject of ['$SYS.SERVER.*.STATSZ', this.inbox]) {
+    for (const subject of [statszSubject, this.inbox]) {
       this.client.subscribe(
         subject,
         (_subject, _reply, header, payload) => this.processStatsz(header, payload),
@@ -77,6 +81,21 @@ export class PeerTable {
         this.processLeaving(tokenAt(subject, 3)),
       );
     }
+    this.listeners = new InterestWatch(systemAccount);
+    this.listeners.watch(statszSubject, () => {
+      this.greeting ??= js.host.timers.after(0, () => this.greet());
+    });
+  }
+
+  /**
+   * A server that has restarted broadcasts as soon as a member can hear it. Until then that member takes it for gone, and if it stopped
+   * too, it would conclude that the whole cluster stops, and move none of its consumers.
+   */
+  private greet(): void {
+    this.greeting = undefined;
+    if (this.members.every((id) => this.get(id) !== undefined)) return;
+    this.client.publish(`$SYS.REQ.SERVER.${this.js.host.serverId}.STATSZ`, Buffer.alloc(0));
+    this.ask();
   }
 
   private get inbox(): string {
@@ -146,6 +165,8 @@ export class PeerTable {
 
   close(): void {
     this.asking?.clear();
+    this.listeners.close();
+    this.greeting?.clear();
     this.client.close();
   }
 

@@ -3,12 +3,12 @@ import { omitEmpty } from '../../../base/omit-empty.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
-import { pendingStatus } from '../../consumer/leader/pull-request.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
+import { hasClient } from '../../consumer/restart-pace.ts';
 import type { Stream } from '../../local/stream.ts';
 import { endedStatus } from '../../replication/consumer/known-pullers.ts';
+import { rebuildSkipList } from '../../replication/consumer/resume-skip-list.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import { continueAt, revealLoss } from './continue-reader.ts';
 import { anyEpoch, type ReaderDirectory } from './reader-directory.ts';
 import {
   isNewer,
@@ -18,8 +18,6 @@ import {
   ReaderDefinition,
   type ReaderEntry,
 } from './reader-entry.ts';
-import { isOrdered } from './reader-rules.ts';
-import type { RestartPace } from './restart-pace.ts';
 
 export interface HostParts {
   readonly cluster: Pick<ClusterContext, 'js' | 'name' | 'self' | 'changes'>;
@@ -28,7 +26,6 @@ export interface HostParts {
   readonly hosted: Map<ReaderEntry, HostedReader>;
   /** Those whose position is to be announced with the next tick. */
   readonly moved: Set<HostedReader>;
-  readonly restarts: RestartPace;
   /** Call it when there is work for the next ticks. */
   wake(): void;
 }
@@ -44,6 +41,8 @@ const most = (one: number, other: number): number =>
   Math.min(Math.max(one, other), Number.MAX_SAFE_INTEGER);
 
 export class HostedReader implements ReaderKeeper<Consumer> {
+  /** Rises when its saved entry has to be written again. A new inbox for each fetch does not count. */
+  version = 0;
   /** These two are set by `open`. */
   consumer!: Consumer;
   private entry!: ReaderEntry;
@@ -52,9 +51,6 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   private pulls: readonly Pull[];
   private phase: Phase = 'running';
   private releaseHold: (() => void) | undefined;
-  private lossAtMs: number | undefined;
-  /** The reply subjects from before a loss that have not pulled again. */
-  private interrupted: readonly Pull[] = [];
   private isMoved = false;
 
   private constructor(parts: HostParts, from: Position | undefined) {
@@ -94,7 +90,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     }
     reader.entry = entry;
     hosted.set(entry, reader);
-    if (former?.position.phase === 'running') await reader.onLoss();
+    if (former?.position.phase === 'running') await consumer.ordered?.onLoss();
     if (consumer.closed) return undefined;
     entry.position = reader.position();
     directory.announce(entry);
@@ -117,9 +113,19 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   /** After a crash, its client may be creating another reader, or has done so and left this one behind. */
   get mayBeReplaced(): boolean {
-    const { lossAtMs, consumer } = this;
+    const { consumer } = this;
+    const lossAtMs = consumer.ordered?.lossAtMs;
     if (lossAtMs === undefined) return false;
     return consumer.steadyMs - lossAtMs < replacingMs || consumer.leader?.push?.active === false;
+  }
+
+  get hasOrderedClient(): boolean {
+    return this.consumer.ordered !== undefined && hasClient(this.consumer);
+  }
+
+  /** Its client is taking a list of keys, which only this server can complete. */
+  get isListing(): boolean {
+    return this.consumer.firstValues !== undefined && hasClient(this.consumer);
   }
 
   private position(): Position {
@@ -142,15 +148,23 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     hosted.delete(this.entry);
     this.entry = { ...this.entry, definition, position: this.position() };
     hosted.set(this.entry, this);
+    this.version++;
     directory.announce(this.entry);
   }
 
   // ---- what its consumer says ----
 
   begin(consumer: Consumer): Promise<void> | undefined {
-    if (this.from === undefined) return undefined;
+    const { from } = this;
+    if (from === undefined) return undefined;
+    const { state, ordered } = consumer;
     this.releaseHold = consumer.hold();
-    return continueAt(consumer, this.from);
+    consumer.startAt({ sequence: from.nextSequence, skipList: null, resume: 0 });
+    state.deliveredStream = state.floorStream = from.deliveredStream;
+    state.deliveredConsumer = state.floorConsumer = from.deliveredConsumer;
+    for (const [reply, messages, bytes] of from.pulls.slice(-1))
+      ordered?.expectPulls(reply, { messages, bytes });
+    return rebuildSkipList(consumer, from.listThrough);
   }
 
   onChanged(): void {
@@ -162,24 +176,11 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   /** A successor must know where the client waits, so a new reply subject is announced at once. */
   onRequest({ reply, left, bytesLeft }: WaitingRequest): void {
     const [, messages = 0, bytes = 0] = this.pulls.find(([known]) => known === reply) ?? [];
-    if (this.interrupted.length > 0)
-      this.clearCount(reply, most(left, messages), most(bytesLeft, bytes));
     if (left <= messages && bytesLeft <= bytes) return;
     const others = this.pulls.filter(([known]) => known !== reply).slice(1 - pullsMax);
     this.pulls = [...others, [reply, most(left, messages), most(bytesLeft, bytes)]];
+    if (this.pulls.length === 1 || messages > 0) this.version++;
     this.announcePosition();
-  }
-
-  /**
-   * JavaScript's `consume()` keeps its count of requested messages when it starts again, and would ask its new consumer for none.
-   * This is the only status that clears the count without causing another request. A single fetch would fail on it, but that does not
-   * pull twice with one reply subject.
-   */
-  private clearCount(reply: string, messages: number, bytes: number): void {
-    const { interrupted, consumer } = this;
-    this.interrupted = interrupted.filter(([known]) => known !== reply);
-    if (this.interrupted.length === interrupted.length) return;
-    consumer.leader?.sendStatus(reply, pendingStatus(409, 'Batch Completed', { messages, bytes }));
   }
 
   onStopped(deleted: boolean): void {
@@ -199,20 +200,6 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     const { deliver_subject } = this.consumer.config;
     if (deliver_subject) return subjects.has(wireSubject(deliver_subject));
     return this.pulls.some(([reply]) => subjects.has(reply));
-  }
-
-  /** Call it when deliveries may not have reached the client. Never rejects. */
-  async onLoss(): Promise<void> {
-    const { consumer } = this;
-    this.lossAtMs = consumer.steadyMs;
-    if (!isOrdered(consumer.name, consumer.config)) return;
-    this.interrupted = this.pulls;
-    const release = consumer.hold();
-    const isRevealed = await revealLoss(consumer).catch((error) => consumer.complain(error));
-    if (isRevealed === true) this.onChanged();
-    if (consumer.count.reported > 0 && !consumer.closed)
-      this.parts.restarts.add(consumer, isRevealed === true);
-    release();
   }
 
   hold(): void {
@@ -251,9 +238,8 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   // ---- the end ----
 
-  /** Stops its deliveries. The last of them may not arrive any more, so the position does not count as final. */
-  lastEntry(): ReaderEntry {
-    this.hold();
+  /** Its position does not count as final, because the last deliveries may not arrive, and more may follow. */
+  savedEntry(): ReaderEntry {
     return { ...this.entry, position: { ...this.position(), phase: 'running' } };
   }
 

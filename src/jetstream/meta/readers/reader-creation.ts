@@ -10,23 +10,24 @@ import type { PeerId } from '../../../raft/words.ts';
 import type { ApiCall, ApiResponse } from '../../api/api-call.ts';
 import type { ConsumerCreateRequest } from '../../api/catalog.ts';
 import { setConsumerLevel } from '../../config/asset-metadata.ts';
-import { consumersMax, type Neighbour } from '../../config/check-consumer-capacity.ts';
+import type { Neighbour } from '../../config/check-consumer-capacity.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import type { ConsumerRules } from '../../config/consumer-rules.ts';
 import { allowsStaleReads } from '../../config/feature-keys.ts';
 import { reportedInfo } from '../../consumer/reported-info.ts';
+import { restartPace } from '../../consumer/restart-pace.ts';
 import { consumerRules } from '../../context/account-tiers.ts';
 import type { Requester } from '../../context/requester.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { LeftToSuccessor } from '../../errors/leadership-lost.ts';
 import { checkConsumerRequest } from '../../local/add-consumer.ts';
 import type { Stream } from '../../local/stream.ts';
+import { confirmLead } from '../../stream/confirm-lead.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { accountOf, type StreamAssignment } from '../group/assignment.ts';
 import { targetPeers } from '../place/peer-sets.ts';
 import { HostedReader, type HostParts } from './hosted-reader.ts';
 import { ReaderDefinition, scopeOf } from './reader-entry.ts';
-import { confirmLead, type ReaderQuestions } from './reader-questions.ts';
+import type { ReaderQuestions } from './reader-questions.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -76,7 +77,7 @@ export class ReaderCreation {
     opening.set(name, { name, config, done });
     return done.finally(() => {
       opening.delete(name);
-      this.parts.restarts.onCreated();
+      restartPace(stream.host).onCreated();
     });
   }
 
@@ -91,25 +92,22 @@ export class ReaderCreation {
     return checkConsumerRequest(request, {
       rules,
       known: () => undefined,
-      neighbours: () => this.neighbours(assignment, stream, rules),
+      neighbours: () => this.neighbours(assignment, stream),
+      count:
+        this.cluster.meta.proposed.consumerCount(account.name, stream.name) +
+        this.parts.directory.of(assignment).size +
+        (this.opening.get(stream)?.size ?? 0),
       hasInterest: (subject) => account.client.hasInterest(subject),
       streams: () => account.configs(),
     });
   }
 
-  /** Only limits ask for them, so there are none while no limit is near. */
-  private neighbours(
-    assignment: StreamAssignment,
-    stream: Stream,
-    rules: ConsumerRules,
-  ): Neighbour[] {
+  private neighbours(assignment: StreamAssignment, stream: Stream): Neighbour[] {
     const { directory, hosted } = this.parts;
     const { proposed } = this.cluster.meta;
     const account = accountOf(assignment);
     const readers = directory.of(assignment);
     const opening = this.opening.get(stream) ?? new Map<string, Opening>();
-    const count = proposed.consumerCount(account, stream.name) + readers.size + opening.size;
-    if (Object.values(consumersMax(rules)).every((most) => most <= 0 || count < most)) return [];
     return [
       ...proposed.consumers(account, stream.name),
       ...[...opening.values()].filter(({ name }) => !readers.has(name)),
@@ -189,7 +187,7 @@ export class ReaderCreation {
     const info = { ...reportedInfo(consumer) };
     const awaitsPulls = !consumer.settings.push && requester.client.server !== js.host.serverName;
     await Promise.all([
-      this.questions.whenKnown(assignment),
+      this.questions.whenKnown(assignment, reader, requester),
       awaitsPulls ? responses.whenAnnounced(requester) : undefined,
     ]);
     if (consumer.isPaused) consumer.events.paused(true, consumer.config.pause_until);
@@ -203,7 +201,7 @@ export class ReaderCreation {
     const definition = ReaderDefinition.decode(order.reader);
     const assignment = definition && this.parts.directory.streamOf(definition.scope);
     const stream = assignment && assets.of(assignment)?.stream;
-    if (!definition || !assignment || !stream || !(await this.reach(stream, order)))
+    if (!definition || !assignment || !stream || !(await this.isLevel(stream, order)))
       return { isRefused: true };
     const { client, subject, reply } = objectOf(order.requester);
     const requester = {
@@ -217,18 +215,13 @@ export class ReaderCreation {
   }
 
   /** Resolves with whether this replica has all that the leader had when it got the request. */
-  private async reach(stream: Stream, order: Json): Promise<boolean> {
+  private async isLevel(stream: Stream, order: Json): Promise<boolean> {
     const { replica } = stream;
     if (replica === undefined || this.cluster.isStopped || replica.state !== 'sound') return false;
     const { group } = replica;
     if (group.name !== order.group || group.core.term !== order.term) return false;
-    const isThere = (): boolean =>
-      group.applied >= countOf(order.index) &&
-      stream.store.state().lastSequence >= countOf(order.lastSequence);
-    if (isThere()) return true;
-    // A follower applies at once while a read waits.
-    void replica.caughtUp();
-    return group.changes.until(isThere, catchUpMs);
+    const point = { index: countOf(order.index), lastSequence: countOf(order.lastSequence) };
+    return replica.reach(point, catchUpMs);
   }
 }
 

@@ -37,7 +37,7 @@ export interface DirectoryListener {
 
 /** A removal with this epoch holds wherever the reader runs by now. */
 export const anyEpoch = Number.MAX_SAFE_INTEGER;
-/** So many removed readers are remembered, so that a server which has missed a removal does not bring the reader back. */
+/** At least so many removed readers are remembered, so that a server which has missed a removal does not bring the reader back. */
 const removedMax = 16_384;
 const listPiece = { entries: 256, pauseMs: 2 } as const;
 const listTicks = 4;
@@ -51,7 +51,8 @@ export class ReaderDirectory {
   readonly scopes = new Map<string, Map<string, ReaderEntry>>();
   private readonly cluster: ClusterView;
   private readonly listener: DirectoryListener;
-  private readonly removed = new Set<string>();
+  /** The older half is dropped as a whole, because taking the first of a large set again and again is slow. */
+  private removed = { recent: new Set<string>(), older: new Set<string>() };
   /** The lists that are arriving, with the entries that they have to confirm. */
   private readonly arriving = new WeakMap<Sender, { gaps: number; before: ReaderEntry[] }>();
   private readonly askedAtTick = new WeakMap<Sender, number>();
@@ -186,7 +187,8 @@ export class ReaderDirectory {
 
   private acceptsOffer({ definition, host, run }: ReaderEntry): boolean {
     const { channel } = this;
-    if (run === channel.run || this.removed.has(idOf(definition))) {
+    const wasRemoved = Object.values(this.removed).some((ids) => ids.has(idOf(definition)));
+    if (run === channel.run || wasRemoved) {
       channel.send(['forget', definition.scope, definition.name, run]);
       return false;
     }
@@ -258,8 +260,7 @@ export class ReaderDirectory {
   }
 
   private noteRemoved(id: string): void {
-    const { removed } = this;
-    if (removed.size >= removedMax) removed.delete(removed.values().next().value!);
-    removed.add(id);
+    const { recent } = this.removed;
+    if (recent.add(id).size >= removedMax) this.removed = { recent: new Set(), older: recent };
   }
 }

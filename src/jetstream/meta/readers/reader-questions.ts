@@ -3,7 +3,8 @@ import { type Json, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
-import type { StreamContext } from '../../stream/stream-context.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
+import type { Requester } from '../../context/requester.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import type { ReaderChannel } from './reader-channel.ts';
@@ -14,11 +15,6 @@ type Answer = (question: Json) => object | Promise<object>;
 const subjectOf = (peer: PeerId): string => `$JSC.TNATSD.READERS.${peer}`;
 /** How long a response waits for a server that hangs. */
 const knownMs = 1000;
-
-/** Resolves with whether this server still leads the stream, and has all that the stream has acknowledged. */
-export function confirmLead({ replica, leads }: StreamContext): Promise<boolean> {
-  return new Promise((resolve) => (replica ? replica.passBarrier(resolve) : resolve(leads)));
-}
 
 export class ReaderQuestions {
   /** By the kind of question. Any other gets an empty response. */
@@ -63,10 +59,18 @@ export class ReaderQuestions {
     await Promise.all(others.map((peer) => this.ask(peer, {}, knownMs)));
   }
 
-  /** The same for the servers that respond about names: the meta leader and the leader of the stream. */
-  whenKnown(stream: StreamAssignment): Promise<void> {
+  /**
+   * The same for the servers that respond about names: the meta leader and the leader of the stream. Nothing is waited for if the
+   * reader is private to a client of this server, because that client's next request travels behind the announcement.
+   */
+  whenKnown(
+    stream: StreamAssignment,
+    { consumer }: { readonly consumer: Consumer },
+    { client }: Requester,
+  ): Promise<void> {
     const { meta, assets } = this.cluster;
+    const isPrivate = consumer.ordered !== undefined && client.server === consumer.host.serverName;
     const leader = assets.of(stream)?.stream.replica?.group.core.leader ?? '';
-    return this.whenKnownTo([meta.group.core.leader, leader]);
+    return this.whenKnownTo(isPrivate ? [] : [meta.group.core.leader, leader]);
   }
 }

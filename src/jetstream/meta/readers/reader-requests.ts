@@ -42,6 +42,9 @@ type ClusterView = Pick<
 /** Returns what to call when the request waits no longer, or undefined if too many wait already. */
 type CountWait = (request: ApiRequest) => (() => void) | undefined;
 
+/** For a request that has been decoded already. */
+const decodedCreate: ApiHandler = { ...consumerCreate, before() {} };
+
 interface Asked {
   readonly handler: ApiHandler;
   readonly request: ApiRequest;
@@ -91,7 +94,7 @@ export class ReaderRequests {
       const stream = meta.applied.stream(account, decoded.stream);
       if (stream === undefined || decoded.config.direct) return undefined;
       const name = decoded.name || nameFor(request, request.client?.server ?? '');
-      return { handler: consumerCreate, request, stream, name, creation: { ...decoded, name } };
+      return { handler: decodedCreate, request, stream, name, creation: { ...decoded, name } };
     } catch (error) {
       if (error instanceof ApiError) return undefined;
       throw error;
@@ -254,7 +257,7 @@ export class ReaderRequests {
     if (handler === consumerDelete) {
       const deleteConsumer = async (): Promise<ApiResponse> => {
         await reader.delete();
-        await questions.whenKnown(stream);
+        await questions.whenKnown(stream, reader, call.requester);
         return { success: true };
       };
       return handler.handle(call, { ...localCatalog, deleteConsumer });

@@ -1,6 +1,6 @@
 /**
  * Readers: the ephemeral consumers without acknowledgements with which clients watch, list and read in order. They have no assignment
- * and no file. README.md in this folder says how they work. This file connects the parts, and looks after them four times a second
+ * and no file of their own. README.md in this folder says how they work. This file connects the parts, and looks after them four times a second
  * while there are any.
  */
 import { parseObject, textOf } from '../../../base/foreign-json.ts';
@@ -8,6 +8,7 @@ import { JsonText } from '../../../base/go-json.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { Listed } from '../../api/catalog.ts';
 import { listedInfo } from '../../consumer/reported-info.ts';
+import { restartPace } from '../../consumer/restart-pace.ts';
 import type { ClusterContext, ReaderList } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { accountOf, type StreamAssignment } from '../group/assignment.ts';
@@ -17,18 +18,19 @@ import { ReaderCreation } from './reader-creation.ts';
 import { ReaderDirectory } from './reader-directory.ts';
 import type { ReaderDefinition, ReaderEntry } from './reader-entry.ts';
 import { ReaderQuestions } from './reader-questions.ts';
-import { RestartPace } from './restart-pace.ts';
-import { saveReaders, takeSavedReaders } from './saved-readers.ts';
+import { SavedReaders } from './saved-readers.ts';
 import { Takeovers } from './takeovers.ts';
 
 /** The ticks go on for this long after the last reader, so that other servers notice a removal that they have missed. */
 const idleTicksMax = 20;
 /** An unhosted reader is offered again at this interval, and the readers of an unknown stream are dropped after it. */
 const slowTicks = 8;
+/** For so long after a start, the file keeps its readers while they wait for a host. */
+const restoredTicksMax = 120;
 const offersMax = 2048;
 const infoMs = 4000;
-/** How long a server that stops waits for its next reader to move, and for all of them. */
-const leaveMs = { next: 1000, all: 10_000 } as const;
+/** How long a server that stops waits for its next reader to move, for lists of keys to end, and for all readers. */
+const leaveMs = { next: 1000, lists: 5000, all: 10_000 } as const;
 
 export class Readers implements ClusterPart, ReaderList, HostParts {
   readonly cluster: ClusterContext;
@@ -37,7 +39,9 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   readonly creation: ReaderCreation;
   readonly hosted = new Map<ReaderEntry, HostedReader>();
   readonly moved = new Set<HostedReader>();
-  readonly restarts: RestartPace;
+  private readonly saved: SavedReaders;
+  /** The saved readers, until all have a host or are gone. */
+  private restored: ReaderEntry[] = [];
   private readonly takeovers: Takeovers;
   private timer: Timer | undefined;
   private ticks = 0;
@@ -58,7 +62,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
       },
       onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
     });
-    this.restarts = new RestartPace(cluster.js.host.timers);
+    this.saved = new SavedReaders(cluster.js);
     this.questions = new ReaderQuestions(cluster, this.directory.channel);
     this.creation = new ReaderCreation(cluster, this, this.questions);
     this.takeovers = new Takeovers(cluster, this, this.questions);
@@ -70,7 +74,8 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   }
 
   async open(): Promise<void> {
-    for (const entry of await takeSavedReaders(this.cluster.js)) this.directory.set(entry);
+    this.restored = await this.saved.open();
+    for (const entry of this.restored) this.directory.set(entry);
   }
 
   start(): void {
@@ -84,10 +89,8 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     const own = [...scopes.values()].flatMap((entries) =>
       [...entries.values()].filter(({ host }) => host === this.cluster.self),
     );
-    return saveReaders(
-      this.cluster.js,
-      own.map((entry) => this.hosted.get(entry)?.lastEntry() ?? entry),
-    );
+    for (const reader of this.hosted.values()) reader.hold();
+    return this.saved.close(own.map((entry) => this.hosted.get(entry)?.savedEntry() ?? entry));
   }
 
   get isEmpty(): boolean {
@@ -151,7 +154,8 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   onRouteClosed(interest: ReadonlyMap<string, ReadonlySet<string>>): void {
     for (const reader of this.hosted.values()) {
       const subjects = interest.get(reader.consumer.account.name);
-      if (subjects !== undefined && reader.deliversTo(subjects)) void reader.onLoss();
+      if (subjects !== undefined && reader.deliversTo(subjects))
+        void reader.consumer.ordered?.onLoss();
     }
     if (!this.isEmpty) this.lookSoon();
   }
@@ -168,6 +172,9 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
       for (const entry of entries.values()) if (hosted.has(entry)) return true;
       return false;
     };
+    const isListing = (): boolean => [...hosted.values()].some((reader) => reader.isListing);
+    await changes.until(() => !isListing(), leaveMs.lists);
+    takeovers.awaitsLists = false;
     while ([...directory.scopes].some(canMove) && js.host.clock.monotonicMs() < endMs) {
       const { size } = hosted;
       this.lookSoon();
@@ -176,7 +183,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   }
 
   stop(): void {
-    this.restarts.stop();
+    restartPace(this.cluster.js.host).stop();
     this.timer?.clear();
   }
 
@@ -196,10 +203,19 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     const isSlow = ++this.ticks % slowTicks === 0;
     if (isSlow) this.dropUnknown();
     this.look(isSlow);
+    this.saveLasting();
+    // A list of keys may have ended.
+    if (this.takeovers.isLeaving) this.cluster.changes.notify();
     this.idleTicks = this.isEmpty ? this.idleTicks + 1 : 0;
     if (this.idleTicks < idleTicksMax) return;
     this.timer?.clear();
     this.timer = undefined;
+  }
+
+  private saveLasting(): void {
+    this.restored = this.restored.filter((one) => this.directory.get(one.definition) === one);
+    if (this.restored.length === 0 || this.ticks > restoredTicksMax)
+      this.saved.look(this.hosted.values());
   }
 
   private lookSoon(): void {

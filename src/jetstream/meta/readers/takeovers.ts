@@ -6,12 +6,13 @@ import { mapConcurrently } from '../../../base/concurrently.ts';
 import { errorText } from '../../../base/error-text.ts';
 import { turnsOfAccount } from '../../../platform/work-turns.ts';
 import type { Stream } from '../../local/stream.ts';
+import { confirmLead } from '../../stream/confirm-lead.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { accountOf, type StreamAssignment } from '../group/assignment.ts';
 import { targetPeers, without } from '../place/peer-sets.ts';
 import { HostedReader, type HostParts } from './hosted-reader.ts';
 import type { ReaderEntry } from './reader-entry.ts';
-import { confirmLead, type ReaderQuestions } from './reader-questions.ts';
+import type { ReaderQuestions } from './reader-questions.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -25,6 +26,8 @@ const retryMs = 1000;
 export class Takeovers {
   /** This server is about to stop. */
   isLeaving = false;
+  /** There is still time for lists of keys to end before their readers move. */
+  awaitsLists = true;
   private readonly cluster: ClusterView;
   private readonly parts: HostParts;
   private readonly questions: ReaderQuestions;
@@ -118,13 +121,20 @@ export class Takeovers {
       this.isLeaving ||
       peers.table.isLeaving(self) ||
       !targetPeers(assignment.group).includes(self) ||
-      !replica.rights.leads ||
-      replica.isTooStale ||
-      peers.table.isBehind(self);
+      this.lags(assignment);
     return isUnfit && this.parts.directory.channel.isReachable(leader);
   }
 
-  async giveUp(assignment: StreamAssignment, readers: readonly HostedReader[]): Promise<void> {
+  private lags(assignment: StreamAssignment): boolean {
+    const { self, assets, peers } = this.cluster;
+    const replica = assets.of(assignment)?.stream.replica;
+    return replica?.rights.leads !== true || replica.isTooStale || peers.table.isBehind(self);
+  }
+
+  async giveUp(assignment: StreamAssignment, all: readonly HostedReader[]): Promise<void> {
+    const mayWait = this.awaitsLists && !this.lags(assignment);
+    const readers = mayWait ? all.filter((reader) => !reader.isListing) : all;
+    if (readers.length === 0) return;
     for (const reader of readers) reader.hold();
     // The successor's first deliveries must not overtake the last ones of this server.
     await this.roundTrip(assignment);

@@ -5,14 +5,15 @@
  * A leader passes its read barrier, and a follower asks the leader for its last sequence. Callers that come meanwhile share the next
  * question.
  */
+import { confirmLead } from '../../stream/confirm-lead.ts';
 import type { StreamContext, StreamMembership } from '../../stream/stream-context.ts';
 import { readsWaitingMax } from './read-barrier.ts';
 
 type Done = (isCurrent: boolean) => void;
 
 export interface AcknowledgedWaitParts {
-  readonly stream: Pick<StreamContext, 'leads' | 'closed' | 'store' | 'host'>;
-  readonly replica: Pick<StreamMembership, 'group' | 'passBarrier'>;
+  readonly stream: Pick<StreamContext, 'leads' | 'closed' | 'host'>;
+  readonly replica: Pick<StreamMembership, 'group' | 'passBarrier' | 'reach'>;
   /** Resolves with undefined if no leader responds. */
   lastSequenceOfLeader(): Promise<number | undefined>;
 }
@@ -48,13 +49,10 @@ export class AcknowledgedWait {
 
   private async reachLeader(): Promise<boolean> {
     const { stream, replica } = this.parts;
-    if (stream.leads && (await new Promise<boolean>((read) => replica.passBarrier(read))))
-      return true;
+    if (stream.leads && (await confirmLead({ replica, leads: true }))) return true;
     if (stream.leads || stream.closed) return false;
     replica.group.onNeeded();
-    const last = await this.parts.lastSequenceOfLeader();
-    if (last === undefined) return false;
-    const isThere = (): boolean => !stream.closed && stream.store.state().lastSequence >= last;
-    return replica.group.changes.until(isThere, catchUpMsMax);
+    const lastSequence = await this.parts.lastSequenceOfLeader();
+    return lastSequence !== undefined && replica.reach({ lastSequence }, catchUpMsMax);
   }
 }

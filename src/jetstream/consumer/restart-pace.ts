@@ -1,25 +1,32 @@
 /**
- * After a crash, ordered clients replace their readers as soon as they get a message. Thousands at once would make their requests time
+ * After a crash or a lost connection, ordered clients replace their readers as soon as they get a message. Thousands at once would make their requests time
  * out, and each retry would leave a reader behind. So only some are let go at a time, and the next ones when those are replaced.
  */
-import type { Timer, Timers } from '../../../platform/clock.ts';
-import type { Consumer } from '../../consumer/consumer.ts';
+import type { Timer, Timers } from '../../platform/clock.ts';
+import type { JetStreamHost } from '../context/jetstream-host.ts';
+import type { ConsumerContext } from './consumer-context.ts';
+import type { ConsumerLeader } from './leader/consumer-leader.ts';
+
+export type PacedConsumer = Pick<
+  ConsumerContext,
+  'stream' | 'keeper' | 'closed' | 'steadyMs' | 'hold'
+> & { readonly leader: ConsumerLeader | undefined };
 
 const windowSize = 64;
 const stepMs = 20;
 /** Of the waiting readers, so many are looked at in one step. */
 const looksMax = 1024;
-/** How long a reader keeps its place, if its client has to replace it, and if it only may. */
-const placeMs = { certain: 5000, possible: 100 } as const;
+/** How long a reader keeps its place if its client has to replace it, if it only may, and after its client has left it. */
+const placeMs = { certain: 5000, possible: 100, left: 250 } as const;
 
-const hasClient = ({ leader }: Consumer): boolean =>
+export const hasClient = ({ leader }: Pick<PacedConsumer, 'leader'>): boolean =>
   leader?.push?.active === true || (leader?.pull?.waiting.size ?? 0) > 0;
 
 export class RestartPace {
   private readonly timers: Timers;
-  private readonly waiting = new Map<Consumer, { release(): void; ms: number }>();
+  private readonly waiting = new Map<PacedConsumer, { release(): void; ms: number }>();
   /** With the time at which each loses its place. */
-  private readonly going = new Map<Consumer, number>();
+  private readonly going = new Map<PacedConsumer, number>();
   private timer: Timer | undefined;
 
   constructor(timers: Timers) {
@@ -27,7 +34,7 @@ export class RestartPace {
   }
 
   /** Holds the consumer's deliveries until it has a client and a place. */
-  add(consumer: Consumer, isCertain: boolean): void {
+  add(consumer: PacedConsumer, isCertain: boolean): void {
     if (this.waiting.has(consumer)) return;
     const ms = isCertain ? placeMs.certain : placeMs.possible;
     this.waiting.set(consumer, { release: consumer.hold(), ms });
@@ -43,9 +50,13 @@ export class RestartPace {
   private step(): void {
     const { waiting, going } = this;
     for (const [consumer, untilMs] of going) {
-      // Only the leader of the stream sees the new reader.
-      const isReplaced = consumer.closed && !consumer.stream.leads;
-      if (isReplaced || consumer.steadyMs >= untilMs) going.delete(consumer);
+      const { keeper, stream, closed, steadyMs } = consumer;
+      // In a cluster, the leader of the stream sees the new reader.
+      const seesNew = keeper !== undefined && stream.leads;
+      if ((closed && !seesNew) || steadyMs >= untilMs) going.delete(consumer);
+      // Not every client deletes the reader that it replaces.
+      else if (!seesNew && !hasClient(consumer))
+        going.set(consumer, Math.min(untilMs, steadyMs + placeMs.left));
     }
     let looks = Math.min(waiting.size, looksMax);
     for (const [consumer, one] of waiting) {
@@ -65,4 +76,12 @@ export class RestartPace {
     this.timer?.clear();
     this.timer = undefined;
   }
+}
+
+const paceOf = new WeakMap<JetStreamHost, RestartPace>();
+
+export function restartPace(host: JetStreamHost): RestartPace {
+  let pace = paceOf.get(host);
+  if (pace === undefined) paceOf.set(host, (pace = new RestartPace(host.timers)));
+  return pace;
 }

@@ -1,0 +1,61 @@
+/** A watch or an ordered consumer whose connection breaks while its server goes on. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
+import { OrderedReader } from '../replication/ordered-reader.ts';
+import { addConsumer } from '../replication/peers-world.ts';
+
+async function start(replicas: number) {
+  const cluster = await (replicas > 1 ? SimJsCluster.start() : SimJsCluster.alone());
+  const client = cluster.client();
+  await client.api('STREAM.CREATE.S', { name: 'S', subjects: ['S.*'], num_replicas: replicas });
+  await client.store('S.a');
+  return { cluster, client };
+}
+
+for (const replicas of [1, 3]) {
+  for (const mode of ['push', 'pull'] as const) {
+    for (const how of ['closes', 'stays open']) {
+      test(`a ${mode} reader with ${replicas} replicas gets the last change that was lost with a connection that ${how}`, async () => {
+        const { cluster, client } = await start(replicas);
+        const options = { stream: 'S', id: 'R', mode };
+        const one = await OrderedReader.start(cluster, cluster.nodes[0]!, options);
+        await cluster.sleep(100);
+        one.goDeaf();
+        await client.store('S.a');
+        await cluster.sleep(100);
+        assert.deepEqual(one.sequences, [1]);
+        await one.reconnect(cluster.nodes.at(-1)!, how === 'closes');
+        await cluster.sleep(500);
+        assert.deepEqual(one.sequences, [1, 2]);
+        for (let i = 0; i < 3; i++) await client.store('S.a');
+        await cluster.sleep(100);
+        assert.deepEqual([one.sequences, one.restarts], [[1, 2, 3, 4, 5], 1]);
+      });
+    }
+  }
+}
+
+test('a pull request is ended if its client subscribes again and does not repeat it', async () => {
+  const { cluster, client } = await start(1);
+  const config = { name: 'R_1', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
+  await addConsumer(client, 'S', config);
+  const got = client.collect('inbox');
+  client.publish('$JS.API.CONSUMER.MSG.NEXT.S.R_1', { batch: 10, expires: 30e9 }, {}, 'inbox');
+  await cluster.sleep(100);
+  cluster.client().collect('inbox');
+  await cluster.sleep(1100);
+  assert.equal(got.length, 2);
+  assert.match(got[1]!.header, /408 Request Timeout\r\nNats-Pending-Messages: 10\r/);
+});
+
+test('a consumer that is not ordered repeats nothing for a client that comes back', async () => {
+  const { cluster, client } = await start(1);
+  const unsubscribe = client.subscribe('plain', () => {});
+  await addConsumer(client, 'S', { name: 'R', ack_policy: 'none', deliver_subject: 'plain' });
+  await cluster.sleep(100);
+  unsubscribe();
+  const got = client.collect('plain');
+  await cluster.sleep(500);
+  assert.deepEqual(got, []);
+});

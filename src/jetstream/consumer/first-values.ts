@@ -12,13 +12,13 @@ import type { StoreSnapshot } from '../../store/stream-store.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import type { ConsumerContext } from './consumer-context.ts';
-import { hasClient, type PacedConsumer } from './restart-pace.ts';
+import { hasClient, type Served } from './has-client.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
   'host' | 'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'count' | 'complain'
 > &
-  Pick<PacedConsumer, 'leader'>;
+  Served;
 
 /** A snapshot keeps blocks on the disk, so it ends when its client has taken nothing for this long, and is gone. */
 export const firstValuesIdleMs = 60_000;

@@ -5,6 +5,7 @@
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { ConsumerContext } from './consumer-context.ts';
+import { hasClient } from './has-client.ts';
 import type { ConsumerLeader } from './leader/consumer-leader.ts';
 
 export type PacedConsumer = Pick<
@@ -18,9 +19,6 @@ const stepMs = 20;
 const looksMax = 1024;
 /** How long a reader keeps its place if its client has to replace it, if it only may, and after its client has left it. */
 const placeMs = { certain: 5000, possible: 100, left: 250 } as const;
-
-export const hasClient = ({ leader }: Pick<PacedConsumer, 'leader'>): boolean =>
-  leader?.push?.active === true || (leader?.pull?.waiting.size ?? 0) > 0;
 
 export class RestartPace {
   private readonly timers: Timers;

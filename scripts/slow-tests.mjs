@@ -84,6 +84,8 @@ export const slowTests = [
   'sim/replication/readers.test.ts',
   'test/replication/readers.test.ts',
   'jetstream/first-values.test.ts',
+  'replication/returning-server.test.ts',
+  'jetstream/returning-clients.test.ts',
   'maintenance/many-watchers.test.ts',
   'test/replication/sleep.test.ts',
   'test/rights/rights.test.ts',

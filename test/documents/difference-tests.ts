@@ -299,6 +299,8 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['After an unplanned change of leader', 'test/replication/consumers.test.ts', 'a deposed leader tells the pull requests that its group has not heard of'],
   ['A server that stops moves consumers', 'test/replication/departure.test.ts', 'a watcher gets each message once and in order while it moves'],
   ['[Watchers and ordered consumers](WATCHERS.md) have no', 'test/replication/readers.test.ts', 'a thousand readers add no meta entry and no file'],
+  ['When the client of a watch or', 'test/jetstream/returning-clients.test.ts', 'a ${mode} reader with ${replicas} replicas gets the last change that was lost with a connection that ${how}'],
+  ['Ephemeral consumers without acknowledgements have', 'test/replication/readers.test.ts', 'the default limit of consumers does not count readers, unless somebody has set it'],
   ['Another replica continues a watcher', 'test/replication/readers.test.ts', 'a ${mode} reader goes on within a second after a ${how} of its server'],
   ['An ephemeral consumer with one replica', 'test/replication/readers.test.ts', 'an ephemeral consumer with acknowledgements is not found after a crash, and a durable one is kept'],
   ['A list of keys has those', 'test/jetstream/first-values.test.ts', 'a list has a key whose whole history is overwritten before its turn'],

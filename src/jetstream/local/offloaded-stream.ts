@@ -19,6 +19,7 @@ import { localBytesOf, offloadIdOf, wantsOffload } from '../config/offload-keys.
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { JetStreamContext } from '../context/jetstream-context.ts';
 import { ownerFile } from '../context/owner-file.ts';
+import { confirmLead } from '../stream/confirm-lead.ts';
 import type { OffloadCapacity } from '../stream/offload-pace.ts';
 import type { StreamMembership } from '../stream/stream-context.ts';
 import { DiskBudget, type DiskPool } from './disk-budget.ts';
@@ -393,10 +394,7 @@ export class OffloadedStream implements OffloadOwner {
 
   confirmLeader(): Promise<boolean> {
     const { replica } = this.stream;
-    const leads = this.role === 'leader';
-    return new Promise((resolve) =>
-      leads && replica ? replica.passBarrier(resolve) : resolve(leads),
-    );
+    return this.role === 'leader' ? confirmLead({ replica, leads: true }) : Promise.resolve(false);
   }
 
   describe(): Buffer {

@@ -36,6 +36,7 @@ type ConsumerView = Pick<
   | 'stream'
   | 'name'
   | 'config'
+  | 'keeper'
   | 'settings'
   | 'state'
   | 'marks'
@@ -52,6 +53,8 @@ const noPayload = Buffer.alloc(0);
 /** Bytes that may be on the way to the receiver. */
 const windowMax = 32 * 1024 * 1024;
 const windowStart = windowMax / 16;
+/** Most readers end before they have sent so much, so only then do other servers hear of their subjects of flow control. */
+const listenFromBytes = windowStart / 32;
 /** How often it asks whether somebody listens behind a gateway, as in nats-server. */
 const pollBeyondMs = 1000;
 /** With acknowledgement by flow control, the receiver is asked this long after the last delivery, whatever the heartbeat is. */
@@ -78,6 +81,7 @@ export class PushTarget {
   private unanswered = 0;
   private asked = '';
   private askedBytes = 0;
+  private hearsAnswers = false;
   /** The message that waits for the rate limit, and until when. */
   private pacedSequence = 0;
   private pacedUntilMs = 0;
@@ -99,8 +103,7 @@ export class PushTarget {
     this.subject = settings.deliverSubject;
     if (settings.flowControl) {
       this.window = windowStart;
-      this.listen(`$JS.FC.${oldNames(consumer)}.*`);
-      this.listen(`$JS.FC.${newNames(consumer)}.*`);
+      if (consumer.keeper === undefined) this.listenForAnswers();
     }
     this.listen(`$JS.API.CONSUMER.MSG.NEXT.${oldNames(consumer)}`);
     this.hasLocalInterest = account.interest.watch(this.subject, this.onInterest, this.group);
@@ -147,6 +150,12 @@ export class PushTarget {
     this.lastSentMs = notedMs - countOf(note.quietMs);
     this.beatTimer?.clear();
     this.armBeat(Math.max(1, this.lastSentMs + settings.heartbeatMs - steadyMs));
+  }
+
+  private listenForAnswers(): void {
+    this.hearsAnswers = true;
+    this.listen(`$JS.FC.${oldNames(this.consumer)}.*`);
+    this.listen(`$JS.FC.${newNames(this.consumer)}.*`);
   }
 
   private listen(subject: string): void {
@@ -272,6 +281,7 @@ export class PushTarget {
   /** The delivery is entered into the state: ask for an answer when it is time. */
   afterDelivery(): void {
     if (this.window === 0) return;
+    if (!this.hearsAnswers && this.unanswered > listenFromBytes) this.listenForAnswers();
     const { state, settings, host } = this.consumer;
     if (state.policy === 'flow_control' && settings.heartbeatMs > askAfterMs)
       this.askTimer ??= host.timers.after(askAfterMs, this.askIfQuiet);

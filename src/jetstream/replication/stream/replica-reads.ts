@@ -1,10 +1,10 @@
 /** Decides when a replica may answer reads, and lets them wait for the writes that a client may already know of. */
 
 import type { Timer } from '../../../platform/clock.ts';
-import { Waits } from '../../../platform/waits.ts';
 import { allowsStaleReads } from '../../config/feature-keys.ts';
 import type { ReplicaRights } from '../../context/replica-state.ts';
 import type { Stream } from '../../local/stream.ts';
+import type { LogPoint } from '../../stream/stream-context.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { AcknowledgedWait } from './acknowledged-wait.ts';
 import { ReadBarrier } from './read-barrier.ts';
@@ -17,12 +17,11 @@ export interface ReadsHost {
   readonly isEnding: boolean;
   readonly parts: { readonly lastSequenceOfLeader: () => Promise<number | undefined> };
   passBarrier(read: (isCurrent: boolean) => void): void;
+  reach(point: LogPoint, withinMs: number): Promise<boolean>;
 }
 
 /** How often a follower checks whether it may answer direct gets, as in nats-server. */
 const joinReadsMs = 2000;
-/** How long a read on a follower waits for entries that are already in its log. */
-const readWaitMs = 100;
 
 export class ReplicaReads {
   private readonly host: ReadsHost;
@@ -30,7 +29,7 @@ export class ReplicaReads {
   private barrier: ReadBarrier | undefined;
   private acknowledged: AcknowledgedWait | undefined;
   private joinTimer: Timer | undefined;
-  private readonly waiting: { readonly index: number; readonly wakeup: Waits }[] = [];
+  private waiting = 0;
 
   constructor(host: ReadsHost) {
     this.host = host;
@@ -103,21 +102,17 @@ export class ReplicaReads {
   }
 
   get isWaitingForLog(): boolean {
-    return this.waiting.length > 0;
+    return this.waiting > 0;
   }
 
-  /** Resolves when the store has what the log has now, or after a short time. */
-  async caughtUp(): Promise<void> {
-    const { waiting } = this;
+  async reach({ index = 0, lastSequence = 0 }: LogPoint, withinMs: number): Promise<boolean> {
     const { group, stream } = this.host;
-    const read = { index: group.core.lastIndex, wakeup: new Waits(stream.host.timers) };
-    waiting.push(read);
-    if (!(await read.wakeup.untilWoken(readWaitMs))) waiting.splice(0, waiting.indexOf(read) + 1);
-  }
-
-  onApplied(index: number): undefined {
-    const { waiting } = this;
-    while (waiting.length > 0 && waiting[0]!.index <= index) waiting.shift()!.wakeup.wake();
+    const isThere = (): boolean =>
+      !stream.closed && group.applied >= index && stream.store.state().lastSequence >= lastSequence;
+    this.waiting++;
+    const isReached = await group.changes.until(isThere, withinMs);
+    this.waiting--;
+    return isReached;
   }
 
   close(): void {

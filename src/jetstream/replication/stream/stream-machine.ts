@@ -46,14 +46,10 @@ export class StreamMachine implements StateMachine {
   }
 
   apply(entry: AppendEntry): Promise<void> | undefined {
-    const { committer, leadership, applier, reads } = this.host;
+    const { committer, leadership, applier } = this.host;
     if (committer.hasBackPressure) return this.awaitDisk().then(() => this.apply(entry));
-    const index = entry.previousIndex + 1;
     leadership.notes.apply(entry);
-    const waiting = applier.apply(entry);
-    return waiting === undefined
-      ? reads.onApplied(index)
-      : waiting.then(() => reads.onApplied(index));
+    return applier.apply(entry);
   }
 
   /** The committer repeats its writes by itself. Unlike `DiskRetries`, this wait does not cost the member its leadership. */

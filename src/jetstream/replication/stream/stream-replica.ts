@@ -21,7 +21,7 @@ import {
 import type { ApiError } from '../../errors/api-error.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { Position } from '../../sourcing/source-positions.ts';
-import type { StreamPart } from '../../stream/stream-context.ts';
+import type { LogPoint, StreamPart } from '../../stream/stream-context.ts';
 import { StreamChecks } from '../check/stream-checks.ts';
 import type { FormerLog } from '../driver/former-log.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
@@ -290,8 +290,8 @@ export class StreamReplica implements Replica {
     return !leads && applied < core.lastIndex;
   }
 
-  caughtUp(): Promise<void> {
-    return this.reads.caughtUp();
+  reach(point: LogPoint, withinMs: number): Promise<boolean> {
+    return this.reads.reach(point, withinMs);
   }
 
   onPositions(): void {

@@ -25,6 +25,7 @@ const accounts = `accounts {
   SYS {}
 }
 system_account: SYS`;
+const peerLogin = 'authorization { user: peer, password: secret }';
 
 const take = (tab: Tab, name: string) => tab.picture(name, 'docs/pictures');
 
@@ -39,14 +40,14 @@ async function startServers(t: TestContext) {
   const europe = (i: number) => `${accounts}
     monitor_cluster: true, stalled_after: 15s, server_tags: [shop-${i + 1}]
     jetstream { max_file_store: 10GB, max_memory_store: 1GB }
-    cluster { name: europe, listen: "127.0.0.1:${routes[i]}", routes: [${routes.map((port) => `"nats://127.0.0.1:${port}"`).join()}] }
-    gateway { name: europe, listen: "127.0.0.1:${i === 0 ? gateway : -1}" }
+    cluster { name: europe, ${peerLogin}, listen: "127.0.0.1:${routes[i]}", routes: [${routes.map((port) => `"nats://peer:secret@127.0.0.1:${port}"`).join()}] }
+    gateway { name: europe, ${peerLogin}, listen: "127.0.0.1:${i === 0 ? gateway : -1}" }
     leafnodes { listen: "127.0.0.1:${i === 0 ? leaf : -1}" }`;
   const more = { http: -1, jetstream: true, dashboardLogin: true, mqtt: { port: -1 } };
   const servers = await Promise.all(routes.map((_, i) => start(`shop-${i + 1}`, europe(i), more)));
   await start(
     'us-1',
-    `${accounts}\ngateway { name: america, listen: "127.0.0.1:-1", gateways: [{ name: europe, url: "nats://127.0.0.1:${gateway}" }] }`,
+    `${accounts}\ngateway { name: america, ${peerLogin}, listen: "127.0.0.1:-1", gateways: [{ name: europe, url: "nats://peer:secret@127.0.0.1:${gateway}" }] }`,
   );
   for (const name of ['store-lyon', 'store-oslo']) {
     const store = await start(

@@ -41,7 +41,12 @@ test('JSON is formatted, and a message is published again, changed or byte for b
   await tab.answer('Publish', {}, /AGAIN refused the message: maximum messages/);
   const heard = shop.client.subscribe('elsewhere', { max: 1 });
   await shop.client.flush();
-  await tab.answer('Publish', { 'To subject': 'elsewhere', 'New payload': 'mended' });
+  await tab.answer(
+    'Publish',
+    { 'To subject': 'elsewhere', 'New payload': 'mended' },
+    /No stream will acknowledge it/,
+  );
+  await tab.answer('Continue');
   for await (const msg of heard) assert.equal(msg.string(), 'mended');
 });
 

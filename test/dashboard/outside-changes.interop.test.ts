@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
+import { until } from '../patience.ts';
 import type { Tab } from './browser.ts';
 import { inspect, Workshop } from './workshop.ts';
 
@@ -265,4 +266,67 @@ test('New stream and New consumer do not replace what was created meanwhile', as
   await tab.answer('Create', { Name: 'latest' });
   const { config } = await shop.jsm.consumers.info('RACE', 'latest');
   assert.deepEqual([config.deliver_policy, config.filter_subject], ['last_per_subject', '>']);
+});
+
+test('Publish again asks first if the stream no longer takes the subject', async (t) => {
+  await shop.jsm.streams.add({ name: 'FORMER', subjects: ['moved'] });
+  await shop.store('moved', 'once');
+  const tab = await openFrozen(t, 'data?stream=FORMER', 'once');
+  await tab.ask('Publish again');
+  await shop.jsm.streams.update('FORMER', { subjects: ['former'] });
+  await tab.answer('Publish', {}, /FORMER does not acknowledge .* No stream will/);
+  await shop.jsm.streams.add({ name: 'HEIR', subjects: ['moved'] });
+  await tab.answer('Continue', {}, /HEIR will store it/);
+  assert.equal(await shop.messagesIn('HEIR'), 0);
+  await tab.answer('Continue');
+  assert.deepEqual([await shop.messagesIn('FORMER'), await shop.messagesIn('HEIR')], [1, 1]);
+});
+
+test('Purge of a subject counts only the messages that it removes', async (t) => {
+  await shop.jsm.streams.add({ name: 'PART', subjects: ['part.*'] });
+  await shop.storeMany(5, () => 'part.a');
+  const tab = await shop.open(t, 'data?stream=PART');
+  await tab.ask('Purge');
+  await shop.storeMany(6, (n) => (n % 2 ? 'part.a' : 'part.b'));
+  await tab.answer('Purge', { 'Only this subject': 'part.b' }, /Nothing was removed/);
+  await tab.answer('Purge', { 'Only this subject': 'part.a' }, /removes 5 messages .* are kept/);
+  await tab.answer('Continue');
+  assert.equal(await shop.messagesIn('PART'), 6);
+});
+
+test('a consumer gives up no messages unannounced, and is paused by the clock of the server', async (t) => {
+  const { streams, consumers } = shop.jsm;
+  await streams.add({ name: 'IDLE', retention: 'interest' });
+  await consumers.add('IDLE', { durable_name: 'c', ack_policy: 'explicit' });
+  await shop.storeMany(5, () => 'IDLE');
+  const tab = await shop.open(t, 'streams?stream=IDLE&tab=consumers');
+  const ask = (label: string) => tab.ask(label, tab.page.locator(managed));
+  await ask('Edit');
+  await tab.answer('Save', { 'Delete when idle for': '1s' }, /removes up to 5 messages/);
+  await tab.answer('Cancel');
+  await ask('Reset');
+  await tab.answer('Reset', { 'From sequence': '500' }, /To skip all of its messages, enter 6/);
+  await tab.answer('Cancel');
+  await ask('Pause');
+  await tab.page.evaluate('{ const now = Date.now; Date.now = () => now() - 7_200_000; }');
+  await tab.answer('Pause');
+  const { paused, num_pending } = await consumers.info('IDLE', 'c');
+  assert.deepEqual([paused, num_pending], [true, 5]);
+});
+
+test('the mirror of a bucket lists its keys, and has no button that changes its origin', async (t) => {
+  const kvm = new Kvm(shop.client);
+  const origin = await kvm.create('origin');
+  await origin.put('mode', 'first');
+  await kvm.create('copy', { mirror: { name: 'origin' } });
+  await until(async () => (await shop.messagesIn('KV_copy')) === 1);
+  const tab = await shop.open(t, 'data?stream=KV_copy');
+  await tab.sees('mode first', '[aria-label=Keys]');
+  assert.doesNotMatch(await tab.text(), /New key|History/);
+
+  await tab.go('data?stream=KV_origin');
+  await tab.sees('History');
+  await origin.delete('mode');
+  await tab.ask('Edit', tab.row('mode'));
+  await tab.sees('The key is marked as deleted', 'dialog');
 });

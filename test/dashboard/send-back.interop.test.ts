@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import type { StreamConfig } from '@nats-io/jetstream';
+import { Kvm } from '@nats-io/kv';
 import { headers, type MsgHdrs } from '@nats-io/transport-node';
 import { until } from '../patience.ts';
 import { inspect, markup, Workshop } from './workshop.ts';
@@ -169,4 +170,27 @@ test('a letter that has taken the sequence of the one on the page is not removed
   await remake('LATER');
   await tab.answer('Send back', {}, /no longer stored/);
   assert.equal(await shop.messagesIn('DLQ'), 1);
+});
+
+test('a letter from a bucket undoes no later change of its key', async (t) => {
+  const bucket = await new Kvm(shop.client).create('prices', { history: 5 });
+  const metadata = { 'tnatsd.dead_letter': 'all' };
+  const config = { durable_name: 'work', ack_policy: 'explicit', metadata } as const;
+  await shop.jsm.consumers.add('KV_prices', config);
+  const worker = await shop.jsm.jetstream().consumers.get('KV_prices', 'work');
+  for (const key of ['changed', 'purged', 'same']) {
+    await bucket.put(key, 'old');
+    (await worker.next())!.term();
+  }
+  await until(async () => (await shop.messagesIn('DLQ')) === 3);
+  const tab = await shop.open(t, 'data?stream=DLQ');
+  await tab.ask('Send all back');
+  await bucket.put('changed', 'new');
+  await shop.jsm.streams.purge('KV_prices', { filter: '$KV.prices.purged' });
+  await tab.answer('Send back', {}, /1 sent back, 2 not sent .*changed was changed since/);
+  const [changed, purged, same] = await Promise.all(
+    ['changed', 'purged', 'same'].map((key) => bucket.get(key)),
+  );
+  assert.deepEqual([changed?.string(), purged, same?.revision], ['new', null, 5]);
+  assert.equal(await shop.messagesIn('DLQ'), 2);
 });

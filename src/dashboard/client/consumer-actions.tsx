@@ -55,10 +55,15 @@ const filterOf = (config: Config): string =>
 
 const waitingOf = (info: ConsumerInfo): number => info.num_pending + info.num_ack_pending;
 
+/** After this time without a client, the server deletes the consumer. */
+const idleLimitOf = (config: Config): number =>
+  numberOf(config.inactive_threshold) || Number.POSITIVE_INFINITY;
+
 async function update(next: Config, answer: Answer<ConsumerInfo>): Promise<void> {
   const { stream_name: stream, name, config } = answer.current;
   confirmAckWait(next, answer);
-  if (filterOf(next) !== '' && filterOf(next) !== filterOf(config))
+  const isNarrowed = filterOf(next) !== '' && filterOf(next) !== filterOf(config);
+  if (isNarrowed || idleLimitOf(next) < idleLimitOf(config))
     await confirmLoss(waitingOf(answer.current), ['interest'], answer);
   await save({ stream, name }, next, 'update');
 }
@@ -104,7 +109,7 @@ function Pause({ stream, name }: Named) {
       title={`Pause the consumer ${name}?`}
       target={consumerTarget(stream, name)}
       body={pauseNote}
-      run={(values, answer) => setPause(answer, timeIn(values('For')))}
+      run={(values, answer) => setPause(answer, timeIn(values('For'), answer.current))}
     >
       <Field name="For" value="1h" />
     </Action>
@@ -123,16 +128,18 @@ function Resume({ stream, name }: Named) {
   );
 }
 
-function timeIn(duration: string): string {
+/** By the server's clock, because that of the browser may be wrong. */
+function timeIn(duration: string, { ts }: ConsumerInfo): string {
   const ms = parseDuration(duration) / 1e6;
   if (ms < 1000) throw new Error('A pause must last at least 1s');
-  return new Date(Date.now() + ms).toISOString();
+  return new Date(Date.parse(ts) + ms).toISOString();
 }
 
 function Reset({ stream, name }: Named) {
   async function run(values: Values, answer: Answer<ConsumerInfo>): Promise<unknown> {
     const { current, signal } = answer;
     const seq = await startOf(stream, values('From sequence'), values('From time'));
+    if (seq !== undefined) await checkReached(stream, seq);
     const skipped = Math.min(waitingOf(current), (seq ?? 0) - 1 - current.ack_floor.stream_seq);
     await confirmLoss(skipped, ['interest', 'workqueue'], answer);
     signal.throwIfAborted();
@@ -151,6 +158,15 @@ function Reset({ stream, name }: Named) {
       <StartFields />
     </Action>
   );
+}
+
+/** A consumer that is reset to a later sequence would skip messages that are not even published yet. */
+async function checkReached(stream: string, seq: number): Promise<void> {
+  const next = (await streamInfo(stream)).state.last_seq + 1;
+  if (seq > next)
+    throw new Error(
+      `${stream} has not reached that sequence. To skip all of its messages, enter ${next}.`,
+    );
 }
 
 function Delete({ stream, name }: Named) {

@@ -5,9 +5,17 @@
  */
 import { headers as emptyHeaders, type MsgHdrs } from '@nats-io/nats-core';
 import { reasonOf } from '../format.ts';
-import { api, consumerInfo, getMessage, noStreamCode, streamInfo } from './jetstream-api.ts';
+import {
+  api,
+  consumerInfo,
+  getMessage,
+  noStreamCode,
+  type StreamInfo,
+  streamInfo,
+} from './jetstream-api.ts';
 import { encode, fromBase64, type Message } from './message.ts';
 import { acknowledges, storeMessage } from './store-message.ts';
+import { keyBucket, kindOf, objectStore } from './stream-kinds.ts';
 import { matchesSubject } from './subject-match.ts';
 
 export interface Letter {
@@ -42,7 +50,7 @@ export function letterOf(message: Message): Letter | undefined {
 export async function sendBack(holder: string, message: Message): Promise<void> {
   const letter = letterOf(message);
   if (letter === undefined) throw new Unsendable('This message is not a dead letter');
-  await checkTarget(letter).catch((error: Error) => {
+  const target = await checkTarget(letter).catch((error: Error) => {
     if (error.cause === noStreamCode)
       throw new Unsendable(`The stream ${letter.stream} no longer exists`);
     if (error.cause !== noConsumerCode) throw error;
@@ -53,8 +61,10 @@ export async function sendBack(holder: string, message: Message): Promise<void> 
   const { sequence: seq, time } = message;
   const original = factOf(message, 'Omitted') ? await originalOf(message, letter) : message;
   // With the time, because a stream that is made anew uses its sequences again.
-  const added = `Nats-Msg-Id: redrive.${holder}.${seq}.${time}\r\nNats-Expected-Stream: ${letter.stream}`;
-  const headers = ownHeaders(original, added);
+  const id = `Nats-Msg-Id: redrive.${holder}.${seq}.${time}`;
+  const guards = await guardsOfValue(target, letter, factOf(message, 'Sequence'), id);
+  const added = [id, `Nats-Expected-Stream: ${letter.stream}`, ...guards];
+  const headers = ownHeaders(original, added.join('\r\n'));
   await storeMessage(letter.stream, letter.subject, original.data, { headers });
   await api(`STREAM.MSG.DELETE.${holder}`, { seq, no_erase: true }).catch((error) => {
     throw new Error(
@@ -63,9 +73,11 @@ export async function sendBack(holder: string, message: Message): Promise<void> 
   });
 }
 
-async function checkTarget({ stream, consumer, subject }: Letter): Promise<void> {
+async function checkTarget({ stream, consumer, subject }: Letter): Promise<StreamInfo> {
   // JSON has no bytes that are not UTF-8.
   if (subject.includes('\ufffd')) throw new Unsendable('The subject is not valid text');
+  if (kindOf(stream) === objectStore)
+    throw new Unsendable('A part of an object cannot be stored again');
   const info = await streamInfo(stream);
   const { subject_transform: transform, retention } = info.config;
   const isChanged = transform !== undefined && matchesSubject(transform.src || '>', subject);
@@ -73,12 +85,33 @@ async function checkTarget({ stream, consumer, subject }: Letter): Promise<void>
     throw new Unsendable(
       `${stream} does not store and acknowledge messages on ${subject} unchanged`,
     );
-  if (retention !== 'interest') return;
+  if (retention !== 'interest') return info;
   // Such a stream acknowledges, and drops, what no consumer wants.
   const { config } = await consumerInfo(stream, consumer);
   const filters = config.filter_subjects ?? [config.filter_subject || '>'];
   if (!filters.some((filter) => matchesSubject(filter, subject)))
     throw new Unsendable(`The consumer ${consumer} no longer matches ${subject}`);
+  return info;
+}
+
+/**
+ * Where a message is the value of its subject, as in a bucket, a letter must not replace a newer one, or bring back a purged key.
+ * Resolves with the headers that let the server check this too. `id` is the header that an earlier attempt has stored.
+ */
+async function guardsOfValue(
+  { config }: StreamInfo,
+  { stream, subject }: Letter,
+  failedSequence: string,
+  id: string,
+): Promise<string[]> {
+  const isBucket = kindOf(stream) === keyBucket;
+  if (!isBucket && config.max_msgs_per_subject !== 1) return [];
+  const last = await getMessage(stream, { last_by_subj: subject }, 0);
+  const isUnchanged = last
+    ? `${last.sequence}` === failedSequence || last.headers.split('\n').includes(id)
+    : !isBucket;
+  if (isUnchanged) return [`Nats-Expected-Last-Subject-Sequence: ${last?.sequence ?? 0}`];
+  throw new Unsendable(`${subject} was changed since, and the dead letter would undo that change`);
 }
 
 /** Of a letter that was too large to carry its message. */

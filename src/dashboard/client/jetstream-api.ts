@@ -23,6 +23,8 @@ export interface StreamInfo {
     num_replicas: number;
     retention: string;
     no_ack?: boolean;
+    max_msgs_per_subject: number;
+    mirror?: { name: string; subject_transforms?: unknown[] };
     subject_transform?: { src?: string };
   };
   state: {
@@ -43,6 +45,8 @@ export interface ConsumerInfo {
   stream_name: string;
   name: string;
   created: string;
+  /** The server's time. */
+  ts: string;
   config: { filter_subject?: string; filter_subjects?: string[]; pause_until?: string };
   ack_floor: { stream_seq: number };
   num_pending: number;

@@ -1,9 +1,16 @@
 /** The entries of a bucket (ADR-8). A change names the revision that the user saw, and fails if there is a newer one. */
-import { getMessage } from './jetstream-api.ts';
+import { getMessage, type StreamInfo } from './jetstream-api.ts';
 import type { Message, Revision } from './message.ts';
+import { keyBucket } from './stream-kinds.ts';
 import { writeOver } from './write-over.ts';
 
 export const keyOf = (subject: string): string => subject.split('.').slice(2).join('.');
+
+/** What the subjects of a bucket's keys begin with. A mirror keeps the subjects of its origin, unless it transforms them. */
+export function keyPrefixOf({ name, mirror }: StreamInfo['config']): string {
+  const stream = mirror && !mirror.subject_transforms?.length ? mirror.name : name;
+  return `$KV.${stream.slice(keyBucket.prefix.length)}.`;
+}
 
 export const isDeleted = ({ headers }: Message): boolean =>
   /^(KV-Operation: *(DEL|PURGE)|Nats-Marker-Reason:)/m.test(headers);

@@ -5,8 +5,8 @@ import { dialog, reload } from '../parts/dialog.tsx';
 import { Field, type Values } from '../parts/form.tsx';
 import { Badge, Button, Note, Problem, Text } from '../parts/layout.tsx';
 import { actionsColumn, type Column, numberColumn, textColumn, wideOnly } from '../parts/table.tsx';
-import { streamInfo } from './jetstream-api.ts';
-import { createKey, isDeleted, keyOf, writeKey } from './key-entries.ts';
+import { type StreamInfo, streamInfo } from './jetstream-api.ts';
+import { createKey, isDeleted, keyOf, keyPrefixOf, writeKey } from './key-entries.ts';
 import { KeyHistory } from './key-history.tsx';
 import { LastMessages } from './last-messages.tsx';
 import { editableText, type Message, payloadOf } from './message.ts';
@@ -15,7 +15,7 @@ import { entryTarget } from './targets.ts';
 import { isIdle } from './use-answer.ts';
 import { useRepeated } from './use-repeated.ts';
 
-const columns: Column<Message>[] = [
+const entryColumns: Column<Message>[] = [
   textColumn('Key', (entry) => (
     <>
       <Opener message={entry} text={keyOf(entry.subject)} />{' '}
@@ -24,11 +24,13 @@ const columns: Column<Message>[] = [
   )),
   ...contentColumns,
   wideOnly(numberColumn('Revision', (entry) => entry.sequence)),
-  actionsColumn((entry) => <KeyActions entry={entry} />),
 ];
 
-export function Keys({ bucket }: { bucket: string }) {
-  const prefix = `$KV.${bucket}.`;
+const keyActions = actionsColumn((entry: Message) => <KeyActions entry={entry} />);
+
+/** The keys of a mirror cannot be changed here, because that would change its origin. */
+export function Keys({ bucket, config }: { bucket: string; config: StreamInfo['config'] }) {
+  const prefix = keyPrefixOf(config);
   function create(values: Values) {
     const key = values('Key').trim();
     if (!/^[-/=.\w]+$/.test(key))
@@ -38,10 +40,12 @@ export function Keys({ bucket }: { bucket: string }) {
   const tools = (
     <>
       <Watch stream={`KV_${bucket}`} />
-      <Action label="New key" title={`New key in ${bucket}`} verb="Create" run={create}>
-        <Field name="Key" />
-        <Field name="Value" rows={8} optional />
-      </Action>
+      {!config.mirror && (
+        <Action label="New key" title={`New key in ${bucket}`} verb="Create" run={create}>
+          <Field name="Key" />
+          <Field name="Value" rows={8} optional />
+        </Action>
+      )}
     </>
   );
   return (
@@ -50,7 +54,7 @@ export function Keys({ bucket }: { bucket: string }) {
       stream={`KV_${bucket}`}
       prefix={prefix}
       nameOf={keyOf}
-      columns={columns}
+      columns={config.mirror ? entryColumns : [...entryColumns, keyActions]}
       tools={tools}
     />
   );
@@ -102,7 +106,12 @@ const notEditable = 'The present value is too large to edit here, or is not plai
 function valueField(entry: Message) {
   const text = editableText(entry);
   if (text === undefined) return <Note>{notEditable}</Note>;
-  return <Field name="Value" rows={8} value={text} optional />;
+  return (
+    <>
+      {isDeleted(entry) && <Note>The key is marked as deleted. Save creates it again.</Note>}
+      <Field name="Value" rows={8} value={text} optional />
+    </>
+  );
 }
 
 function save(values: Values, { seen }: Answer<Message>): Promise<void> {

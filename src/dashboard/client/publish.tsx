@@ -33,22 +33,29 @@ export const draftOf = (values: Values): Draft => ({
   headers: values('Headers'),
 });
 
-/** `likely` is a stream that is asked first, which needs no permission to list streams. */
+/**
+ * `meant` is the stream from whose page the message is published. It is asked first, which needs no permission to list streams. The user
+ * has to accept any other outcome beforehand, because a dialog that closes reads as a success.
+ */
 export async function publish(
   { subject, payload, headers }: Draft,
   { signal, confirm }: Submission,
-  likely?: string,
+  meant?: string,
 ): Promise<string> {
   const options = withHeaders(headers);
   const send = () => confirmed((client) => client.publish(subject, payload, options));
   // A lost connection is an error, and no reason to ask whether to go on.
   connected();
-  const found = await streamFor(subject, likely).catch((error: Error) => error);
+  const found = await streamFor(subject, meant).catch((error: Error) => error);
   signal.throwIfAborted();
+  if (meant !== undefined && found !== meant && !(found instanceof Error)) {
+    const instead = found ? `${found} will store it` : 'No stream will acknowledge it';
+    confirm({ text: `${meant} does not acknowledge messages on ${subject}. ${instead}.` });
+  }
   if (found === undefined) return send().then(() => `Sent at ${time(Date.now())}`);
   if (found instanceof Error) {
     const text = `It is not known whether a stream will store this message: ${reasonOf(found)}`;
-    if (!isForbidden(found)) confirm({ topic: 'unchecked', text });
+    if (meant !== undefined || !isForbidden(found)) confirm({ topic: 'unchecked', text });
     return send().then(() => 'Sent, but not confirmed by a stream');
   }
   const { seq, isDuplicate } = await storeMessage(found, subject, payload, options);

@@ -3,10 +3,12 @@ import { count, counted } from '../format.ts';
 import { Action, type Answer } from '../parts/action.tsx';
 import { Field, type Values } from '../parts/form.tsx';
 import { Note } from '../parts/layout.tsx';
+import type { Warning } from '../parts/submission.ts';
 import { linkTo } from '../state/route.ts';
 import type { Config } from './config-fields.ts';
 import { EditConfig, NewConfig } from './config-form.tsx';
-import { api, type StreamInfo, streamInfo } from './jetstream-api.ts';
+import { api, messagesFrom, type StreamInfo, streamInfo } from './jetstream-api.ts';
+import { keyPrefixOf } from './key-entries.ts';
 import { lossUnder } from './limit-loss.ts';
 import { checkedSubject } from './message.ts';
 import { PublishToStream } from './publish.tsx';
@@ -38,7 +40,7 @@ export function StreamActions({ info }: { info: StreamInfo }) {
         fields={kindOf(stream).fields}
         save={update}
       />
-      <Purge stream={stream} />
+      <Purge {...info} />
       <Delete stream={stream} />
     </>
   );
@@ -54,10 +56,11 @@ async function update(next: Config, { current, confirm, signal }: Answer<StreamI
   await api(`STREAM.UPDATE.${config.name}`, next);
 }
 
-function Purge({ stream }: { stream: string }) {
+function Purge({ config }: StreamInfo) {
+  const stream = config.name;
   const isBucket = kindOf(stream) === keyBucket;
   const field = isBucket ? 'Only this key' : 'Only this subject';
-  const prefix = isBucket ? `$KV.${stream.slice(keyBucket.prefix.length)}.` : '';
+  const prefix = isBucket ? keyPrefixOf(config) : '';
   function run(values: Values, answer: Answer<StreamInfo>) {
     const text = values(field).trim();
     return purge(text && checkedSubject(text.startsWith(prefix) ? text : prefix + text), answer);
@@ -86,19 +89,35 @@ function Purge({ stream }: { stream: string }) {
 async function purge(filter: string, { seen, confirm, signal }: Answer<StreamInfo>): Promise<void> {
   const stream = seen.config.name;
   if (filter !== '') {
-    const { state, total = 0 } = await streamInfo(stream, filter);
-    const counts = Object.values(state.subjects ?? {});
-    const amount = counts.reduce((sum, one) => sum + one, 0);
-    if (amount === 0) throw new Error(`There are no messages on ${filter}`);
-    const more = total > counts.length ? 'more than ' : '';
-    const text = `This permanently removes ${more}${counted(amount, 'message')} on ${filter}.`;
-    confirm({ topic: 'loss', amount, text });
+    confirm(await lossOnSubject(seen, filter));
     signal.throwIfAborted();
   }
   const request = { ...(filter && { filter }), seq: seen.state.last_seq + 1 };
   const { purged } = await api<{ purged: number }>(`STREAM.PURGE.${stream}`, request);
-  if (purged === 0)
-    throw new Error('Nothing was removed. To include newer messages, cancel and purge again.');
+  if (purged === 0) throw new Error(onlyNewer);
+}
+
+const onlyNewer = 'Nothing was removed. To include newer messages, cancel and purge again.';
+/** So many messages that have arrived since the dialog opened are counted one by one. */
+const newerMax = 1000;
+
+async function lossOnSubject(seen: StreamInfo, filter: string): Promise<Warning> {
+  const stream = seen.config.name;
+  const { state, total = 0 } = await streamInfo(stream, filter);
+  const counts = Object.values(state.subjects ?? {});
+  const present = counts.reduce((sum, one) => sum + one, 0);
+  if (present === 0) throw new Error(`There are no messages on ${filter}`);
+  let newer = 0;
+  for await (const { sequence } of messagesFrom(stream, seen.state.last_seq + 1, filter, 0)) {
+    if (sequence > state.last_seq || ++newer === newerMax) break;
+  }
+  const isPartial = total > counts.length;
+  const amount = present - newer;
+  if (amount <= 0 && !isPartial) throw new Error(onlyNewer);
+  const measure = isPartial ? 'more than ' : newer === newerMax ? 'up to ' : '';
+  const kept = newer > 0 ? ' Those that have arrived since this dialog opened are kept.' : '';
+  const text = `This permanently removes ${measure}${counted(amount, 'message')} on ${filter}.${kept}`;
+  return { topic: 'loss', amount, text };
 }
 
 const contentOf = ({ state }: StreamInfo): string =>

@@ -16,7 +16,7 @@ export function StreamContent({ info, args }: { info: StreamInfo; args: URLSearc
   return (
     <>
       {kind === objectStore && <Objects bucket={name} />}
-      {kind === keyBucket && <Keys bucket={name} />}
+      {kind === keyBucket && <Keys bucket={name} config={info.config} />}
       {showsMessages && (
         <StoredMessages info={info} hasActions={kind === plainStream} args={args} />
       )}

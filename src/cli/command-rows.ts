@@ -52,7 +52,10 @@ export const restoreSources = {
   backup: {
     doc: 'It can also come from a backup.',
     flags: [
-      flag('--backup <dir>', 'One backup, or a directory whose newest complete backup is used'),
+      flag(
+        '--backup <dir>',
+        'One backup, or a directory whose newest backup of the stream is used',
+      ),
       flag('--as <name>', 'Restore a copy under this name, beside the stream that exists'),
       append,
     ],

@@ -121,12 +121,15 @@ test('a restore reports success only for what it has compared', async (t) => {
   await t.test('the wait for the response to the last chunk has a limit', async () => {
     await api('STREAM.DELETE.S');
     await fill();
-    await site.backup('create b weak', complete);
+    await site.backup('create small weak', complete);
     await api('STREAM.DELETE.S');
     const stop = takeChunksOnly();
     site.addContext('mock', machine, { user: 'all', jetstream_api_prefix: 'mock' });
     await request('mock.INFO');
-    await site.backup('restore --timeout 2s b mock', /no response within .* on chunks.*exit 1/s);
+    await site.backup(
+      'restore --timeout 2s small mock',
+      /no response within .* on chunks.*exit 1/s,
+    );
     stop();
   });
 });

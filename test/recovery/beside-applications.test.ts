@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, type TestContext, test } from 'node:test';
 import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
-import { connect } from '@nats-io/transport-node';
+import { connect, headers } from '@nats-io/transport-node';
 import { payloadOf, Rig } from './recovery-rig.ts';
 
 const finished = /is finished\.\nexit 0$/;
@@ -234,6 +234,39 @@ describe('a restore', { concurrency: 2 }, () => {
     assert.deepEqual([state.messages, state.consumer_count], [3, 1]);
     assert.equal(`${(await client.fetch('OLD', 'C'))[0]?.payload}`, payloadOf(2));
     assert.equal(await client.store('S'), 3);
+  });
+
+  test('--append adds the saved messages to a log that has a limit per subject, or allows rollups', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    const config = { name: 'S', max_msgs_per_subject: 100, allow_rollup_hdrs: true };
+    await rig.fill(99, config);
+    await loseAfterBackup(rig, 'S');
+    await rig.fill(2, config);
+    const append = (expected: RegExp) => rig.run('restore S --backup b --append', expected);
+    await append(/raise its max_msgs_per_subject to at least 101.*exit 1$/s);
+    await rig.client.api('STREAM.UPDATE.S', { ...config, max_msgs_per_subject: 101 });
+    await append(finished);
+    forgetRestores(rig);
+    await append(finished);
+    const { state } = await rig.info();
+    assert.deepEqual([state.first_seq, state.messages], [1, 101]);
+  });
+
+  test('--append lets no saved rollup remove a newer message', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    const create = () => rig.client.api('STREAM.CREATE.S', { name: 'S', allow_rollup_hdrs: true });
+    await create();
+    const nc = await connect({ servers: rig.nodes[0]!.url });
+    t.after(() => nc.close());
+    const rollup = headers();
+    rollup.set('Nats-Rollup', 'sub');
+    await nc.request('S', 'saved', { headers: rollup, timeout: 20_000 });
+    await loseAfterBackup(rig, 'S');
+    await create();
+    await rig.client.store('S', 'newer');
+    await rig.run('restore S --backup b --append', /1 subject had newer ones.*exit 0$/s);
+    const { state } = await rig.info();
+    assert.deepEqual([state.first_seq, state.last_seq], [1, 1]);
   });
 
   test('a key-value bucket is found by its name, and keeps the values that were put since', async (t) => {

@@ -63,8 +63,8 @@ test('the last backup of a deleted stream stays without the other streams, until
   assert.deepEqual(endingsIn(`${rig.folder}/b`), ['-kept', '']);
   assert.deepEqual(readdirSync(`${rig.folder}/b/${kept}/A`), ['S']);
   await rig.run(`backup verify b/${kept}`, /has 1 stream.*exit 0$/s);
-  await rig.run(`restore S --backup b --context ${url}`, /if an older backup has it.*exit 1$/s);
-  await rig.run(`restore S --backup b/${kept} --context ${url}`, /exit 0$/);
+  await rig.run('backup restore b', /> S is not in .*-kept: name that backup.*exit 1$/s);
+  await rig.run('restore S --backup b', /from its last backup, \S+-kept.*Restored A > S.*exit 0$/s);
   await rig.assertDelivers(2, 3);
   await rig.client.api('STREAM.DELETE.S');
   rmSync(`${rig.folder}/b/${kept}`, { recursive: true });
@@ -81,6 +81,58 @@ test('a deleted stream is kept even if only an incomplete backup has it', async 
   await rig.run(`${create} typo`, /except for A > S.*exit 1$/s);
   await rig.run(create, /> S is not in this backup.*-kept.*exit 0$/s);
   assert.deepEqual(endingsIn(`${rig.folder}/b`), ['-kept', '']);
+});
+
+/** Has the consumer C of the queue S do this many jobs. */
+async function doJobs({ client }: Rig, count: number): Promise<void> {
+  for (const job of await client.fetch('S', 'C', count, 10_000)) assert.ok(await client.ack(job));
+}
+
+test('a new queue that has overtaken the lost one does not displace its backup, but a restored one does', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  const create = (expected: RegExp) => rig.run('backup create --keep 1 b', expected);
+  await rig.fill(3, { retention: 'workqueue' });
+  await create(complete);
+  await rig.client.api('STREAM.DELETE.S');
+  await rig.run('restore S --backup b', /exit 0$/);
+  await rig.client.store('S');
+  await doJobs(rig, 2);
+  await create(/^(?!.*Warning).*exit 0$/s);
+  assert.deepEqual(endingsIn(`${rig.folder}/b`), ['']);
+
+  await rig.client.api('STREAM.DELETE.S');
+  await rig.fill(9, { retention: 'workqueue' });
+  await doJobs(rig, 8);
+  await create(/> S has lost messages or was created again.*exit 0$/s);
+  assert.deepEqual(endingsIn(`${rig.folder}/b`), ['-kept', '']);
+});
+
+test('a backup that was taken after the loss is not restored in place of the one before it', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  await rig.fill(3);
+  await rig.run('backup create b', complete);
+  const [good] = readdirSync(`${rig.folder}/b`);
+  await rig.restart('wipe');
+  await rig.fill(1);
+  await rig.run('backup create b', complete);
+  const doubt = new RegExp(`${good} has its earlier messages: name one.*exit 1$`, 's');
+  await rig.run('backup restore b', doubt);
+  await rig.run('backup restore --append b', doubt);
+  await rig.run(`backup restore --append b/${good}`, /exit 0$/);
+  assert.equal((await rig.info()).state.messages, 4);
+});
+
+test('a stream that was deleted before the last backup is named, and does not block the restore of the others', async (t) => {
+  const rig = await Rig.start(t, { servers: 1 });
+  await rig.fill(3);
+  await rig.client.api('STREAM.CREATE.T', { name: 'T' });
+  await rig.run('backup create b', complete);
+  await rig.client.api('STREAM.DELETE.T');
+  await rig.run('backup create b', complete);
+  await rig.restart('wipe');
+  for (let run = 0; run < 2; run++)
+    await rig.run('backup restore b', /Warning: A > T is not in .*is finished\.\nexit 0$/s);
+  await rig.assertDelivers(2, 3);
 });
 
 test('only a complete backup sets the metric of its account', async (t) => {

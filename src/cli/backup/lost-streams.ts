@@ -1,8 +1,11 @@
 /** Finds the streams that are gone since an earlier backup, or have gone back, as one with a single replica does when its disk is lost. */
-import { countOf, textOf } from '../../base/foreign-json.ts';
+import { dirname } from 'node:path';
+import { countOf, type Json, textOf } from '../../base/foreign-json.ts';
 import { placeText } from '../client/login.ts';
+import { backupsIn } from './backup-folders.ts';
 import { readManifest, type StreamPlace, streamFolder } from './manifest.ts';
-import { readDescription } from './saved-contents.ts';
+import { Receipts } from './restore-receipts.ts';
+import { readCreated, readDescription } from './saved-contents.ts';
 
 export const labelOf = (saved: StreamPlace): string => `${placeText(saved)} > ${saved.stream}`;
 
@@ -16,13 +19,38 @@ export async function streamsLostBetween(earlier: string, later: string): Promis
     const { config, state: was } = await readDescription(streamFolder(earlier, saved));
     const { state: is } = await readDescription(streamFolder(later, successor));
     if (config.storage === 'memory' || countOf(was.messages) === 0) continue;
-    const hasReusedSequence =
-      countOf(is.first_seq) <= countOf(was.last_seq) &&
-      Date.parse(textOf(is.first_ts)) > Date.parse(textOf(was.last_ts));
-    if (countOf(is.last_seq) < countOf(was.last_seq) || hasReusedSequence)
+    if (hasGoneBack(was, is) || (await isAnother(was, is, later, successor)))
       lost.push(labelOf(saved));
   }
   return lost;
+}
+
+const msOf = (time: unknown): number => Date.parse(textOf(time));
+
+function hasGoneBack(was: Json, is: Json): boolean {
+  const hasReusedSequence =
+    countOf(is.first_seq) <= countOf(was.last_seq) && msOf(is.first_ts) > msOf(was.last_ts);
+  return countOf(is.last_seq) < countOf(was.last_seq) || hasReusedSequence;
+}
+
+/**
+ * Finds a new stream that has passed the sequences of the old one, as a busy work queue soon does. A restored stream is new too. It is
+ * known by a message that is older than the stream, or else by the receipt of its restore.
+ */
+async function isAnother(
+  was: Json,
+  is: Json,
+  later: string,
+  successor: StreamPlace,
+): Promise<boolean> {
+  const created = await readCreated(streamFolder(later, successor));
+  const oldestMs = msOf(countOf(is.messages) > 0 ? is.first_ts : is.last_ts);
+  const isNew = msOf(created) > msOf(was.last_ts);
+  if (!isNew || (oldestMs > 0 && oldestMs < msOf(created))) return false;
+  for (const backup of await backupsIn(dirname(later))) {
+    if ((await Receipts.read(backup)).hasRestored(labelOf(successor), created)) return false;
+  }
+  return true;
 }
 
 export async function streamsGoneBetween(earlier: string, later: string): Promise<string[]> {

@@ -14,10 +14,9 @@ import { archiveSource } from '../restore/send-archive.ts';
 import { removeIfUnused } from '../restore/unused-stream.ts';
 import { meantStream } from '../stream-names.ts';
 import { say, withProgress } from '../terminal.ts';
-import { findBackup, lastBackupsOf } from './backup-folders.ts';
+import { chooseBackup, doubtsAbout } from './choose-backup.ts';
 import { mirrorAgain, warnOfNewOrigins } from './copies-of-new-origins.ts';
 import { holdsSavedMessage } from './existing-stream.ts';
-import { streamsLostBetween } from './lost-streams.ts';
 import { damageOf, type OffloadedStream, readManifest } from './manifest.ts';
 import { bucketCommand, completeOffloaded } from './offloaded-streams.ts';
 import type { Logins } from './open-logins.ts';
@@ -46,7 +45,7 @@ export async function restoreBackup(
   { logins, errors }: Logins,
 ): Promise<string[]> {
   for (const login of logins) say(login.serverText);
-  const backup = await findBackup(options.path);
+  const backup = await chooseBackup(options, logins);
   const manifest = await readManifest(backup);
   const all = [...manifest.streams, ...manifest.offloaded];
   const names = placeStreams(backup, all, all, logins).map(({ stream }) => stream);
@@ -54,16 +53,13 @@ export async function restoreBackup(
   const isWanted = ({ stream }: Placed): boolean => stream === (only ?? stream);
   const planned = placeStreams(backup, manifest.streams, all, logins).filter(isWanted);
   const offloaded = placeStreams(backup, manifest.offloaded, all, logins).filter(isWanted);
-  const lost = backup === options.path ? [] : await lastBackupsOf(streamsLostBetween, backup);
-  for (const [label, path] of lost) {
-    if (!planned.some((step) => step.label === label)) continue;
-    const text = `${label} had lost messages or was created again before ${backup}, and ${path} has its earlier messages`;
-    if (options.only === undefined) say(`Warning: ${text}`);
-    else errors.push(`${text}: name one of these two backups`);
-  }
+  const backupMs = Date.parse(manifest.time);
+  errors.push(
+    ...(await doubtsAbout({ backup, backupMs, planned: [...planned, ...offloaded] }, options)),
+  );
   const receipts = await Receipts.read(backup);
   const keepsUnused = options.ifUsed !== 'refuse';
-  const evidence = { receipts, backupMs: Date.parse(manifest.time), keepsUnused };
+  const evidence = { receipts, backupMs, keepsUnused };
   const steps = await withProgress('Looking at the streams', () =>
     planSteps(planned, options, evidence),
   );

@@ -101,7 +101,7 @@ export function* obstacles(
   if (isPartial && steps.length + offloaded.length === 0)
     yield only === undefined
       ? 'the backup has no streams of these accounts'
-      : `the backup has no stream ${only} in the account of this context: if an older backup has it, name that backup's folder`;
+      : `the backup has no stream ${only} in the account of this context: check the name and the context, and name the directory of all backups`;
   for (const account of isPartial ? [] : leftOut)
     yield `no context is in the account ${account}: add one, or leave the account out with --partial`;
   for (const { label } of newName === undefined ? [] : offloaded)

@@ -6,7 +6,7 @@
 import { appendFile, readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
-import type { Json } from '../../base/foreign-json.ts';
+import { type Json, parseObject } from '../../base/foreign-json.ts';
 import { labelOf } from '../client/named-stream.ts';
 import { say } from '../terminal.ts';
 import type { Target } from './restored-stream.ts';
@@ -35,6 +35,16 @@ export class Receipts {
   /** `info` is that of the stream. */
   find(target: Target, info: Json): Outcome | undefined {
     return outcomes.find((outcome) => this.lines.has(this.lineOf(target, info, outcome)));
+  }
+
+  /** Whether the stream with this label and time of creation was made by a restore. */
+  hasRestored(label: string, created: string): boolean {
+    return [...this.lines].some((line) => {
+      const receipt = parseObject(line);
+      return (
+        receipt?.outcome === 'restored' && receipt.stream === label && receipt.created === created
+      );
+    });
   }
 
   async add(target: Target, outcome: Outcome): Promise<void> {

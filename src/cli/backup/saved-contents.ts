@@ -59,10 +59,14 @@ export async function readDescription(folder: string): Promise<{ config: Json; s
   return { config: objectOf(json?.config), state: objectOf(json?.state) };
 }
 
-/** By this, streams that copied the saved one know it. It is empty unless `tnatsd backup` has recorded when the stream was created. */
+/** When the saved stream was created, in RFC 3339. It is empty unless `tnatsd backup` has recorded that. */
+export async function readCreated(folder: string): Promise<string> {
+  return textOf(parseObject(await readFile(join(folder, descriptionName), 'utf8'))?.tnatsd_created);
+}
+
+/** By this, streams that copied the saved one know it. It is empty if the backup does not say when that was created. */
 export async function readIdentity(folder: string): Promise<string> {
-  const json = parseObject(await readFile(join(folder, descriptionName), 'utf8'));
-  const createdNs = parseRfc3339(textOf(json?.tnatsd_created));
+  const createdNs = parseRfc3339(await readCreated(folder));
   return createdNs === undefined ? '' : streamIdentity({ createdNs });
 }
 

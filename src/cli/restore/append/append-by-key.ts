@@ -54,7 +54,7 @@ export async function appendByKey(
     });
   }
   const kept = counted(appender.newer.size, 'subject');
-  return `${counted(appender.added, 'message')} had been missing, and ${kept} had newer ones, which were kept.`;
+  return `${counted(appender.added, 'message')} had been missing, and ${kept} had newer ones, which were kept instead of the saved ones.`;
 }
 
 /** Leaves out the earlier values of keys, which a reader would take for current ones, and the chunks of objects that were put again. */

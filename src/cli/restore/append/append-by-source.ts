@@ -16,6 +16,7 @@ import type { OnProgress } from '../../terminal.ts';
 import { bringStream } from '../bring-stream.ts';
 import { type Conversion, originOf } from '../converted-archive.ts';
 import { archiveSource } from '../send-archive.ts';
+import { checkRoomPerSubject } from './subject-limits.ts';
 
 /** A copied message gets headers with its subject, the name of the carrier and its former place. This is an estimate of their size. */
 const addedHeaderBytes = 260;
@@ -38,6 +39,7 @@ export async function appendBySource(
   const name = carrierName(stream, [info.created, state.first_seq, state.last_seq, state.last_ts]);
   const carrier = await login.streamInfo(name);
   checkRoom(info, carrier === undefined ? state : objectOf(carrier.state));
+  if (carrier === undefined) await checkRoomPerSubject(target, objectOf(info.config));
   const identity = await readIdentity(folder);
   if (carrier === undefined)
     await fillCarrier(target, name, objectOf(info.config), (entry) => withOrigin(entry, identity));

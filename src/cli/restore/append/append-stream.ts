@@ -8,10 +8,7 @@ import { labelOf } from '../../client/named-stream.ts';
 import { say, withProgress } from '../../terminal.ts';
 import { appendByKey } from './append-by-key.ts';
 import { appendBySource, checkRoom, isCarrierOf } from './append-by-source.ts';
-
-/** A message of such a stream replaces earlier ones of its subject. */
-const isKeyed = (config: Json): boolean =>
-  countOf(config.max_msgs_per_subject) > 0 || config.allow_rollup_hdrs === true;
+import { isKeyed } from './subject-limits.ts';
 
 export async function appendStream(target: Target): Promise<void> {
   const { login, stream, folder } = target;
@@ -28,7 +25,7 @@ export async function appendStream(target: Target): Promise<void> {
     // With interest retention, a message stays only if its consumer is there.
     await addMissingConsumers(target);
     if (countOf(saved.state.messages) === 0) return 'The backup has none.';
-    if (!isKeyed(config)) return appendBySource(target, info, onProgress);
+    if (!(await isKeyed(target, config))) return appendBySource(target, info, onProgress);
     if (config.discard !== 'new') checkRoom(info, saved.state);
     return appendByKey(target, config, onProgress);
   });

@@ -71,6 +71,24 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
     });
   }
 
+  test('the advice for a stream that is in use again keeps the old and the new messages', async (t) => {
+    const { rig, id } = await offloaded(t, 1);
+    await rig.restart('wipe');
+    await rig.client.api('STREAM.CREATE.T', { name: 'T' });
+    await rig.client.store('T');
+    const command = (stream: string): string => `restore ${stream} --bucket -c server.conf`;
+    await rig.run(command('T'), /^(?!.*delete it).*no readable history of A > T.*exit 1$/s);
+    await rig.client.api('STREAM.CREATE.S', { name: 'S', metadata });
+    await rig.client.store('S', 'new');
+    const advice = new RegExp(`create --include-offloaded .* with --id ${id}.*exit 1$`, 's');
+    await rig.run(`${command('S')} --id ${id}`, advice);
+    await rig.run('backup create --include-offloaded new', /exit 0$/);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run(`${command('S')} --id ${id}`, new RegExp(`with ${count} messages.*exit 0$`, 's'));
+    await rig.run('restore S --backup new --append', /Added the saved messages.*exit 0$/s);
+    assert.equal((await rig.info()).state.messages, count + 1);
+  });
+
   test('"offload restore --context" takes the same way after a delete', async (t) => {
     const { rig, id } = await offloaded(t, 3);
     await rig.client.api('STREAM.DELETE.S');

@@ -99,6 +99,7 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     node.config = node.config.replace('store_dir', 'keep_deleted: 1s\nstore_dir');
     await node.reload();
     await rig.fill(3);
+    await rig.run('restore S', /^(?!.*delete it).*no server has a copy.*exit 1$/s);
     await remove(rig);
     await rig.untilLogged(/from quarantine after 1s/);
     assert.deepEqual(readdirSync(`${node.storeDir}/jetstream.quarantine/strays`), []);
@@ -117,7 +118,11 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     const listed = await rig.run('restore S --entry ../x', /choose one of these.*exit 1$/s);
     assert.match(await rig.run('restore S', restored(2, 1)), /also has an earlier stream/);
     await remove(rig);
-    await rig.run(`restore S --entry ${/strays\S+/.exec(listed)![0]}`, restored(5, 1));
+    const [entry] = /strays\S+/.exec(listed)!;
+    await rig.fill(1);
+    await rig.run(`restore S --entry ${entry}`, new RegExp(`--entry '${entry}'.*exit 1$`, 's'));
+    await remove(rig);
+    await rig.run(`restore S --entry ${entry}`, restored(5, 1));
   });
 
   test('a restore goes on when a missing server is back with an old copy', async (t) => {

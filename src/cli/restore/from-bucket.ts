@@ -58,7 +58,9 @@ function fromBucket(to: Destination, configFile: string, given: RestoreRequest):
       `the stream was copied, but no server of ${to.login.origin} has reported the copy: start the server of ${configFile}, check the context, and repeat the command`,
     );
   };
-  return { provide, offers };
+  const flagsOf = async (): Promise<string> =>
+    `--id ${(await withBucket(to, configFile, given, identify)).id}`;
+  return { provide, flagsOf, offers };
 }
 
 function withBucket<Result>(

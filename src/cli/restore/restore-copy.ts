@@ -6,6 +6,7 @@ import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { bestCopy } from '../../jetstream/replication/check/best-copy.ts';
 import type { CopyReport } from '../../jetstream/replication/check/copy-report.ts';
 import { counted } from '../../monitor/findings/wording.ts';
+import { bucketIdOf } from '../backup/offloaded-streams.ts';
 import { isApiError, SilenceError } from '../client/client-errors.ts';
 import { askServer, labelOf } from '../client/named-stream.ts';
 import { waitFor } from '../client/wait-for.ts';
@@ -13,12 +14,14 @@ import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
 import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
 import { doubtsAbout } from './copy-doubts.ts';
-import { type FoundCopies, printCopies } from './find-copies.ts';
+import { type FoundCopies, findCopies, printCopies } from './find-copies.ts';
 import { isUnused, removeIfUnused } from './unused-stream.ts';
 
 export interface Provider {
   /** Chooses or makes the copy to restore. It gets those that the quarantines have. */
   provide(copies: readonly CopyReport[]): CopyReport | Promise<CopyReport>;
+  /** The flags that choose the same again after the present stream is deleted. It fails if there is nothing to provide. */
+  flagsOf(copies: readonly CopyReport[]): string | Promise<string>;
   /** Whether it could have provided this entry. */
   offers(entry: string): boolean;
 }
@@ -38,10 +41,9 @@ export async function restoreCopy(
     return say(
       `An earlier command has restored ${label} from ${restoredFrom}, so nothing was changed.`,
     );
-  else if (existing !== undefined && !isUnused(existing))
-    throw existsError(to, bestCopy(copies, 'restore'));
+  else if (existing !== undefined && !isUnused(existing)) throw await existsError(to, provider);
   else if (!(await bringStream(to, copySource(await provider.provide(copies)))))
-    throw existsError(to);
+    throw await existsError(to, provider);
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
     if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
     return addReplicas(to, onProgress);
@@ -53,18 +55,21 @@ export async function restoreCopy(
   );
 }
 
-function existsError(to: Destination, copy?: CopyReport): Error {
-  const choice = copy ? ` with --server ${copy.server} --entry '${copy.entry}'` : '';
+/** It advises to delete the stream only after it has found what would take its place. */
+async function existsError(to: Destination, provider: Provider): Promise<Error> {
+  const choice = await provider.flagsOf((await findCopies(to)).copies);
+  const config = objectOf((await to.login.streamInfo(to.stream))?.config);
+  const whole = bucketIdOf(config) === undefined ? '' : '--include-offloaded ';
   return new Error(
     `stream ${labelOf(to)} exists and has had messages, so nothing was changed
-To keep its messages too, stop its publishers, save it with "tnatsd backup create <dir>", delete it, and repeat this command${choice}.
+To keep its messages too, stop its publishers, save it with "tnatsd backup create ${whole}<dir>", delete it, and repeat this command with ${choice}.
 Then add them with "tnatsd restore ${to.stream} --backup <dir> --append".`,
   );
 }
 
 /** `entry` and `server` narrow the choice. */
 export function fromQuarantine(to: Destination, entry?: string, server?: string): Provider {
-  const provide = (all: readonly CopyReport[]): CopyReport => {
+  const choose = (all: readonly CopyReport[]): { copy: CopyReport; named: CopyReport[] } => {
     if (all.length === 0)
       throw new Error(
         `no server has a copy of ${labelOf(to)} in its quarantine\nA deleted stream is kept only with the option keep_deleted, and while the disk has space. Check the name and the context, or use --backup or --bucket.`,
@@ -77,13 +82,21 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
       printCopies(all);
       throw new Error('choose one of these copies with --server and --entry');
     }
+    return { copy, named };
+  };
+  const provide = (all: readonly CopyReport[]): CopyReport => {
+    const { copy, named } = choose(all);
     say(`Using ${copy.entry} on ${copy.server}.`);
     if (named.some(({ created }) => created !== copy.created))
       say('The quarantine also has an earlier stream of this name, which --list shows.');
     for (const doubt of doubtsAbout(copy, all)) say(`Warning: ${doubt}`);
     return copy;
   };
-  return { provide, offers: (one) => one === (entry ?? one) };
+  const flagsOf = (all: readonly CopyReport[]): string => {
+    const { copy } = choose(all);
+    return `--server ${copy.server} --entry '${copy.entry}'`;
+  };
+  return { provide, flagsOf, offers: (one) => one === (entry ?? one) };
 }
 
 function copySource({ server, entry }: CopyReport): Source {

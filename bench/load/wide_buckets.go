@@ -11,7 +11,7 @@ var bucketRows = []wideRow{
 	{"put keys, 32 at a time", "one three", synced, withKeys(1000, 32, func(kv jetstream.KeyValue, key string, _ int) {
 		must(kv.Put(anyTime, key, value))
 	})},
-	{"get keys, 16 at a time", "one three", plain, withKeys(20_000, 16, func(kv jetstream.KeyValue, key string, _ int) {
+	{"get keys, 16 at a time", "one three denials rights", plain, withKeys(20_000, 16, func(kv jetstream.KeyValue, key string, _ int) {
 		must(kv.Get(anyTime, key))
 	})},
 	{"take and release a lock, 16 clients", "one three", synced, withKeys(16, 16, func(kv jetstream.KeyValue, _ string, worker int) {
@@ -27,7 +27,7 @@ var bucketRows = []wideRow{
 			return err == nil
 		})
 	})},
-	{"watch one key, and stop", "one three", plain, withKeys(1000, 4, func(kv jetstream.KeyValue, key string, _ int) {
+	{"watch one key, and stop", "one three denials rights", plain, withKeys(1000, 4, func(kv jetstream.KeyValue, key string, _ int) {
 		watcher := must(kv.Watch(anyTime, key))
 		expect(<-watcher.Updates() != nil, "the watch of %s has no value", key)
 		check(watcher.Stop())

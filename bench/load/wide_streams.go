@@ -13,7 +13,7 @@ type streamConfig = jetstream.StreamConfig
 const bounded = 256 << 20
 
 var streamRows = []wideRow{
-	{"publish 100 B", "one three three-tls encrypted", plain, publishing(streamConfig{}, 100, 100)},
+	{"publish 100 B", "one three three-tls encrypted denials rights", plain, publishing(streamConfig{}, 100, 100)},
 	{"publish 8 KiB", "one three encrypted", plain, publishing(streamConfig{MaxBytes: bounded}, 8<<10, 100)},
 	{"publish 900 KB", "one three", plain, publishing(streamConfig{MaxBytes: bounded}, 900_000, 100)},
 	{"publish to memory", "one three", plain, publishing(streamConfig{Storage: jetstream.MemoryStorage, MaxBytes: bounded}, 500, 100)},
@@ -36,7 +36,7 @@ var streamRows = []wideRow{
 	{"publish one by one, 16 clients", "one three", synced, waitingPublishers(16, 20)},
 	{"the first 100 publishes", "one three", cold, waitingPublishers(1, 100)},
 	{"get by sequence", "one three", plain, gets(streamConfig{}, bySequence)},
-	{"direct get by sequence", "one three encrypted", plain, gets(streamConfig{AllowDirect: true}, bySequence)},
+	{"direct get by sequence", "one three encrypted denials rights", plain, gets(streamConfig{AllowDirect: true}, bySequence)},
 	{"direct get by subject", "one", plain, gets(streamConfig{AllowDirect: true}, bySubject("s.%d.x"))},
 	{"get by a wildcard", "one", plain, gets(streamConfig{}, bySubject("s.%d.*"))},
 	{"fill a mirror", "one three", plain, copying(streamConfig{Mirror: &jetstream.StreamSource{Name: "S"}})},

@@ -95,6 +95,15 @@ async function gateway(servers) {
     await servers.add(`gateway { name: ${name}, listen: "127.0.0.1:${port}", gateways: [${all}] }`);
 }
 
+/** The reference is the tested server with a user that has no permissions, so the ratios show what the rules cost. */
+const withRules = (rules) => (servers) => {
+  const permissions = servers.arm.id === 'reference' ? '' : `, permissions: { ${rules} }`;
+  servers.arm = servers.context.arms.find(({ id }) => id === 'tested');
+  return servers.addJetStream(
+    `authorization { users: [{ user: app, password: bench${permissions} }] }\nno_auth_user: app`,
+  );
+};
+
 export const setups = {
   one: (servers) => servers.addJetStream(),
   encrypted: (servers) => servers.addJetStream('', 'key: "a key for the bench", cipher: aes'),
@@ -109,6 +118,8 @@ export const setups = {
     servers.flags.users = true;
     await servers.add(users);
   },
+  denials: withRules('publish: { deny: "secret.>" }, subscribe: { deny: "secret.>" }'),
+  rights: withRules('streams: { S: { manage: "s.>" } }, buckets: { B: manage }'),
   routes: routes(''),
   'routes-s2': routes('compression: s2_fast'),
   // The default of both servers, which compresses only when the round trip is long.

@@ -63,13 +63,23 @@ function renderMeans(what, rows) {
   return `${what}: speed ${mean('speed')}, CPU ${mean('cpuNs')}; ${slower} of ${rows.length} rows are below 0.9`;
 }
 
+/** The setups whose reference is not nats-server. */
+const otherReferences = {
+  mosquitto: 'Beside mosquitto',
+  denials: 'A user with denials beside one without rules',
+  rights: 'A user with rights beside one without rules',
+};
+
 export function renderSummary(all) {
-  const rows = all.filter(({ setup, traits }) => setup !== 'mosquitto' && traits !== 'paced');
+  const rows = all.filter(({ setup, traits }) => !(setup in otherReferences) && traits !== 'paced');
   const groups = [
     ['Geometric mean beside nats-server', rows],
     ['Without the rows that wait for syncs', rows.filter(({ traits }) => traits !== 'synced')],
     ['Only the rows that were written after tuning', rows.filter(({ isLate }) => isLate)],
-    ['Beside mosquitto', all.filter(({ setup }) => setup === 'mosquitto')],
+    ...Object.entries(otherReferences).map(([name, what]) => [
+      what,
+      all.filter(({ setup }) => setup === name),
+    ]),
   ];
   const means = groups
     .filter(([, some]) => some.length > 0)

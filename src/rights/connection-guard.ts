@@ -13,6 +13,9 @@ import type { Connection } from '../connection/connection.ts';
 import type { Bytes, Guard, GuardedSender } from '../connection/guard.ts';
 import { buildMsg } from '../deliver/build-msg.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
+import { withHeader } from '../deliver/message-header.ts';
+import { withheldVerb } from '../jetstream/consumer/leader/ack-verb.ts';
+import { headerNames, headers } from '../jetstream/stream/header-scan.ts';
 import type { SubscriptionFilter } from '../subject/subscription.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
@@ -40,6 +43,7 @@ import { Lanes } from './lanes.ts';
 import { Policy, policyOf } from './policy.ts';
 import { hasOrders } from './publish-checks.ts';
 import { Questions, type Response } from './questions.ts';
+import { isOnlyForClientsHere, receptionOf } from './receivers.ts';
 import type { Form } from './request-table.ts';
 import { reviews } from './reviews.ts';
 import type { SubjectSet } from './subject-set.ts';
@@ -58,6 +62,7 @@ const forInboxes = ' inboxes';
 const dollar = 0x24;
 const underscore = 0x5f;
 const noPayload = Buffer.alloc(0);
+const withheldPayload = Buffer.from(withheldVerb);
 
 /** A message that the guard has looked at more closely. */
 interface Case {
@@ -72,15 +77,22 @@ interface Case {
   readonly key: string;
 }
 
+/** Whether a stream of this server's JetStream stores the subject, on whatever member. */
+export type IsStored = (account: Account, subject: string) => boolean;
+
 const questionsByAccount = new WeakMap<Account, Questions>();
 
 /** Null if the user's permissions need no guard. */
-export function guardOf(connection: Connection, deliverer: Deliverer): Guard | null {
+export function guardOf(
+  connection: Connection,
+  deliverer: Deliverer,
+  isStored: IsStored,
+): Guard | null {
   const { permissions, link, account, host } = connection;
   // Such a leaf node is a member, and holds the streams itself.
   if (permissions === undefined || (link !== null && account === host.systemAccount)) return null;
   const policy = link === null ? policyOf(permissions) : new Policy(permissions, true);
-  return policy.isEmpty ? null : new ConnectionGuard(connection, deliverer, policy);
+  return policy.isEmpty ? null : new ConnectionGuard(connection, deliverer, policy, isStored);
 }
 
 class ConnectionGuard implements Guard {
@@ -88,6 +100,7 @@ class ConnectionGuard implements Guard {
   private readonly account: Account;
   private readonly deliverer: Deliverer;
   private readonly policy: Policy;
+  private readonly isStored: (subject: string) => boolean;
   private readonly lanes: Lanes;
   /** When each lasting allowance was last confirmed. */
   private readonly allowed = new Map<string, number>();
@@ -100,11 +113,12 @@ class ConnectionGuard implements Guard {
   private importCount = 0;
   private renamed: SubjectSet | undefined = undefined;
 
-  constructor(connection: Connection, deliverer: Deliverer, policy: Policy) {
+  constructor(connection: Connection, deliverer: Deliverer, policy: Policy, isStored: IsStored) {
     this.connection = connection;
     this.account = connection.account;
     this.deliverer = deliverer;
     this.policy = policy;
+    this.isStored = (subject) => isStored(this.account, subject);
     this.lanes = new Lanes(policy);
   }
 
@@ -116,8 +130,8 @@ class ConnectionGuard implements Guard {
         if (this.lanes.passes(msg, this.deliverer.nowMs)) return true;
       } else if (!isRenamed) {
         const { hasRights, permissions } = this.policy;
-        if (!hasRights) return true;
-        const isListed = permissions.canPublishBytes(buffer, subjectStart, subjectEnd);
+        const isListed =
+          !hasRights || permissions.canPublishBytes(buffer, subjectStart, subjectEnd);
         if (isListed && this.lanes.allowsReply(msg)) return true;
       }
     }
@@ -130,8 +144,8 @@ class ConnectionGuard implements Guard {
     const payload = body.buffer.subarray(body.start, body.end);
     const resolved = resolveImport(this.account, subject);
     if (!isOfJetStream(resolved.subject)) return undefined;
-    const { owner, policy } = this;
-    const request = { ...resolved, reply, header: undefined, payload, owner };
+    const { owner, policy, isStored } = this;
+    const request = { ...resolved, reply, header: undefined, payload, owner, isStored };
     const verdict = decide(policy, request, noFacts);
     if (isRefusal(verdict) || isQuestion(verdict) || verdict.review || verdict.payload)
       return false;
@@ -145,14 +159,14 @@ class ConnectionGuard implements Guard {
     if ((first === dollar || first === underscore) && revealsHidden(this.policy, msg)) return true;
     if (toStart === toEnd || !hidden.matchesBytes(buffer, subjectStart, subjectEnd)) return false;
     const { rule } = hidden.touching(msg.subject()) ?? {};
-    this.onWithheld(msg.destination(), `a consumer has sent a message that is denied by ${rule}`);
+    this.onWithheld(msg, `a consumer has sent a message that is denied by ${rule}`);
     return true;
   }
 
   filterFor(subject: string, base: SubscriptionFilter | undefined): SubscriptionFilter | undefined {
     const { policy } = this;
     if (!policy.hasRights && policy.denied.isEmpty) return base;
-    return new DeliveryScreen(policy, subject, base, (to, why) => this.onWithheld(to, why));
+    return new DeliveryScreen(policy, subject, base, (msg, why) => this.onWithheld(msg, why));
   }
 
   private get owner(): string {
@@ -194,6 +208,7 @@ class ConnectionGuard implements Guard {
       header: msg.header(),
       payload: msg.payload(),
       owner: this.owner,
+      isStored: this.isStored,
     };
     let located = locate(request);
     const { row, place } = located;
@@ -217,6 +232,7 @@ class ConnectionGuard implements Guard {
       return false;
     }
     if (!isQuestion(verdict)) {
+      if (verdict.ackError !== undefined) return this.admitsWithoutAck(one, verdict.ackError);
       if (verdict.review === undefined && verdict.payload === undefined) {
         if (subject === request.subject) this.lanes.open(subject, located, Infinity);
         return true;
@@ -224,6 +240,28 @@ class ConnectionGuard implements Guard {
     } else if (key !== '' && this.isRemembered(one)) return true;
     this.defer(copyOf(one));
     return false;
+  }
+
+  /** Streams in other accounts and domains are not known here. A header keeps those from acknowledging. */
+  private admitsWithoutAck(one: Case, ackError: string): boolean {
+    const { subject, request } = one;
+    if (isOnlyForClientsHere(this.deliverer, this.account, subject)) return true;
+    if (this.isStored(subject)) this.refuse(one, forbidden(ackError), 'no responders');
+    else {
+      const name = headerNames[headers.noAck]!;
+      this.send(
+        one,
+        request.payload,
+        withHeader(request.header, name, utf8FromLatin1(request.reply)),
+      );
+    }
+    return false;
+  }
+
+  private send({ subject, request, queues, sender }: Case, payload: Buffer, header?: Buffer): void {
+    const msg = buildMsg(subject, request.reply, payload, header);
+    if (queues.length > 0) msg.queueNames = queues;
+    sender.sendAdmitted(msg);
   }
 
   /** The client has checked the lists of a user without rights. */
@@ -316,12 +354,9 @@ class ConnectionGuard implements Guard {
     if (this.connection.account !== this.account) return;
     if (isRefusal(verdict)) this.refuse(one, verdict, located.row.form);
     else if (verdict.review === undefined) {
-      const { reply, header, payload } = request;
       if (located.row.pattern.startsWith('CONSUMER.DELETE.')) this.forget();
       this.deliverer.nowMs = this.connection.host.clock.nowMs();
-      const msg = buildMsg(subject, reply, verdict.payload ?? payload, header);
-      if (one.queues.length > 0) msg.queueNames = one.queues;
-      one.sender.sendAdmitted(msg);
+      this.send(one, verdict.payload ?? request.payload, request.header);
     } else if (request.reply !== '') {
       const { policy, questions } = this;
       const reviewed = { policy, request, place: located.place, subject, questions };
@@ -363,14 +398,21 @@ class ConnectionGuard implements Guard {
     );
   }
 
-  private onWithheld(destination: string, why: string): void {
-    const reason = printable(why);
-    const line = `Subscription Violation - Subject "${printable(destination)}": ${reason}`;
-    this.forget();
-    if (!this.log(line)) return;
+  /** If another subscriber has taken the message, the delivery counts, and a status would disturb that subscriber. */
+  private onWithheld(msg: InboundMsg, why: string): void {
+    const [destination, subject, reply] = [msg.destination(), msg.subject(), msg.reply()];
     this.deliverer.afterwards(() => {
+      const { connection, account } = this;
+      const { isAddressed, isTaken } = receptionOf(connection, destination, subject);
+      if (!isAddressed) return;
+      this.forget();
+      if (!isTaken && reply.startsWith('$JS.ACK.'))
+        this.deliverer.publish(account, reply, '', withheldPayload);
+      const reason = printable(why);
+      if (!this.log(`Subscription Violation - Subject "${printable(destination)}": ${reason}`))
+        return;
       this.sendErr(quotedErrors.subscribe(destination, ''), reason);
-      if (destination.startsWith('_INBOX'))
+      if (!isTaken && destination.startsWith('_INBOX'))
         this.respond(destination, statusOf(403, `permission denied: ${reason}`));
     });
   }

@@ -39,6 +39,7 @@ export function checkCreate(inquiry: Inquiry): Allowance {
   const rule = checkReads(inquiry, place.stream, filters);
   const to = wireSubject(textOf(config.deliver_subject));
   if (to !== '') inquiry.checkDestination('the deliver subject', to);
+  checkNotStored(inquiry, to);
   const metadata = new Map(config.metadata as ReadonlyMap<string, string> | undefined);
   const names = [
     place.consumer,
@@ -57,6 +58,15 @@ export function checkCreate(inquiry: Inquiry): Allowance {
   else if (body.action === 'update') inquiry.learn(`CONSUMER.INFO.${place.stream}.${name}`);
   config.metadata = metadata.set(ownerKey, inquiry.request.owner);
   return { rule, payload: Buffer.from(goJson({ ...body, config })) };
+}
+
+/** A stream stores a delivery under the subject of the message, and not under the subject that it was sent to. */
+function checkNotStored({ policy, request }: Inquiry, to: string): void {
+  if (to === '' || !policy.limitsWrites || to.startsWith('_INBOX') || !request.isStored?.(to))
+    return;
+  refuse(
+    `a stream listens on "${to}", and could store the messages under subjects that the user may not publish to; use a source`,
+  );
 }
 
 function checkDeadLetters({ policy, scope, place }: Inquiry, consumer: string): void {
@@ -106,6 +116,7 @@ export function checkUses(inquiry: Inquiry): Allowance {
 
 export function checkPull(inquiry: Inquiry): Allowance {
   const { policy, scope, place, request } = inquiry;
+  checkNotStored(inquiry, request.reply);
   const allowance = checkUses(inquiry);
   const filters = (): string[] => filtersOf(objectOf(inquiry.learn(infoOf(inquiry)).config));
   // A reload may have narrowed the right since the reader was created.

@@ -28,8 +28,12 @@ interface Deliveries {
   readonly reads: SubjectSet | undefined;
 }
 
-/** Gets the subject to which a withheld message was sent, and the reason. It is called in the middle of a delivery. */
-export type OnWithheld = (destination: string, reason: string) => void;
+/** Gets a withheld message and the reason. It is called in the middle of a delivery, and must not keep the message. */
+export type OnWithheld = (msg: InboundMsg, reason: string) => void;
+
+/** Such a subscription only overhears what consumers send to others. */
+export const takesAllInboxes = (subject: string): boolean =>
+  /^(?:[*>]|_INBOX\.[*>])(?:\.|$)/.test(subject);
 
 export class DeliveryScreen implements SubscriptionFilter {
   private readonly policy: Policy;
@@ -54,7 +58,7 @@ export class DeliveryScreen implements SubscriptionFilter {
     this.onWithheld = onWithheld;
     this.checksRights = policy.hasRights && subject.startsWith('_INBOX');
     this.isWide = !isPrivateInbox(subject);
-    this.takesAllInboxes = /^(?:[*>]|_INBOX\.[*>])(?:\.|$)/.test(subject);
+    this.takesAllInboxes = takesAllInboxes(subject);
   }
 
   denies(subject: string, msg?: object): boolean {
@@ -111,9 +115,7 @@ export class DeliveryScreen implements SubscriptionFilter {
   }
 
   private withhold(msg: InboundMsg, why: string): true {
-    // A subscription to everything only overhears the deliveries of others.
-    if (this.base === undefined)
-      this.onWithheld(msg.destination(), `a consumer has sent a message that ${why}`);
+    if (!this.takesAllInboxes) this.onWithheld(msg, `a consumer has sent a message that ${why}`);
     return true;
   }
 
@@ -134,7 +136,10 @@ export class DeliveryScreen implements SubscriptionFilter {
 
 /** Whether it is a response of JetStream, to whomever, that has a hidden message or subject. */
 export function revealsHidden({ hidden }: Policy, msg: InboundMsg): boolean {
-  return !hidden.isEmpty && subjectsIn(msg).some((subject) => hidden.touching(subject));
+  if (hidden.isEmpty) return false;
+  if (msg.headerSize <= 0 && !hasPrefix(msg.buffer, msg.payloadStart, msg.end, responsePrefix))
+    return false;
+  return subjectsIn(msg).some((subject) => hidden.touching(subject));
 }
 
 function subjectsIn(msg: InboundMsg): string[] {

@@ -19,6 +19,8 @@ export interface Request {
   readonly payload: Buffer;
   /** Who asks, as the metadata of its readers names it. */
   readonly owner: string;
+  /** Whether a stream of this server's JetStream listens on a subject. Undefined where there is no server to ask. */
+  readonly isStored?: (subject: string) => boolean;
 }
 
 /** A request of the server itself, whose response a decision depends on. */
@@ -48,6 +50,8 @@ export interface Allowance {
   readonly review?: Review;
   /** Replaces the body of the request. */
   readonly payload?: Buffer;
+  /** Why no stream may acknowledge this ordinary message. Clients may still respond to it. */
+  readonly ackError?: string;
   /** The consumer or its stream is not known, so it holds only for a pull into an inbox. */
   readonly isProvisional?: 'missing' | 'unanswered';
 }

@@ -17,9 +17,11 @@ interface Lane {
   readonly untilMs: number;
 }
 
-export const lanesMax = 8;
+/** A consumer takes two lanes, and so does a bucket. */
+export const lanesMax = 64;
 const dot = 0x2e;
 const inboxPrefix = Buffer.from('_INBOX.');
+const anyInboxPrefix = Buffer.from('_INBOX');
 const nextVerb = Buffer.from('+NXT');
 
 export class Lanes {
@@ -72,7 +74,10 @@ export class Lanes {
   private fits({ kind, prefix, subjects }: Lane, msg: InboundMsg): boolean {
     const { buffer, subjectStart, subjectEnd } = msg;
     const rest = subjectStart + prefix.length;
-    if (kind === 'pull') return rest === subjectEnd;
+    if (kind === 'pull') {
+      const isInbox = hasPrefix(buffer, msg.replyStart, msg.replyEnd, anyInboxPrefix);
+      return rest === subjectEnd && (isInbox || !this.policy.limitsWrites);
+    }
     const tokens = countPlainTokens(buffer, rest, subjectEnd);
     const payloadStart = msg.payloadStart + Math.max(0, msg.headerSize);
     if (kind === 'ack') return tokens === 5 && !hasPrefix(buffer, payloadStart, msg.end, nextVerb);
@@ -87,10 +92,11 @@ export class Lanes {
   allowsReply({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
     if (replyStart === replyEnd) return true;
     const { barred, hasRights, inboxes, denied } = this.policy;
-    if (barred.matchesBytes(buffer, replyStart, replyEnd)) return false;
-    if (!hasRights) return true;
+    const isBarred = barred.matchesBytes(buffer, replyStart, replyEnd);
+    if (!hasRights && !isBarred) return true;
     if (inboxes.matchesBytes(buffer, replyStart, replyEnd))
       return !denied.matchesBytes(buffer, replyStart, replyEnd);
+    if (isBarred) return false;
     const tokenStart = replyStart + inboxPrefix.length;
     const tokenEnd = tokenStart + inboxTokenMin;
     if (tokenEnd > replyEnd || !hasPrefix(buffer, replyStart, replyEnd, inboxPrefix)) return false;

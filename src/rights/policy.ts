@@ -42,6 +42,8 @@ export class Policy {
   readonly denied: SubjectSet;
   /** The same, and all subjects under which their messages can travel or be stored. */
   readonly hidden: SubjectSet;
+  /** The part of `hidden` whose rules concern more than the subjects of protocols. */
+  readonly hiddenData: SubjectSet;
   /** The user's denials for publishing. */
   readonly barred: SubjectSet;
   /** One of them that concerns more than the subjects of protocols. */
@@ -50,7 +52,7 @@ export class Policy {
   readonly publishable: SubjectSet;
   /** The subjects that `manage` names. */
   readonly managed: SubjectSet;
-  /** The inboxes that the user's list of subscriptions names. */
+  /** The inboxes that the user's list of subscriptions names. A user with neither a list nor rights has all. */
   readonly inboxes: SubjectSet;
   private readonly scopes = new Map<string, Scope>();
 
@@ -61,13 +63,16 @@ export class Policy {
     this.hasRights = permissions.rights !== undefined;
     this.denied = new SubjectSet(denialsOf('subscribe', subscribe?.deny));
     this.hidden = new SubjectSet(hiddenBy(this.denied.entries, isLeafNode));
+    const data = this.denied.entries.filter(({ subject }) => !ofProtocols.test(subject));
+    this.hiddenData = new SubjectSet(hiddenBy(data, isLeafNode));
     this.barred = new SubjectSet(denialsOf('publish', publish?.deny));
     this.barredData = this.barred.entries.find(({ subject }) => !ofProtocols.test(subject));
     const allowed = (permissions.rights?.publishable ?? []).map(parseSubjectQueue);
     this.publishable = new SubjectSet(
       allowed.map(({ subject }) => ({ subject, rule: `publish: "${subject}"` })),
     );
-    const named = (subscribe?.allow ?? []).map(parseSubjectQueue);
+    const unlisted = this.hasRights ? [] : ['_INBOX.>'];
+    const named = (subscribe?.allow?.length ? subscribe.allow : unlisted).map(parseSubjectQueue);
     this.inboxes = new SubjectSet(
       named.flatMap(({ subject, queue }) =>
         queue === '' && subject.startsWith('_INBOX') ? { subject, rule: '' } : [],
@@ -82,6 +87,11 @@ export class Policy {
   /** Nothing about JetStream has to be checked. */
   get isEmpty(): boolean {
     return !this.hasRights && this.denied.isEmpty && this.barred.isEmpty;
+  }
+
+  /** There are subjects under which the user must not get a message stored. */
+  get limitsWrites(): boolean {
+    return this.hasRights || this.barredData !== undefined;
   }
 
   /** For a user with rights. */

@@ -38,11 +38,15 @@ export function checkMessage(inquiry: Inquiry): Allowance {
   const prefix = mqttPrefixes.find((one) => request.subject.startsWith(one));
   const denial = prefix && policy.barred.covering(request.subject.slice(prefix.length));
   if (denial) refuse(`MQTT devices would get it on a subject that ${denial.rule} covers`);
-  // A stream would acknowledge the message there.
-  if (policy.hasRights && request.reply !== '' && !isOwnReply(policy, request.reply))
-    inquiry.checkDestination('the reply subject', request.reply);
+  const { reply } = request;
+  if (policy.hasRights && reply !== '' && !isOwnReply(policy, reply))
+    inquiry.checkDestination('the reply subject', reply);
   checkHeaders(inquiry, request.subject);
-  return { rule: '' };
+  // Only the deliveries that a leaf node passes on have a reply subject of JetStream.
+  const error =
+    reply === '' || reply.startsWith('$JS.') ? undefined : destinationError(policy, reply);
+  if (error === undefined) return { rule: '' };
+  return { rule: '', ackError: `a stream would acknowledge it on "${reply}", which ${error}` };
 }
 
 function isOwnReply({ permissions }: Policy, reply: string): boolean {

@@ -32,7 +32,6 @@ export class Questions {
   private readonly client: InternalClient;
   private readonly pending = new Map<string, Pending>();
   private readonly inboxes = new Map<string, string>();
-  private count = 0;
 
   constructor(host: ConnectionHost, deliverer: Deliverer, account: Account) {
     this.host = host;
@@ -47,7 +46,8 @@ export class Questions {
     header?: Buffer,
     prefix = factsPrefix,
   ): Promise<Response | undefined> {
-    const reply = `${this.inboxes.get(prefix) ?? this.listen(prefix)}.${++this.count}`;
+    // A leaf node learns the inbox as it learns any interest, and may publish there. It must not be able to guess the rest.
+    const reply = `${this.inboxes.get(prefix) ?? this.listen(prefix)}.${this.newToken()}`;
     return new Promise((resolve) => {
       const timer = this.host.timers.after(responseMsMax, () => this.end(reply, undefined));
       this.pending.set(reply, { resolve, timer });
@@ -57,8 +57,12 @@ export class Questions {
     });
   }
 
+  private newToken(): string {
+    return this.host.random.bytes(12).toString('hex');
+  }
+
   private listen(prefix: string): string {
-    const inbox = prefix + this.host.random.bytes(12).toString('hex');
+    const inbox = prefix + this.newToken();
     this.inboxes.set(prefix, inbox);
     this.client.subscribe(`${inbox}.*`, (subject, _reply, header, payload) =>
       this.end(subject, { header, payload }),

@@ -163,6 +163,8 @@ function checkFlows(inquiry: Inquiry, config: Json): void {
     ...(own.length === 0 ? [inquiry.place.stream] : own),
     ...copies.map(({ src, dest }) => dest ?? src),
   ];
+  // What a consumer delivers to a subject of the stream keeps its own subject, which can be any.
+  const listens = own.length > 0 || copies.length === 0;
   for (const { src, dest } of copies) if (dest !== undefined) checkRenaming(inquiry, [src], src);
   for (const { dest } of transformsIn(config)) {
     const denial = dest === undefined ? undefined : inquiry.policy.barred.touching(dest);
@@ -170,13 +172,13 @@ function checkFlows(inquiry: Inquiry, config: Json): void {
   }
   const transform = config.subject_transform ? transformOf(config.subject_transform) : undefined;
   if (transform?.dest !== undefined) {
-    checkRenaming(inquiry, entering, transform.src);
+    checkRenaming(inquiry, entering, transform.src, listens);
     entering.push(transform.dest);
   }
   if (config.republish) {
     const { src, dest } = objectOf(config.republish);
-    checkRenaming(inquiry, entering, filterOf(src));
-    for (const to of republishedTo(entering, filterOf(src), textOf(dest)))
+    checkRenaming(inquiry, entering, filterOf(src), listens);
+    for (const to of republishedTo(listens ? ['>'] : entering, filterOf(src), textOf(dest)))
       inquiry.checkDestination('the destination', to);
   }
   for (const source of sourcesIn(config)) checkSource(inquiry, source);
@@ -190,11 +192,19 @@ function republishedTo(entering: readonly string[], src: string, dest: string): 
 }
 
 /** Under another subject no denial would find a message. So this must hold whatever an origin stores in future. */
-function checkRenaming(inquiry: Inquiry, entering: readonly string[], src: string): void {
+function checkRenaming(
+  inquiry: Inquiry,
+  entering: readonly string[],
+  src: string,
+  listens = false,
+): void {
   const renamed = entering.flatMap((subject) => intersection(subject, src) ?? []);
-  const [found] = hiddenParts(inquiry, renamed);
+  const delivered = listens ? inquiry.policy.hiddenData.touching(src) : undefined;
+  const found = hiddenParts(inquiry, renamed)[0] ?? delivered;
   if (found !== undefined)
-    refuse(`"${src}" would rename subjects that ${found.rule} covers; use a narrower source`);
+    refuse(
+      `"${src}" would rename subjects that ${found.rule} covers; use a narrower source, such as a subject of the stream`,
+    );
 }
 
 function checkSource(inquiry: Inquiry, source: Json): void {

@@ -547,7 +547,9 @@ export class Server implements ClusterHost, ClientListenerHost {
   }
 
   guardOf(connection: Connection): Guard | null {
-    return loadGuard().guardOf(connection, this.deliverer);
+    return loadGuard().guardOf(connection, this.deliverer, (account, subject) =>
+      Boolean(this.jetstream?.current?.account(account.name)?.isSubjectTaken([subject], undefined)),
+    );
   }
 
   mayLog(line: string): boolean {

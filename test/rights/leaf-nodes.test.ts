@@ -7,7 +7,7 @@ const users = {
   app: 'subscribe: { deny: "hr.>" }',
   reader: 'streams: { ALL: { read: "shop.>" } }',
 };
-const narrow = { link: 'subscribe: ["_INBOX.>"]' };
+const narrow = { link: 'subscribe: ["_INBOX.>"]', writer: 'publish: { deny: "pay.>" }' };
 const api = '$JS.hub.API';
 
 /** The hub has the stream, and the leaf node logs in there as `link`. */
@@ -104,4 +104,33 @@ test('where the server gets no response about a stream, pulls go on and each del
 test('a user with rights cannot log in as a leaf node', async () => {
   const { hub } = await start('reader');
   assert.match(hub.log.join('\n'), /a user with rights on streams cannot log in as a leaf node/);
+});
+
+test('a leaf node that overhears everything does not make the pulls on the hub fail', async () => {
+  const { cluster, leaf, admin } = await start('app');
+  const client = new User(cluster, 'a', leaf);
+  client.collect('>');
+  await cluster.sleep(100);
+  assert.deepEqual((await admin.fetch('ALL', 'shared', 2)).map(textOf), ['SALARY', 'ORDER']);
+  assert.doesNotMatch(admin.seen.join(''), /permission denied/);
+  assert.doesNotMatch(client.seen.join(''), /SALARY/);
+});
+
+test("the hub's stream does not acknowledge on a subject that is denied on the leaf node", async () => {
+  const { cluster, leaf, admin } = await start('a');
+  const [writer, payments] = [new User(cluster, 'writer', leaf), admin.collect('pay.>')];
+  await cluster.sleep(100);
+  writer.publish('shop.order', '', {}, 'pay.now');
+  assert.equal(await writer.store('shop.order'), 4);
+  assert.deepEqual(payments, []);
+});
+
+test("the reply subjects of the hub's checks do not follow from each other", async () => {
+  const { cluster, leaf, admin } = await start('app');
+  const checks = admin.collect('$JS.API.*.INFO.>');
+  await readsOnlyTheShop(new User(cluster, 'a', leaf));
+  const tokens = checks.map(({ reply }) => reply.split('.').at(-1)!);
+  assert.ok(tokens.length > 1);
+  for (const token of tokens) assert.match(token, /^[0-9a-f]{24}$/);
+  assert.equal(new Set(tokens).size, tokens.length);
 });

@@ -93,7 +93,8 @@ export class DeadLetters implements DeadLetterGate, CopyListener {
     const { state, settings } = this.consumer;
     if (state.isTerminated(sequence) && this.begin(sequence, 'term', '') !== undefined) return true;
     const { maxDeliver } = settings;
-    const isLast = maxDeliver > 0 && this.deliveriesOf(sequence) >= maxDeliver;
+    const attempts = this.deliveriesOf(sequence) - state.withheldCount(sequence);
+    const isLast = maxDeliver > 0 && attempts >= maxDeliver;
     return isLast && this.begin(sequence, 'max_deliver', '') !== undefined;
   }
 

@@ -97,6 +97,10 @@ export class AckInbox {
       case ackVerbs.term:
         this.terminate(msg, msg.payload().utf8Slice(5).trim());
         break;
+      case ackVerbs.withheld:
+        if (known) consumer.state.withhold(subject.sequence, subject.deliveries);
+        this.respond(known, msg);
+        break;
       case ackVerbs.unknown:
         this.respond(known, msg);
     }
@@ -127,14 +131,14 @@ export class AckInbox {
     });
   }
 
-  /** `reply` is answered once the acknowledgement is durable. False: it is out of range, or held. */
+  /** `reply` is answered once the acknowledgement is durable. False: it is out of range, held, or would skip a withheld message. */
   private acknowledge(reply: string, mode: '' | 'term'): boolean {
     const { consumer, subject } = this;
     const { state } = consumer;
     const { sequence } = subject;
     if (sequence === 0) return false;
     if (sequence >= state.nextSequence && !consumer.settings.flowControl) return false;
-    if (this.isHeld(sequence)) return false;
+    if (this.isHeld(sequence) || state.coversWithheld(sequence)) return false;
     if (mode === '' && consumer.settings.sampling > 0) this.sample();
     const { maxAckPending } = consumer.settings;
     const pendingBefore = state.pending.count;

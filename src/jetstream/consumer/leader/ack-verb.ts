@@ -9,8 +9,12 @@ export const ackVerbs = {
   term: 4,
   /** Answered, but without effect. */
   unknown: 5,
+  withheld: 6,
 } as const;
 export type AckVerb = (typeof ackVerbs)[keyof typeof ackVerbs];
+
+/** The receiver's server has kept the message from a user who may not read it. nats-server ignores this. */
+export const withheldVerb = '-HELD';
 
 const plus = 0x2b;
 const minus = 0x2d;
@@ -28,7 +32,7 @@ export function ackVerbOf(buffer: Buffer, start: number, end: number): AckVerb {
   if (text.startsWith('-NAK')) return ackVerbs.nak;
   if (size === 4 && text === '+WPI') return ackVerbs.progress;
   if (text === '+TERM') return ackVerbs.term;
-  return ackVerbs.unknown;
+  return size === 5 && text === withheldVerb ? ackVerbs.withheld : ackVerbs.unknown;
 }
 
 /**

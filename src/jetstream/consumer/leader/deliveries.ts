@@ -54,6 +54,7 @@ export class Deliveries {
     const shown = consumer.settings.headersOnly ? headersOnly(msg) : undefined;
     const { order } = this.leader.features;
     if (order !== undefined) order.sending = sequence;
+    state.withheldEarly = 0;
     const delivered =
       push !== null
         ? push.deliver(msg, this.reply, shown, steadyMs)
@@ -64,6 +65,7 @@ export class Deliveries {
       state.deliverReserved(sequence, nowMs);
       order?.onReleased(sequence, delivery);
     } else this.enter(sequence, deliveries, nowMs);
+    if (state.withheldEarly === sequence) state.withhold(sequence, deliveries);
     consumer.marks.lastDeliveredMs = nowMs;
     this.followLag(nowMs);
     consumer.changed();

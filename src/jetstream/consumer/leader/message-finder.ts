@@ -123,7 +123,8 @@ export class MessageFinder {
         continue;
       }
       const deliveries = state.deliveriesWithNext(sequence, true);
-      if (settings.maxDeliver > 0 && deliveries > settings.maxDeliver) {
+      const attempts = deliveries - state.withheldCount(sequence);
+      if (settings.maxDeliver > 0 && attempts > settings.maxDeliver) {
         state.giveUp(sequence, deliveries - 1);
         consumer.changed();
         events.exceeded(sequence, deliveries - 1);

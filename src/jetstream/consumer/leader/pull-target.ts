@@ -240,7 +240,8 @@ export class PullTarget {
         this.served(request, size, nowMs);
         return true;
       }
-      // Nobody listens any more.
+      // Nobody listens any more, or may read the message.
+      consumer.state.withheldEarly = 0;
       this.waiting.remove(null, request);
     }
   }

@@ -57,6 +57,8 @@ const windowStart = windowMax / 16;
 const listenFromBytes = windowStart / 32;
 /** How often it asks whether somebody listens behind a gateway, as in nats-server. */
 const pollBeyondMs = 1000;
+/** Receivers that may not read a message are tried again this often, because their rights or their queue group can change. */
+const retryRefusedMs = 1000;
 /** With acknowledgement by flow control, the receiver is asked this long after the last delivery, whatever the heartbeat is. */
 const askAfterMs = 1000;
 /** The burst of a rate limit where nothing limits the size of a message. */
@@ -87,6 +89,7 @@ export class PushTarget {
   private pacedUntilMs = 0;
   private beatTimer: Timer | null = null;
   private askTimer: Timer | null = null;
+  private retryTimer: Timer | null = null;
   private lastSentMs = 0;
 
   constructor(consumer: ConsumerView, leader: LeaderView) {
@@ -127,6 +130,7 @@ export class PushTarget {
     this.beatTimer?.clear();
     this.askTimer?.clear();
     this.beyondTimer?.clear();
+    this.retryTimer?.clear();
     this.unanswered = 0;
     this.asked = '';
   }
@@ -243,6 +247,7 @@ export class PushTarget {
     }
     if (outlet.deliver(this.subject, msg, reply, shown) === 0) {
       this.active = false;
+      if (this.hasInterest) this.retryLater();
       return false;
     }
     this.hasBackPressure = outlet.hasBackPressure;
@@ -254,6 +259,14 @@ export class PushTarget {
       this.count(size - subject + this.subject.length);
     }
     return true;
+  }
+
+  private retryLater(): void {
+    this.retryTimer ??= this.consumer.host.timers.after(retryRefusedMs, () => {
+      this.retryTimer = null;
+      this.active = this.hasInterest;
+      if (this.active) this.leader.signal();
+    });
   }
 
   /** Milliseconds to wait before this message goes out. */

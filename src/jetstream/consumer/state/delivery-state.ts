@@ -60,6 +60,13 @@ export class DeliveryState {
   readonly queue = new RedeliveryQueue();
   /** By sequence, the text of a `+TERM` that waits for its dead letter, if it has one. */
   readonly termTexts = new LazyMap<number, string>();
+  /** Pending messages with deliveries that reached no client: how many, and which was the last. Only the leader knows them. */
+  private readonly withheld = new LazyMap<
+    number,
+    { readonly count: number; readonly last: number }
+  >();
+  /** This server reports a withheld message while it is being sent, before `deliver`. Whoever sends sets this to 0 first. */
+  withheldEarly = 0;
   /** The stream sequence from which the next new message is looked for. */
   nextSequence = 1;
   /** The last message delivered, in both numberings; before the first one, where the consumer started. */
@@ -101,6 +108,7 @@ export class DeliveryState {
     this.redeliveries.clear();
     this.queue.clear();
     this.termTexts.clear();
+    this.withheld.clear();
     this.nextSequence = sequence;
     this.deliveredStream = sequence - 1;
     this.floorStream = sequence - 1;
@@ -207,6 +215,7 @@ export class DeliveryState {
       pending.remove(0);
       this.redeliveries.delete(acked);
       this.queue.delete(acked);
+      if (this.withheld.size > 0) this.withheld.delete(acked);
       onAcked?.(acked);
     }
     this.redeliveries.delete(sequence);
@@ -234,6 +243,7 @@ export class DeliveryState {
     const isNext = pending.delivery(slot) === this.resetDelivery + 1;
     this.listener?.onFinished(pending.sequence(slot));
     if (this.termTexts.size > 0) this.termTexts.delete(pending.sequence(slot));
+    if (this.withheld.size > 0) this.withheld.delete(pending.sequence(slot));
     pending.remove(slot);
     if (pending.count === 0) {
       this.resetDelivery = this.deliveredConsumer;
@@ -259,6 +269,30 @@ export class DeliveryState {
     if (this.pending.find(sequence) < 0) return false;
     this.queue.add(sequence);
     return true;
+  }
+
+  /** The current delivery, the `deliveries`th of this message, reached no client. A report of another delivery is ignored. */
+  withhold(sequence: number, deliveries: number): void {
+    if (!this.isSent(sequence) || deliveries !== (this.redeliveries.get(sequence) ?? 0) + 1) {
+      this.withheldEarly = sequence;
+      return;
+    }
+    const { count = 0, last = 0 } = this.withheld.get(sequence) ?? {};
+    if (deliveries > last) this.withheld.set(sequence, { count: count + 1, last: deliveries });
+  }
+
+  /** So many deliveries of the message do not count against max_deliver. */
+  withheldCount(sequence: number): number {
+    return this.withheld.get(sequence)?.count ?? 0;
+  }
+
+  /** Whether acknowledging this message would also acknowledge an earlier one whose current delivery was withheld. */
+  coversWithheld(sequence: number): boolean {
+    if (this.withheld.size === 0 || this.policy === 'explicit') return false;
+    for (const [earlier, { last }] of this.withheld) {
+      if (earlier < sequence && last > (this.redeliveries.get(earlier) ?? 0)) return true;
+    }
+    return false;
   }
 
   /** Its time to be acknowledged runs from `ms`. False: it is not pending, unsent, or terminated. */
@@ -345,7 +379,7 @@ export class DeliveryState {
     if (maxDeliver <= 0) return false;
     const again = this.redeliveries.get(sequence) ?? 0;
     const counted = Math.max(1, again);
-    if (counted < maxDeliver) return false;
+    if (counted < maxDeliver + this.withheldCount(sequence)) return false;
     this.giveUp(sequence, counted);
     rules.onExceeded(sequence, again + 1);
     return true;

@@ -100,7 +100,7 @@ const withRules = (rules) => (servers) => {
   const permissions = servers.arm.id === 'reference' ? '' : `, permissions: { ${rules} }`;
   servers.arm = servers.context.arms.find(({ id }) => id === 'tested');
   return servers.addJetStream(
-    `authorization { users: [{ user: app, password: bench${permissions} }] }\nno_auth_user: app`,
+    `authorization { users: [{ user: app, password: bench${permissions} }] }\nno_auth_user: app\n`,
   );
 };
 

@@ -48,12 +48,21 @@ export const nameTemplate = '{{name()}}';
 /** Official clients use 22 random characters, and the HTTP API 20. */
 export const inboxTokenMin = 20;
 const privateInbox = new RegExp(`^_INBOX\\.[^.]{${inboxTokenMin}}`);
+/** Go's asynchronous publishes, which also upload objects, get their acknowledgements on two random tokens of this length. */
+export const ackTokenLength = 6;
+const ackToken = `[^.*>]{${ackTokenLength}}`;
+const ackInbox = new RegExp(`^_INBOX\\.${ackToken}\\.(?:\\*|${ackToken})$`);
 /** A name must not make a rule wider than its author meant. */
 const usableName = /^(?![$_])[^.*>\s\p{Cc}\p{Cs}]+$/u;
 
 /** Whether the subject is below one inbox whose name cannot be guessed. */
 export function isPrivateInbox(subject: string): boolean {
-  return privateInbox.test(subject);
+  return privateInbox.test(subject) || isAckInbox(subject);
+}
+
+/** Its first token could also be the end of another user's inbox prefix. So it must receive only subjects whose second token is as short. */
+export function isAckInbox(subject: string): boolean {
+  return ackInbox.test(subject);
 }
 
 /** Whether rights decide about the subject, and not the list of allowed subjects. */

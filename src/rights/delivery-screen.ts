@@ -3,7 +3,7 @@
  * a wide subscription overhears. It catches what a request could not tell: a push consumer that somebody else has made, or a stream,
  * consumer or right that has changed since the request.
  */
-import { isPrivateInbox } from '../auth/rights.ts';
+import { ackTokenLength, isAckInbox, isPrivateInbox } from '../auth/rights.ts';
 import { objectOf, parseObject, textOf } from '../base/foreign-json.ts';
 import type { NumberedReply } from '../deliver/numbered-reply.ts';
 import type { StoredMsg } from '../store/stored-msg.ts';
@@ -18,6 +18,7 @@ const dollar = 0x24;
 const underscore = 0x5f;
 const ackPrefix = Buffer.from('$JS.ACK.');
 const inboxPrefix = Buffer.from('_INBOX');
+const ackInboxLength = '_INBOX..'.length + 2 * ackTokenLength;
 const responsePrefix = Buffer.from('{"type":"io.nats.jetstream.');
 
 /** The consumer of the last delivery. */
@@ -44,6 +45,8 @@ export class DeliveryScreen implements SubscriptionFilter {
   /** It may match the inboxes of other users. */
   private readonly isWide: boolean;
   private readonly takesAllInboxes: boolean;
+  /** Only its short form allows the subscription. */
+  private readonly takesOnlyAcks: boolean;
   private last: Deliveries | undefined = undefined;
   private lastReply: object | undefined = undefined;
 
@@ -57,7 +60,9 @@ export class DeliveryScreen implements SubscriptionFilter {
     this.base = base;
     this.onWithheld = onWithheld;
     this.checksRights = policy.hasRights && subject.startsWith('_INBOX');
-    this.isWide = !isPrivateInbox(subject);
+    this.isWide = !isPrivateInbox(subject) || isAckInbox(subject);
+    this.takesOnlyAcks =
+      policy.hasRights && isAckInbox(subject) && !policy.inboxes.covering(subject);
     this.takesAllInboxes = takesAllInboxes(subject);
   }
 
@@ -68,7 +73,9 @@ export class DeliveryScreen implements SubscriptionFilter {
 
   deniesBytes(buffer: Uint8Array, start: number, end: number, given?: object): boolean {
     const msg = given as InboundMsg | undefined;
-    if (msg !== undefined && msg.toEnd > msg.toStart) return this.deniesDelivery(msg);
+    if (msg !== undefined && msg.toEnd > msg.toStart)
+      return this.takesOnlyAcks || this.deniesDelivery(msg);
+    if (this.takesOnlyAcks && end - start !== ackInboxLength) return true;
     if (this.base?.deniesBytes(buffer, start, end)) return true;
     const first = buffer[start];
     if (!this.isWide || (first !== dollar && first !== underscore)) return false;
@@ -83,7 +90,8 @@ export class DeliveryScreen implements SubscriptionFilter {
   passesStored(stored: object, reply: object | string): boolean {
     const { buffer, subjectStart, subjectEnd } = stored as StoredMsg;
     const { hidden, hasRights } = this.policy;
-    if (this.base !== undefined || (hasRights && this.takesAllInboxes)) return false;
+    if (this.base !== undefined || this.takesOnlyAcks || (hasRights && this.takesAllInboxes))
+      return false;
     if (hidden.matchesBytes(buffer, subjectStart, subjectEnd)) return false;
     if (!this.checksRights || reply === '') return true;
     if (typeof reply === 'string') return false;

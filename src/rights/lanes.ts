@@ -3,7 +3,7 @@
  * one of them pass without a string being made. Budget: no allocation. What fits none is decided as usual, so a lane may only
  * pass what `decide` would allow; test/rights/shortcuts.test.ts compares both.
  */
-import { inboxTokenMin } from '../auth/rights.ts';
+import { ackTokenLength, inboxTokenMin } from '../auth/rights.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import type { Located } from './decide.ts';
 import type { Policy } from './policy.ts';
@@ -97,10 +97,15 @@ export class Lanes {
     if (inboxes.matchesBytes(buffer, replyStart, replyEnd))
       return !denied.matchesBytes(buffer, replyStart, replyEnd);
     if (isBarred) return false;
+    if (!hasPrefix(buffer, replyStart, replyEnd, inboxPrefix)) return false;
     const tokenStart = replyStart + inboxPrefix.length;
     const tokenEnd = tokenStart + inboxTokenMin;
-    if (tokenEnd > replyEnd || !hasPrefix(buffer, replyStart, replyEnd, inboxPrefix)) return false;
-    return countPlainTokens(buffer, tokenStart, tokenEnd) === 1;
+    if (tokenEnd <= replyEnd) return countPlainTokens(buffer, tokenStart, tokenEnd) === 1;
+    return (
+      replyEnd - tokenStart === 2 * ackTokenLength + 1 &&
+      buffer[tokenStart + ackTokenLength] === dot &&
+      countPlainTokens(buffer, tokenStart, replyEnd) === 2
+    );
   }
 }
 

@@ -10,6 +10,7 @@ import {
   newScopedSigner,
 } from '@nats-io/jwt';
 import { Kvm } from '@nats-io/kv';
+import { wsconnect } from '@nats-io/nats-core';
 import { createAccount } from '@nats-io/nkeys';
 import {
   type ConnectionOptions,
@@ -17,6 +18,7 @@ import {
   type NatsConnection,
 } from '@nats-io/transport-node';
 import mqtt from 'mqtt';
+import { WebSocket } from 'ws';
 import { accountJwt, ofAccountA, userJwt } from '../auth-matrix/operator-jwts.ts';
 import { keyPairOf, publicKeyOf } from '../conformance/keys.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
@@ -152,6 +154,26 @@ test('denials and rights hold over HTTP', async (t) => {
       'GET /js/streams/KV_b/events',
     ])
       assert.equal(await api.status(line), 403, `${name}: ${line}`);
+  }
+});
+
+test("denials and rights hold on the dashboard's socket", async (t) => {
+  const config = `${storeOf(t)}dashboard_login: true\nauthorization { ${restricted} }`;
+  const server = await startServer(t, config);
+  await fill(await logIn(t, server, admin));
+  const origin = server.ports.monitoring![0]!;
+  const wsFactory = async () => ({
+    socket: new WebSocket(`${origin.replace('http', 'ws')}/ui/socket`, { origin }) as never,
+    encrypted: false,
+  });
+  for (const user of ['d1', 'app']) {
+    const nc = await wsconnect({ reconnect: false, wsFactory, user, pass: 'p' });
+    t.after(() => nc.close());
+    const kv = await new Kvm(nc).open('b');
+    await kv.put('d1.key', user);
+    assert.equal((await kv.get('d1.key'))?.string(), user);
+    await assert.rejects(kv.get('other.key'), /permission denied/);
+    await assert.rejects(kv.watch(), /permission denied/);
   }
 });
 

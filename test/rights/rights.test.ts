@@ -215,6 +215,34 @@ test('a user with rights gets no response of another user, whatever its lists al
   assertRefused(await wide.tryApi('SOMETHING.NEW'), /no right allows this request/);
 });
 
+test("the short inboxes of Go's asynchronous publishes work, and get nothing of a prefix that looks like them", async () => {
+  const { as, admin, cluster } = await start();
+  const [shop, device] = [as('shop'), as('d1')];
+  const [acks, keyAcks] = [shop.collect('_INBOX.worker.*'), device.collect('_INBOX.ZlSFSr.*')];
+  shop.publish('orders.eu.2', '', {}, '_INBOX.worker.JpgVVn');
+  for (const token of ['JpgVVn', 'f9AAvD'])
+    device.publish('$KV.config.devices.d1.state', '', {}, `_INBOX.ZlSFSr.${token}`);
+  await admin.consumer('ORDERS', 'c');
+  await cluster.sleep(100);
+  const other = `_INBOX.worker.${'y'.repeat(22)}`;
+  admin.publish(other, 'RESPONSE');
+  admin.publish('$JS.API.DIRECT.GET.ORDERS', { seq: 1 }, {}, other);
+  admin.publish('$JS.API.CONSUMER.MSG.NEXT.ORDERS.c', '', {}, other);
+  await cluster.sleep(100);
+  assert.deepEqual([...shop.errors, ...device.errors], []);
+  assert.deepEqual(
+    acks.map((ack) => JSON.parse(textOf(ack)).seq),
+    [3],
+  );
+  assert.deepEqual(
+    keyAcks.map((ack) => JSON.parse(textOf(ack)).seq),
+    [3, 4],
+  );
+  shop.collect('_INBOX.worker.>');
+  await shop.flush();
+  assert.equal(shop.errors.length, 1);
+});
+
 test('a reload applies to readers and workers that are running', async () => {
   const { as, admin, cluster } = await start();
   const [reader, worker] = [as('other'), as('worker')];

@@ -70,7 +70,15 @@ test('a lane passes only what the table allows', () => {
     .tuple(
       subject,
       fc.constantFrom('', '', '+NXT', '{"seq":1}'),
-      fc.constantFrom(inbox, inbox, '', '_INBOX.a', 'pay.x'),
+      fc.constantFrom(
+        inbox,
+        inbox,
+        '',
+        '_INBOX.a',
+        '_INBOX.abcdef.ghijkl',
+        '_INBOX.abcde.fghijkl',
+        'pay.x',
+      ),
     )
     .map(([parts, body, reply]) => requestTo(parts.join(''), body, reply));
   let passed = 0;

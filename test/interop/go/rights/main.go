@@ -54,6 +54,14 @@ func main() {
 		key := "devices.device.go"
 		revision := must(kv.Update(ctx, key, []byte("on"), must(kv.Create(ctx, key, nil))))
 		fmt.Print(string(must(kv.GetRevision(ctx, key, revision)).Value()))
+		future := must(js.PublishAsync("$KV.config."+key, nil))
+		select {
+		case <-future.Ok():
+		case err := <-future.Err():
+			check(err)
+		case <-ctx.Done():
+			check(ctx.Err())
+		}
 		must(kv.History(ctx, key))
 		check(kv.Purge(ctx, key))
 		refused(kv.Put(ctx, "shared.a", nil))

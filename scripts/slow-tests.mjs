@@ -90,6 +90,8 @@ export const slowTests = [
   'test/replication/sleep.test.ts',
   'test/rights/rights.test.ts',
   'test/rights/denials.test.ts',
+  'test/rights/withheld.test.ts',
+  'test/rights/reply-subjects.test.ts',
   'test/rights/random-requests.test.ts',
   'test/rights/logins.test.ts',
   'test/rights/command.test.ts',

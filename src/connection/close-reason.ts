@@ -37,6 +37,7 @@ export const closeReasons = {
   clusterNamesIdentical: 'Cluster Names Identical',
   internalError: 'Internal Error',
   tooManyLogins: 'Too Many Logins',
+  cutOff: 'Server Cut Off',
   providerUnavailable: 'Identity Provider Unavailable',
 } as const;
 

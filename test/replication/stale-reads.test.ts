@@ -9,6 +9,7 @@ import { raftGroupOf } from './harness/replica-of.ts';
 import { SimJsCluster } from './harness/sim-js-cluster.ts';
 import type { SimJsNode } from './harness/sim-js-node.ts';
 import { addStream } from './meta-steps.ts';
+import { OrderedReader } from './ordered-reader.ts';
 
 const staleAllowed = { metadata: { 'tnatsd.read_consistency': 'stale' } };
 const streamOn = (node: SimJsNode, name = 'S') => node.jetstream!.account('A')!.streams.get(name);
@@ -69,6 +70,33 @@ for (const role of ['follower', 'leader']) {
     assert.equal(probe(lone), 'ok');
     assert.ok(streamOn(lone)!.directGet.isStarted);
     assert.deepEqual(await gets(near), ['new']);
+  });
+}
+
+for (const mode of ['push', 'pull'] as const) {
+  test(`a server that is cut off sends away the client of a ${mode} reader, once, and no other client`, async () => {
+    const { cluster, followers } = await start();
+    const [lone, other] = followers as [SimJsNode, SimJsNode];
+    await addStream(cluster.client(), 'OLD', staleAllowed);
+    const read = (id: string, stream = 'S') =>
+      OrderedReader.start(cluster, lone, { stream, id, mode });
+    const [moving, staying, stale] = [await read('a'), await read('b'), await read('c', 'OLD')];
+    const plain = await cluster.connect(lone);
+    await cluster.sleep(1000);
+    cluster.partition(lone);
+    await cluster.sleep(staleAfterMs - 2000);
+    assert.ok(moving.isConnected);
+    await cluster.leaderOf('S');
+    await cluster.client(other).store('S', 'new');
+    await cluster.sleep(3000);
+    assert.deepEqual([moving.isConnected, stale.isConnected, plain.isClosed], [false, true, false]);
+
+    await moving.reconnect(other);
+    void staying.reconnect(lone);
+    await cluster.sleep(2000);
+    assert.deepEqual(moving.sequences, [1, 2]);
+    await cluster.sleep(30_000);
+    assert.ok(staying.isConnected);
   });
 }
 

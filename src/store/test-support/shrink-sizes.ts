@@ -39,6 +39,7 @@ const small: Record<
   listedPerSubject: [1, 3],
   listedPerKey: [1, 4],
   listedPerStream: [0, 20],
+  listedAtStartBytes: [1, 1 << 30],
   fewSubjects: [1, 3],
   passesPerPiece: [1, 6],
   missesBeforeIndex: [1, 2],

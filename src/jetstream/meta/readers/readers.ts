@@ -19,6 +19,7 @@ import { ReaderDirectory } from './reader-directory.ts';
 import type { ReaderDefinition, ReaderEntry } from './reader-entry.ts';
 import { ReaderQuestions } from './reader-questions.ts';
 import { SavedReaders } from './saved-readers.ts';
+import { StrandedClients } from './stranded-clients.ts';
 import { Takeovers } from './takeovers.ts';
 
 /** The ticks go on for this long after the last reader, so that other servers notice a removal that they have missed. */
@@ -43,6 +44,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   /** The saved readers, until all have a host or are gone. */
   private restored: ReaderEntry[] = [];
   private readonly takeovers: Takeovers;
+  private readonly stranded: StrandedClients;
   private timer: Timer | undefined;
   private ticks = 0;
   private idleTicks = 0;
@@ -66,6 +68,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.questions = new ReaderQuestions(cluster, this.directory.channel);
     this.creation = new ReaderCreation(cluster, this, this.questions);
     this.takeovers = new Takeovers(cluster, this, this.questions);
+    this.stranded = new StrandedClients(cluster, this.directory);
     this.questions.answers.set('info', ({ scope, name }) => {
       const entry = this.directory.get({ scope: textOf(scope), name: textOf(name) });
       const reader = entry && this.hosted.get(entry);
@@ -203,6 +206,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     const isSlow = ++this.ticks % slowTicks === 0;
     if (isSlow) this.dropUnknown();
     this.look(isSlow);
+    this.stranded.look();
     this.saveLasting();
     // A list of keys may have ended.
     if (this.takeovers.isLeaving) this.cluster.changes.notify();

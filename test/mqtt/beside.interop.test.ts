@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { buildRelease, hasHistory, release } from '../earlier-release.ts';
+import { buildRelease, hasHistory, secondRelease } from '../earlier-release.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, until } from '../patience.ts';
 import type { Json } from '../replication/harness/js-client.ts';
@@ -51,10 +51,13 @@ async function reaches(publisher: Device, subscriber: Device, topic: string): Pr
 }
 
 describe('beside nats-server', { concurrency: 3 }, () => {
-  it(`what ${release} has stored goes on, with further filters`, {
+  it(`what ${secondRelease} has stored goes on, with further filters`, {
     skip: !hasHistory,
   }, async (t) => {
-    const w = new World(t, await Broker.start(t, 'tnatsd', { under: buildRelease(t) }));
+    const w = new World(
+      t,
+      await Broker.start(t, 'tnatsd', { under: buildRelease(t, secondRelease) }),
+    );
     const released = await leaveWork(w);
     await (await w.connect({ ...kept('p'), version: 5 })).leave();
     await w.publish('x', 'job', 1);

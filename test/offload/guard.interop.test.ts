@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import {
   firstRelease,
   hasHistory,
-  lastRelease,
-  release,
   releasedProgram,
   releaseWithoutChecksums,
+  releaseWithoutWitnesses,
+  secondRelease,
 } from '../earlier-release.ts';
 import { MockS3 } from './mock-s3.ts';
 import { metadata, OffloadServer, tnatsd } from './offload-server.ts';
@@ -28,7 +28,7 @@ test('offloaded streams outlive other servers that create and delete streams of 
   });
 
   const releases = hasHistory
-    ? [firstRelease, release, lastRelease, '2c89d6b2', releaseWithoutChecksums]
+    ? [firstRelease, secondRelease, releaseWithoutWitnesses, '2c89d6b2', releaseWithoutChecksums]
     : [];
   const programs = [
     ...['2.9.25', '2.10.29', '2.11.17', '2.12.15', '2.14.11', ''].map((version) => [

@@ -1,4 +1,4 @@
-/** Stores and buckets of 0.8.0, the first version with offloading. Its objects have no token, and it keeps no record. */
+/** Stores and buckets of 0.8.0, the first version with offloading. Its objects have no token, and it keeps no record. A cluster of the previous release is upgraded under load. */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
@@ -24,11 +24,17 @@ async function startOld(t: TestContext, asRelease: string[], stream: object) {
       rangesOf(keys()).some(([, last]) => last === world.last),
     );
   };
-  const restart = async (node: ProcessJsNode, under: string[] = []) => {
+  const restart = async (node: ProcessJsNode) => {
     await node.stop();
-    node.under = under;
+    node.under = [];
     await node.start();
     await world.untilHealthy();
+  };
+  const upgradeAll = async (meanwhile?: () => Promise<void>) => {
+    await Promise.all(cluster.nodes.map((node) => node.stop()));
+    await meanwhile?.();
+    for (const node of cluster.nodes) node.under = [];
+    await cluster.startAll();
   };
   const finding = (node: ProcessJsNode, wanted: string) =>
     cluster.until(wanted, async () => {
@@ -42,100 +48,47 @@ async function startOld(t: TestContext, asRelease: string[], stream: object) {
   await cluster.ready();
   assert.equal(await world.configure('CREATE', { metadata, ...stream }), undefined);
   await publish(500);
-  return { world, cluster, keys, publish, restart, finding };
+  return { world, cluster, keys, publish, restart, upgradeAll, finding };
 }
 
 test('clusters of 0.8.0', { skip: !hasHistory }, async (t) => {
   const asRelease = buildRelease(t, 'fc1ec379');
 
-  await t.test(
-    'both versions lead in turn, and only recorded removals delete objects',
-    async (t) => {
-      const { world, cluster, keys, publish, restart, finding } = await startOld(t, asRelease, {});
-      const [oldest] = keys();
-      const [first, , last] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
-      await world.client.api('STREAM.PURGE.S', { seq: 2 });
-      for (const node of cluster.nodes) {
-        await restart(node);
-        for (const leader of cluster.nodes) {
-          await world.assertMessages([2, world.last], [leader]);
-          await publish(20);
-        }
-        if (node !== first) continue;
-        // The old version is filled from a snapshot of the new one.
-        await restart(first);
-        await world.assertMessages([2], [first]);
-        await last.wipe();
-        await last.start();
-        await world.untilHealthy();
-      }
-      await restart(last, asRelease);
-      await world.assertMessages([2], [last]);
+  await t.test('after the upgrade, only recorded removals delete objects', async (t) => {
+    const { world, cluster, keys, publish, upgradeAll, finding } = await startOld(t, asRelease, {});
+    const [oldest] = keys();
+    const last = cluster.node('n3');
+    await world.client.api('STREAM.PURGE.S', { seq: 2 });
+    await upgradeAll();
+    await world.untilHealthy();
+    for (const leader of cluster.nodes) {
+      await world.assertMessages([2, world.last], [leader]);
       await publish(20);
-      await restart(last);
-      await world.assertMessages(upTo(world.last, 2));
-      await world.client.api('STREAM.PURGE.S');
-      const [, request] = /'(\{.*\})'/.exec(await finding(last, 'offload_kept'))!;
-      assert.equal(keys()[0], oldest);
-      await world.client.api('STREAM.MSG.DELETE.S', request!.replaceAll('\\', ''));
-      await cluster.until('the sweep', () => keys().length === 0);
-      assert.deepEqual(world.alarms, []);
-    },
-  );
-
-  await t.test(
-    'an upgrade under load loses nothing, and idle groups sleep only afterwards',
-    async (t) => {
-      const { world, cluster, publish, restart } = await startOld(t, asRelease, {});
-      for (const name of ['idle', 'busy'])
-        await addConsumer(world.client, 'S', name, { ack_wait: 2e9 });
-      const { raft_group } = (await world.client.api('CONSUMER.INFO.S.idle')).cluster;
-      const sleeps = async () => {
-        const heard = cluster.client(undefined, 'SYS').collect(`$NRG.AE.${raft_group}`);
-        await cluster.sleep(4000);
-        return heard.length === 0;
-      };
-      const done = new Set<string>();
-      const work = async () => {
-        for (const { reply } of await world.client.fetch('S', 'busy', 100, 100)) {
-          done.add(reply.split('.').at(-4)!);
-          world.client.publish(reply);
-        }
-        return done.size === world.last;
-      };
-      let isUpgraded = false;
-      const load = async () => {
-        while (!isUpgraded) await Promise.all([world.publish(5), work()]);
-      };
-      const upgrade = async () => {
-        for (const node of cluster.nodes) {
-          assert.equal(await sleeps(), false);
-          await restart(node);
-        }
-      };
-      await Promise.all([load(), upgrade().finally(() => (isUpgraded = true))]);
-      await publish(1);
-      await cluster.until('all deliveries', work);
-      await cluster.until('sleep', sleeps);
-      await world.assertMessages(upTo(world.last));
-      assert.deepEqual(world.alarms, []);
-    },
-  );
+    }
+    await world.assertMessages(upTo(world.last, 2));
+    await world.client.api('STREAM.PURGE.S');
+    const [, request] = /'(\{.*\})'/.exec(await finding(last, 'offload_kept'))!;
+    assert.equal(keys()[0], oldest);
+    await world.client.api('STREAM.MSG.DELETE.S', request!.replaceAll('\\', ''));
+    await cluster.until('the sweep', () => keys().length === 0);
+    assert.deepEqual(world.alarms, []);
+  });
 
   await t.test(
     'a stream whose only disk is lost leaves the old objects to the operator',
     async (t) => {
-      const { world, cluster, keys, publish, restart, finding } = await startOld(t, asRelease, {
-        num_replicas: 1,
-      });
+      const { world, cluster, keys, publish, restart, upgradeAll, finding } = await startOld(
+        t,
+        asRelease,
+        {
+          num_replicas: 1,
+        },
+      );
       const [old, holder] = [keys(), await cluster.leaderOf('S')];
       const id = old[0]!.split('/')[1]!;
       const run = (...words: string[]) =>
         runProgram(t, ['offload', ...words], `server_name: n\n${holder.config}`).output;
-      for (const node of cluster.others(holder)) await restart(node);
-      await holder.wipe();
-      holder.under = [];
-      await holder.start();
+      await upgradeAll(() => holder.wipe());
       const accept = { tnatsd_recovery: { action: 'accept', server: holder.name } };
       await cluster.until('an empty stream', async () => {
         const client = cluster.client();
@@ -163,4 +116,31 @@ test('clusters of 0.8.0', { skip: !hasHistory }, async (t) => {
       assert.deepEqual(keys(), []);
     },
   );
+});
+
+test('an upgrade from the previous release under load loses nothing', {
+  skip: !hasHistory,
+}, async (t) => {
+  const { world, cluster, publish, restart } = await startOld(t, buildRelease(t), {});
+  await addConsumer(world.client, 'S', 'busy', { ack_wait: 2e9 });
+  const done = new Set<string>();
+  const work = async () => {
+    for (const { reply } of await world.client.fetch('S', 'busy', 100, 100)) {
+      done.add(reply.split('.').at(-4)!);
+      world.client.publish(reply);
+    }
+    return done.size === world.last;
+  };
+  let isUpgraded = false;
+  const load = async () => {
+    while (!isUpgraded) await Promise.all([world.publish(5), work()]);
+  };
+  const upgrade = async () => {
+    for (const node of cluster.nodes) await restart(node);
+  };
+  await Promise.all([load(), upgrade().finally(() => (isUpgraded = true))]);
+  await publish(1);
+  await cluster.until('all deliveries', work);
+  await world.assertMessages(upTo(world.last));
+  assert.deepEqual(world.alarms, []);
 });

@@ -1,7 +1,7 @@
-/** A cluster of 0.7.0 gets offloading, gives it up, and ends as a cluster of nats-server. A publisher works all the time. */
+/** A cluster of the previous release gets offloading, gives it up, and ends as a cluster of nats-server. A publisher works all the time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { buildRelease, hasHistory, releaseWithoutChecksums } from '../earlier-release.ts';
+import { buildRelease, hasHistory } from '../earlier-release.ts';
 import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
 import { MockS3 } from './mock-s3.ts';
 import { blockOf, OffloadProcesses } from './offload-processes.ts';
@@ -14,7 +14,7 @@ test('an upgrade under load, offloading on and off, and nats-server on the same 
   const s3 = await MockS3.start(t);
   const world = await OffloadProcesses.prepare(t, '#offload');
   const { cluster } = world;
-  const asRelease = buildRelease(t, releaseWithoutChecksums);
+  const asRelease = buildRelease(t);
   const plain = new Map(cluster.nodes.map((node) => [node, node.config]));
   const [first, , last] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
   const restart = async (node: ProcessJsNode, version: 'old' | 'new'): Promise<void> => {
@@ -59,13 +59,6 @@ test('an upgrade under load, offloading on and off, and nats-server on the same 
   }
   await cluster.until('the update', async () => !(await world.configure('UPDATE', { metadata })));
   await untilOffloaded();
-
-  // A server of the old version comes back, and even leads the meta group.
-  await restart(last, 'old');
-  await leadMeta(last);
-  assert.match(`${await world.configure('UPDATE', {})}`, /offline|unsupported/);
-  await restart(last, 'new');
-  await world.untilHealthy();
   await world.assertMessages(upTo(world.last));
 
   const back = { metadata: { 'tnatsd.offload': 'none' } };

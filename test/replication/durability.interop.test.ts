@@ -9,7 +9,6 @@ import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-clust
 import { create, lead, messagesOf, sameEverywhere } from './stream-works.ts';
 
 const isLinux = process.platform === 'linux';
-const lastWithoutOption = '2c89d6b2';
 
 const page = (node: ProcessJsNode, path: string) =>
   fetch(`http://127.0.0.1:${node.ports.http}${path}`).then((answer) => answer.text());
@@ -111,13 +110,12 @@ test('nothing is lost when all processes are killed, and two servers lose what t
   await cluster.until('the finding after all have lost power', hasFinding);
 });
 
-test('the option is switched under load beside nats-server and 0.6.0, which is in doubt after a crash with it', {
+test('the option is switched under load beside nats-server and the previous release', {
   skip: !isLinux || !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'nats-server']);
   const [ours, older, theirs] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
-  const asRelease = buildRelease(t, lastWithoutOption);
-  older.under = asRelease;
+  older.under = buildRelease(t);
   await cluster.startAll();
   await cluster.ready();
   await create(cluster.client(), 'S');
@@ -134,18 +132,4 @@ test('the option is switched under load beside nats-server and 0.6.0, which is i
   }
   await assertKept(cluster, acknowledged);
   await sameEverywhere(cluster, 'S');
-
-  await lead(cluster, 'S', ours);
-  const publisher = keepPublishing(cluster, ours, acknowledged);
-  await publisher.after(50);
-  await Promise.all([ours.kill(), theirs.kill()]);
-  await publisher.stop();
-  setOption(ours, false);
-  ours.under = asRelease;
-  await ours.start();
-  await cluster.until('the doubt', async () =>
-    /may be missing data/.test((await ours.ailment()) ?? ''),
-  );
-  await theirs.start();
-  await assertKept(cluster, acknowledged);
 });

@@ -1,7 +1,7 @@
 /** Real processes: the last member of a stream that is scaled down is killed before it hears that the change is complete. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { buildRelease, hasHistory, lastRelease } from '../earlier-release.ts';
+import { buildRelease, hasHistory, releaseWithoutWitnesses } from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { addConsumer, addStream } from './meta-steps.ts';
 import { monitor, settled, tagged } from './peers-world.ts';
@@ -57,11 +57,11 @@ test('it does so under a meta leader that is a nats-server', async (t) => {
   await killWhileScaledDown(await ProcessJsCluster.prepare(t, kinds));
 });
 
-test(`it does so when ${lastRelease} was killed, and this version starts`, {
+test(`it does so when ${releaseWithoutWitnesses} was killed, and this version starts`, {
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
-  const asRelease = buildRelease(t, lastRelease);
+  const asRelease = buildRelease(t, releaseWithoutWitnesses);
   for (const node of cluster.nodes) node.under = asRelease;
   await killWhileScaledDown(cluster);
 });

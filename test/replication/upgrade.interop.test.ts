@@ -6,9 +6,9 @@ import { test } from 'node:test';
 import {
   buildRelease,
   hasHistory,
-  lastRelease,
-  release,
+  previousRelease,
   releaseWithoutChecksums,
+  releaseWithoutWitnesses,
 } from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './harness/process-js-cluster.ts';
 import { create, lead, sameEverywhere, update } from './stream-works.ts';
@@ -16,6 +16,18 @@ import { create, lead, sameEverywhere, update } from './stream-works.ts';
 async function untilHealthy(cluster: ProcessJsCluster): Promise<void> {
   for (const node of cluster.nodes)
     await cluster.until(`${node.name} is healthy`, async () => !(await node.ailment()));
+}
+
+/** Older releases than the previous one never run beside this version. */
+async function restartAll(
+  cluster: ProcessJsCluster,
+  end: 'kill' | 'stop',
+  under: string[],
+): Promise<void> {
+  await Promise.all(cluster.nodes.map((node) => node[end]()));
+  for (const node of cluster.nodes) node.under = under;
+  await cluster.startAll();
+  await untilHealthy(cluster);
 }
 
 const alarms = ({ nodes }: ProcessJsCluster): string[] =>
@@ -61,7 +73,7 @@ async function assertEqual(cluster: ProcessJsCluster, stored: number): Promise<v
   assert.deepEqual(alarms(cluster), []);
 }
 
-test(`a cluster of ${release} is upgraded server by server, whoever leads meanwhile`, {
+test(`a cluster of ${previousRelease} is upgraded server by server, whoever leads meanwhile`, {
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
@@ -79,22 +91,16 @@ test(`a cluster of ${release} is upgraded server by server, whoever leads meanwh
   await assertEqual(cluster, stored);
 });
 
-test(`the stores of ${lastRelease} get the files that witness damage, and can go back`, {
+test(`the stores of ${releaseWithoutWitnesses} get the files that witness damage, and can go back`, {
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
-  const asRelease = buildRelease(t, lastRelease);
+  const asRelease = buildRelease(t, releaseWithoutWitnesses);
   const witnessesOf = ({ storeDir }: ProcessJsNode): string[] => {
     const names = readdirSync(storeDir, { recursive: true }).map((path) => basename(`${path}`));
     return ['journal.tnatsd', 'members.tnatsd', 'promises.tnatsd'].filter((name) =>
       names.includes(name),
     );
-  };
-  const restartAll = async (end: 'kill' | 'stop', under: string[]): Promise<void> => {
-    await Promise.all(cluster.nodes.map((node) => node[end]()));
-    for (const node of cluster.nodes) node.under = under;
-    await cluster.startAll();
-    await untilHealthy(cluster);
   };
   const first = cluster.nodes[0]!;
   for (const node of cluster.nodes) node.under = asRelease;
@@ -102,15 +108,15 @@ test(`the stores of ${lastRelease} get the files that witness damage, and can go
   let stored = await workUnder(cluster, first, 0);
   assert.deepEqual(witnessesOf(first), []);
 
-  await restartAll('kill', []);
+  await restartAll(cluster, 'kill', []);
   stored = await workUnder(cluster, first, stored);
   // The ledger of promises follows the groups by a second or so.
   await cluster.until('all three files', () => witnessesOf(first).length === 3);
 
   // The older version does not update these files, and that must not look like damage afterwards.
-  await restartAll('stop', asRelease);
+  await restartAll(cluster, 'stop', asRelease);
   stored = await workUnder(cluster, first, stored);
-  await restartAll('kill', []);
+  await restartAll(cluster, 'kill', []);
   await assertEqual(cluster, await workUnder(cluster, first, stored));
   const log = cluster.nodes.flatMap((node) => node.log);
   assert.deepEqual(
@@ -129,14 +135,6 @@ test(`the small files of ${releaseWithoutChecksums} get checksums, and that vers
     ['owner.tnatsd', 'config.tnatsd'].map((name) =>
       readFileSync(`${last.storeDir}/jetstream/A/streams/S/${name}`).includes('"checksum"'),
     );
-  const restartEach = async (end: 'kill' | 'stop', under: string[]): Promise<void> => {
-    for (const node of cluster.nodes) {
-      await node[end]();
-      node.under = under;
-      await node.start();
-      await untilHealthy(cluster);
-    }
-  };
   // A server that has lost its disk writes its marks and its sources.
   const refill = async (): Promise<void> => {
     await last.wipe();
@@ -152,7 +150,7 @@ test(`the small files of ${releaseWithoutChecksums} get checksums, and that vers
     existsSync(`${last.storeDir}/jetstream/A/streams/S/config.tnatsd`),
   );
   assert.deepEqual(haveChecksums(), [false, false]);
-  await restartEach('kill', []);
+  await restartAll(cluster, 'kill', []);
   stored = await workUnder(cluster, last, stored);
   await refill();
   stored = await workUnder(cluster, first, stored);
@@ -161,9 +159,9 @@ test(`the small files of ${releaseWithoutChecksums} get checksums, and that vers
   await last.start();
   await untilHealthy(cluster);
 
-  await restartEach('stop', asRelease);
+  await restartAll(cluster, 'stop', asRelease);
   stored = await workUnder(cluster, last, stored);
-  await restartEach('kill', []);
+  await restartAll(cluster, 'kill', []);
   await assertEqual(cluster, await workUnder(cluster, last, stored));
   const log = cluster.nodes.flatMap((node) => node.log);
   assert.deepEqual(

@@ -5,29 +5,14 @@ import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
-import {
-  firstRelease,
-  hasHistory,
-  lastRelease,
-  release,
-  releasedProgram,
-  releaseWithoutChecksums,
-  releaseWithoutLossRecords,
-} from '../earlier-release.ts';
+import { allReleases, hasHistory, releasedProgram } from '../earlier-release.ts';
 import { eventually } from '../patience.ts';
 import { StoreServer } from './store-server.ts';
 
 const thisVersion = [process.execPath, join(__PROJECT_ROOT__, 'bin/nats-server.cjs')];
 const kinds = { plain: '', encrypted: 'key: "a key for this test"' };
 
-for (const commit of [
-  firstRelease,
-  release,
-  lastRelease,
-  '2c89d6b2',
-  releaseWithoutChecksums,
-  releaseWithoutLossRecords,
-]) {
+for (const commit of allReleases) {
   test(`a store of ${commit} opens without loss after a crash`, {
     skip: !hasHistory,
   }, async (t) => {

@@ -8,7 +8,7 @@ import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { storeSizes } from '../../src/store/sizes.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { program } from '../conformance/target.ts';
-import { hasHistory, lastRelease, releasedProgram } from '../earlier-release.ts';
+import { hasHistory, previousRelease, releasedProgram } from '../earlier-release.ts';
 import { StoreServer } from './store-server.ts';
 
 const subjects = 500;
@@ -77,7 +77,7 @@ test('a large stream is the same after each handover', { skip: !hasHistory }, as
   const stream = new Stream();
   const commands = {
     'this version': program('tnatsd'),
-    'the last release': releasedProgram(t, lastRelease),
+    'the last release': releasedProgram(t, previousRelease),
     'nats-server': program('nats-server'),
   };
   const turns = [

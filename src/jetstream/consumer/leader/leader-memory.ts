@@ -17,7 +17,7 @@ const duePerNote = 10_000;
 
 /** The leader no longer has the pull requests and the due redeliveries afterwards. */
 export function takeMemory(consumer: ConsumerView, { pull, push, features }: LeaderView): Json[] {
-  const { marks, steadyMs } = consumer;
+  const { marks } = consumer;
   const { queue } = consumer.state;
   const atMs = Math.floor(consumer.nowMs);
   const deliveredMs = Math.floor(marks.lastDeliveredMs);
@@ -34,8 +34,14 @@ export function takeMemory(consumer: ConsumerView, { pull, push, features }: Lea
     }
     notes.push({ due });
   }
+  return notes.concat(takePulls(consumer, pull));
+}
+
+/** One note for each waiting pull request, which the leader no longer has afterwards. */
+export function takePulls({ nowMs, steadyMs }: ConsumerView, pull: LeaderView['pull']): Json[] {
+  const notes: Json[] = [];
   for (let request = pull?.waiting.head; request; request = request.next)
-    notes.push({ atMs, pull: encodePull(request, steadyMs) });
+    notes.push({ atMs: Math.floor(nowMs), pull: encodePull(request, steadyMs) });
   pull?.waiting.clear();
   return notes;
 }

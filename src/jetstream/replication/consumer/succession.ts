@@ -3,13 +3,13 @@
 import { countOf, type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
 import { within } from '../../../platform/waits.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
-import { resumeMemory, takeMemory } from '../../consumer/leader/leader-memory.ts';
+import { resumeMemory, takeMemory, takePulls } from '../../consumer/leader/leader-memory.ts';
 import { type PullLeft, statusHeader } from '../../consumer/leader/pull-request.ts';
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { HandoverNotes, proposeNotes } from '../handover-notes.ts';
 import { encodeRequest } from './consumer-ops.ts';
+import { noteOfFormerPull } from './former-pulls.ts';
 import { endedStatus, type KnownPullers } from './known-pullers.ts';
-import { decodeCarried, encodeCarried } from './older-members.ts';
 import type { RaftCommitLog } from './raft-commit-log.ts';
 
 type ConsumerView = Pick<
@@ -39,14 +39,14 @@ export class Succession {
   readonly notes = new HandoverNotes();
   private readonly consumer: ConsumerView;
   private readonly pullers: KnownPullers;
-  private readonly hasOlderMember: () => boolean;
+  private readonly hasNatsServer: () => boolean;
   /** The notes of the predecessor, between the election and the beginning of the service. */
   private inherited: Json[] = [];
 
-  constructor(consumer: ConsumerView, pullers: KnownPullers, hasOlderMember: () => boolean) {
+  constructor(consumer: ConsumerView, pullers: KnownPullers, hasNatsServer: () => boolean) {
     this.consumer = consumer;
     this.pullers = pullers;
-    this.hasOlderMember = hasOlderMember;
+    this.hasNatsServer = hasNatsServer;
   }
 
   onElected(): void {
@@ -96,16 +96,13 @@ export class Succession {
     if (leader === undefined) return;
     const ended = new Set(waiting);
     if (notes.length > 0) leader.ackWait.putOff(putOffMs.elected);
-    else if (!this.hasOlderMember()) for (const reply of sizes.keys()) ended.add(reply);
+    else if (!this.hasNatsServer()) for (const reply of sizes.keys()) ended.add(reply);
+    for (const subject of waiting) {
+      const note = noteOfFormerPull(subject);
+      if (note !== undefined && ended.delete(subject)) notes.push(note);
+    }
     resumeMemory(consumer, leader, notes);
     for (const { pull } of notes) ended.delete(textOf(objectOf(pull).reply));
-    for (const subject of waiting) {
-      const request = decodeCarried(subject, consumer);
-      if (request === undefined) continue;
-      leader.pull?.add(request, consumer.steadyMs);
-      ended.delete(subject);
-      ended.delete(request.reply);
-    }
     for (const reply of ended) leader.sendStatus(reply, this.statusFor(sizes.get(reply)));
     // They leave the log before the first delivery, so that no later leader serves them again.
     log.onIdle();
@@ -128,20 +125,19 @@ export class Succession {
     log.pulls.makeExact();
     log.onIdle();
     if (isHeld) proposeNotes(group, takeMemory(consumer, leader));
-    else if (this.hasOlderMember()) this.bequeathToOlder(log);
+    else if (this.hasNatsServer()) this.bequeathPulls(log, group);
   }
 
-  private bequeathToOlder(log: RaftCommitLog): void {
+  /** If a nats-server becomes the leader, it ignores the notes, and ends the requests that the log says are waiting. */
+  private bequeathPulls(log: RaftCommitLog, group: Pick<RaftGroup, 'propose'>): void {
     const { consumer } = this;
-    const waiting = consumer.leader?.pull?.waiting;
-    // A pin ends with its leader there, and the client has to learn of that.
-    const carries = consumer.settings.priority !== 'pinned_client';
-    for (let request = waiting?.head, i = 0; request; request = request.next) {
-      // A member that began with a snapshot does not know the request yet.
+    const pull = consumer.leader?.pull;
+    // A member that began with a snapshot does not know the request yet.
+    for (let request = pull?.waiting.head; request; request = request.next)
       log.propose(encodeRequest('waits', request.reply));
-      if (carries) log.propose(encodeRequest('waits', encodeCarried(request, i++, consumer)));
-    }
-    waiting?.clear();
+    const notes = takePulls(consumer, pull);
+    // A pin ends with its leader there, and the client has to learn of that.
+    if (consumer.settings.priority !== 'pinned_client') proposeNotes(group, notes);
   }
 
   /** The next leader notifies the pull requests that the group knows of. */
@@ -152,8 +148,8 @@ export class Succession {
     }
   }
 
-  /** An older leader does not log the sizes, and with a wrong one the Go client would not pull again. */
+  /** A nats-server does not log the sizes, and with a wrong one the Go client would not pull again. */
   private statusFor(size: PullLeft | undefined): Buffer {
-    return this.hasOlderMember() ? leadershipChange : endedStatus(size);
+    return this.hasNatsServer() ? leadershipChange : endedStatus(size);
   }
 }

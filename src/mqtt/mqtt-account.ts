@@ -25,7 +25,6 @@ import { ensureStreams } from './stored/streams.ts';
 export class MqttAccount {
   readonly js: JsClient;
   readonly retained: Retained;
-  readonly others: OtherServers;
   readonly router: Router;
   readonly sessions: Sessions;
   readonly parked = new ParkedMessages();
@@ -46,7 +45,6 @@ export class MqttAccount {
   constructor(host: MqttHost, account: Account, others: OtherServers, startMs: number) {
     const js = new JsClient(host, account);
     this.js = js;
-    this.others = others;
     this.growth = new ReplicaGrowth(js);
     this.retained = new Retained(js);
     this.expiries = new Expiries(js, this.retained);
@@ -81,7 +79,6 @@ export class MqttAccount {
   }
 
   async ready(): Promise<void> {
-    this.others.meetNew();
     if (this.js.doubtsStreams) {
       this.preparing ??= this.prepare().finally(() => {
         this.preparing = undefined;

@@ -7,7 +7,7 @@ import type { MqttHost } from './mqtt-host.ts';
 const question = '$SYS.MQTT.ADDRESS';
 /** Who answers knows consumers with several filters. */
 const formQuestion = '$SYS.MQTT.TNATSD.FORM';
-/** The answer of those that publish a held message of QoS 2 under the id that it carries. That of older ones is empty. */
+/** Version 0.9.0 takes an empty answer for a server that gives messages of QoS 2 other ids. */
 const form = Buffer.from('2');
 const formAsking = { times: 10, pauseMs: 50 };
 const anyHost = /^(?:0\.0\.0\.0|\[::\]):(\d+)$/;
@@ -19,8 +19,6 @@ export class OtherServers {
   private readonly addresses: string[] = [];
   /** By the id of a server that was asked: whether it has answered. */
   private readonly answered = new Map<string, boolean>();
-  /** By the id of a server that was asked: whether it has said that it is older. */
-  private readonly older = new Map<string, boolean>();
 
   constructor(host: MqttHost) {
     this.host = host;
@@ -34,32 +32,13 @@ export class OtherServers {
     this.client.subscribe(formQuestion, (_subject, reply) => {
       if (reply.startsWith(formQuestion)) this.client.publish(reply, form);
     });
-    this.client.subscribe(this.formReply, (_subject, _reply, _header, payload, from) => {
-      if (from?.kind !== connectionKinds.route) return;
-      this.answered.set(from.link!.remoteId, true);
-      if (payload.length === 0) this.older.set(from.link!.remoteId, true);
+    this.client.subscribe(this.formReply, (_subject, _reply, _header, _payload, from) => {
+      if (from?.kind === connectionKinds.route) this.answered.set(from.link!.remoteId, true);
     });
   }
 
   private get formReply(): string {
     return `${formQuestion}.${this.host.serverHash}`;
-  }
-
-  /** An older tnatsd with MQTT is in the cluster, as far as its members have answered by now. */
-  get hasOlder(): boolean {
-    this.meetNew();
-    return [...this.older.values()].includes(true);
-  }
-
-  /** Asks those that have come since the last time, and forgets those that have gone. */
-  meetNew(): void {
-    const { host, older } = this;
-    if (host.options.cluster.port === 0) return;
-    const ids = host.peerIds;
-    for (const id of older.keys()) if (!ids.has(id)) older.delete(id);
-    if (older.size === ids.size) return;
-    for (const id of ids) if (!older.has(id)) older.set(id, false);
-    this.client.publish(formQuestion, Buffer.alloc(0), { reply: this.formReply });
   }
 
   /** Does each store sessions as this one does? A new one gets a moment to say so. */

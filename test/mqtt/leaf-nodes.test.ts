@@ -5,7 +5,7 @@ import { freePort } from '../free-port.ts';
 import { until } from '../patience.ts';
 import { Broker, type BrokerSetup } from './harness/broker.ts';
 import { startMqttCluster } from './harness/cluster.ts';
-import { hashOf, kept } from './harness/packets.ts';
+import { kept } from './harness/packets.ts';
 import { World } from './harness/world.ts';
 
 const start = async (t: TestContext, setup: BrokerSetup): Promise<World> =>
@@ -71,20 +71,14 @@ describe('MQTT beside leaf nodes', { concurrency: 2 }, () => {
     ]);
   });
 
-  it('beside an older tnatsd, the id is the one which that would give', async (t) => {
+  it('in a cluster, a held message has a random id', async (t) => {
     const { cluster, connect } = await startMqttCluster(t, ['tnatsd', 'tnatsd']);
     await (await connect(0)).subscribe('t', 2);
     const device = await connect(0);
-    const client = cluster.client();
-    const nextId = async (): Promise<string> => {
-      await device.publish('t', 'x', 2);
-      const request = { last_by_subj: '$MQTT.msgs.t' };
-      const { hdrs } = (await client.api('STREAM.MSG.GET.$MQTT_msgs', request)).message;
-      return /Nats-Msg-Id:(\S+)/.exec(atob(hdrs))![1]!;
-    };
-    assert.match(await nextId(), /^q2-\w{22}$/);
-    cluster.client(cluster.node('n2'), 'SYS').publish(`$SYS.MQTT.TNATSD.FORM.${hashOf('n1')}`);
-    await until(nextId, (id) => /^q2-\d+$/.test(id));
+    await device.publish('t', 'x', 2);
+    const request = { last_by_subj: '$MQTT.msgs.t' };
+    const { hdrs } = (await cluster.client().api('STREAM.MSG.GET.$MQTT_msgs', request)).message;
+    assert.match(atob(hdrs), /Nats-Msg-Id:q2-\w{22}\s/);
   });
 
   it('a leaf node uses the domain of another one through a hub with sessions of its own', async (t) => {

@@ -21,7 +21,6 @@ import {
 } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { percentEncoded } from '../message/property-lines.ts';
-import type { OtherServers } from '../other-servers.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { JsError } from '../stored/js-error.ts';
 import { streams, unreleasedSubject } from '../stored/names.ts';
@@ -38,7 +37,6 @@ const idName = 'Nmqtt-ReleaseId';
 
 interface AccountView {
   readonly js: JsClient;
-  readonly others: OtherServers;
 }
 
 interface Unreleased {
@@ -61,7 +59,6 @@ export class UnreleasedMessages {
   mayHaveMore = false;
   private readonly channel: Channel;
   private readonly js: JsClient;
-  private readonly others: OtherServers;
   private readonly clientId: string;
   private readonly publisher: Publisher;
   /** By packet identifier, as is `releasing`. */
@@ -69,15 +66,9 @@ export class UnreleasedMessages {
   private readonly releasing = new Map<number, Promise<unknown>>();
   private keptBytes = 0;
 
-  constructor(
-    channel: Channel,
-    { js, others }: AccountView,
-    clientId: string,
-    publisher: Publisher,
-  ) {
+  constructor(channel: Channel, { js }: AccountView, clientId: string, publisher: Publisher) {
     this.channel = channel;
     this.js = js;
-    this.others = others;
     this.clientId = clientId;
     this.publisher = publisher;
   }
@@ -164,13 +155,9 @@ export class UnreleasedMessages {
     }
   }
 
-  /**
-   * An older tnatsd makes the id of the sequence, whatever the held copy says. While one is in the cluster it may get the
-   * PUBREL again that this server has begun with, so this one does the same.
-   */
   private newId(): string | undefined {
-    const { js, domain, others } = this;
-    if (domain !== '' || isAlone(js.host.options) || others.hasOlder) return undefined;
+    const { js, domain } = this;
+    if (domain !== '' || isAlone(js.host.options)) return undefined;
     return `q2-${js.nuid.next()}`;
   }
 

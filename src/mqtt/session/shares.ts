@@ -114,8 +114,6 @@ export class Shares {
     if (!(await this.hasMembers(part))) {
       if (clock.monotonicMs() > endMs) throw new JsError('JetStream has responded too late');
       await this.requests.delete(this.configOf(part));
-      // A server of an older version does not look for notices.
-      if (await this.hasMembers(part)) await this.ensure(part);
     }
     if (notice !== undefined) await js.remove(streams.sessions, notice);
   }

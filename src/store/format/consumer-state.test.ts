@@ -132,10 +132,10 @@ test('o.dat: what is pending at or below the floor is left out, what was given u
   const kept = { pending: new Map(above), redelivered };
   const bytes = encodeConsumerState({ ...state, pending, redelivered }, 9000);
   assert.deepEqual(decodeConsumerState(bytes), { ...state, ...kept });
-  const behind = encodeConsumerState({ ...state, pending, redelivered }, 9000, 'behind');
-  assert.deepEqual(decodeConsumerState(behind), { ...state, ...kept });
+  // Version 0.9.0 writes those at or below the floor after the end: a mark, their number, and -7 and 0 with their counts.
   const older = encodeConsumerState({ ...state, pending, redelivered: new Map([[11, 1]]) }, 9000);
-  assert.deepEqual(behind.subarray(0, older.length), older);
+  const behind = Buffer.from('4702f9ffffffffffffffff01020003', 'hex');
+  assert.deepEqual(decodeConsumerState(Buffer.concat([older, behind])), { ...state, ...kept });
   assert.ok(
     bytes.includes(Buffer.from('ffffffffffffffffff01', 'hex')),
     'minus one is not as Go writes it',

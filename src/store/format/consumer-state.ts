@@ -39,6 +39,7 @@ export interface ConsumerStateView extends Omit<ConsumerState, 'pending'> {
 }
 
 const magic = 22;
+/** Only read. Snapshots of versions up to 0.9.0 have the redeliveries below the floor after the end. */
 const givenUpMagic = 0x47;
 const resetsMagic = 0x52;
 const termTextMagic = 0x54;
@@ -60,13 +61,9 @@ export function untouchedConsumer(firstSequence = 1): ConsumerState {
 /**
  * Version 2. Messages that were delivered out of order may have a consumer sequence below the floor's; those of stream sequences at or
  * below it are left out: they are acknowledged. Redeliveries there are of messages that were given up, which their stream keeps.
- * nats-server writes them modulo 2^64, which tnatsd 0.5 refuses; `behind` puts them after the end, where it looks for nothing.
+ * They are written modulo 2^64, as nats-server does.
  */
-export function encodeConsumerState(
-  state: ConsumerStateView,
-  nowMs: number,
-  givenUp: 'within' | 'behind' = 'within',
-): Buffer {
+export function encodeConsumerState(state: ConsumerStateView, nowMs: number): Buffer {
   const to = new ByteWriter(64 + 16 * state.pending.size);
   const { ackFloorConsumer: consumerFloor, ackFloorStream: floor } = state;
   to.u8(magic);
@@ -76,17 +73,7 @@ export function encodeConsumerState(
   to.uvarint(state.deliveredConsumer);
   to.uvarint(state.deliveredStream);
   writePending(to, state, Math.round(nowMs / 1000));
-  const all = [...state.redelivered];
-  const behind = givenUp === 'behind' ? all.filter(([sequence]) => sequence <= floor) : [];
-  writeRedelivered(
-    to,
-    behind.length === 0 ? all : all.filter(([sequence]) => sequence > floor),
-    floor,
-  );
-  if (behind.length > 0) {
-    to.u8(givenUpMagic);
-    writeRedelivered(to, behind, floor);
-  }
+  writeRedelivered(to, state.redelivered, floor);
   writeFeatures(to, state);
   return to.finish();
 }
@@ -125,10 +112,10 @@ function writePending(to: ByteWriter, state: ConsumerStateView, baseSeconds: num
 
 function writeRedelivered(
   to: ByteWriter,
-  entries: readonly [number, number][],
+  entries: ReadonlyMap<number, number>,
   floor: number,
 ): void {
-  to.uvarint(entries.length);
+  to.uvarint(entries.size);
   for (const [sequence, count] of entries) {
     to.difference(sequence - floor);
     to.uvarint(count);

@@ -170,6 +170,6 @@ export class ConsumerMachine {
   }
 
   encodeState(): Buffer {
-    return encodeConsumerState(stateView(this.consumer.committed), this.consumer.nowMs, 'behind');
+    return encodeConsumerState(stateView(this.consumer.committed), this.consumer.nowMs);
   }
 }

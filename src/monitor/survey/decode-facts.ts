@@ -147,16 +147,7 @@ export const decodeConsumer = record<ConsumerFacts>({
   deadLetters: optional(record({ waiting: amount, sequence: amount, error: text })),
 });
 
-/** nats-server and older versions send only the text. They say this during an election, and while their ports open or close. */
-const passingText =
-  /^JetStream (has not established contact with a|is not current with the) meta leader|^failed to be ready for connections/;
-
-function healthError(value: unknown): ServerFacts['errors'][number] {
-  const sent = objectOf(value);
-  const error = { text: text(sent.text), isOfAsset: flag(sent.isOfAsset) };
-  const mayPass = sent.mayPass ?? (error.isOfAsset || passingText.test(error.text));
-  return { ...error, mayPass: flag(mayPass) };
-}
+const healthError = record<ServerFacts['errors'][number]>({ text, mayPass: flag });
 
 const plannedStep = record<PlannedStep>({
   isMove: flag,

@@ -254,10 +254,9 @@ export interface ServerFacts {
   missingDeclared: MissingDeclared[];
   quarantined: { account: string; stream: string }[];
   /**
-   * The first reasons for which /healthz fails. `mayPass` marks those that a healthy server has for a moment too. Older servers
-   * read only `isOfAsset`, which marks those about a stream or consumer.
+   * The first reasons for which /healthz fails. `mayPass` marks those that a healthy server has for a moment too.
    */
-  errors: { text: string; isOfAsset: boolean; mayPass: boolean }[];
+  errors: { text: string; mayPass: boolean }[];
   errorCount: number;
   /** Known clusters without a connection. */
   lostGateways: string[];

@@ -105,14 +105,9 @@ test('so do those of /jsz and /varz', async () => {
 test('a health error says whether it may pass, and its text decides only if the server does not say', async () => {
   const noLeader = 'JetStream has not established contact with a meta leader';
   // biome-ignore format: a table
-  const cases: [sent: { text: string; isOfAsset?: boolean; mayPass?: boolean }, mayPass: boolean][] = [
+  const cases: [sent: { text: string; mayPass?: boolean }, mayPass: boolean][] = [
     [{ text: 'in other words', mayPass: true }, true],
     [{ text: noLeader, mayPass: false }, false],
-    [{ text: `${noLeader}; this server may be missing data` }, true],
-    [{ text: 'JetStream is not current with the meta leader' }, true],
-    [{ text: 'failed to be ready for connections after 1ms: server' }, true],
-    [{ text: "JetStream stream 'A > S' is not current", isOfAsset: true }, true],
-    [{ text: 'JetStream is still recovering meta layer' }, false],
   ];
   const mayPassOf = async (part: object): Promise<boolean[]> => {
     const report = await reportOf([part]);
@@ -124,11 +119,14 @@ test('a health error says whether it may pass, and its text decides only if the 
     cases.map(([, mayPass]) => mayPass),
   );
   const errors = [
-    { type: 'JETSTREAM', error: noLeader },
+    { type: 'JETSTREAM', error: `${noLeader}; this server may be missing data` },
+    { type: 'JETSTREAM', error: 'JetStream is not current with the meta leader' },
+    { type: 'CONNECTION', error: 'failed to be ready for connections after 1ms: server' },
     { type: 'CONSUMER', error: 'anything' },
     { type: 'JETSTREAM', error: 'JetStream not enabled (10076)' },
+    { type: 'JETSTREAM', error: 'JetStream is still recovering meta layer' },
   ];
-  assert.deepEqual(await mayPassOf({ data: { errors } }), [true, true, false]);
+  assert.deepEqual(await mayPassOf({ data: { errors } }), [true, true, true, true, false, false]);
 });
 
 test('servers beyond those that are asked are shown as missing', async () => {

@@ -86,6 +86,9 @@ export function groupOf(cluster: unknown, position: number): Group | undefined {
 
 /** No document tells of lame duck mode. But a server that has routes, and does not listen for clients, is in it. */
 const closedListener = /^failed to be ready for connections after \w+: (.*, )?server(,|$)/;
+/** A healthy server says this during an election, and while its ports open or close. */
+const passingText =
+  /^JetStream (has not established contact with a|is not current with the) meta leader|^failed to be ready for connections/;
 
 /** `closed`: /connz of the connections that were closed last. */
 export function serverOfVarz(varz: Json, healthz: Json, closed: Json): ServerFacts {
@@ -99,7 +102,10 @@ export function serverOfVarz(varz: Json, healthz: Json, closed: Json): ServerFac
     version: own === '' ? `nats-server ${textOf(varz.version)}` : `tnatsd ${own}`,
     connections: varz.connections,
     isLameDuck: errors.some(({ error }) => closedListener.test(textOf(error))),
-    errors: errors.map(({ error, type }) => ({ text: error, isOfAsset: isOfAsset(type) })),
+    errors: errors.map(({ error, type }) => ({
+      text: error,
+      mayPass: isOfAsset(type) || passingText.test(textOf(error)),
+    })),
     errorCount: errors.length,
     limits: [
       { name: 'max_connections', used: varz.connections, max: varz.max_connections },

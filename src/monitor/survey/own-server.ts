@@ -79,7 +79,6 @@ export async function serverFacts(context: MonitorContext): Promise<ServerFacts>
       .map((one) => ({ account: accountOf(one), stream: one.stream })),
     errors: errors.slice(0, listedMax).map(({ error: { error, type }, mayPass = false }) => ({
       text: error ?? type,
-      isOfAsset: isOfAsset(type),
       mayPass: mayPass || isOfAsset(type),
     })),
     errorCount: errors.length,

@@ -206,11 +206,6 @@ export class OffloadedStream implements OffloadOwner {
       .finally(() => (this.isGivingUp = false));
   }
 
-  /** Whether a replica with this offload id could read this one's stubs. Version 0.8.0 looks only into the first history. */
-  sharesStubsWith(id: string | undefined): boolean {
-    return id === this.id && (this.lineage.history === id || !this.history.isMixed);
-  }
-
   /** It is exact once the blocks of an earlier run have been looked at. */
   get mayHaveStubs(): boolean {
     return this.local.mayHaveStubs;

@@ -12,7 +12,7 @@ import type { StreamMembership } from '../stream/stream-context.ts';
 export interface HistoryStream {
   readonly leads: boolean;
   readonly store: { readonly tailSequence: number };
-  readonly replica: Pick<StreamMembership, 'group' | 'config' | 'hasMemberWithout'> | undefined;
+  readonly replica: Pick<StreamMembership, 'group' | 'config'> | undefined;
 }
 
 interface HistoryParts {
@@ -61,11 +61,6 @@ export class StreamHistory {
     return this.parts.stream.replica?.config.term ?? 0;
   }
 
-  /** A replica runs version 0.8.0, which knows no lineages. */
-  get isMixed(): boolean {
-    return this.parts.stream.replica?.hasMemberWithout('offload_history', false) === true;
-  }
-
   private get pending(): Lineage | undefined {
     const { proposed, lineage, term } = this;
     return proposed?.term === term && proposed.serial > lineage.serial ? proposed : undefined;
@@ -94,7 +89,7 @@ export class StreamHistory {
   change(wanted: Lineage, reason?: string): void {
     const { stream, random, file } = this.parts;
     const { term, isDetached } = this;
-    const token = this.isMixed ? '' : random.bytes(4).toString('hex');
+    const token = random.bytes(4).toString('hex');
     const serial = Math.max(wanted.serial, file.current.lineage?.serial ?? 0) + 1;
     const next = withEpoch(
       { ...wanted, serial, term, isDetached },
@@ -128,7 +123,7 @@ export class StreamHistory {
       ? proposed?.term === term && lineage.term === term && lineage.serial === proposed.serial
       : stream.replica?.group.isCurrent === true &&
         !stream.replica.group.leads &&
-        (lineage.term === term || this.isMixed);
+        lineage.term === term;
     if (!isOfLeader) return;
     this.isKnown = true;
     const { place, folder } = here;
@@ -141,8 +136,8 @@ export class StreamHistory {
     const { stream, file, id } = this.parts;
     if (this.pending !== undefined) return false;
     this.confirm();
-    if (stream.leads && this.isKnown && this.isMixed !== (this.lineage.epochs.at(-1)?.token === ''))
-      this.lead();
+    // Version 0.9.0 may have stored an epoch without a token.
+    if (stream.leads && this.isKnown && this.lineage.epochs.at(-1)?.token === '') this.lead();
     file.save();
     const saved = file.saved.lineage?.id === id ? file.saved.lineage : this.assumed;
     return this.isKnown && this.pending === undefined && saved.history === this.lineage.history;

@@ -1,18 +1,16 @@
 /**
- * Servers of version 0.8.0 keep a lease, `<id>/lease-<place>-<run>`. It says that they need all objects of the stream, except in the
- * ranges of sequences that it lists. This version writes none, but respects theirs until they expire.
+ * Servers of version 0.8.0 keep a lease, `<id>/lease-<place>-<run>`. This version writes none. In an old bucket they show
+ * which server has used a history, and no object is deleted until they have expired.
  */
 import { createHash } from 'node:crypto';
-import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { countOf, type Json, textOf } from '../../base/foreign-json.ts';
 import type { Bucket } from '../../s3/bucket.ts';
-import type { SequenceRange } from '../range-set.ts';
 import type { HistoryOwner, OwnerObject } from './owner-object.ts';
 import { getJson } from './small-objects.ts';
 
 export interface Lease extends HistoryOwner {
   readonly key: string;
   readonly expiresMs: number;
-  readonly unused: readonly SequenceRange[];
 }
 
 export const isLeaseKey = (key: string): boolean => /^[^/]+\/lease-[\da-f]+-[\da-f]+$/.test(key);
@@ -32,11 +30,8 @@ export function isUsedElsewhere(
   return owner !== undefined || leases.length > 0;
 }
 
-/** A lease that cannot be understood needs everything, for as long as it exists. */
-function decodeLease(
-  key: string,
-  { holder, renewedMs, expiresMs, overdueMs, unused }: Json,
-): Lease {
+/** A lease that cannot be understood never expires. */
+function decodeLease(key: string, { holder, renewedMs, expiresMs, overdueMs }: Json): Lease {
   const never = Number.POSITIVE_INFINITY;
   return {
     key,
@@ -44,10 +39,6 @@ function decodeLease(
     renewedMs: countOf(renewedMs) || never,
     expiresMs: countOf(expiresMs) || never,
     overdueMs: countOf(overdueMs) || never,
-    unused: listOf(unused).map((range) => {
-      const { first, last } = objectOf(range);
-      return { first: countOf(first) || never, last: countOf(last) };
-    }),
   };
 }
 
@@ -63,8 +54,4 @@ export async function readLeases(
     if (json !== undefined) leases.push(decodeLease(key, json));
   }
   return leases;
-}
-
-export function needs({ unused }: Lease, { first, last }: SequenceRange): boolean {
-  return !unused.some((range) => range.first <= first && last <= range.last);
 }

@@ -15,7 +15,7 @@ import { inspectObject } from './inspect-object.ts';
 import type { MissingObjects } from './missing-objects.ts';
 import type { StreamObject } from './object-list.ts';
 import type { OffloadContext } from './offload-context.ts';
-import { isLeaseOf, type Lease, needs, readLeases } from './old-leases.ts';
+import { isLeaseOf, type Lease, readLeases } from './old-leases.ts';
 
 /** Objects that the stream has no messages of, and that are not deleted. */
 export interface KeptObjects extends SequenceRange {
@@ -191,7 +191,7 @@ export class Sweeps {
     const claim = folders
       .get(object.history)
       ?.claims.find(({ by, through }) => by !== history && object.first <= through);
-    return claim ? `the history ${claim.by}` : leases.find((one) => needs(one, object))?.name;
+    return claim ? `the history ${claim.by}` : leases[0]?.name;
   }
 
   private async delete(due: readonly StreamObject[], around: Surroundings): Promise<void> {

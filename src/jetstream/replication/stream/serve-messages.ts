@@ -64,7 +64,7 @@ export class MessageServer {
     const { js, ids } = stream.account;
     const inbox = `$JSC.ACK.${ids.next()}`;
     const windowBytesMax = (): number => outstandingBytesOf(js) / runCounts.get(js)!;
-    const takesStubs = stream.offload?.sharesStubsWith(request.stubs_of) === true;
+    const takesStubs = stream.offload !== undefined && stream.offload.id === request.stubs_of;
     const store = takesStubs ? headsOf(stream.store) : stream.store;
     const parts = { store, system, time: js.host, inbox, windowBytesMax };
     const run = new MessageRun(parts, request, to);

@@ -12,11 +12,7 @@ export type Arguments = Record<string, string | number | boolean>;
 
 function readRoute() {
   const [view = '', query] = location.hash.slice(1).split('?');
-  const args = new URLSearchParams(query);
-  if (view !== 'data' || !args.get('stream')) return { view, args };
-  // Released versions had a second page for each stream there, and people have links to it.
-  args.set('tab', 'messages');
-  return { view: 'streams', args };
+  return { view, args: new URLSearchParams(query) };
 }
 
 export const route = new Shared(readRoute());

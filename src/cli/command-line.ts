@@ -1,7 +1,7 @@
 /** The subcommand, flags and words of a command. A flag has one dash or two, as in Go, and its value follows a blank or `=`. */
 import { parseArgs } from 'node:util';
+import { parseFreeDuration } from '../base/free-duration.ts';
 import { nearestKey } from '../options/read/nearest-key.ts';
-import { parseFreeDuration } from '../options/read/quantities.ts';
 import { bareName, type CommandFlag, type CommandRow, flagsOf } from './command-flag.ts';
 
 export interface CommandLine {

@@ -1,3 +1,4 @@
+import { scaled } from '../base/scaled.ts';
 import type { ConfValue } from './node.ts';
 
 /** The value of a lexed number, boolean or date. `problem` is nats-server's error message. */
@@ -27,12 +28,6 @@ export function readInteger(text: string): Scalar {
   }
   const unit = sizeUnits.get((rest ?? '').trim().toLowerCase());
   return { value: unit === undefined ? text : BigInt.asIntN(64, number * unit) };
-}
-
-/** `digits` may have a fraction. The product is exact, and is cut to a whole number. */
-export function scaled(digits: string, unit: bigint): bigint {
-  const [whole = '', fraction = ''] = digits.split('.');
-  return (BigInt(whole + fraction) * unit) / 10n ** BigInt(fraction.length);
 }
 
 /** `1.5GB` is a size, and `1.5h` a text like `90s`; so is `1.5m`. nats-server refuses them all. */

@@ -11,8 +11,8 @@ import {
   parseObject,
   textOf,
 } from '../../base/foreign-json.ts';
+import { parseFreeDuration } from '../../base/free-duration.ts';
 import { goJson } from '../../base/go-json.ts';
-import { parseFreeDuration } from '../../options/read/quantities.ts';
 import { type CommandLine, timeoutFlag, UsageError } from '../command-line.ts';
 import {
   checked,

@@ -1,18 +1,9 @@
 /** Durations, sizes, counts and times as people write them. Each reader throws an Error that says what would be right. */
+import { parseFreeDuration } from '../../base/free-duration.ts';
 
 type Units = readonly (readonly [name: string, factor: number, spellings: RegExp])[];
 
-const durationUnits: Units = [
-  ['y', 365 * 86_400e9, /^(y|years?)$/],
-  ['w', 7 * 86_400e9, /^(w|weeks?)$/],
-  ['d', 86_400e9, /^(d|days?)$/],
-  ['h', 3600e9, /^(h|hours?)$/],
-  ['m', 60e9, /^(m|min|minutes?)$/],
-  ['s', 1e9, /^(s|sec|seconds?)$/],
-  ['ms', 1e6, /^ms$/],
-  ['us', 1e3, /^[uµ]s$/],
-  ['ns', 1, /^ns$/],
-];
+const shownDurationUnits = { d: 86_400e9, h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3, ns: 1 };
 
 /** As in the configuration file: K is 1000, KB and KiB are 1024. */
 const sizeUnits: Units = [
@@ -38,7 +29,7 @@ const int64Limit = 2 ** 63;
 /** NaN: it is no amount of one of the units. */
 function amountOf(text: string, units: Units): number {
   const [, digits, name = ''] =
-    /^(\d+(?:\.\d+)?)\s*([a-zµ]*)$/.exec(text.trim().toLowerCase()) ?? [];
+    /^(\d+(?:\.\d+)?)\s*([a-z]*)$/.exec(text.trim().toLowerCase()) ?? [];
   const [, factor = Number.NaN] = units.find(([, , spellings]) => spellings.test(name)) ?? [];
   return Number(digits) * factor;
 }
@@ -51,11 +42,9 @@ function checked(amount: number, text: string, advice: string): number {
 
 /** In nanoseconds. A bare number is refused: nobody knows its unit. */
 export function parseDuration(text: string): number {
-  if (text.trim() === '0') return 0;
-  const parts = text.split(/(?<=[a-z])\s*(?=\d)/i);
-  const sum = parts.reduce((ns, part) => ns + amountOf(part, durationUnits), 0);
-  // Some mean months by it.
-  const ns = /[\d\s]M(?![a-zA-Z])/.test(text) ? Number.NaN : sum;
+  const parsed = Number(parseFreeDuration(text));
+  // Less than a nanosecond must not become 0.
+  const ns = parsed === 0 && /[1-9]/.test(text) ? Number.NaN : parsed;
   return checked(ns, text, 'is not a duration: write it as 30s, 1h 30m or 7 days');
 }
 
@@ -75,7 +64,7 @@ export function parseCount(text: string): number {
 export function durationText(ns: number): string {
   let rest = BigInt(ns);
   const parts: string[] = [];
-  for (const [name, factor] of durationUnits.slice(2)) {
+  for (const [name, factor] of Object.entries(shownDurationUnits)) {
     if (rest >= factor) parts.push(`${rest / BigInt(factor)}${name}`);
     rest %= BigInt(factor);
   }

@@ -1,7 +1,7 @@
+import { parseFreeDuration } from '../../base/free-duration.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { formatDuration } from '../duration.ts';
 import { type ConfigError, type ReadOption, UnreadableValue } from './parse-context.ts';
-import { parseFreeDuration } from './quantities.ts';
 import {
   fileWords,
   fitsShape,

@@ -1,9 +1,10 @@
 /** Readers for the options that only tnatsd has. Those of nats-server take only its forms, so that both can share a file. */
 import { parseJson } from '../../base/foreign-json.ts';
+import { parseFreeDuration } from '../../base/free-duration.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { second } from '../duration.ts';
 import { UnreadableValue } from './parse-context.ts';
-import { parseAmount, parseFreeDuration } from './quantities.ts';
+import { parseAmount } from './quantities.ts';
 import { unquotedMinutes } from './value-words.ts';
 
 /** A whole number without a unit, however the language has taken it: `6e10` is a text to it. */

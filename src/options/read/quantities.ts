@@ -1,53 +1,12 @@
-/** Durations, sizes and counts as people type them and as the `nats` CLI prints them. Each reader gives undefined for any other text. */
-import { scaled, sizeUnits } from '../../conf/scalars.ts';
-import {
-  DurationError,
-  hour,
-  microsecond,
-  millisecond,
-  minute,
-  parseDuration,
-  second,
-} from '../duration.ts';
-
-export const day = 24n * hour;
-
-const durationUnits: readonly [RegExp, bigint][] = [
-  [/^(y|yrs?|years?)$/i, 365n * day],
-  [/^(w|weeks?)$/i, 7n * day],
-  [/^(d|days?)$/i, day],
-  [/^(h|hrs?|hours?)$/i, hour],
-  // Some mean months by a capital M.
-  [/^m$/, minute],
-  [/^(mins?|minutes?)$/i, minute],
-  [/^(s|secs?|seconds?)$/i, second],
-  [/^(ms|milliseconds?)$/i, millisecond],
-  [/^[uµμ]s$/, microsecond],
-  [/^ns$/, 1n],
-];
+/** Sizes and counts as people type them and as the `nats` CLI prints them. */
+import { scaled } from '../../base/scaled.ts';
+import { sizeUnits } from '../../conf/scalars.ts';
 
 function asInt64(value: bigint): bigint | undefined {
   return BigInt.asIntN(64, value) === value ? value : undefined;
 }
 
-/** In nanoseconds: Go's forms, and `7d`, `7 days`, `1w`, `1h 30m`. */
-export function parseFreeDuration(text: string): bigint | undefined {
-  try {
-    return parseDuration(text.trim());
-  } catch (error) {
-    if (!(error instanceof DurationError)) throw error;
-  }
-  let total = 0n;
-  for (const part of text.trim().split(/(?<=\p{L})\s*(?=\d)/u)) {
-    const [, digits = '', name = ''] = /^(\d+(?:\.\d+)?)\s*(\p{L}+)$/u.exec(part) ?? [];
-    const unit = durationUnits.find(([names]) => names.test(name))?.[1];
-    if (unit === undefined) return undefined;
-    total += scaled(digits, unit);
-  }
-  return asInt64(total);
-}
-
-/** `1.5GB`, `512 KiB`, `5k`, `10,000`, `10_000`, `1e6`. The units are those of the configuration language. */
+/** `1.5GB`, `512 KiB`, `5k`, `10,000`, `10_000`, `1e6`. The units are those of the configuration language. Undefined for any other text. */
 export function parseAmount(text: string): bigint | undefined {
   const given = text.trim().toLowerCase();
   const power = /^(\d+)e\+?(\d\d?)$/.exec(given);

@@ -1,34 +1,21 @@
 /** Checks of what a test passes to the controls. It may be plain JavaScript, or JSON from another language. */
 import { inspect } from 'node:util';
-import { parseDuration } from '../../base/duration.ts';
+import { parseFreeDuration } from '../../base/free-duration.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isValidSubject } from '../../subject/validate.ts';
-
-const dayMs = 86_400_000;
 
 export function wrongArgument(name: string, wanted: string, value: unknown): TypeError {
   return new TypeError(`${name} must be ${wanted}, but it is ${inspect(value, { depth: 0 })}`);
 }
 
 export function durationMs(name: string, value: unknown): number {
-  const ms = typeof value === 'string' ? readDuration(value) : value;
+  const ms = typeof value === 'string' ? Number(parseFreeDuration(value)) / 1e6 : value;
   if (typeof ms === 'number' && Number.isFinite(ms) && ms >= 0) return ms;
   throw wrongArgument(
     name,
     "a number of milliseconds or a text such as '31s', and not negative",
     value,
   );
-}
-
-/** Go's durations, and days in front of them. */
-function readDuration(text: string): number | undefined {
-  const [, days, rest = text] = /^(\d+(?:\.\d+)?)d(.*)$/.exec(text) ?? [];
-  try {
-    const restMs = days !== undefined && rest === '' ? 0 : Number(parseDuration(rest)) / 1e6;
-    return restMs < 0 ? undefined : Number(days ?? 0) * dayMs + restMs;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Returns the subject as it is on the wire. */

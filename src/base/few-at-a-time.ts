@@ -1,20 +1,35 @@
+/**
+ * A fair semaphore. It limits how many pieces of work are under way at a time. Each owner's work begins in its order, and owners take
+ * turns. A share rule can hold an owner back while places are free, so that they remain for others.
+ */
 import { perOwner } from './per-owner.ts';
 
-/** Lets so many pieces of work be under way at a time; others begin in their order, and hold nothing until then. */
+/** Whether an owner with `own` pieces under way may begin another while `all` are. It must allow that when both are 0. */
+export type ShareRule = (own: number, all: number) => boolean;
+
+interface Line {
+  underWay: number;
+  readonly waiting: (() => void)[];
+}
+
 export class FewAtATime {
   private max: number;
+  private readonly share: ShareRule | undefined;
   private underWay = 0;
-  private readonly waiting: (() => void)[] = [];
+  /** The owners that have work, in the order of their turns. */
+  private readonly lines = new Map<object, Line>();
 
-  constructor(max: number) {
+  constructor(max: number, share?: ShareRule) {
     this.max = max;
+    this.share = share;
   }
 
-  get waitingCount(): number {
-    return this.waiting.length;
+  /** Without an owner, it counts the work of `run`. */
+  waitingCount(owner: object = this): number {
+    return this.lines.get(owner)?.waiting.length ?? 0;
   }
 
-  /** Work that is asked for now has to wait. */
+  /** All places are taken. */
   get isBusy(): boolean {
     return this.underWay >= this.max;
   }
@@ -22,27 +37,54 @@ export class FewAtATime {
   /** Raises the limit. */
   widen(max: number): void {
     this.max = Math.max(this.max, max);
-    for (const begin of this.waiting.splice(0, this.max - this.underWay)) {
-      this.underWay++;
-      begin();
-    }
+    this.beginWaiting();
   }
 
   /** Work that still waits when `signal` is aborted never begins, and rejects at once. */
-  async run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-    if (this.isBusy) await this.wait(signal);
-    else this.underWay++;
+  run<T>(work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    return this.runFor(this, work, signal);
+  }
+
+  async runFor<T>(owner: object, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    const line = this.lines.get(owner) ?? { underWay: 0, waiting: [] };
+    if (line.waiting.length === 0 && this.admits(line)) this.takePlace(owner, line);
+    else await this.wait(owner, line, signal);
     try {
       return await work();
     } finally {
-      // Who waits takes the place over.
-      const next = this.waiting.shift();
-      if (next === undefined) this.underWay--;
-      else next();
+      this.underWay--;
+      line.underWay--;
+      this.forgetIdle(owner, line);
+      this.beginWaiting();
     }
   }
 
-  private wait(signal: AbortSignal | undefined): Promise<void> {
+  private admits(line: Line): boolean {
+    return !this.isBusy && this.share?.(line.underWay, this.underWay) !== false;
+  }
+
+  private takePlace(owner: object, line: Line): void {
+    this.underWay++;
+    line.underWay++;
+    this.lines.delete(owner);
+    this.lines.set(owner, line);
+  }
+
+  private forgetIdle(owner: object, line: Line): void {
+    if (line.underWay + line.waiting.length === 0) this.lines.delete(owner);
+  }
+
+  private beginWaiting(): void {
+    // An owner that takes a place moves to the end, where this loop meets it again.
+    for (const [owner, line] of this.lines) {
+      if (this.isBusy) return;
+      if (line.waiting.length === 0 || !this.admits(line)) continue;
+      this.takePlace(owner, line);
+      line.waiting.shift()!();
+    }
+  }
+
+  private wait(owner: object, line: Line, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       const begin = (): void => {
@@ -50,11 +92,13 @@ export class FewAtATime {
         resolve();
       };
       const leave = (): void => {
-        this.waiting.splice(this.waiting.indexOf(begin), 1);
+        line.waiting.splice(line.waiting.indexOf(begin), 1);
+        this.forgetIdle(owner, line);
         reject(signal?.reason);
       };
       signal?.addEventListener('abort', leave);
-      this.waiting.push(begin);
+      line.waiting.push(begin);
+      this.lines.set(owner, line);
     });
   }
 }

@@ -34,7 +34,7 @@ import { MemoryCapacity } from './memory-capacity.ts';
 import type { Reserved } from './server-reservations.ts';
 import { StreamFolders } from './stream-folders.ts';
 import type { StreamKeeper } from './stream-keeper.ts';
-import { StreamTurns } from './stream-turns.ts';
+import { streamTurns } from './stream-turns.ts';
 import type { DetachedCopy } from './unopened-replicas.ts';
 
 /** At a shutdown so many accounts begin to close in one piece of work. */
@@ -64,7 +64,7 @@ export class JetStream implements JetStreamContext {
   readonly accounts = new Map<string, JsAccount>();
   /** By name: what was there before, or was removed, still has files. Never rejects. */
   private readonly leaving = new Map<string, Promise<void>>();
-  readonly turns = new StreamTurns();
+  readonly turns = streamTurns();
   /** Set before streams are recovered. */
   cluster: ClusterHooks | undefined;
   /** The same, on a server with an `offload` block. */

@@ -199,7 +199,7 @@ export class JsAccount implements AccountContext {
     });
     const stop = (stream: Stream): Promise<void> =>
       js.turns
-        .run(this, () => stream.stop(false))
+        .runFor(this, () => stream.stop(false))
         .catch((error: unknown) => {
           const name = `'${this.name} > ${stream.name}'`;
           js.host.logger.error(`JetStream stream ${name} was not closed: ${errorText(error)}`);

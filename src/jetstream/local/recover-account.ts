@@ -55,7 +55,7 @@ async function openStreams(account: JsAccount): Promise<void> {
   if (life.isClosed) return;
   if (host.options.onlyFolds === true) js.foldsMember = await hasRaftGroups(js);
   const parts = { disk: host.disk, random: host.random, encryption: account.encryption };
-  const found = await turns.run(account, () => folders.find(parts, account.directory));
+  const found = await turns.runFor(account, () => folders.find(parts, account.directory));
   if (found.length === 0) return;
   host.logger.debug(`Recovering JetStream state for account ${goQuote(account.name)}`);
   const definitions = found.sort(byName).map(readDefinition);
@@ -67,13 +67,13 @@ async function openStreams(account: JsAccount): Promise<void> {
   const isServedAlone = js.cluster === undefined && host.options.onlyFolds !== true;
   const held = isServedAlone ? new UnopenedReplicas(account) : undefined;
   const opened = await Promise.all(
-    definitions.map((one) => turns.run(account, () => recoverStream(account, one, held))),
+    definitions.map((one) => turns.runFor(account, () => recoverStream(account, one, held))),
   );
   account.reservations.set('found', []);
   // Mirrors and sources look for the others: all are there before the first one begins.
   const all = opened.filter((stream) => stream !== undefined);
   for (const stream of all) streams.set(stream.name, stream);
-  await Promise.all(all.map((stream) => turns.run(account, () => prepare(stream))));
+  await Promise.all(all.map((stream) => turns.runFor(account, () => prepare(stream))));
 }
 
 function byName(one: FoundStore, other: FoundStore): number {

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { most, StreamTurns, together } from './stream-turns.ts';
+import { most, streamTurns, together } from './stream-turns.ts';
 
 /** Works that end when they are told to. */
 class Works {
-  readonly turns = new StreamTurns();
+  readonly turns = streamTurns();
   readonly underWay: { readonly name: string; end(): void }[] = [];
 
   async add(account: object, name: string, count = 1): Promise<void> {
     for (let i = 0; i < count; i++) {
-      void this.turns.run(account, () => {
+      void this.turns.runFor(account, () => {
         return new Promise<void>((end) => this.underWay.push({ name, end }));
       });
     }
@@ -52,10 +52,10 @@ test('however many accounts there are, no more than so many have one under way',
 });
 
 test('what fails gives its turn to the next', async () => {
-  const turns = new StreamTurns();
+  const turns = streamTurns();
   const account = {};
   for (let i = 0; i < 50; i++) {
-    await assert.rejects(turns.run(account, () => Promise.reject(new Error('no'))));
+    await assert.rejects(turns.runFor(account, () => Promise.reject(new Error('no'))));
   }
-  assert.equal(await turns.run(account, () => Promise.resolve(7)), 7);
+  assert.equal(await turns.runFor(account, () => Promise.resolve(7)), 7);
 });

@@ -71,7 +71,7 @@ export class ResponderClient {
     const deadline = new AbortController();
     const timer = nodeTimers.after(timeoutMs, () => deadline.abort());
     try {
-      if (this.queries.isBusy && this.queries.waitingCount >= this.limits.waitingMax)
+      if (this.queries.isBusy && this.queries.waitingCount() >= this.limits.waitingMax)
         throw new Error('too many OCSP queries are waiting');
       return await this.queries.run(() => this.follow(query, deadline.signal), deadline.signal);
     } catch (error) {

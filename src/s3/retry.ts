@@ -1,6 +1,8 @@
-/** Repeats an attempt while its failure may pass. */
+/** When, and how often, a request to the bucket is repeated. */
 import { type Backoff, backoffMs } from '../platform/backoff.ts';
 import type { Random, Timers } from '../platform/clock.ts';
+import { retry } from '../platform/retry.ts';
+import { startWait } from '../platform/waits.ts';
 import { BucketError, cancelledCall } from './bucket-error.ts';
 
 /** Each pause is between half of this and all of it, so from 0.1 to 30 seconds. */
@@ -12,39 +14,33 @@ export interface RetryHost {
 }
 
 /** Rejects with the error of the last attempt. */
-export async function withRetries<Result>(
+export function withRetries<Result>(
   { timers, random }: RetryHost,
   attemptsMax: number,
   signal: AbortSignal | undefined,
   attempt: () => Promise<Result>,
 ): Promise<Result> {
-  for (let failures = 0; ; failures++) {
-    if (signal?.aborted) throw cancelledCall();
-    try {
-      return await attempt();
-    } catch (error) {
+  return retry(
+    () => (signal?.aborted ? Promise.reject(cancelledCall()) : attempt()),
+    (error, failures) => {
       const mayPass = error instanceof BucketError && error.isTransient;
-      if (!mayPass || failures + 1 >= attemptsMax) throw error;
-    }
-    const halfMs = backoffMs(longestPausesMs, failures) / 2;
-    await pause(timers, halfMs + random.below(halfMs + 1), signal);
-  }
+      if (!mayPass || failures + 1 >= attemptsMax) return false;
+      const halfMs = backoffMs(longestPausesMs, failures) / 2;
+      return pause(timers, halfMs + random.below(halfMs + 1), signal);
+    },
+  );
 }
 
 /** Ends early when the signal is aborted. */
-function pause(
-  timers: RetryHost['timers'],
-  ms: number,
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal?.aborted) return resolve();
-    const end = (): void => {
-      timer.clear();
-      signal?.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = timers.after(ms, end);
-    signal?.addEventListener('abort', end);
-  });
+function pause(timers: RetryHost['timers'], ms: number, signal?: AbortSignal): Promise<void> {
+  const abort = (): void => wait.end();
+  const wait = startWait<void>(
+    timers,
+    ms,
+    () => {},
+    () => signal?.removeEventListener('abort', abort),
+  );
+  if (signal?.aborted) abort();
+  else signal?.addEventListener('abort', abort);
+  return wait.result;
 }

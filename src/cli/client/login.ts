@@ -13,6 +13,7 @@ import {
 } from '../../base/foreign-json.ts';
 import { parseFreeDuration } from '../../base/free-duration.ts';
 import { goJson } from '../../base/go-json.ts';
+import { retry } from '../../platform/retry.ts';
 import { type CommandLine, timeoutFlag, UsageError } from '../command-line.ts';
 import {
   checked,
@@ -178,18 +179,12 @@ export class Login implements Place {
   }
 
   /** Repeats a request until the timeout, because a group may be electing a leader. */
-  async whenAvailable<T>(ask: () => Promise<T>): Promise<T> {
+  whenAvailable<T>(ask: () => Promise<T>): Promise<T> {
     const endMs = performance.now() + this.timeoutMs;
-    for (;;) {
-      try {
-        return await ask();
-      } catch (error) {
-        const mayPass =
-          error instanceof SilenceError || /respond|unavailable/.test(errorText(error));
-        if (!mayPass || performance.now() > endMs) throw error;
-        await pause(1000);
-      }
-    }
+    return retry(ask, (error) => {
+      const mayPass = error instanceof SilenceError || /respond|unavailable/.test(errorText(error));
+      return mayPass && performance.now() <= endMs && pause(1000);
+    });
   }
 
   /** For a short request that does no harm if it is carried out twice. */

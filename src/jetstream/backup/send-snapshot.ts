@@ -6,6 +6,7 @@
 import { Buffer } from 'node:buffer';
 import { goJson } from '../../base/go-json.ts';
 import { setNanosFromBigInt } from '../../base/nanos.ts';
+import { retry } from '../../platform/retry.ts';
 import { sleep } from '../../platform/waits.ts';
 import { turnsOfAccount } from '../../platform/work-turns.ts';
 import type { ConsumerState } from '../../store/format/consumer-state.ts';
@@ -103,21 +104,22 @@ async function sendEntries(
 }
 
 /** A large backup takes many requests to the bucket, so some of them are slow or fail. */
-async function warmPatiently(
+function warmPatiently(
   stream: Stream,
   messages: StoreSnapshot,
   sender: ChunkSender,
 ): Promise<void> {
   const { clock, timers } = stream.host;
-  for (const endMs = clock.monotonicMs() + bucketWaitMs; ; await sleep(timers, bucketPauseMs)) {
-    try {
-      return await messages.warm();
-    } catch (error) {
+  const endMs = clock.monotonicMs() + bucketWaitMs;
+  return retry(
+    () => messages.warm(),
+    (error) => {
       const mayPass = error instanceof OffloadedReadError && error.mayPass;
-      if (!mayPass || clock.monotonicMs() > endMs) throw error;
+      if (!mayPass || clock.monotonicMs() > endMs) return false;
       sender.checkOpen();
-    }
-  }
+      return sleep(timers, bucketPauseMs);
+    },
+  );
 }
 
 const none = Buffer.alloc(0);

@@ -19,6 +19,7 @@ import { connectionKinds } from '../../connection/kinds.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { blockWith } from '../../deliver/sender-headers.ts';
 import { isAlone } from '../../options/baseline-options.ts';
+import { retry } from '../../platform/retry.ts';
 import { sleep, within } from '../../platform/waits.ts';
 import { workTurns } from '../../platform/work-turns.ts';
 import { marks } from '../../subject/internal-subjects.ts';
@@ -220,15 +221,12 @@ export class JsClient {
   }
 
   /** Tries again while nobody listens, as during an election, for `js_api_timeout`. */
-  async patiently<T>(attempt: () => Promise<T>): Promise<T> {
-    for (let leftMs = apiTimeoutMs(this.host.options); ; leftMs -= askAgainMs) {
-      try {
-        return await attempt();
-      } catch (error) {
-        if (error !== unheard || leftMs <= 0 || this.host.shuttingDown) throw error;
-      }
-      await sleep(this.host.timers, askAgainMs);
-    }
+  patiently<T>(attempt: () => Promise<T>): Promise<T> {
+    const { host } = this;
+    return retry(attempt, (error, failures) => {
+      const isOver = failures * askAgainMs >= apiTimeoutMs(host.options) || host.shuttingDown;
+      return error === unheard && !isOver && sleep(host.timers, askAgainMs);
+    });
   }
 
   loadLast(stream: string, subject: string): Promise<Loaded | undefined> {

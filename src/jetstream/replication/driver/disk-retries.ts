@@ -5,6 +5,7 @@
 import { errorText } from '../../../base/error-text.ts';
 import { backoffMs } from '../../../platform/backoff.ts';
 import type { Timers } from '../../../platform/clock.ts';
+import { retry } from '../../../platform/retry.ts';
 import { Waits } from '../../../platform/waits.ts';
 
 const pauseMs = { first: 20, most: 1000 } as const;
@@ -29,27 +30,23 @@ export class DiskRetries {
   }
 
   /** Rejects only with an error that cannot pass, or after `stop`. `onWaiting` gets the first error of work that is repeated. */
-  run<T>(work: () => Promise<T>, onWaiting?: (error: NodeJS.ErrnoException) => void): Promise<T> {
-    return work().catch((error: unknown) => {
-      if (!mayPass(error)) throw error;
-      onWaiting?.(error as NodeJS.ErrnoException);
-      return this.repeat(work, error);
-    });
-  }
-
-  private async repeat<T>(work: () => Promise<T>, firstError: unknown): Promise<T> {
-    if (this.failing++ === 0) this.setError(errorText(firstError));
+  async run<T>(
+    work: () => Promise<T>,
+    onWaiting?: (error: NodeJS.ErrnoException) => void,
+  ): Promise<T> {
+    let isFailing = false;
     try {
-      for (let tries = 0; await this.waits.wait(backoffMs(pauseMs, tries)); tries++) {
-        try {
-          return await work();
-        } catch (error) {
-          if (!mayPass(error)) throw error;
+      return await retry(work, (error, failures) => {
+        if (!mayPass(error)) return false;
+        if (!isFailing) {
+          onWaiting?.(error as NodeJS.ErrnoException);
+          isFailing = true;
+          if (this.failing++ === 0) this.setError(errorText(error));
         }
-      }
-      throw firstError;
+        return this.waits.wait(backoffMs(pauseMs, failures));
+      });
     } finally {
-      if (--this.failing === 0) this.setError(undefined);
+      if (isFailing && --this.failing === 0) this.setError(undefined);
     }
   }
 

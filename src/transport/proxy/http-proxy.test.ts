@@ -112,6 +112,33 @@ test('a SOCKS5 proxy, with a login and without', async (t) => {
   assert.deepEqual(heard, ['\x05\x02\x00\x02', '\x01\x02me\x02pw', request]);
 });
 
+test('a SOCKS5 proxy that refuses, hangs up or cannot take the login is named as the reason', async (t) => {
+  let replies: number[][] = [];
+  const proxy = net.createServer((socket) => {
+    socket
+      .on('error', () => {})
+      .on('data', () => {
+        const reply = replies.shift();
+        if (reply === undefined) socket.end();
+        else socket.write(Buffer.from(reply));
+      });
+  });
+  const place = `127.0.0.1:${await listen(t, proxy)}`;
+  const target = `http://0.0.0.0:${await responder(t)}/`;
+  // biome-ignore format: a table
+  const cases: [password: string, replies: number[][], reason: RegExp][] = [
+    ['pw', [[5, 2], [1, 1]], /socks connect: .*Authentication failed/],
+    ['pw', [[5, 0], [5, 2, 0, 1, 0, 0, 0, 0, 0, 0]], /socks connect: .*NotAllowed/],
+    ['pw', [], /socks connect: Socket closed/],
+    ['p'.repeat(256), [[5, 2]], /socks connect: .*more than 255 bytes/],
+  ];
+  for (const [password, given, reason] of cases) {
+    replies = given;
+    setVariable(t, 'HTTP_PROXY', `socks5://me:${password}@${place}`);
+    await assert.rejects(new ResponderClient().get(target, patienceMs), reason);
+  }
+});
+
 test('a proxy that is not there, or of another kind, is named as the reason', async (t) => {
   const gone = net.createServer();
   const port = await listen(t, gone);

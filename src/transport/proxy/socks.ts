@@ -1,22 +1,11 @@
 /** Connects through a SOCKS5 proxy (RFC 1928, 1929), which looks up names itself. */
-import { isIP, type Socket } from 'node:net';
-import { nodeTimers } from '../../platform/node/node-timers.ts';
+import type { Socket } from 'node:net';
 import { connectByName } from '../../platform/sockets/connect-by-name.ts';
 import type { HttpProxy } from './proxy-environment.ts';
 
-const version = 5;
-const noLogin = 0;
-const byPassword = 2;
-const refusals = [
-  'general SOCKS server failure',
-  'connection not allowed by ruleset',
-  'network unreachable',
-  'host unreachable',
-  'connection refused',
-  'TTL expired',
-  'command not supported',
-  'address type not supported',
-];
+const loginBytesMax = 255;
+/** The library uses a timer of Node, which cannot wait longer. */
+const timeoutMsMax = 2 ** 31 - 1;
 
 export interface SocksTarget {
   readonly host: string;
@@ -26,75 +15,25 @@ export interface SocksTarget {
 
 /** Resolves with the connection to the target; rejects with the reason, the socket destroyed. */
 export async function dialSocks(proxy: HttpProxy, target: SocksTarget): Promise<Socket> {
+  const { host, port, user: userId, password } = proxy;
   const { timeoutMs } = target;
-  const socket = await connectByName({ host: proxy.host, port: proxy.port, timeoutMs });
-  const late = () => socket.destroy(new Error('i/o timeout'));
-  const timer = nodeTimers.after(timeoutMs, late);
+  // The library would throw where nobody can catch it.
+  if ([userId, password].some((text) => Buffer.byteLength(text) > loginBytesMax))
+    throw new Error(`socks connect: a name or password has more than ${loginBytesMax} bytes`);
+  const { SocksClient } = await import('./socks-client.ts');
+  const socket = await connectByName({ host, port, timeoutMs });
   try {
-    await logIn(socket, proxy);
-    socket.write(encodeRequest(target));
-    const [, result = 0, , kind = 0] = await readBytes(socket, 4);
-    if (result !== 0) throw new Error(refusals[result - 1] ?? `unknown code: ${result}`);
-    // The address that the proxy uses: four bytes, sixteen, or a name with its length.
-    const size = kind === 1 ? 4 : kind === 4 ? 16 : ((await readBytes(socket, 1))[0] ?? 0);
-    await readBytes(socket, size + 2);
+    await SocksClient.createConnection({
+      proxy: { type: 5, host, port, userId, password },
+      command: 'connect',
+      destination: target,
+      existing_socket: socket,
+      timeout: Math.min(Math.max(1, timeoutMs), timeoutMsMax),
+    });
     return socket;
   } catch (error) {
     socket.destroy();
-    throw new Error(`socks connect: ${(error as Error).message}`, { cause: error });
-  } finally {
-    timer.clear();
+    // The library's error contains the password, so it is not kept as the cause.
+    throw new Error(`socks connect: ${(error as Error).message}`);
   }
-}
-
-async function logIn(socket: Socket, { user, password }: HttpProxy): Promise<void> {
-  const methods = user === '' ? [noLogin] : [noLogin, byPassword];
-  socket.write(Buffer.from([version, methods.length, ...methods]));
-  const [, method] = await readBytes(socket, 2);
-  if (method === noLogin) return;
-  if (method !== byPassword || user === '') throw new Error('no acceptable authentication methods');
-  socket.write(Buffer.concat([Buffer.from([1]), shortText(user), shortText(password)]));
-  const [, refused] = await readBytes(socket, 2);
-  if (refused !== 0) throw new Error('username/password authentication failed');
-}
-
-function shortText(text: string): Buffer {
-  const bytes = Buffer.from(text, 'utf8');
-  if (bytes.length > 255) throw new Error('name or password is too long');
-  return Buffer.concat([Buffer.from([bytes.length]), bytes]);
-}
-
-function encodeRequest({ host, port }: SocksTarget): Buffer {
-  const place = isIP(host) === 4 ? Buffer.from([1, ...host.split('.').map(Number)]) : named(host);
-  return Buffer.concat([
-    Buffer.from([version, 1, 0]),
-    place,
-    Buffer.from([port >> 8, port & 0xff]),
-  ]);
-}
-
-/** A proxy takes the text of an IPv6 address, too. */
-function named(host: string): Buffer {
-  return Buffer.concat([Buffer.from([3]), shortText(host)]);
-}
-
-/** Exactly so many; what follows stays in the socket. */
-function readBytes(socket: Socket, count: number): Promise<Buffer> {
-  return new Promise((resolve, reject) => {
-    const end = (): void =>
-      void socket.off('readable', read).off('close', closed).off('error', fail);
-    const fail = (error: Error): void => {
-      end();
-      reject(error);
-    };
-    const closed = (): void => fail(new Error('unexpected EOF'));
-    const read = (): void => {
-      const bytes = socket.read(count) as Buffer | null;
-      if (bytes === null) return;
-      end();
-      resolve(bytes);
-    };
-    socket.on('readable', read).on('close', closed).on('error', fail);
-    read();
-  });
 }

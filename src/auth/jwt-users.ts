@@ -7,6 +7,7 @@
  * A text that is refused says nothing of the JWT but its keys.
  */
 
+import { isFromSource } from '../platform/sockets/source-networks.ts';
 import { AccountFetches, type AccountSource, type FoundAccount } from './account-fetches.ts';
 import { isPostQuantumKey } from './algorithms.ts';
 import type { AuthFailure, AuthRequest } from './auth-user.ts';
@@ -27,7 +28,6 @@ import {
 import { ownKeyOf } from './jwt/key-bindings.ts';
 import { isRevoked } from './jwt/revocations.ts';
 import { JwtError } from './jwt/shape.ts';
-import { isFromSource } from './jwt/source-networks.ts';
 import { decodeUserClaims, previewIfUser } from './jwt/token.ts';
 import { accountOf, keyOfAccount, scopedClaims, signersOf, type TrustedKeys } from './jwt/trust.ts';
 import { type UserClaims, validateUserClaims } from './jwt/user-claims.ts';

@@ -1,5 +1,5 @@
 /** The address of a caller behind the proxies in `trusted_proxies`. */
-import { isAddress, isFromSource } from '../auth/jwt/source-networks.ts';
+import { isAddress, isFromSource } from '../platform/sockets/source-networks.ts';
 import type { HttpExchange, Peer } from './http-host.ts';
 
 /**

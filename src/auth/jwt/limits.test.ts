@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { recorded } from '../../../test/fixtures/jwt/recorded.ts';
+import { isFromSource, parseNetwork } from '../../platform/sockets/source-networks.ts';
 import { isKnownZone, parseTimeOfDay, userMayConnectNow } from './connect-times.ts';
 import { isRevoked } from './revocations.ts';
-import { isFromSource, parseNetwork } from './source-networks.ts';
 
 test('connect times are those of nats-server, through changes of the clock', () => {
   for (const { times, zone, at } of recorded.times) {
@@ -55,6 +55,17 @@ test('source networks are those of nats-server', () => {
   for (const { src, host, allowed } of recorded.sources) {
     assert.equal(isFromSource(src ?? [], host), allowed, `${src} ${host}`);
   }
+});
+
+test('an IPv4 address is in no IPv6 network, however it is written', () => {
+  for (const host of ['10.1.2.3', '::ffff:10.1.2.3', '::ffff:a01:203']) {
+    for (const cidr of ['10.9.9.9/8', '::ffff:10.0.0.0/104', '::ffff:0:0/96'])
+      assert.ok(isFromSource([cidr], host), `${cidr} ${host}`);
+    for (const cidr of ['::/0', '::ffff:0:0/95', '::ffff:11.0.0.0/104'])
+      assert.ok(!isFromSource([cidr], host), `${cidr} ${host}`);
+  }
+  assert.ok(!isFromSource(['0.0.0.0/0'], '::1'));
+  assert.ok(!isFromSource(['fe80::/10'], 'fe80::1%eth0'));
 });
 
 test('any text is a network or none', () => {

@@ -3,6 +3,7 @@
  * The object has the names of the JSON; what is missing there is empty, zero or false here.
  */
 import { goQuote } from '../../base/go-quote.ts';
+import { parseNetwork } from '../../platform/sockets/source-networks.ts';
 import { isNkeyId } from '../nkeys.ts';
 import { validateSubject } from './claim-subject.ts';
 import {
@@ -30,7 +31,6 @@ import {
   struct,
   text,
 } from './shape.ts';
-import { parseNetwork } from './source-networks.ts';
 import { Issues } from './validation.ts';
 
 export interface ClaimPermission {

@@ -1,6 +1,7 @@
 /** The `http_api {}` block. */
-import { parseNetwork } from '../../auth/jwt/source-networks.ts';
+
 import type { ConfNode } from '../../conf/node.ts';
+import { parseNetwork } from '../../platform/sockets/source-networks.ts';
 import { readAmount } from '../read/free-readers.ts';
 import { ConfigError } from '../read/parse-context.ts';
 import { readOrigins } from '../read/read-origins.ts';

@@ -28,7 +28,6 @@ import {
 import type { CalloutQuestion, CalloutService, CalloutTerms } from '../../auth/delegation.ts';
 import type { AuthorizationServer } from '../../auth/jwt/authorization-claims.ts';
 import { JwtError } from '../../auth/jwt/shape.ts';
-import { isFromSource } from '../../auth/jwt/source-networks.ts';
 import { encodeJwt, type KeyOf } from '../../auth/jwt/token.ts';
 import { keyOfAccount, scopedClaims, signersOf, type TrustedKeys } from '../../auth/jwt/trust.ts';
 import type { UserClaims } from '../../auth/jwt/user-claims.ts';
@@ -41,6 +40,7 @@ import { InternalClient } from '../../deliver/internal-client.ts';
 import type { Options } from '../../options/types.ts';
 import type { Clock, Random, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
+import { isFromSource } from '../../platform/sockets/source-networks.ts';
 import { type Turns, workTurns } from '../../platform/work-turns.ts';
 import type { ServerInfo } from '../../wire/info.ts';
 import type { ServerIdentity } from '../identity.ts';

@@ -18,12 +18,11 @@ import { NatsServer } from './server/embed/nats-server.ts';
 export { natsVersion, tnatsdVersion } from './base/version.ts';
 export {
   ConfigFileError,
-  type ConfigProblem,
+  OptionsError,
+  ReloadRefusedError,
   type ReportedProblem,
-} from './options/process-config.ts';
-export { ReloadRefusedError } from './options/reload/diff-options.ts';
-export { UnsupportedOptionError } from './options/validate/unsupported-options.ts';
-export { OptionsError } from './options/validate/validate-options.ts';
+  UnsupportedOptionError,
+} from './options/option-errors.ts';
 export type { CreateServerOptions, ServerLogger } from './server/embed/create-server-options.ts';
 export type {
   BucketDeclaration,
@@ -63,7 +62,7 @@ export function createServer(given: CreateServerOptions = {}): Promise<NatsServe
   return NatsServer.create(given);
 }
 
-/** Not for programs: with this, `tnatsd/testing` uses the same copy of the server's code. */
+/** @internal With this, `tnatsd/testing` uses the same copy of the server's code. */
 export function __loadTesting(): Promise<unknown> {
   return import('./server/controls/start-test-servers.ts');
 }

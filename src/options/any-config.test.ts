@@ -4,14 +4,20 @@ import fc from 'fast-check';
 import { atOnce } from '../platform/work-turns.ts';
 import { setBaselineOptions } from './baseline-options.ts';
 import { defaultOptions } from './default-options.ts';
-import { ConfigFileError, processConfigString } from './process-config.ts';
-import { diffOptionsInPieces, ReloadRefusedError } from './reload/diff-options.ts';
+import {
+  ConfigFileError,
+  OptionsError,
+  ReloadRefusedError,
+  UnsupportedOptionError,
+} from './option-errors.ts';
+import { processConfigString } from './process-config.ts';
+import { diffOptionsInPieces } from './reload/diff-options.ts';
 import type { OptionRow } from './rows/option-row.ts';
 import { optionRows } from './table.ts';
 import { memoryIo } from './test-support/memory-io.ts';
 import type { Options } from './types.ts';
-import { refuseUnsupported, UnsupportedOptionError } from './validate/unsupported-options.ts';
-import { OptionsError, validateOptions } from './validate/validate-options.ts';
+import { refuseUnsupported } from './validate/unsupported-options.ts';
+import { validateOptions } from './validate/validate-options.ts';
 
 /*
  * Whatever is written behind whatever keys, a configuration is accepted or refused with an error of

@@ -5,7 +5,8 @@ import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import { defaultOptions } from './default-options.ts';
 import { second } from './duration.ts';
-import { ConfigFileError, processConfigString } from './process-config.ts';
+import { ConfigFileError } from './option-errors.ts';
+import { processConfigString } from './process-config.ts';
 import type { Options } from './types.ts';
 
 const fixtures = join(__PROJECT_ROOT__, 'test/conformance/conf/fixtures');

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultOptions } from './default-options.ts';
 import { second } from './duration.ts';
-import { ConfigFileError, processConfigFile, processConfigString } from './process-config.ts';
+import { ConfigFileError } from './option-errors.ts';
+import { processConfigFile, processConfigString } from './process-config.ts';
 import { memoryIo } from './test-support/memory-io.ts';
 import type { Options } from './types.ts';
 

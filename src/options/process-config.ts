@@ -7,14 +7,9 @@ import {
   parseConfigInPieces,
 } from '../conf/parse.ts';
 import { atOnce, type Pieces } from '../platform/work-turns.ts';
+import { ConfigFileError, type ReportedProblem } from './option-errors.ts';
 import type { OptionsIo } from './options-io.ts';
-import {
-  type Audience,
-  type ConfigProblem,
-  fileAudience,
-  type ReportedProblem,
-  toProblem,
-} from './read/config-problem.ts';
+import { type Audience, fileAudience, toProblem } from './read/config-problem.ts';
 import { BlockLost, type ConfigError, ParseContext } from './read/parse-context.ts';
 import { notePortOrigins } from './read/port-origins.ts';
 import { noteReplacedStores } from './replaced-stores.ts';
@@ -23,27 +18,6 @@ import { optionRows } from './table.ts';
 import type { Options, WrittenOption } from './types.ts';
 import { isRefusedBy, namingLine } from './validate/name-references.ts';
 import { findWritten } from './written-options.ts';
-
-export type { ConfigProblem, ReportedProblem } from './read/config-problem.ts';
-
-/** A configuration that is refused: `message` is what nats-server prints, all problems in lines. */
-export class ConfigFileError extends Error {
-  readonly code = 'CONFIG_INVALID';
-  readonly errors: readonly ReportedProblem[];
-  readonly warnings: readonly ReportedProblem[];
-
-  constructor(
-    message: string,
-    errors: readonly ConfigProblem[],
-    warnings: readonly ConfigProblem[],
-  ) {
-    super(message);
-    this.name = 'ConfigFileError';
-    // What a program has made itself comes back as it was given.
-    this.errors = errors as readonly ReportedProblem[];
-    this.warnings = warnings as readonly ReportedProblem[];
-  }
-}
 
 /** What a configuration that is accepted has to say. */
 export interface ConfigResult {
@@ -176,7 +150,7 @@ function pointAtNames(errors: ConfigError[], written: WrittenOption[], options: 
 }
 
 /** Each once: nats-server may have two complaints of what we say in one. */
-export function linesOf(problems: readonly ConfigProblem[]): string[] {
+export function linesOf(problems: readonly ReportedProblem[]): string[] {
   return [...new Set(problems.map(({ line }) => line))];
 }
 

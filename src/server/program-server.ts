@@ -13,10 +13,11 @@ import { monitorProblem } from '../monitor/monitor-problem.ts';
 import type { MonitorListenOptions, MonitorServer } from '../monitor/start-monitoring.ts';
 import { setBaselineOptions } from '../options/baseline-options.ts';
 import { featureFlagDefaults } from '../options/feature-flags.ts';
+import { OptionsError } from '../options/option-errors.ts';
 import { tlsBlocks } from '../options/read/tls-blocks.ts';
 import type { Options, TlsOptions } from '../options/types.ts';
 import { optionWarnings } from '../options/validate/option-warnings.ts';
-import { OptionsError, validateOptions } from '../options/validate/validate-options.ts';
+import { validateOptions } from '../options/validate/validate-options.ts';
 import {
   type PortsFacts,
   portsFilePath,

@@ -88,7 +88,13 @@ test('listen twice is listening once; close twice is closing once', async (t) =>
   await server.close();
   assert.equal(closes, 1);
   assert.equal(server.url, '');
-  assert.deepEqual(server.ports, { nats: undefined, monitoring: undefined, websocket: undefined });
+  assert.deepEqual(server.ports, {
+    nats: undefined,
+    monitoring: undefined,
+    websocket: undefined,
+    mqtt: undefined,
+    httpApi: undefined,
+  });
   await assert.rejects(server.reload(), /the server is closed/);
 });
 

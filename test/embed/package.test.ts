@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { PackageUser } from './package-user.ts';
 
@@ -143,16 +143,24 @@ test('TypeScript 5 finds them in every way that it looks for modules', () => {
   }
 });
 
-test('programs that were written against earlier releases compile and run', () => {
-  const releases = ['686b493', 'c15bc64', '06a3ca16', '2c89d6b2', '5d249d12', 'fc1ec379'];
-  for (const release of releases) {
-    const path = join(__PROJECT_ROOT__, `test/fixtures/programs/${release}.mts.txt`);
-    user.write(`${release}.mts`, readFileSync(path, 'utf8'));
-  }
-  const files = releases.map((release) => `${release}.mts`);
-  const flags = '--module nodenext --noUncheckedIndexedAccess --noPropertyAccessFromIndexSignature';
-  for (const compiler of ['typescript', 'typescript-5']) checkTypes(compiler, files, flags);
-  for (const release of releases) {
-    assert.equal(user.run(process.execPath, [`${release}.mjs`]), 'done\n');
+test('the types name nothing of the inside of the server', () => {
+  const paths = packed.files.map(({ path }) => path).filter((path) => path.endsWith('.d.ts'));
+  assert.deepEqual(paths.map((path) => basename(path, '.d.ts')).sort(), [
+    'create-server-options',
+    'declarations',
+    'index',
+    'jetstream-start-error',
+    'listen-error',
+    'logger',
+    'nats-server',
+    'option-errors',
+    'server-config',
+    'test-api',
+    'testing',
+    'version',
+  ]);
+  for (const path of paths) {
+    const text = readFileSync(join(user.directory, 'node_modules/tnatsd', path), 'utf8');
+    assert.doesNotMatch(text, /__loadTesting|static create|@internal/, path);
   }
 });

@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { createAccount, createCurve, createOperator, createUser } from '@nats-io/nkeys';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
+import { OptionsError } from '../../src/options/option-errors.ts';
 import { processConfigFile } from '../../src/options/process-config.ts';
 import type { ValueShape } from '../../src/options/rows/option-row.ts';
 import { type PlacedRow, placedRows } from '../../src/options/table.ts';
 import type { Options } from '../../src/options/types.ts';
-import { OptionsError, validateOptions } from '../../src/options/validate/validate-options.ts';
+import { validateOptions } from '../../src/options/validate/validate-options.ts';
 import { nodeConfigFiles } from '../../src/platform/node/node-config-files.ts';
 
 export const places: readonly PlacedRow[] = placedRows();

@@ -1,6 +1,7 @@
 import { parseFreeDuration } from '../../base/free-duration.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { formatDuration } from '../duration.ts';
+import type { ReportedProblem } from '../option-errors.ts';
 import { type ConfigError, type ReadOption, UnreadableValue } from './parse-context.ts';
 import {
   fileWords,
@@ -18,23 +19,6 @@ import {
  * What is wrong with a configuration, as its author reads it. nats-server's own text stays where it names the
  * cause; a value of the wrong kind, of which it only tells how its program stumbled, is described from the table.
  */
-
-/** One error or warning of a configuration, with its place where nats-server names one. */
-export interface ConfigProblem {
-  /** The whole line as it is printed: `file:line:column: message`. */
-  readonly line: string;
-  readonly message: string;
-  readonly place: { file: string; line: number; column: number } | undefined;
-  /** See ReportedProblem. A problem that a program makes itself needs none. */
-  // biome-ignore lint/suspicious/noExplicitAny: no other type can be both left out and read as a string
-  readonly natsLine?: any;
-}
-
-/** A problem that the server has found. */
-export interface ReportedProblem extends ConfigProblem {
-  /** The line that nats-server prints for it. */
-  readonly natsLine: string;
-}
 
 /** For whom problems are worded: the author of a file, or of a program with typed options. */
 export interface Audience {

@@ -3,10 +3,11 @@ import { test } from 'node:test';
 import { atOnce } from '../../platform/work-turns.ts';
 import { setBaselineOptions } from '../baseline-options.ts';
 import { defaultOptions } from '../default-options.ts';
+import { ReloadRefusedError } from '../option-errors.ts';
 import { processConfigString } from '../process-config.ts';
 import { memoryIo } from '../test-support/memory-io.ts';
 import type { Options } from '../types.ts';
-import { diffOptionsInPieces, ReloadRefusedError } from './diff-options.ts';
+import { diffOptionsInPieces } from './diff-options.ts';
 
 function optionsOf(text: string): Options {
   const options = defaultOptions();

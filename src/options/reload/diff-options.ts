@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Pieces } from '../../platform/work-turns.ts';
 import { defaultOptions } from '../default-options.ts';
+import { ReloadRefusedError } from '../option-errors.ts';
 import { goFieldName, shownValue } from '../read/field-names.ts';
 import type { ReloadRule } from '../rows/option-row.ts';
 import { optionRows } from '../table.ts';
@@ -20,18 +21,6 @@ export interface OptionChange {
   readonly name: string;
   readonly oldValue: unknown;
   readonly newValue: unknown;
-}
-
-/** A change that only a restart can make. The message is nats-server's. */
-export class ReloadRefusedError extends Error {
-  readonly code = 'RELOAD_REFUSED';
-  readonly field: keyof Options;
-
-  constructor(field: keyof Options, message: string) {
-    super(message);
-    this.name = 'ReloadRefusedError';
-    this.field = field;
-  }
 }
 
 /** Fields that no file sets, and what is derived: they never count as changed. */
@@ -105,7 +94,7 @@ export function* diffOptionsInPieces(
     if (rule === 'refused') refuse(field, oldValue, newValue);
     const reason = rule === 'partly' ? partlyReloadable(field, oldOptions, newOptions) : undefined;
     if (reason === 'unsupported') refuse(field, oldValue, newValue);
-    if (reason !== undefined) throw new ReloadRefusedError(field, reason);
+    if (reason !== undefined) throw new ReloadRefusedError(reason);
     changes.push({ field, name, oldValue, newValue });
   }
   return changes;
@@ -114,7 +103,6 @@ export function* diffOptionsInPieces(
 function refuse(field: keyof Options, oldValue: unknown, newValue: unknown): never {
   const name = goFieldName(field);
   throw new ReloadRefusedError(
-    field,
     `config reload not supported for ${name}: old=${shownValue(field, oldValue)}, new=${shownValue(field, newValue)}`,
   );
 }

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultOptions } from '../default-options.ts';
+import { UnsupportedOptionError } from '../option-errors.ts';
 import { processConfigFile } from '../process-config.ts';
 import { memoryIo } from '../test-support/memory-io.ts';
-import { refuseUnsupported, UnsupportedOptionError } from './unsupported-options.ts';
+import { refuseUnsupported } from './unsupported-options.ts';
 
 function judge(text: string): string[] {
   const options = defaultOptions();

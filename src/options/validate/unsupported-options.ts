@@ -1,4 +1,5 @@
 import { goQuote } from '../../base/go-quote.ts';
+import { UnsupportedOptionError } from '../option-errors.ts';
 import type { Options } from '../types.ts';
 
 /*
@@ -111,26 +112,17 @@ export const fateWords = { ignored: 'No effect', refused: 'Refused' } as const;
 const protects =
   'it protects or restricts access, so the server does not start instead of ignoring the option';
 
-/** An option that this version cannot honour and must not ignore. */
-export class UnsupportedOptionError extends Error {
-  readonly code = 'OPTION_UNSUPPORTED';
-  readonly option: string;
-
-  constructor(option: string, place: string, configFile: string, reason = protects) {
-    const file = configFile === '' ? '' : ` in ${configFile}`;
-    super(`option ${goQuote(option)} (${place})${file} is not supported yet: ${reason}`);
-    this.name = 'UnsupportedOptionError';
-    this.option = option;
-  }
-}
-
 /**
  * Throws UnsupportedOptionError for the one refused option that its reader accepts, as `nats-server -t` must.
  * Returns a line for the log for each option that has no effect.
  */
 export function refuseUnsupported(options: Options): string[] {
   if (options.jetstream.tpm !== undefined) {
-    throw new UnsupportedOptionError('tpm', 'jetstream', options.configFile);
+    const file = options.configFile && ` in ${options.configFile}`;
+    throw new UnsupportedOptionError(
+      'tpm',
+      `option "tpm" (jetstream)${file} is not supported yet: ${protects}`,
+    );
   }
   return options.written.flatMap(({ path, option, place }) => {
     const found = unsupportedAt(path);

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setBaselineOptions } from '../baseline-options.ts';
 import { defaultOptions } from '../default-options.ts';
+import { OptionsError } from '../option-errors.ts';
 import { processConfigString } from '../process-config.ts';
 import { memoryIo } from '../test-support/memory-io.ts';
 import type { Options } from '../types.ts';
-import { OptionsError, validateOptions } from './validate-options.ts';
+import { validateOptions } from './validate-options.ts';
 
 function optionsOf(text: string): Options {
   const options = defaultOptions();

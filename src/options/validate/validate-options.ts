@@ -11,6 +11,7 @@ import { isAnyPublicNkey, isNkeyId, isPublicNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { formatDuration } from '../duration.ts';
+import { OptionsError } from '../option-errors.ts';
 import { parseGoUrl, splitHostPort, UrlError } from '../read/go-url.ts';
 import { permissionProblem } from '../read/permission-subjects.ts';
 import { pinnedCertsProblem } from '../rows/pinned-certs.ts';
@@ -27,16 +28,6 @@ import { operatorProblem } from './validate-operator.ts';
  * its options come from a file, flags or a program. The order is nats-server's, because only the
  * first broken rule is reported. Defaults are filled in before (setBaselineOptions).
  */
-
-/** Options that contradict each other. The message begins with nats-server's. */
-export class OptionsError extends Error {
-  readonly code = 'OPTIONS_INVALID';
-
-  constructor(message: string) {
-    super(message);
-    this.name = 'OptionsError';
-  }
-}
 
 /** Throws OptionsError for the first rule that is broken; normalizes compression and cluster name. */
 export function validateOptions(options: Options): void {

@@ -92,7 +92,7 @@ export class Member {
     const { ports, directory } = this;
     const run = new ServerRun({ ...this.shared, ports, directory, confinesFile: confineFile });
     const options = { ...given, host, port, logger: this.loggerOf(run) };
-    this.embedded = await NatsServer['createWith'](options, run);
+    this.embedded = await NatsServer.create(options, run);
     this.run = run;
     this.ports = { ...this.embedded.ports, leafNode: this.server.options.leafNode.port };
     this.isUp = true;

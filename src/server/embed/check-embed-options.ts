@@ -1,5 +1,5 @@
 import { goQuote } from '../../base/go-quote.ts';
-import { ConfigFileError } from '../../options/process-config.ts';
+import { ConfigFileError } from '../../options/option-errors.ts';
 import { nearestKey } from '../../options/read/nearest-key.ts';
 import { isOptionName, wrongValue } from './config-text.ts';
 

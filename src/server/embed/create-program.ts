@@ -4,14 +4,16 @@ import { withIoWorkers } from '../../io/late-workers.ts';
 import { defaultOptions } from '../../options/default-options.ts';
 import {
   ConfigFileError,
+  OptionsError,
+  type ReportedProblem,
+} from '../../options/option-errors.ts';
+import {
   type ConfigResult,
   linesOf,
   processConfigFileInPieces,
   processConfigStringInPieces,
-  type ReportedProblem,
 } from '../../options/process-config.ts';
 import type { Options } from '../../options/types.ts';
-import { OptionsError } from '../../options/validate/validate-options.ts';
 import { type Logger, silentLogger } from '../../platform/logger.ts';
 import { nodePlatform } from '../../platform/node/node.ts';
 import { nodeConfigFiles } from '../../platform/node/node-config-files.ts';

@@ -9,15 +9,13 @@ import type { ProgramServer } from '../program-server.ts';
 import { createProgram } from './create-program.ts';
 import type { CreateServerOptions } from './create-server-options.ts';
 
-/** Ports that are listened on. */
+/** Ports that are listened on. Each is undefined without its listener. */
 export interface ServerPorts {
   nats: number | undefined;
   monitoring: number | undefined;
   websocket: number | undefined;
-  /** Absent without that listener. */
-  mqtt?: number;
-  /** Absent without that listener. */
-  httpApi?: number;
+  mqtt: number | undefined;
+  httpApi: number | undefined;
 }
 
 /** A client, as the server's events describe it. */
@@ -90,15 +88,8 @@ export class NatsServer extends EventEmitter<ServerEvents> {
     });
   }
 
-  /** Implements `createServer`. */
-  static create(given: CreateServerOptions = {}): Promise<NatsServer> {
-    return NatsServer.createWith(given, undefined);
-  }
-
-  private static async createWith(
-    given: CreateServerOptions,
-    controls: ServerControls | undefined,
-  ): Promise<NatsServer> {
+  /** @internal Implements `createServer`, and with `controls` the test servers. */
+  static async create(given: CreateServerOptions, controls?: ServerControls): Promise<NatsServer> {
     const server = new NatsServer(createProgram(given, controls));
     if (given.autoListen === false) await server.program.open();
     else await server.listen();
@@ -158,14 +149,13 @@ export class NatsServer extends EventEmitter<ServerEvents> {
 
   /** Undefined where nothing listens. */
   get ports(): ServerPorts {
-    if (this.closed) return { nats: undefined, monitoring: undefined, websocket: undefined };
-    const { nats, monitoring, websocket, mqtt, httpApi } = this.program.listeners();
+    const open = this.closed ? undefined : this.program.listeners();
     return {
-      nats: nats?.port,
-      monitoring: monitoring?.port,
-      websocket: websocket?.port,
-      ...(mqtt && { mqtt: mqtt.port }),
-      ...(httpApi && { httpApi: httpApi.port }),
+      nats: open?.nats?.port,
+      monitoring: open?.monitoring?.port,
+      websocket: open?.websocket?.port,
+      mqtt: open?.mqtt?.port,
+      httpApi: open?.httpApi?.port,
     };
   }
 

@@ -11,7 +11,7 @@ export class ListenError extends Error {
   readonly code: string;
   readonly advice: string;
 
-  constructor(message: string, cause: NodeJS.ErrnoException, origin = '', other = '') {
+  constructor(message: string, cause: NodeJS.ErrnoException, origin: string, other: string) {
     super(message, { cause });
     this.name = 'ListenError';
     this.code = cause.code ?? 'ERR_LISTEN';
@@ -49,7 +49,7 @@ const beginnings: Partial<Record<ListenerName, (at: string, port: number) => str
   httpApi: () => 'Unable to listen for HTTP API requests: ',
 };
 
-/** The error for who asked the server to start; what is wrong with certificates stays as it is. */
+/** @internal The error with which a start fails. An error about certificates stays as it is. */
 export function listenError(name: ListenerName, options: Options, error: unknown): Error {
   if (error instanceof TlsLoadError) return error;
   const cause = error as NodeJS.ErrnoException;
@@ -60,7 +60,7 @@ export function listenError(name: ListenerName, options: Options, error: unknown
   return listenErrorOf(name, options, before + (name === 'client' ? `"${text}"` : text), cause);
 }
 
-/** The same with a text of its own. */
+/** @internal The same with a text of its own. */
 export function listenErrorOf(
   name: ListenerName,
   options: Options,

@@ -4,17 +4,14 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setBaselineOptions } from '../../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../../src/options/default-options.ts';
-import {
-  ConfigFileError,
-  type ConfigProblem,
-  processConfigFile,
-} from '../../../src/options/process-config.ts';
+import { ConfigFileError, type ReportedProblem } from '../../../src/options/option-errors.ts';
+import { processConfigFile } from '../../../src/options/process-config.ts';
 import { checkOptions } from '../../../src/options/validate/validate-options.ts';
 import { isReadOtherwise, type RecordedCase, readRecorded, worldOf } from './recorded.ts';
 
 const recorded = readRecorded();
 
-function problemsOf(one: RecordedCase, options = defaultOptions()): readonly ConfigProblem[] {
+function problemsOf(one: RecordedCase, options = defaultOptions()): readonly ReportedProblem[] {
   const fixtures = join(__PROJECT_ROOT__, 'test/conformance/conf/fixtures');
   const io = {
     ...worldOf(one, recorded),
@@ -63,7 +60,7 @@ function statOf(path: string): { isDirectory: boolean; mode: number } | undefine
   }
 }
 
-function linesOf(problems: readonly ConfigProblem[]): string[] {
+function linesOf(problems: readonly ReportedProblem[]): string[] {
   const lines = problems.flatMap(({ natsLine }) => natsLine.split('\n'));
   return lines.filter((line) => line !== '').sort();
 }

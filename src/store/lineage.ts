@@ -54,7 +54,7 @@ export const epochsMax = 100;
 
 export const isOffloadId = (text: string): boolean => /^[\da-f]{32}$/.test(text);
 
-/** It takes all objects below the id for its own. */
+/** A lineage without ancestors or epochs. Every object whose key begins with this id counts as part of it. */
 export function plainLineage(id: string): Lineage {
   return {
     id,

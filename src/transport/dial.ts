@@ -86,7 +86,7 @@ export class DialledSocket {
     timeoutMs: number,
   ): Promise<{ stream: Stream; state: TlsState }> {
     const { secureDialled } = await import('./tls/tls-upgrade.ts');
-    // What told of the plain socket must not tell of what becomes of it.
+    // From now on the TLS stream reports data and the close, so the handler of the plain socket must get no more events.
     this.stream.handler = { onBytes() {}, onDrain() {}, onClose() {} };
     return secureDialled(this.socket, options, {
       serverName,

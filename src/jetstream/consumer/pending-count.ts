@@ -81,7 +81,7 @@ export class PendingCount {
       run.later += sequences.length - firstAtLeast(sequences, run.until + 1);
   }
 
-  /** So many messages that were still to come are gone. With 0, some may be. */
+  /** The stream has removed `count` pending messages. A count of 0 means that it may have removed some, but their number is unknown. */
   onRemoved(count: number): void {
     this.value -= count;
     this.affectedAt = this.stream.removals;

@@ -19,10 +19,10 @@ export interface InternalMsg {
   readonly sequence: number;
   readonly timeHi: number;
   readonly timeLo: number;
-  /** Of a message from another stream, with its sequence there. */
+  /** For a message from another stream: where it comes from, and its sequence in that stream. */
   readonly inflow?: Inflow | undefined;
   readonly origin?: number | undefined;
-  /** Its time there: nanoseconds since 1970, in digits. */
+  /** When the origin stream stored the message, in nanoseconds since 1970, as decimal digits. */
   readonly originTime?: string | undefined;
   /** It says that its subject is empty, and would roll up a message that has come meanwhile. */
   readonly isMarker?: boolean | undefined;

@@ -45,8 +45,9 @@ export interface MoveRow {
   stream: string;
   /** Empty for a stream. */
   consumer: string;
-  /** The servers that it leaves, and those that it gains, or else those that keep it. */
+  /** The servers that lose their replica. */
   from: string[];
+  /** The servers that get a new replica. If there are none, the servers that keep theirs. */
   to: string[];
   phase: 'copying' | 'finishing' | 'cancelling';
   /** The size of the stream. */

@@ -2,8 +2,8 @@
  * Saves a leader append entries, each of which costs every member a write to a socket and to its disk.
  *
  * - While an entry is not committed, proposals gather for the next one. Peers that are far away are not waited for.
- * - Those whom a commit answers propose again a moment later. Twenty such writers would be split into two halves that
- *   take turns, so what has gathered waits for them: as long as they have come sooner than a commit takes.
+ * - A publisher that awaits each acknowledgement sends its next message just after a commit. Twenty such publishers would split
+ *   into two halves that take turns. So the next entry waits for their messages, if these have lately arrived faster than a commit takes.
  * - What nobody waits for, such as acknowledgements without a reply subject, lingers until something else leaves.
  * - The next entry tells of a commit for nothing. So the heartbeat that would tell of it waits a moment, if a proposal
  *   came that soon the last time, as from a publisher who awaits each acknowledgement. On a machine where commits are slow,

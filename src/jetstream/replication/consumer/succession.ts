@@ -131,7 +131,7 @@ export class Succession {
   /** If a nats-server becomes the leader, it ignores the notes, and ends the requests that the log says are waiting. */
   private bequeathPulls(log: RaftCommitLog, group: Pick<RaftGroup, 'propose'>): void {
     const { consumer } = this;
-    const pull = consumer.leader?.pull;
+    const pull = consumer.leader?.pull ?? null;
     // A member that began with a snapshot does not know the request yet.
     for (let request = pull?.waiting.head; request; request = request.next)
       log.propose(encodeRequest('waits', request.reply));

@@ -184,9 +184,7 @@ test('o.dat: resets and the texts of +TERMs follow the bytes that nats-server re
     [10, 'x'.repeat(1024)],
   ]);
   const state = { ...plain, resets: 300, termTexts };
-  for (const givenUp of ['within', 'behind'] as const) {
-    const [short, long] = [plain, state].map((one) => encodeConsumerState(one, 0, givenUp));
-    assert.deepEqual(long!.subarray(0, short!.length), short);
-    assert.deepEqual(decodeConsumerState(long!), state);
-  }
+  const [short, long] = [plain, state].map((one) => encodeConsumerState(one, 0));
+  assert.deepEqual(long!.subarray(0, short!.length), short);
+  assert.deepEqual(decodeConsumerState(long!), state);
 });

@@ -39,7 +39,6 @@ const small: Record<
   listedPerSubject: [1, 3],
   listedPerKey: [1, 4],
   listedPerStream: [0, 20],
-  listedAtStartBytes: [1, 1 << 30],
   fewSubjects: [1, 3],
   passesPerPiece: [1, 6],
   missesBeforeIndex: [1, 2],
@@ -87,6 +86,7 @@ const smallOfSecondGenerator = {
   standInMs: [200, 3000],
   deadBytes: [1, 2000, 10_000],
   deadBytesBehind: [20_000, 100_000],
+  listedAtStartBytes: [1, 5000],
 };
 
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */

@@ -60,6 +60,8 @@ const features = [
   'store_progress',
   /** Watchers and ordered consumers need no assignment (jetstream/meta/readers/). */
   'readers',
+  /** A leader says which requests it responds to, and its successor responds to the others (jetstream/meta/cluster-responses.ts). */
+  'claims',
 ] as const;
 
 export type Feature = (typeof features)[number];

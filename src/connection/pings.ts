@@ -1,11 +1,14 @@
 /** PING and PONG of one connection: they show that the other side is alive, and how far away. */
 import type { Timer } from '../platform/clock.ts';
+import { startWait } from '../platform/waits.ts';
 import { encodeErr, protocolErrors } from '../wire/protocol-errors.ts';
 import { closeReasons } from './close-reason.ts';
 import type { Connection } from './connection.ts';
 import { connectionKinds } from './kinds.ts';
 
 const measureAgainMs = 3_600_000;
+/** Round trips that are asked for while a PING is out share the next one. It waits for that PONG, but only so long. */
+const tripsApartMs = 100;
 
 export class Pings {
   private readonly connection: Connection;
@@ -15,9 +18,9 @@ export class Pings {
   private unanswered = 0;
   /** PONGs that are still to come. */
   private due = 0;
-  /** Ends with so many more PONGs. */
-  private trip: { left: number; readonly ended: Promise<void>; end(): void } | null = null;
-  private nextTrip: Promise<void> | null = null;
+  /** Each ends with so many more PONGs. The oldest comes first. */
+  private trips: { left: number; readonly sentMs: number; end(): void }[] | null = null;
+  private nextTrip: { readonly ended: Promise<void>; begin(): void } | null = null;
 
   constructor(connection: Connection) {
     this.connection = connection;
@@ -45,33 +48,31 @@ export class Pings {
   stop(): void {
     this.timer?.clear();
     this.timer = null;
-    this.endTrip();
+    for (const trip of this.trips?.splice(0) ?? []) trip.end();
+    this.nextTrip?.begin();
   }
 
-  /** Resolves when the other side has processed all that was sent so far, or the connection has ended. One PING at a time. */
+  /** Resolves when the other side has processed all that was sent so far, or the connection has ended. */
   roundTrip(): Promise<void> {
-    if (this.connection.closed) return Promise.resolve();
-    if (this.trip !== null) {
-      this.nextTrip ??= this.trip.ended.then(() => {
-        this.nextTrip = null;
-        return this.roundTrip();
-      });
-      return this.nextTrip;
-    }
-    this.connection.sendPing();
-    // It does not make the connection stale sooner.
-    this.unanswered--;
-    let end = (): void => {};
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
+    if (this.nextTrip !== null) return this.nextTrip.ended;
+    if (!this.trips?.length) return this.beginTrip();
+    const { timers } = this.connection.host;
+    const turn = startWait<void>(timers, tripsApartMs, () => {});
+    const ended = turn.result.then(() => {
+      this.nextTrip = null;
+      return this.beginTrip();
     });
-    this.trip = { left: this.due, ended, end };
+    this.nextTrip = { ended, begin: turn.end };
     return ended;
   }
 
-  private endTrip(): void {
-    this.trip?.end();
-    this.trip = null;
+  private beginTrip(): Promise<void> {
+    if (this.connection.closed) return Promise.resolve();
+    this.connection.sendPing();
+    // It does not make the connection stale sooner.
+    this.unanswered--;
+    const { due: left, sentMs } = this;
+    return new Promise((end) => (this.trips ??= []).push({ left, sentMs, end }));
   }
 
   onSent(): void {
@@ -82,11 +83,15 @@ export class Pings {
 
   onPong(): void {
     if (this.due > 0) this.due--;
-    if (this.trip !== null && --this.trip.left === 0) this.endTrip();
+    for (const trip of this.trips ?? []) trip.left--;
+    const ended = this.trips?.[0]?.left === 0 ? this.trips.shift() : undefined;
+    ended?.end();
+    if (ended !== undefined && this.trips?.length === 0) this.nextTrip?.begin();
     this.unanswered = 0;
     if (this.sentMs === Number.NEGATIVE_INFINITY) return;
     const { connection } = this;
-    connection.rttMs = Math.max(connection.host.clock.monotonicMs() - this.sentMs, 1e-6);
+    const sentMs = ended?.sentMs ?? this.sentMs;
+    connection.rttMs = Math.max(connection.host.clock.monotonicMs() - sentMs, 1e-6);
   }
 
   private arm(delayMs: number): void {

@@ -45,6 +45,7 @@ export class HoldTable {
   private readonly host: HostView;
   private readonly self: string;
   private readonly emptied: Waits;
+  private readonly ended: Waits;
   private readonly routesTo: (id: string) => readonly Connection[];
   /** Released messages that were dropped here, and are not in the log yet. */
   private unlogged = 0;
@@ -54,6 +55,7 @@ export class HoldTable {
     this.routesTo = routesTo;
     this.self = nameHash(host.serverName);
     this.emptied = new Waits(host.timers);
+    this.ended = new Waits(host.timers);
   }
 
   begin(order: HoldOrder): void {
@@ -86,6 +88,7 @@ export class HoldTable {
       if (!this.passOn(hold, message, leader)) hold.dropped += this.giveUp(message);
     });
     if (this.bytes === 0) this.emptied.wake();
+    this.ended.wake();
     if (hold.dropped === 0) return;
     this.host.logger.warn(
       `JetStream ${hold.order.label} had no leader for too long, so ${hold.dropped} messages without a reply subject were dropped`,
@@ -119,6 +122,17 @@ export class HoldTable {
 
   async whenEmpty(): Promise<void> {
     if (this.bytes > 0) await this.emptied.wait(holdLimits.ms);
+  }
+
+  async whenOwnPassed(key: string, withinMs: number): Promise<void> {
+    const isOwn = ({ kind, passage }: HeldMessage) => kind === 'stored' && passage.from === null;
+    const { clock } = this.host;
+    const endMs = clock.monotonicMs() + withinMs;
+    for (const hold of [...this.holds.values()]) {
+      if (hold.key === key || !hold.messages.some(isOwn)) continue;
+      while (this.holds.get(hold.key) === hold && clock.monotonicMs() < endMs)
+        await this.ended.wait(endMs - clock.monotonicMs());
+    }
   }
 
   intercept(passage: Passage): 'taken' | readonly string[] {

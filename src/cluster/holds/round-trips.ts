@@ -3,7 +3,7 @@ import type { Connection } from '../../connection/connection.ts';
 import type { Timers } from '../../platform/clock.ts';
 import { within } from '../../platform/waits.ts';
 
-/** A server that has sent something lately is probably only slow, and gets more time. */
+/** A server that has sent something lately is probably only slow, and gets more time if that can be enough for it. */
 const waitMs = { first: 500, more: 1000 } as const;
 const activeMs = 5000;
 
@@ -23,8 +23,8 @@ export async function roundTrips(timers: Timers, connections: Iterable<Connectio
   });
   if (await within(timers, waitMs.first, Promise.all(trips))) return;
   const isCutOff = all.every((one, i) => one.lastInMs === inputMs[i]);
-  const isActive = ({ host, lastInMs }: Connection): boolean =>
-    host.clock.nowMs() - lastInMs < activeMs;
+  const isActive = ({ host, lastInMs, rttMs }: Connection): boolean =>
+    host.clock.nowMs() - lastInMs < activeMs && rttMs < waitMs.first + waitMs.more;
   if (!isCutOff)
     await within(timers, waitMs.more, Promise.all(trips.filter((_, i) => isActive(all[i]!))));
   for (const one of silent) overdue.add(one);

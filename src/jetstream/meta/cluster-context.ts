@@ -13,6 +13,7 @@ import type { JetStream } from '../local/jetstream.ts';
 import type { Stream } from '../local/stream.ts';
 import type { CheckExchange } from '../replication/check/check-exchange.ts';
 import type { AccountTransports } from '../replication/driver/account-transports.ts';
+import type { RaftGroup } from '../replication/driver/raft-group.ts';
 import type { RaftGroups } from '../replication/driver/raft-groups.ts';
 import type { Handover } from '../replication/replica.ts';
 import type { AssetInfos } from './assets/asset-infos.ts';
@@ -22,6 +23,7 @@ import type { ClusterResponses } from './cluster-responses.ts';
 import type { Assignment, StreamAssignment } from './group/assignment.ts';
 import type { MetaGroup } from './group/meta-group.ts';
 import type { PossibleLosses } from './loss/possible-losses.ts';
+import type { Peers } from './place/peer-sets.ts';
 import type { PeerTable } from './place/peer-table.ts';
 import type { Planner } from './place/place-group.ts';
 import type { RememberedPeers } from './place/remembered-peers.ts';
@@ -74,6 +76,7 @@ export interface ClusterContext {
   /** See handovers.ts. */
   readonly handovers: {
     of(asset: LocalAsset): Handover;
+    handOver(group: RaftGroup, candidates: Peers, asset?: LocalAsset): Promise<string | undefined>;
     endReads(streams: readonly Stream[]): Promise<void>;
   };
   readonly isStopped: boolean;

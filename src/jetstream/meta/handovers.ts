@@ -10,16 +10,21 @@ import { wireSubject } from '../../subject/tokens.ts';
 import type { RequestPace } from '../api/request-pace.ts';
 import { hasStrongReads } from '../config/feature-keys.ts';
 import type { Stream } from '../local/stream.ts';
+import type { RaftGroup } from '../replication/driver/raft-group.ts';
 import type { Handover } from '../replication/replica.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import type { ClusterPart, LocalAsset } from './cluster-part.ts';
 import { type Assignment, accountOf } from './group/assignment.ts';
 import { keyOf, metaOrder, orderFor, readOrders } from './hold-orders.ts';
 import { majorityOf } from './majority.ts';
+import { isReadyToLead } from './peers/step-down.ts';
+import { awaitSuccessor } from './peers/successor.ts';
+import type { Peers } from './place/peer-sets.ts';
+import { awaitRoutes } from './slow-routes.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'host' | 'name' | 'self' | 'meta' | 'peers' | 'groups' | 'assets' | 'isStopped'
+  'js' | 'host' | 'name' | 'self' | 'meta' | 'peers' | 'groups' | 'assets' | 'delays' | 'isStopped'
 > & {
   readonly api: { readonly dispatch: { readonly pace: RequestPace } };
   readonly readers: {
@@ -29,12 +34,17 @@ type ClusterView = Pick<
 };
 
 const metaCommitMsMax = 2000;
+/** The clients of a server with a longer round trip would wait for longer than a hold lasts. */
+const roundTripMsMax = 2000;
+/** A leader that has to go waits so long for slow servers, from the beginning of the hold. The rest is left for the election. */
+const slowServersMsMax = 3500;
 const pullPrefix = '$JS.API.CONSUMER.MSG.NEXT.';
 
 export class Handovers implements ClusterPart {
   private readonly cluster: ClusterView;
   /** The keys of what this server leads, and is not handing over. */
   private readonly served = new Set<string>();
+  private warnAgainMs = Number.NEGATIVE_INFINITY;
 
   constructor(cluster: ClusterView) {
     this.cluster = cluster;
@@ -42,6 +52,14 @@ export class Handovers implements ClusterPart {
 
   private get holds(): Holds | null {
     return this.cluster.js.host.deliverer.holds;
+  }
+
+  private get nowMs(): number {
+    return this.cluster.js.host.clock.monotonicMs();
+  }
+
+  private get systemAccount(): string {
+    return this.cluster.js.host.systemAccount.name;
   }
 
   serves(key: string): boolean {
@@ -74,23 +92,57 @@ export class Handovers implements ClusterPart {
 
   // ---- planned changes ----
 
+  /**
+   * A change of leader that can wait. It begins only if it can end within a hold, and otherwise resolves with the reason.
+   * `candidates` has the best successor first. Without `asset` it is about the meta group.
+   */
+  handOver(group: RaftGroup, candidates: Peers, asset?: LocalAsset): Promise<string | undefined> {
+    const { cluster } = this;
+    const { term } = group.core;
+    const isOver = (): boolean => !group.leads || group.core.term !== term;
+    const isFit = (peer: PeerId): boolean =>
+      !cluster.peers.table.isLeaving(peer) && isReadyToLead(group, peer, this.nowMs, asset?.stream);
+    return cluster.groups.inTurn(group, async () => {
+      if (isOver()) return undefined;
+      const account = asset === undefined ? this.systemAccount : accountOf(asset.assignment);
+      const { slow, hasResponse } = await awaitRoutes(cluster, [account], roundTripMsMax);
+      // If no server responds in time, this one is the slow one, and had better go.
+      if (slow.length > 0 && hasResponse && !isOver())
+        return `${slow.join(' and ')} did not respond within ${roundTripMsMax / 1000} seconds; try again later`;
+      const successor = await awaitSuccessor(group, candidates, this.nowMs, isFit);
+      if (isOver()) return undefined;
+      if (successor === undefined && !group.isHandingOver)
+        return 'no other replica is ready to lead; try again when one has caught up';
+      await group.stepDown(successor);
+      return undefined;
+    });
+  }
+
   of(asset: LocalAsset): Handover {
+    let heldMs = 0;
     return {
       hold: () => {
         const { assignment, replica } = asset;
         const members = replica?.group.core.members.peers ?? [this.cluster.self];
         const order = orderFor(this.cluster.js.domain, assignment, this.isWide(members));
+        heldMs = this.nowMs;
         return this.hold(order, members);
       },
-      flush: () => this.flush(),
+      flush: () => this.flush(accountOf(asset.assignment), heldMs),
+      passOn: async () => {
+        const key = keyOf(this.cluster.js.domain, asset.assignment);
+        await this.holds?.whenOwnPassed(key, heldMs + slowServersMsMax - this.nowMs);
+        await this.holds?.flush();
+      },
     };
   }
 
   async drainMeta(): Promise<void> {
     const { js, meta } = this.cluster;
     const { peers } = meta.group.core.members;
+    const heldMs = this.nowMs;
     if (!(await this.hold(metaOrder(js.domain, this.isWide(peers)), peers))) return;
-    await this.flush();
+    await this.flush(this.systemAccount, heldMs);
     await meta.group.changes.until(() => !meta.leads || meta.inFlight === 0, metaCommitMsMax);
   }
 
@@ -109,9 +161,19 @@ export class Handovers implements ClusterPart {
     return true;
   }
 
-  private async flush(): Promise<boolean> {
-    const isConnected = await this.holds?.flush();
-    await this.cluster.api.dispatch.pace.whenBegun();
+  private async flush(account: string, heldMs: number): Promise<boolean> {
+    const { cluster } = this;
+    const [isConnected, { slow }] = await Promise.all([
+      this.holds?.flush(),
+      awaitRoutes(cluster, [account], heldMs + slowServersMsMax - this.nowMs),
+    ]);
+    if (slow.length > 0 && this.nowMs >= this.warnAgainMs) {
+      this.warnAgainMs = this.nowMs + slowServersMsMax;
+      cluster.js.host.logger.warn(
+        `JetStream changes leaders although ${slow.join(' and ')} has not responded in time, so messages from there may be lost. Check its load and its network`,
+      );
+    }
+    await cluster.api.dispatch.pace.whenBegun();
     return isConnected === true;
   }
 
@@ -128,9 +190,13 @@ export class Handovers implements ClusterPart {
     await Promise.all(reading.map(({ directGet }) => directGet.finish()));
   }
 
-  handOverAll(which: 'all' | 'replicated'): Promise<void> {
-    const { groups, js } = this.cluster;
-    return groups.transferLeadership(which, Number(js.host.options.lameDuckDurationNs) / 1e6);
+  async handOverAll(which: 'all' | 'replicated'): Promise<void> {
+    const { groups, js, assets } = this.cluster;
+    const led = [...assets.all()].filter(({ leads, replica }) => leads && replica);
+    const accounts = new Set(led.map(({ assignment }) => accountOf(assignment)));
+    // A hold is shorter if it is known which routes are slow (cluster/holds/round-trips.ts).
+    if (led.length > 0) await awaitRoutes(this.cluster, accounts, roundTripMsMax);
+    await groups.transferLeadership(which, Number(js.host.options.lameDuckDurationNs) / 1e6);
   }
 
   /** Call it before the server stops. Hands over all that it leads, and passes on what it holds. */

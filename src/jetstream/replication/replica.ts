@@ -34,6 +34,8 @@ export interface Handover {
   hold(): Promise<boolean>;
   /** Resolves when nothing more is on its way between this server and the others, or with false if it is cut off. */
   flush(): Promise<boolean>;
+  /** Resolves when what this server has published itself is at the leaders of the streams that store it. */
+  passOn(): Promise<void>;
 }
 
 export interface ReplicaParts {

@@ -3,7 +3,6 @@ import type { JsClient, Json, Received } from '../../replication/harness/js-clie
 import type { JsCluster } from '../../replication/harness/js-cluster.ts';
 import { addConsumer } from '../../replication/peers-world.ts';
 
-const responseMsMax = 1000;
 const statusOf = ({ header }: Received): string => /^NATS\/1.0 (\d+)/.exec(header)?.[1] ?? '';
 
 /** It publishes numbers to the stream S, below its own name, and reads them back in several ways. */
@@ -14,14 +13,16 @@ export class SteadyApplication {
   readonly name: string;
   published = 0;
   isRunning = true;
-  private readonly cluster: JsCluster;
-  private readonly client: JsClient;
+  protected readonly cluster: JsCluster;
+  protected readonly client: JsClient;
+  private readonly pauseMsMax: number;
   private readonly loops: Promise<void>[] = [];
   private readonly sentMs: number[] = [];
   /** How many numbers each reader has seen. */
   private readonly seen = new Map<string, number>();
 
-  constructor(cluster: JsCluster, client: JsClient, name: string) {
+  constructor(cluster: JsCluster, client: JsClient, name: string, pauseMsMax = 1000) {
+    this.pauseMsMax = pauseMsMax;
     this.cluster = cluster;
     this.client = client;
     this.name = name;
@@ -58,11 +59,11 @@ export class SteadyApplication {
     if (info?.num_ack_pending > 0) this.complain('loss: an acknowledgement is missing');
   }
 
-  private complain(text: string): void {
+  protected complain(text: string): void {
     this.problems.push(`${text} (${this.name}, at ${this.cluster.time.nowMs().toFixed(1)} ms)`);
   }
 
-  private repeat(apartMs: number, step: (round: number) => unknown): void {
+  protected repeat(apartMs: number, step: (round: number) => unknown): void {
     const loop = async (): Promise<void> => {
       for (let round = 0; this.isRunning; round++) {
         await step(round);
@@ -77,20 +78,20 @@ export class SteadyApplication {
     return ({ payload }) => {
       const [number, expected] = [Number(`${payload}`), this.seen.get(name)!];
       if (number !== expected) this.complain(`order: ${name} gets ${number} for ${expected}`);
-      else if (this.cluster.time.nowMs() - this.sentMs[number]! > responseMsMax)
+      else if (this.cluster.time.nowMs() - this.sentMs[number]! > this.pauseMsMax)
         this.complain(`pause: ${name} gets ${number} late`);
       this.seen.set(name, Math.max(expected, number + 1));
     };
   }
 
-  private async ask(subject: string, body: string | object = '', headers = {}): Promise<Json> {
+  protected async ask(subject: string, body: string | object = '', headers = {}): Promise<Json> {
     const beganMs = this.cluster.time.nowMs();
     const response = await this.client.request(subject, body, { headers });
     const json = response?.payload[0] === 0x7b ? JSON.parse(`${response.payload}`) : {};
     const error =
       response === undefined ? 'timeout' : statusOf(response) || json.error?.description;
     if (error) this.complain(`error: ${subject} of ${beganMs.toFixed(1)} ms: ${error}`);
-    else if (this.cluster.time.nowMs() - beganMs > responseMsMax)
+    else if (this.cluster.time.nowMs() - beganMs > this.pauseMsMax)
       this.complain(`pause: ${subject}`);
     return error ? undefined : json;
   }
@@ -136,7 +137,7 @@ export class SteadyApplication {
     await addConsumer(client, 'S', {
       durable_name: name,
       filter_subject: `S.${name}.n`,
-      ack_wait: 2e9,
+      ack_wait: 2e6 * this.pauseMsMax,
       priority_policy: 'pinned_client',
       priority_groups: ['g'],
     });

@@ -71,7 +71,8 @@ export class AssetRecord<A extends Assignment = Assignment> {
     const { group } = op.assignment;
     this.assignedAt = this.cluster.meta.position;
     const isMember = group.peers.includes(this.cluster.self);
-    if (isMember && origin.age !== 'replayed') this.responses.add(op, before, this.running);
+    if (isMember && origin.age !== 'replayed')
+      this.responses.add(op, before, this.running, origin.age === 'news');
     if (origin.age === 'news' && group.name !== before?.group.name)
       this.newGroup = isMember ? group.name : undefined;
     const isTakenOver = isMember && origin.age !== 'replayed' && before !== undefined;

@@ -1,6 +1,7 @@
 /**
  * Clients that wait for a change of one stream or consumer. Every member notes them. Whoever leads when the change is
- * made, or is the first to lead afterwards, answers and sends the advisory; the others forget them.
+ * made, or is the first to lead afterwards, claims them, responds and sends the advisory. The others keep them until
+ * then, because a member that is elected may hand over before it has served anybody.
  */
 
 import { errorText } from '../../../base/error-text.ts';
@@ -18,6 +19,7 @@ import { identityBlock } from '../../stream/stream-identity.ts';
 import { reportFailure } from '../assign/member-requests.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { LocalAsset } from '../cluster-part.ts';
+import { type LoggedRequest, requestMsMax } from '../cluster-responses.ts';
 import { type Assignment, accountOf, type MetaOp } from '../group/assignment.ts';
 import { MissingData } from '../loss/missing-data.ts';
 import { whenInEffect } from './consumer-in-effect.ts';
@@ -35,6 +37,12 @@ interface PendingResponse {
   readonly isFirst: boolean;
   /** Of a removal: this server sends the advisory. */
   readonly advises: boolean;
+  /** It was not caught up with, so this server would have heard a claim. */
+  readonly isNews: boolean;
+  /** By the monotonic clock. */
+  readonly sinceMs: number;
+  /** Of a removal: it responds only if the successor, which may have applied it as a follower, does not. */
+  readonly standsBy: boolean;
   isFollowed: boolean;
 }
 
@@ -42,6 +50,8 @@ interface PendingResponse {
 const pendingMax = 10_000;
 /** A stream whose leader has fallen silent has another one by then. */
 const inEffectMsMax = 10_000;
+/** So long after its handover, a leader may apply an op that its successor has applied before it. */
+const overlapMs = 2000;
 
 export class PendingResponses {
   private readonly cluster: ClusterView;
@@ -55,28 +65,38 @@ export class PendingResponses {
     { op, assignment }: MetaOp,
     before: Assignment | undefined,
     asset: LocalAsset | undefined,
+    isNews: boolean,
   ): void {
-    const { self, peers } = this.cluster;
+    const { self, peers, js, responses } = this.cluster;
     const leader = leaderOf(asset);
+    const { position } = this.cluster.meta;
+    const sinceMs = js.host.clock.monotonicMs();
+    const standsBy = op === 'remove' && this.isLedElsewhere(asset);
     if (op === 'remove') {
       this.onRemoved(assignment, asset);
-      if (this.isLedElsewhere(asset)) return;
+      const hasJustLed = sinceMs - (asset?.replica?.group.ledUntilMs ?? -Infinity) < overlapMs;
+      if (standsBy && !(hasJustLed && peers.table.hasFeature(leader, 'claims'))) return;
+      if (leader === self) responses.claim({ assignment, position });
     } else if (!isAsked(assignment, before)) return;
     const first = assignment.group.peers.find((peer) => peers.table.isOnline(peer));
-    const advises = asset !== undefined && (leader === self || first === self);
+    const advises = asset !== undefined && !standsBy && (leader === self || first === self);
     if (this.waiting.length >= pendingMax) this.waiting.shift();
     this.waiting.push({
       op,
       assignment,
-      position: this.cluster.meta.position,
+      position,
       isFirst: before === undefined,
       advises,
+      isNews,
+      sinceMs,
+      standsBy,
       isFollowed: false,
     });
   }
 
   /** The stream or consumer is deleted, or the stream of the consumer. So the changes that wait will never be made. */
   onRemoved({ kind }: Assignment, asset: LocalAsset | undefined): void {
+    this.forgetClaimed();
     const overtaken = this.take((one) => one.op !== 'remove');
     if (overtaken.length === 0 || this.isLedElsewhere(asset)) return;
     const error = apiError(kind === 'stream' ? 'JSStreamNotFound' : 'JSConsumerNotFound').body();
@@ -99,15 +119,17 @@ export class PendingResponses {
   /** What these have asked for is done on this server. */
   onFollowed(pending: readonly PendingResponse[], asset: LocalAsset | undefined): void {
     for (const one of pending) one.isFollowed = asset !== undefined || one.op === 'remove';
-    for (const { assignment, advises } of this.take((one) => one.isFollowed && one.op === 'remove'))
-      respondToRemoval(this.cluster, assignment, advises);
+    for (const one of this.take(({ isFollowed, op }) => isFollowed && op === 'remove'))
+      respondToRemoval(this.cluster, one.assignment, one.advises, one.standsBy ? one : undefined);
     if (asset !== undefined) this.settle(asset);
   }
 
   onFailed(error: unknown): void {
-    for (const { op, assignment, isFirst, advises } of this.take((one) => !one.isFollowed)) {
+    for (const one of this.take(({ isFollowed }) => !isFollowed)) {
+      const { op, assignment, isFirst, advises, standsBy } = one;
       // For the cluster it is gone.
-      if (op === 'remove') respondToRemoval(this.cluster, assignment, advises);
+      if (op === 'remove')
+        respondToRemoval(this.cluster, assignment, advises, standsBy ? one : undefined);
       else
         reportFailure(
           this.cluster,
@@ -121,13 +143,20 @@ export class PendingResponses {
 
   /** Its group may have got a leader. */
   settle(asset: LocalAsset): void {
-    const { self, responses } = this.cluster;
+    const { self, responses, peers } = this.cluster;
     const { leads, consumer, stream, replica } = asset;
-    if (!leads && (replica?.group.core.leader || self) === self) return;
-    const due = this.take((one) => one.isFollowed);
-    if (!leads) return;
-    for (const pending of due) {
+    const leader = leaderOf(asset);
+    const claims = (peer: string): boolean => peers.table.hasFeature(peer, 'claims');
+    if (this.waiting.length === 0) return;
+    this.forgetClaimed();
+    if (!leads && leader !== '' && leader !== self)
+      this.take((one) => one.isFollowed && !(one.isNews && one.assignment.reply && claims(leader)));
+    const isLeftToSuccessor =
+      replica?.group.isHandingOver && replica.group.core.members.peers.every(claims);
+    if (!leads || isLeftToSuccessor) return;
+    for (const pending of this.take((one) => one.isFollowed)) {
       const { assignment } = pending;
+      if (assignment.group.peers.length > 1) responses.claim(pending);
       const responded = consumer
         ? this.respondForConsumer(asset, consumer, pending)
         : this.respondForStream(stream, pending);
@@ -138,6 +167,16 @@ export class PendingResponses {
         });
       });
     }
+  }
+
+  private forgetClaimed(): void {
+    const { responses, js } = this.cluster;
+    const oldestMs = js.host.clock.monotonicMs() - requestMsMax;
+    this.take(
+      (one) =>
+        one.op !== 'remove' &&
+        (responses.isClaimed(one) || (one.isFollowed && one.sinceMs < oldestMs)),
+    );
   }
 
   private take(isDue: (one: PendingResponse) => boolean): PendingResponse[] {
@@ -202,20 +241,20 @@ function isAsked(assignment: Assignment, before: Assignment | undefined): boolea
   return before === undefined || (Boolean(assignment.reply) && assignment.reply !== before.reply);
 }
 
-/** `tells`: with the advisory of a stream; consumers send their own. */
+/** `advises`: with the advisory of a stream; consumers send their own. */
 export function respondToRemoval(
   { js, responses }: ClusterView,
   assignment: Assignment,
   advises: boolean,
+  unlessClaimed?: LoggedRequest,
 ): void {
   const account = js.host.account(accountOf(assignment));
   if (advises && assignment.kind === 'stream' && account !== undefined)
     new Advisories(js, account).stream('DELETED', assignment.stream);
-  void responses
-    .whenAnnounced(assignment)
-    .then(() =>
-      responses.send(assignment, `${assignment.kind}_delete_response`, { success: true }),
-    );
+  void responses.whenAnnounced(assignment).then(() => {
+    if (unlessClaimed === undefined || !responses.isClaimed(unlessClaimed))
+      responses.send(assignment, `${assignment.kind}_delete_response`, { success: true });
+  });
 }
 
 function toApiError({ kind }: Assignment, error: unknown): ApiError {

@@ -194,6 +194,10 @@ export class RunningAsset implements LocalAsset {
       origin: peers.length > 1 && desired === undefined ? this.origin() : undefined,
       inMemory: store === 'memory',
       notesSources: this.assignment.kind === 'stream',
+      hasLostPreferred: () => {
+        const first = desired?.preferred ?? preferred;
+        return first !== undefined && !this.record.cluster.peers.table.isOnline(first);
+      },
       mayLead: (peer) => this.maySucceed(peer),
       allowsEarly: () => this.allowsEarly(),
       isSingle: () => isSingle(this.assignment.group),

@@ -19,7 +19,7 @@ import { regroupConsumer } from '../peers/regroup.ts';
 import { checkAddedFeatures } from '../place/needed-features.ts';
 import { placeConsumer } from '../place/place-group.ts';
 import { assignedStream } from './assign-streams.ts';
-import { isSettled, unchangedResponse } from './unchanged.ts';
+import { asLeader, isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -60,7 +60,7 @@ export function proposeConsumer(
   ) {
     return unchangedResponse(cluster, known).then(
       (response) =>
-        response ?? (meta.leads ? proposeConsumer(cluster, call, request, false) : undefined),
+        response ?? asLeader(cluster, () => proposeConsumer(cluster, call, request, false)),
     );
   }
   const group = known

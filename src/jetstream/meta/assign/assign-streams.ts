@@ -31,7 +31,7 @@ import {
   checkClusterOffloads,
   whyNotWhole,
 } from './offload-checks.ts';
-import { isSettled, unchangedResponse } from './unchanged.ts';
+import { asLeader, isSettled, unchangedResponse } from './unchanged.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -65,8 +65,7 @@ export function proposeStream(
     if (maySkip && isSettled(cluster, known)) {
       return unchangedResponse(cluster, known).then(
         (response) =>
-          response ??
-          (cluster.meta.leads ? proposeStream(cluster, call, request, false) : undefined),
+          response ?? asLeader(cluster, () => proposeStream(cluster, call, request, false)),
       );
     }
   }
@@ -124,7 +123,7 @@ export function proposeStreamUpdate(
   );
   if (replicas === undefined && isOffloaded(known.config) && !isOffloaded(config)) {
     return askReplicas(cluster, known).then((asked) =>
-      cluster.meta.leads ? proposeStreamUpdate(cluster, call, request, asked) : undefined,
+      asLeader(cluster, () => proposeStreamUpdate(cluster, call, request, asked)),
     );
   }
   checkClusterOffloads(cluster, known.config, config);

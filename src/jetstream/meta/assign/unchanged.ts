@@ -10,6 +10,7 @@ import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import type { ApiResponse } from '../../api/api-call.ts';
 import { reported } from '../../config/asset-metadata.ts';
 import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
+import { LeftToSuccessor } from '../../errors/leadership-lost.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { Assignment } from '../group/assignment.ts';
 
@@ -18,6 +19,12 @@ type ClusterView = Pick<ClusterContext, 'js' | 'meta' | 'infos'>;
 /** One that is younger may not be known on all routes yet; the answer to its assignment waits for that. */
 const settledAfterNs = 500_000_000n;
 const responseWithinMs = 250;
+
+/** Goes on with a request after a wait. Throws LeftToSuccessor if the meta group has another leader by now. */
+export function asLeader<Result>({ meta }: Pick<ClusterView, 'meta'>, goOn: () => Result): Result {
+  if (!meta.leads) throw new LeftToSuccessor();
+  return goOn();
+}
 
 /** No change of it is under way. */
 export function isSettled({ meta, js }: ClusterView, known: Assignment): boolean {

@@ -25,7 +25,17 @@ import { SlowServer } from './slow-server.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'host' | 'self' | 'system' | 'meta' | 'assets' | 'peers' | 'groups' | 'add' | 'isStopped'
+  | 'js'
+  | 'host'
+  | 'self'
+  | 'system'
+  | 'meta'
+  | 'assets'
+  | 'peers'
+  | 'groups'
+  | 'add'
+  | 'handovers'
+  | 'isStopped'
 >;
 
 export class BalanceMember {
@@ -61,12 +71,12 @@ export class BalanceMember {
   }
 
   private processLead({ account, stream, consumer, to }: LeadRequest): void {
-    const { meta, assets, self } = this.cluster;
+    const { meta, assets, self, handovers } = this.cluster;
     const assignment = meta.applied.find(account, stream, consumer);
     if (assignment === undefined || assignment.group.desired !== undefined) return;
     const asset = assets.of(assignment);
-    if (asset?.leads && to !== self && this.isReady(asset, to))
-      void asset.replica?.group.stepDown(to);
+    if (asset?.leads && asset.replica && to !== self && this.isReady(asset, to))
+      void handovers.handOver(asset.replica.group, [to], asset);
   }
 
   private async processLoad(

@@ -1,6 +1,7 @@
 /**
  * Before a server stops, its consumers with one replica move to other servers of their streams. Every watcher of a bucket is one.
- * Backups that are being read from it get the same time to finish.
+ * Backups that are being read from it get the same time to finish, and so do groups that are
+ * growing to three replicas, and have no majority without it yet.
  *
  * The server repeats its request until it stops. So it also reaches a meta leader that is new, or has missed its announcement.
  */
@@ -72,7 +73,7 @@ export class Departure {
   finish(): Promise<void> | undefined {
     this.endMs = this.nowMs + departureTimes.shutdownMs;
     this.prolong();
-    if (this.remaining().length === 0 && !this.hasBackups()) return undefined;
+    if (this.remaining().length === 0 && !this.hasBackups() && !this.isGrowing()) return undefined;
     this.begin();
     return this.awaitEnd();
   }
@@ -90,8 +91,9 @@ export class Departure {
     if (this.hasBackups()) logger.notice('JetStream is waiting for backups to finish');
     while (this.nowMs < this.endMs && (await delays.wait(departureTimes.busyMs))) {
       const { length } = this.remaining();
-      if (length === 0 && !this.hasBackups()) return;
-      if (length < left || this.hasBackups()) this.prolong();
+      const isNeeded = this.hasBackups() || this.isGrowing();
+      if (length === 0 && !isNeeded) return;
+      if (length < left || isNeeded) this.prolong();
       left = length;
     }
     if (left === 0) return;
@@ -102,6 +104,17 @@ export class Departure {
 
   private hasBackups(): boolean {
     return [...this.cluster.assets.all()].some(({ stream }) => stream.backups > 0);
+  }
+
+  private isGrowing(): boolean {
+    const { assets, meta, self, peers } = this.cluster;
+    return [...assets.all()].some(({ assignment, replica }) => {
+      const desired = meta.applied.current(assignment)?.group.desired;
+      if (desired === undefined || desired.scale_down) return false;
+      const members = replica?.group.core.members.peers ?? [self];
+      const others = desired.peers.filter((peer) => peer !== self && peers.table.isOnline(peer));
+      return members.length < 3 && members.includes(self) && others.length >= 2;
+    });
   }
 
   private remaining(): Movable[] {

@@ -27,7 +27,10 @@ import { activePeers, haveArrived } from './old-copies.ts';
 import { encodeReport, reportSubjects } from './progress-report.ts';
 import { StreamCopies } from './stream-copies.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'questions'>;
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'system' | 'meta' | 'questions' | 'handovers'
+>;
 
 const pauseMs = { min: 20, max: 500 } as const;
 
@@ -80,7 +83,8 @@ export class Migration {
     const stream = applied.stream(accountOf(asset.assignment), asset.assignment.stream);
     if (this.isBusy || !raft.leads || stream === undefined || assignment?.group.name !== raft.name)
       return;
-    if (!isChanging(assignment, raft)) return;
+    // The successor has to stay a member.
+    if (!isChanging(assignment, raft) || raft.isHandingOver) return;
     const step = nextStep(this.standing(assignment, stream));
     this.status = { description: step.description, type: step.type };
     this.take(step, assignment);
@@ -166,7 +170,7 @@ export class Migration {
         raft.act((core, nowMs) => core.heartbeat(nowMs));
         break;
       case 'handOver':
-        void this.busyWith(raft.stepDown(step.peer));
+        void this.busyWith(this.cluster.handovers.handOver(raft, [step.peer], this.asset));
         break;
       case 'snapshot':
         void this.busyWith(this.takeSnapshot());
@@ -180,7 +184,7 @@ export class Migration {
     if (this.hasSnapshot) this.reconcileSoon();
   }
 
-  private async busyWith(work: Promise<void>): Promise<void> {
+  private async busyWith(work: Promise<unknown>): Promise<void> {
     this.isBusy = true;
     await work;
     this.isBusy = false;

@@ -5,7 +5,10 @@ import type { PeerTable } from '../place/peer-table.ts';
 import { isChanging, Migration } from './migration.ts';
 import type { ChangeStatus } from './next-step.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'system' | 'meta' | 'assets' | 'questions'>;
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'self' | 'system' | 'meta' | 'assets' | 'questions' | 'handovers'
+>;
 
 export class Migrations implements ClusterPart {
   private readonly cluster: ClusterView;

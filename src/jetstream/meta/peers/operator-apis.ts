@@ -57,13 +57,13 @@ export function operatorApis(
   reassignments: Reassignments,
   removal: ServerRemoval,
 ): OperatorApi[] {
-  const { cluster, table } = parts;
+  const { cluster } = parts;
   const speaker = { server: cluster.js.host.serverName, server_id: cluster.js.host.serverId };
   return [
     {
       subject: 'META.LEADER.STEPDOWN',
       type: 'meta_leader_stepdown_response',
-      handle: (call) => stepDown(call, table, cluster.meta.group),
+      handle: (call) => stepDown(parts, call),
     },
     {
       subject: 'META.RESCUE',

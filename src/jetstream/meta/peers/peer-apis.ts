@@ -20,7 +20,10 @@ import {
 } from './replace-peers.ts';
 import { stepDown } from './step-down.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'meta' | 'changes'>;
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'name' | 'meta' | 'changes' | 'assets' | 'handovers'
+>;
 
 export interface PeerParts {
   readonly cluster: ClusterView;
@@ -40,15 +43,20 @@ export function peerApis(parts: PeerParts): ApiHandler[] {
     responder,
     handle,
   });
+  const stepDownOf = (call: ApiCall, stream: string, consumer?: string) => {
+    const { meta, assets } = parts.cluster;
+    const assignment = meta.applied.find(call.account.name, stream, consumer);
+    const asset = assignment && assets.of(assignment);
+    return asset === undefined ? { success: true } : stepDown(parts, call, asset);
+  };
   return [
     api('STREAM.LEADER.STEPDOWN.*', 'stream_leader_stepdown', 'stream', (call) => {
-      const stream = call.stream(call.token(3));
-      return stepDown(call, parts.table, stream.replica?.group, stream);
+      return stepDownOf(call, call.stream(call.token(3)).name);
     }),
     api('CONSUMER.LEADER.STEPDOWN.*.*', 'consumer_leader_stepdown', 'consumer', (call) => {
       const consumer = call.stream(call.token(3)).consumers.get(call.token(4));
       if (consumer === undefined) throw apiError('JSConsumerNotFound');
-      return stepDown(call, parts.table, consumer.replica?.group);
+      return stepDownOf(call, call.token(3), consumer.name);
     }),
     api('STREAM.CANCEL_MOVE.*', 'stream_cancel_move', 'meta', (call) =>
       proposeCancel(parts, call, assignedStream(parts, call.account.name, call.token(2))),

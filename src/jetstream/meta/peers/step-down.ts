@@ -10,8 +10,10 @@ import type { Placement } from '../../config/stream-config.ts';
 import type { GroupView } from '../../context/membership.ts';
 import { apiError } from '../../errors/error-table.ts';
 import type { Stream } from '../../local/stream.ts';
+import type { ClusterContext } from '../cluster-context.ts';
+import type { LocalAsset } from '../cluster-part.ts';
 import { hasTag } from '../place/peer.ts';
-import { type Peers, without } from '../place/peer-sets.ts';
+import { type Peers, union, without } from '../place/peer-sets.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 
 const requestShape: GoShape = {
@@ -29,21 +31,27 @@ export function isReadyToLead(
   return core.isCaughtUp(peer, nowMs) && !stream?.replica?.lagOf(peer);
 }
 
-/** Without a group there is nothing to do. */
+type ClusterView = Pick<ClusterContext, 'meta' | 'handovers'>;
+
+/** Without `asset` it is for the meta group. Throws JSClusterNoPeers if the leader stays. */
 export async function stepDown(
+  { cluster, table }: { readonly cluster: ClusterView; readonly table: PeerTable },
   call: ApiCall,
-  table: PeerTable,
-  raft: GroupView | undefined,
-  stream?: Stream,
+  asset?: LocalAsset,
 ): Promise<ApiResponse> {
-  if (raft === undefined) return { success: true };
+  const group = asset === undefined ? cluster.meta.group : asset.replica?.group;
+  if (group === undefined) return { success: true };
   const { placement } = (call.hasObject ? call.decode(requestShape) : {}) as {
     placement?: Placement;
   };
-  const { clock, random } = call.js.host;
-  const wanted = shuffled(candidates(table, raft.core.members.peers, placement), random);
-  const ready = wanted.find((peer) => isReadyToLead(raft, peer, clock.monotonicMs(), stream));
-  await raft.stepDown(ready ?? wanted[0]);
+  const { random } = call.js.host;
+  const { peers } = group.core.members;
+  const wanted = shuffled(candidates(table, peers, placement), random);
+  // As in nats-server, another member leads if the wanted ones cannot.
+  const others = without(union(peers, asset?.assignment.group.peers ?? []), [table.self]);
+  const able = union(wanted, others).filter((peer) => group.rules.mayLead?.(peer) !== false);
+  const error = await cluster.handovers.handOver(group, able.length > 0 ? able : others, asset);
+  if (error !== undefined) throw apiError('JSClusterNoPeers', error);
   return { success: true };
 }
 

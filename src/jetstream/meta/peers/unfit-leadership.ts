@@ -6,12 +6,11 @@ import { nameHash } from '../../../base/name-hash.ts';
 import type { Timer } from '../../../platform/clock.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
-import { handoverLimits } from '../../replication/driver/raft-groups.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { isReadyToLead } from './step-down.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'assets' | 'meta' | 'self'>;
+type ClusterView = Pick<ClusterContext, 'js' | 'assets' | 'meta' | 'self' | 'groups'>;
 
 const lookEveryMs = 1000;
 /** In looks. With the time after which `hearsLeader` ends, `leaderless` is longer than an election, and `led` is longer than a caretaker is heard. */
@@ -28,10 +27,8 @@ interface Watch {
 export class UnfitLeadership implements ClusterPart {
   private readonly cluster: ClusterView;
   private readonly reason: 'wrongClock' | 'badDisk' | 'slow';
-  /** How many handovers it has begun that have not ended. */
-  private underWay = 0;
   /** The groups that it leads, and that wait for their handover. */
-  private readonly waiting = new Map<RaftGroup, LocalAsset | undefined>();
+  private readonly waiting = new Set<RaftGroup>();
   private watches = new WeakMap<RaftGroup, Watch>();
   private better: readonly PeerId[] = [];
   private timer: Timer | undefined;
@@ -87,24 +84,22 @@ export class UnfitLeadership implements ClusterPart {
   }
 
   /** A group that is being moved may need this very server as its leader. */
-  private update(group: RaftGroup, asset: LocalAsset | undefined): void {
+  private abstains(group: RaftGroup, asset: LocalAsset | undefined): boolean {
     const watch = this.watchOf(group, asset);
     const isNeeded = watch.excused > 0 || asset?.assignment.group.desired !== undefined;
-    const holds = !isNeeded && this.better.some((peer) => group.core.members.peers.includes(peer));
-    if (holds === group.standing.has(this.reason)) return;
-    if (!holds || !group.leads) void group.abstain(this.reason, holds);
-    else if (this.underWay >= handoverLimits.atOnce) this.waiting.set(group, asset);
-    else void this.handOver(group, asset);
+    return !isNeeded && this.better.some((peer) => group.core.members.peers.includes(peer));
   }
 
-  private async handOver(group: RaftGroup, asset: LocalAsset | undefined): Promise<void> {
-    this.underWay++;
-    await group.abstain(this.reason, true, this.successorOf(group, asset));
-    this.underWay--;
-    for (const [next, asset] of this.waiting) {
-      if (this.underWay >= handoverLimits.atOnce) return;
-      this.waiting.delete(next);
-      this.update(next, asset);
+  private update(group: RaftGroup, asset: LocalAsset | undefined): void {
+    const holds = this.abstains(group, asset);
+    if (holds === group.standing.has(this.reason)) return;
+    if (!holds || !group.leads) void group.abstain(this.reason, holds);
+    else if (!this.waiting.has(group)) {
+      this.waiting.add(group);
+      void this.cluster.groups.inTurn(group, async () => {
+        if (this.waiting.delete(group) && this.abstains(group, asset))
+          await group.abstain(this.reason, true, this.successorOf(group, asset));
+      });
     }
   }
 

@@ -4,13 +4,18 @@
  */
 import type { Scheduler } from '../../../platform/clock.ts';
 import type { RaftCore } from '../../../raft/raft-core.ts';
+import { raftTimes } from '../../../raft/rules.ts';
+import type { Condition } from '../../context/condition.ts';
 import type { RaftGroupRules } from './group-rules.ts';
 import type { GroupLink } from './raft-transport.ts';
 
 interface NewGroup {
   readonly core: RaftCore;
+  readonly changes: Pick<Condition, 'until'>;
   act(run: (core: RaftCore, nowMs: number) => void): void;
 }
+
+const preferredMs = 500;
 
 export function campaignIfPreferred(
   group: NewGroup,
@@ -26,4 +31,16 @@ export function campaignIfPreferred(
   link.whenJoined?.(peers.length, () =>
     scheduler.endOfTurn(() => group.act((core, nowMs) => core.onPeersReady(nowMs))),
   );
+}
+
+/** The others would wait for an ordinary election, and so would the client that has asked for the group. */
+export async function campaignIfPreferredLeaves(
+  group: NewGroup,
+  { isNew, isPreferred, hasLostPreferred }: RaftGroupRules,
+): Promise<void> {
+  if (!isNew || isPreferred === true || hasLostPreferred === undefined) return;
+  for (let ms = 0; ms < raftTimes.electionMin; ms += preferredMs) {
+    if (await group.changes.until(() => group.core.leader !== '', preferredMs)) return;
+    if (hasLostPreferred()) return group.act((core, nowMs) => core.campaignSoon(nowMs));
+  }
 }

@@ -29,6 +29,8 @@ export interface RaftGroupRules extends RaftRules {
   readonly areAll?: (members: readonly PeerId[]) => boolean;
   /** Whether it may acknowledge before a sync, if the server has `durability: replicated`. Missing: never. */
   readonly allowsEarly?: () => boolean;
+  /** Whether the server that is to be the first leader is stopping, or has stopped. */
+  readonly hasLostPreferred?: () => boolean;
   /** The peers that a leader prefers as its successor. Leaf nodes do not lead the meta group. */
   readonly mayLead?: (peer: PeerId) => boolean;
   /** It is to have one member. A server that is leaving leads it until it stops, because only a leader can move it. */

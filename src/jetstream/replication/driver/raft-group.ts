@@ -21,7 +21,7 @@ import { CommitPace } from './commit-pace.ts';
 import type { CopySources } from './copy-sources.ts';
 import type { DiskRetries } from './disk-retries.ts';
 import { EffectWriter, withoutEntries } from './effect-writer.ts';
-import { campaignIfPreferred } from './first-campaign.ts';
+import { campaignIfPreferred, campaignIfPreferredLeaves } from './first-campaign.ts';
 import { FormerLog } from './former-log.ts';
 import { GroupFaults } from './group-faults.ts';
 import { manyGroups, type RaftGroupRules } from './group-rules.ts';
@@ -67,6 +67,8 @@ export class RaftGroup implements Sleeper {
   readonly formerIndex: number;
   /** It may propose, and answers clients. */
   leads = false;
+  /** When it last stopped leading, by the monotonic clock. */
+  ledUntilMs = Number.NEGATIVE_INFINITY;
   hadLeader = false;
   /** Its server stops, and has no time to hand it over. */
   isLeftAsleep = false;
@@ -160,6 +162,7 @@ export class RaftGroup implements Sleeper {
     // The first step carries out what the core was restored with.
     this.act(() => {});
     campaignIfPreferred(this, rules, this.link, host.scheduler);
+    void campaignIfPreferredLeaves(this, rules);
     this.onApplied(this.applied);
     this.sleep?.ask(rules.isNew ? 'later' : 'now');
   }
@@ -478,7 +481,7 @@ export class RaftGroup implements Sleeper {
     });
   }
 
-  /** Transfers leadership, to `preferred` if that peer is reachable. */
+  /** Transfers leadership, to `preferred` if that peer is reachable. It does so even if nobody can succeed it. */
   async stepDown(preferred: PeerId = ''): Promise<void> {
     this.wake();
     if (!this.leads || this.drain === undefined) return this.transferNow(preferred);
@@ -514,6 +517,7 @@ export class RaftGroup implements Sleeper {
   private transferNow(preferred: PeerId): void {
     this.flush();
     this.act((core, nowMs) => core.stepDown(preferred, nowMs, this.rules.mayLead));
+    if (this.core.members.size === 1) this.act((core, nowMs) => core.campaignSoon(nowMs));
   }
 
   /** Adds or removes a reason not to lead. Resolves when it has transferred leadership. */
@@ -577,6 +581,7 @@ export class RaftGroup implements Sleeper {
       this.noteContacts();
       this.leadership = leads ? this.core.leadership : undefined;
       this.leads = leads;
+      if (!leads) this.ledUntilMs = this.host.clock.monotonicMs();
       this.transfer = undefined;
       this.proposed.clear();
       this.receipts?.close();

@@ -1,6 +1,6 @@
 /** All Raft groups of this server, with their shared resources and the location of their files. */
 
-import { mapConcurrently } from '../../../base/concurrently.ts';
+import { FewAtATime } from '../../../base/few-at-a-time.ts';
 import type { Scheduler } from '../../../platform/clock.ts';
 import { eachInPieces, inTurns, replication, workTurns } from '../../../platform/work-turns.ts';
 import type { PeerId } from '../../../raft/words.ts';
@@ -89,6 +89,7 @@ export class RaftGroups {
   isLeaving = false;
   private leftByMs: number | undefined;
   private isGivenUp: (group: RaftGroup) => boolean = () => false;
+  private readonly handovers = new FewAtATime(handoverLimits.atOnce);
   private diskTrial: Promise<'synced' | Error> | undefined;
 
   constructor(parts: RaftGroupsParts) {
@@ -227,7 +228,8 @@ export class RaftGroups {
     withinMs = Number.POSITIVE_INFINITY,
   ): Promise<void> {
     const { clock } = this.parts;
-    this.isGivenUp = ({ rules }) => which === 'all' || rules.isSingle?.() !== true;
+    this.isGivenUp = ({ rules, core }) =>
+      which === 'all' || (rules.isSingle?.() !== true && core.members.size > 1);
     const groups = [...this.all.values()].filter(this.isGivenUp);
     this.isLeaving = true;
     const endMs = (this.leftByMs ??= clock.monotonicMs() + withinMs);
@@ -237,11 +239,20 @@ export class RaftGroups {
     const inOrder = [...leading.filter((one) => !isIdle(one)), ...leading.filter(isIdle)];
     const areMany = leading.length > handoverLimits.atOnce;
     for (const group of groups) if (!group.leads) void group.abstain('leaving');
-    await mapConcurrently(inOrder, handoverLimits.atOnce, async (group) => {
+    const leave = async (group: RaftGroup): Promise<void> => {
       group.isLeftAsleep = areMany && isIdle(group) && clock.monotonicMs() > endMs;
-      if (group.isLeftAsleep) return;
-      await group.abstain('leaving');
-      if (areMany) await group.changes.until(() => group.core.leader !== '', electedMsMax);
+      if (!group.isLeftAsleep) await group.abstain('leaving');
+    };
+    await Promise.all(inOrder.map((group) => this.inTurn(group, () => leave(group))));
+  }
+
+  /** Runs a handover when few enough are under way. While others wait, its turn lasts until the successor is elected. */
+  inTurn<Result>(group: RaftGroup, handOver: () => Promise<Result>): Promise<Result> {
+    return this.handovers.run(async () => {
+      const result = await handOver();
+      if (this.handovers.waitingCount > 0)
+        await group.changes.until(() => group.core.leader !== '', electedMsMax);
+      return result;
     });
   }
 

@@ -38,5 +38,7 @@ export async function drainStream(stream: Stream, handover: Handover): Promise<J
     commitMsMax,
     confirmed.then(() => true),
   ).catch(() => false);
+  // What the successor republishes takes another way, and must not overtake.
+  if (stream.config.republish) await handover.passOn();
   return isConfirmed && isSameTerm() ? ingest.noteBatches() : [];
 }

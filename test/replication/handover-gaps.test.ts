@@ -67,8 +67,8 @@ test('a step-down is refused while no other replica can lead, and the leader sta
 });
 
 for (const [latencyMs, outcome] of [
-  [900, /^success$/],
-  [1500, /n2 did not respond within 2 seconds/],
+  [700, /^success$/],
+  [900, /n2 did not respond within 1.5 seconds/],
 ] as const) {
   test(`a step-down loses nothing of a server that is ${latencyMs} ms away`, async () => {
     const cluster = await SimJsCluster.start();
@@ -97,7 +97,7 @@ test('a server that stops waits for the messages of a slow one', async () => {
   await create(cluster.client(), 'S', { placement: { tags: ['near'] } });
   await lead(cluster, 'S', cluster.node('n3'));
   const far = await cluster.connect(cluster.node('n2'));
-  slowDown(cluster, cluster.node('n2'), 900);
+  slowDown(cluster, cluster.node('n2'), 700);
   const check = publishing(cluster, far, 50);
   await cluster.sleep(3000);
   await cluster.node('n3').stop();

@@ -35,7 +35,7 @@ type ClusterView = Pick<
 
 const metaCommitMsMax = 2000;
 /** The clients of a server with a longer round trip would wait for longer than a hold lasts. */
-const roundTripMsMax = 2000;
+const roundTripMsMax = 1500;
 /** A leader that has to go waits so long for slow servers, from the beginning of the hold. The rest is left for the election. */
 const slowServersMsMax = 3500;
 const pullPrefix = '$JS.API.CONSUMER.MSG.NEXT.';
@@ -191,22 +191,23 @@ export class Handovers implements ClusterPart {
   }
 
   async handOverAll(which: 'all' | 'replicated'): Promise<void> {
-    const { groups, js, assets } = this.cluster;
-    const led = [...assets.all()].filter(({ leads, replica }) => leads && replica);
-    const accounts = new Set(led.map(({ assignment }) => accountOf(assignment)));
-    // A hold is shorter if it is known which routes are slow (cluster/holds/round-trips.ts).
-    if (led.length > 0) await awaitRoutes(this.cluster, accounts, roundTripMsMax);
+    const { groups, js } = this.cluster;
+    // A hold is shorter if it is known which servers are slow (cluster/holds/round-trips.ts).
+    if (this.served.size > 0) await awaitRoutes(this.cluster, [], slowServersMsMax);
     await groups.transferLeadership(which, Number(js.host.options.lameDuckDurationNs) / 1e6);
   }
 
   /** Call it before the server stops. Hands over all that it leads, and passes on what it holds. */
   async leave(): Promise<void> {
-    const { assets } = this.cluster;
+    const { assets, js } = this.cluster;
+    const hasLed = this.served.size > 0;
     await this.handOverAll('all');
     await this.cluster.readers.leave();
     await this.holds?.whenEmpty();
     const replicas = [...assets.all()].filter((one) => one.replica && !one.consumer);
     await this.endReads(replicas.map(({ stream }) => stream));
+    // A connection that is closed with unread data can lose the last responses.
+    if (hasLed) await awaitRoutes(this.cluster, js.accounts.keys(), roundTripMsMax);
   }
 
   // ---- crashes ----

@@ -44,12 +44,17 @@ export async function stepDown(
   const { placement } = (call.hasObject ? call.decode(requestShape) : {}) as {
     placement?: Placement;
   };
-  const { random } = call.js.host;
+  const { random, clock } = call.js.host;
   const { peers } = group.core.members;
   const wanted = shuffled(candidates(table, peers, placement), random);
+  const ready = wanted.filter((peer) =>
+    isReadyToLead(group, peer, clock.monotonicMs(), asset?.stream),
+  );
   // As in nats-server, another member leads if the wanted ones cannot.
   const others = without(union(peers, asset?.assignment.group.peers ?? []), [table.self]);
-  const able = union(wanted, others).filter((peer) => group.rules.mayLead?.(peer) !== false);
+  const able = union(union(ready, wanted), others).filter(
+    (peer) => group.rules.mayLead?.(peer) !== false,
+  );
   const error = await cluster.handovers.handOver(group, able.length > 0 ? able : others, asset);
   if (error !== undefined) throw apiError('JSClusterNoPeers', error);
   return { success: true };

@@ -5,8 +5,8 @@ import type { Peers } from '../place/peer-sets.ts';
 
 const waitMs = {
   /** For the first choice, and then for any. */
-  first: 250,
-  any: 2250,
+  first: 750,
+  any: 1750,
   /** A member that has just restarted may not hear the group yet, so it is asked again. */
   probe: 125,
 } as const;

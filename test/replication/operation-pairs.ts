@@ -28,8 +28,8 @@ interface Operator {
   readonly servers: readonly string[];
   readonly consumers: readonly string[];
   /** The request may be refused, as a second move is, but it must get a response. */
-  ask(subject: string, body?: object): Promise<void>;
-  restart(isLameDuck: boolean): Promise<void>;
+  readonly ask: (subject: string, body?: object) => Promise<void>;
+  readonly restart: (isLameDuck: boolean) => Promise<void>;
 }
 
 const stepDowns = (operator: Operator, subjects: readonly string[]) =>

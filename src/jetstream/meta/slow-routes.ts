@@ -5,7 +5,7 @@ import type { ClusterContext } from './cluster-context.ts';
 type ClusterView = Pick<ClusterContext, 'js' | 'host' | 'delays'>;
 
 /** Servers send each other something every second. */
-const silentMs = 1500;
+const silentMs = 1250;
 const checkEveryMs = 250;
 
 export interface RouteLag {

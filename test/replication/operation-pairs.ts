@@ -1,6 +1,6 @@
 /**
- * Two planned operations at about the same time, under applications that never repeat anything. It is the same for simulated
- * servers and for processes. There are five servers, of which the first two have the applications and stay up.
+ * Two planned operations at about the same time, under applications that never repeat anything. There are
+ * five servers, of which the first two have the applications and stay up.
  */
 import type { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { BusyApplication, createStreams } from './busy-application.ts';

@@ -80,6 +80,8 @@ export const slowTests = [
   'offload/histories.test.ts',
   'sim/replication/histories.test.ts',
   'sim/replication/maintenance.test.ts',
+  'sim/replication/operation-pairs.test.ts',
+  'replication/handover-gaps.test.ts',
   'sim/replication/sleep.test.ts',
   'sim/replication/readers.test.ts',
   'test/replication/readers.test.ts',

@@ -77,6 +77,8 @@ export interface Holds {
   onServing(key: string): void;
   /** Resolves when no message waits here, or after the time limit of a hold. */
   whenEmpty(): Promise<void>;
+  /** Resolves when no message that this server has published itself waits here for another stream than that of `key`. */
+  whenOwnPassed(key: string, withinMs: number): Promise<void>;
 }
 
 /** Names a stream or consumer, or without them the meta group. */

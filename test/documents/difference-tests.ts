@@ -250,6 +250,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['With [`durability: replicated`](SAFETY.md#choosing-the-durability-of-a-cluster), it is also', 'test/replication/durability.test.ts', 'two machines lose power: the group waits for the third, and nothing is lost'],
   ['A duplicate of a message in', 'test/replication/streams.test.ts', 'a replicated message is judged against those in flight, and waits for them'],
   ['The leader refuses a wrong `Nats-Expected-Last-Msg-Id`', 'test/replication/streams.interop.test.ts', 'a wrong Nats-Expected-Last-Msg-Id is refused by our leader, and stops no member'],
+  ['A step-down fails if no other', 'test/replication/handover-gaps.test.ts', 'a step-down is refused while no other replica can lead, and the leader stays'],
   ['Before a leader steps down, it', 'test/replication/streams.test.ts', 'a leader that steps down answers what it has taken'],
   ['`{{random(n)}}` in the transform of a', 'test/replication/streams.test.ts', 'all members draw the same random subject'],
   ['A member with a full disk', 'test/replication/streams.test.ts', 'a full disk costs one member, which catches up when it has room'],

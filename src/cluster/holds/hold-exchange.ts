@@ -229,6 +229,10 @@ export class HoldExchange implements Holds {
     this.timer = undefined;
   }
 
+  whenOwnPassed(key: string, withinMs: number): Promise<void> {
+    return this.table.whenOwnPassed(key, withinMs);
+  }
+
   whenEmpty(): Promise<void> {
     return this.table.whenEmpty();
   }

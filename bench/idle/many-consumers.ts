@@ -46,7 +46,7 @@ export async function measureManyConsumers(
   note('share of a core with one server down, a minute later', await shareAfter(60_000));
   const comeBack = async (): Promise<void> => {
     await victim.start();
-    await cluster.until('health', async () => !(await victim.ailment()), healthMsMax, 1000);
+    await cluster.until('health', async () => !(await victim.healthError()), healthMsMax, 1000);
   };
   note('until the killed server is healthy again', await secondsOf(comeBack));
 

@@ -104,7 +104,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     // Comes after the work that parsing has deferred to the end of the turn, because a commit batch that ends there
     // has acknowledgements to send.
     connection.host.flushQueue.noteInput();
-    if (this.suspended) this.login.holdMuch();
+    if (this.suspended) this.login.pauseIfMuchWaits();
     this.input.count();
     deliverer.source = null;
   }

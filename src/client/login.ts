@@ -206,7 +206,7 @@ export class Login {
     finish?.();
     if (this.client.closed) return;
     this.client.parseKept();
-    if (this.client.suspended) this.holdMuch();
+    if (this.client.suspended) this.pauseIfMuchWaits();
     else if (this.leaving) this.client.connection.onStreamClosed(undefined);
     else if (this.paused) {
       this.paused = false;
@@ -215,7 +215,7 @@ export class Login {
   }
 
   /** Stops reading when much has arrived while the answer is awaited. */
-  holdMuch(): void {
+  pauseIfMuchWaits(): void {
     if (this.paused || this.client.bufferedBytes <= heldWhileAsking) return;
     this.paused = true;
     this.client.connection.pause();

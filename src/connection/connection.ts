@@ -399,7 +399,7 @@ export class Connection {
     if (this.pauses++ === 0) this.stream.pause();
   }
 
-  get isHeld(): boolean {
+  get isInputPaused(): boolean {
     return this.pauses > 0;
   }
 

@@ -110,7 +110,7 @@ export class Pings {
     const { pingIntervalMs, maxPingsOut } = connection.timing;
     // The PONGs of a connection that is paused, or waits for a rate limit, stand behind its unread messages.
     // An idle time below zero: the wall clock was set back, and tells nothing.
-    const isPaused = connection.isHeld && connection.link === null;
+    const isPaused = connection.isInputPaused && connection.link === null;
     if (isPaused || connection.throttle?.hasWaitedWithin(pingIntervalMs)) this.unanswered = 0;
     else if (idle >= 0 && idle < pingIntervalMs && !needRtt && !this.isAlwaysDue) {
       connection.logDebug(

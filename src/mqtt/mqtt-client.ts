@@ -149,7 +149,7 @@ export class MqttClient implements AnyClient, Channel, Dialect, PacketTarget, St
     if (this.session !== undefined) this.silence.onHeard();
     this.parse(count);
     this.host.flushQueue.noteInput();
-    if (this.suspended) this.login.holdMuch();
+    if (this.suspended) this.login.pauseIfMuchWaits();
     if (this.awaitingAuth) this.service.onStrangerBytes(count);
   }
 

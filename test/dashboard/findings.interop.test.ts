@@ -212,7 +212,7 @@ test('three servers of tnatsd', async (t) => {
     await n3.start();
     await cluster.until(
       'equal replicas',
-      async () => !(await n2.ailment()) && !(await n3.ailment()),
+      async () => !(await n2.healthError()) && !(await n3.healthError()),
     );
     await a.api('STREAM.DELETE.TWIN');
     await isWell(tab);
@@ -255,7 +255,7 @@ test('three servers of tnatsd', async (t) => {
     await tab.sees('The JetStream cluster has no leader: 2 of its 3 servers are offline (n2, n3)');
     await tab.sees('The stream A > JOBS has no leader: 2 of its 3 servers are offline');
     await cluster.startAll();
-    await cluster.until('health', async () => !(await n1.ailment()) && !(await n2.ailment()));
+    await cluster.until('health', async () => !(await n1.healthError()) && !(await n2.healthError()));
     await isWell(tab);
   });
 });

@@ -76,7 +76,7 @@ async function playRound(cluster: ProcessJsCluster, load: BalanceLoad): Promise<
   await (how === 'pause' ? node.resume() : node.start());
   await setOption(cluster.nodes, 'drain', '[]');
   for (const one of cluster.nodes)
-    await cluster.until(`a healthy ${one.name}`, async () => !(await one.ailment()), 120_000, 500);
+    await cluster.until(`a healthy ${one.name}`, async () => !(await one.healthError()), 120_000, 500);
   assert.deepEqual([...load.findings.problems, ...logged(cluster, alarm)], []);
 }
 

@@ -101,7 +101,7 @@ async function restart(node: ProcessJsNode): Promise<void> {
   await node.stop();
   await pause((random() * lengthMs) / 120);
   await node.start();
-  await eventually('health', async () => (await node.ailment()) === undefined, restartMsMax);
+  await eventually('health', async () => (await node.healthError()) === undefined, restartMsMax);
   awayUntilMs.set(node.name, performance.now() + staleMs);
   totals.restarts++;
 }

@@ -27,7 +27,7 @@ try {
     rounds: 10,
     publishers: 10,
     restMs: 2,
-    isHealthy: async (node) => (await node.ailment()) === undefined,
+    isHealthy: async (node) => (await node.healthError()) === undefined,
   });
   const held: number[] = [];
   for (const node of cluster.nodes) {

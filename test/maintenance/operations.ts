@@ -65,7 +65,7 @@ function restarts(signal: NodeJS.Signals): Operation {
       await node.start();
       await cluster.until(
         `the health of ${node.name}`,
-        async () => (await node.ailment()) === undefined,
+        async () => (await node.healthError()) === undefined,
       );
       await cluster.routed();
       await cluster.metaLeader();

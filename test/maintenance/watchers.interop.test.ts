@@ -34,7 +34,7 @@ function hasFiles({ storeDir }: ProcessJsNode, consumer: string): boolean {
 async function restartAsThis(bucket: WatchedBucket, node: ProcessJsNode): Promise<void> {
   node.under = [];
   await node.start();
-  await bucket.cluster.until(`${node.name} is healthy`, async () => !(await node.ailment()));
+  await bucket.cluster.until(`${node.name} is healthy`, async () => !(await node.healthError()));
   await bucket.cluster.routed();
 }
 

@@ -120,7 +120,7 @@ describe('programs', { concurrency: true }, () => {
     for (const node of cluster.nodes) {
       await node.stop();
       await node.start();
-      await cluster.until(`${node.name} is healthy`, async () => !(await node.ailment()));
+      await cluster.until(`${node.name} is healthy`, async () => !(await node.healthError()));
     }
     await allHear('rolled');
     const [first, ...others] = cluster.nodes;

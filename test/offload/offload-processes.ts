@@ -70,7 +70,7 @@ export class OffloadProcesses {
     for (const node of this.cluster.running)
       await this.cluster.until(
         `${node.name} is healthy`,
-        async () => !(await node.ailment()),
+        async () => !(await node.healthError()),
         120_000,
         200,
       );

@@ -56,7 +56,7 @@ describe('all disks of a cluster are full', { skip }, () => {
       for (const verb of ['PURGE', 'DELETE']) {
         const load = publishers(rig);
         await load.untilRefused();
-        const ailments = await Promise.all(rig.nodes.map((node) => node.ailment()));
+        const ailments = await Promise.all(rig.nodes.map((node) => node.healthError()));
         const full = ailments.filter((one) => one?.includes('no space left'));
         assert.ok(full.length >= 2, `messages are refused, but the servers say: ${ailments}`);
         assert.ok(

@@ -120,7 +120,7 @@ export class Rig {
     for (const node of this.cluster.running)
       await this.cluster.until(
         `${node.name} is healthy`,
-        async () => !(await node.ailment()),
+        async () => !(await node.healthError()),
         40_000,
         200,
       );

@@ -55,7 +55,7 @@ describe('tnatsd repair', { concurrency: 3 }, () => {
       if (restarts) await rig.restart('stop');
       await rig.run('repair S', /n1 .* lost .*--accept-loss\nexit 1$/s);
       await rig.run('repair S --accept-loss', /is repaired\.\nexit 0$/);
-      assert.equal(await rig.nodes[0]!.ailment(), undefined);
+      assert.equal(await rig.nodes[0]!.healthError(), undefined);
       await rig.restart('kill');
       await rig.assertDelivers(5, 20);
       await rig.run('repair S --accept-loss', /sound +19 +20\n.*needs no repair/);

@@ -24,7 +24,7 @@ async function withLostJournal(t: TestContext) {
 
 async function sequencesOn(cluster: ProcessJsCluster, node: ProcessJsNode): Promise<number[]> {
   await cluster.startAll();
-  await cluster.until('its health', async () => !(await node.ailment()), 150_000);
+  await cluster.until('its health', async () => !(await node.healthError()), 150_000);
   return (await messagesOf(await lead(cluster, 'S', node), 'S')).map(({ seq }) => seq);
 }
 

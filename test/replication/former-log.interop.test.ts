@@ -40,7 +40,7 @@ async function killWhileScaledDown(cluster: ProcessJsCluster): Promise<void> {
   await node.start();
   await settled(cluster, 'S', ['n1']);
   await settled(cluster, 'S.C', ['n1']);
-  await cluster.until('health', async () => (await node.ailment()) === undefined);
+  await cluster.until('health', async () => (await node.healthError()) === undefined);
   await load.check(cluster.client(node));
   assert.deepEqual(
     node.log.filter((line) => /quarantine|\[ERR\].*(JetStream|Raft)/.test(line)),
@@ -96,7 +96,7 @@ test('under nats-server 2.14 as meta leader, a single replica gives its new peer
     // If its source dies just before it says that a catch-up is complete, nats-server applies nothing for 30 seconds.
     await cluster.until(
       `the health of ${node.name}`,
-      async () => (await node.ailment()) === undefined,
+      async () => (await node.healthError()) === undefined,
     );
   }
   await source.wipe();

@@ -31,7 +31,7 @@ test('a leaf node that extends its hub is replaced and goes back, with its strea
   for (const [round, kind] of (['nats-server', 'tnatsd', 'nats-server'] as const).entries()) {
     await leaf.stop();
     await leaf.start(kind);
-    await cluster.until('health', async () => (await leaf.ailment()) === undefined);
+    await cluster.until('health', async () => (await leaf.healthError()) === undefined);
     assert.equal(await untilStored(cluster, cluster.client(), 'S', `round ${round}`), round + 1);
     const reader = await cluster.until('MQTT', () => device('reader'));
     if (round === 0) await reader.client.subscribeAsync('jobs', { qos: 1 });

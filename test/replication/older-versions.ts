@@ -129,7 +129,7 @@ export class OlderStore {
     for (const node of cluster.nodes)
       await cluster.until(
         `health of ${node.name}`,
-        async () => (await node.ailment()) === undefined,
+        async () => (await node.healthError()) === undefined,
       );
   }
 

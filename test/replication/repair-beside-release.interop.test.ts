@@ -39,7 +39,7 @@ test('copies are repaired beside 0.9.0', { skip: !hasHistory }, async (t) => {
 
   const assertRepaired = async (): Promise<void> => {
     for (const node of cluster.nodes)
-      await cluster.until(`${node.name} is healthy`, async () => !(await node.ailment()), 60_000);
+      await cluster.until(`${node.name} is healthy`, async () => !(await node.healthError()), 60_000);
     assert.deepEqual(await sameEverywhere(cluster, 'S'), stored);
   };
 

@@ -15,7 +15,7 @@ import { create, lead, sameEverywhere, update } from './stream-works.ts';
 
 async function untilHealthy(cluster: ProcessJsCluster): Promise<void> {
   for (const node of cluster.nodes)
-    await cluster.until(`${node.name} is healthy`, async () => !(await node.ailment()));
+    await cluster.until(`${node.name} is healthy`, async () => !(await node.healthError()));
 }
 
 /** Older releases than the previous one never run beside this version. */

@@ -73,7 +73,7 @@ test('the stores of 0.9.0 get the records about losses', { skip: !hasHistory }, 
         await node.kill();
         node.under = [];
         await node.start();
-        await cluster.until(`${node.name} is healthy`, async () => !(await node.ailment()));
+        await cluster.until(`${node.name} is healthy`, async () => !(await node.healthError()));
       }
       await assertStores(2);
       await create(cluster, 'NEW', onFirst);

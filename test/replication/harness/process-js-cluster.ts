@@ -74,7 +74,7 @@ export class ProcessJsNode implements JsNode {
   }
 
   /** Undefined: /healthz says ok. */
-  async ailment(): Promise<string | undefined> {
+  async healthError(): Promise<string | undefined> {
     const url = `http://${this.host}:${this.ports.http}/healthz`;
     const answer = await fetch(url, { signal: AbortSignal.timeout(5000) }).catch(() => undefined);
     const text = await answer?.text().catch(() => '');

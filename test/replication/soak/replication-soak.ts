@@ -142,12 +142,12 @@ async function awaitHealth({ nodes }: ProcessJsCluster, limitMs: number): Promis
   const beganMs = performance.now();
   for (const node of nodes) {
     for (
-      let ailment = await node.ailment();
-      ailment !== undefined;
-      ailment = await node.ailment()
+      let healthError = await node.healthError();
+      healthError !== undefined;
+      healthError = await node.healthError()
     ) {
       if (performance.now() - beganMs > limitMs)
-        throw new Error(`${node.name} does not heal: ${ailment}`);
+        throw new Error(`${node.name} does not heal: ${healthError}`);
       await pause(100);
     }
   }

@@ -121,12 +121,12 @@ export async function offloadAilmentOf({ cluster, users }: Trial): Promise<strin
       const { length } = await cluster.time.drive(messagesOf(stream));
       const { error, missing, waitingBytes = 0 } = stream.offload?.status() ?? {};
       const { msgs } = stream.store.state();
-      const ailment =
+      const healthError =
         missing ??
         error ??
         (length !== msgs ? `only ${length} of ${msgs} messages can be read` : undefined) ??
         (waitingBytes > 0 ? `${waitingBytes} bytes are not uploaded` : undefined);
-      if (ailment !== undefined) return `${name} on ${node.name}: ${ailment}`;
+      if (healthError !== undefined) return `${name} on ${node.name}: ${healthError}`;
     }
   }
   return undefined;

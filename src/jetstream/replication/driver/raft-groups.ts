@@ -250,7 +250,7 @@ export class RaftGroups {
   inTurn<Result>(group: RaftGroup, handOver: () => Promise<Result>): Promise<Result> {
     return this.handovers.run(async () => {
       const result = await handOver();
-      if (this.handovers.waitingCount > 0)
+      if (this.handovers.waitingCount() > 0)
         await group.changes.until(() => group.core.leader !== '', electedMsMax);
       return result;
     });

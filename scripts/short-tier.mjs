@@ -15,7 +15,7 @@ export const shortTier = [
   'interop/stores.interop.test.ts',
   'interop/routes.interop.test.ts',
   'interop/leafnodes.interop.test.ts',
-  'replication/same-answers.interop.test.ts',
+  'replication/streams/same-answers.interop.test.ts',
 
   // Crashes and failing disks.
   'store/file/file-store-crash.test.ts',
@@ -33,9 +33,9 @@ export const shortTier = [
   'sim/replication/histories.test.ts',
   'sim/replication/maintenance.test.ts',
   'sim/replication/sleep.test.ts',
-  'test/replication/sleep.test.ts',
-  'replication/holds.test.ts',
-  'replication/hub-holds.test.ts',
+  'test/replication/consumers/sleep.test.ts',
+  'replication/leaders/holds.test.ts',
+  'replication/leaders/hub-holds.test.ts',
 
   // Models.
   'store/file/file-store-contract.test.ts',
@@ -47,13 +47,13 @@ export const shortTier = [
   'jetstream/account-model.test.ts',
 
   // Simulated clusters.
-  'test/replication/streams.test.ts',
-  'test/replication/consumers.test.ts',
-  'test/replication/failover.test.ts',
-  'test/replication/handover.test.ts',
-  'test/replication/can-stop.test.ts',
-  'test/replication/long-changes.test.ts',
-  'test/replication/lost-log-end.test.ts',
+  'test/replication/streams/streams.test.ts',
+  'test/replication/consumers/consumers.test.ts',
+  'test/replication/leaders/failover.test.ts',
+  'test/replication/leaders/handover.test.ts',
+  'test/replication/leaders/can-stop.test.ts',
+  'test/replication/streams/long-changes.test.ts',
+  'test/replication/repair/lost-log-end.test.ts',
   'sim/raft/raft.test.ts',
 
   // One test with each real component: the clients, the CLI, mosquitto, nginx and HAProxy, Prometheus, an OpenID provider, and SeaweedFS.

@@ -17,7 +17,7 @@ test('a new file is quick, and no suite is empty', () => {
 });
 
 test('a slow file is simulated only if nothing in it or its harness uses the time of the machine', () => {
-  assert.equal(suiteOf('test/replication/crash-while-moving.test.ts'), 'simulated');
+  assert.equal(suiteOf('test/replication/moves/crash-while-moving.test.ts'), 'simulated');
   assert.equal(suiteOf('test/mqtt/across-servers.test.ts'), 'slow');
   // It has both simulated servers and real processes.
   assert.equal(suiteOf('test/jetstream/held-limit.test.ts'), 'slow');

@@ -1,4 +1,4 @@
-/** The table of a store's files agrees with the source and with the manual. test/replication/damage-table.ts compares it with real stores. */
+/** The table of a store's files agrees with the source and with the manual. test/replication/repair/damage-table.ts compares it with real stores. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
  * Every kind of file below `<store_dir>/jetstream`: where it is, how it is protected, and what its loss or damage does.
- * The damage tests (test/replication/damage-scenes.ts) and the manual (docs/STORE-FILES.md) are made from this table, and a
+ * The damage tests (test/replication/repair/damage-scenes.ts) and the manual (docs/STORE-FILES.md) are made from this table, and a
  * test fails when a store or the source has a file that is not in it. So a new file begins with a row here.
  */
 import { newSuffix, stagedSuffix, streamFolders, temporarySuffix } from './format/meta-files.ts';

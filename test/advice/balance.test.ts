@@ -8,7 +8,7 @@ import {
   plainStreams,
   setOption,
   steadyLoad,
-} from '../replication/balance-world.ts';
+} from '../replication/moves/balance-world.ts';
 import { Operator } from './operator.ts';
 
 /** Sends the request that the nats CLI sends for a command of a finding. */

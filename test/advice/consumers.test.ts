@@ -1,7 +1,7 @@
 /** The advice about consumers, followed on a simulated server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addConsumer } from '../replication/meta-steps.ts';
+import { addConsumer } from '../replication/steps/meta-steps.ts';
 import { messages, Operator } from './operator.ts';
 
 const tenMinutesMs = 600_000;

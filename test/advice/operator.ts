@@ -5,7 +5,7 @@ import { findingsOf } from '../dashboard/sim-findings.ts';
 import type { JsClient, Json } from '../replication/harness/js-client.ts';
 import { SimJsCluster, type SimJsClusterOptions } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { addStream } from '../replication/meta-steps.ts';
+import { addStream } from '../replication/steps/meta-steps.ts';
 
 const lookEveryMs = 4000;
 /** Some findings need two looks that are ten seconds apart, so one look without them proves nothing. */

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StreamApplier } from '../../src/jetstream/replication/stream/stream-applier.ts';
-import { grow } from '../replication/balance-world.ts';
 import { streamReplicaOf } from '../replication/harness/replica-of.ts';
-import { patchesOf, streamOn } from '../replication/healing-steps.ts';
-import { repair } from '../replication/loss-steps.ts';
-import { addConsumer, backUp, restore } from '../replication/meta-steps.ts';
+import { grow } from '../replication/moves/balance-world.ts';
+import { patchesOf, streamOn } from '../replication/repair/healing-steps.ts';
+import { repair } from '../replication/repair/loss-steps.ts';
+import { addConsumer, backUp, restore } from '../replication/steps/meta-steps.ts';
 import { copyStore, damageFile, filesOfKind } from '../sim/replication/damage.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 import { messages, Operator } from './operator.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { encodeAccount, encodeOperator } from '@nats-io/jwt';
 import { createAccount, createOperator } from '@nats-io/nkeys';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
-import { addConsumer } from '../replication/meta-steps.ts';
+import { addConsumer } from '../replication/steps/meta-steps.ts';
 import { messages, Operator } from './operator.ts';
 
 const always = Number.POSITIVE_INFINITY;

@@ -1,7 +1,7 @@
 /** The advice about the limits of streams, and about mirrors and sources, followed on a simulated server. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { addConsumer, type Backup, backUp, restore } from '../replication/meta-steps.ts';
+import { addConsumer, type Backup, backUp, restore } from '../replication/steps/meta-steps.ts';
 import { messages, Operator } from './operator.ts';
 
 const tenMinutesMs = 600_000;

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { ailmentOf, untilHealthy } from '../replication/healing-steps.ts';
-import { addStream } from '../replication/meta-steps.ts';
+import { ailmentOf, untilHealthy } from '../replication/repair/healing-steps.ts';
+import { addStream } from '../replication/steps/meta-steps.ts';
 import { Operator } from './operator.ts';
 
 function listRoutes(node: SimJsNode, to: readonly SimJsNode[]): void {

@@ -7,7 +7,7 @@ import { admitsPeer } from '../../src/cluster/peer-login.ts';
 import { optionsOf } from '../options/sample-configs.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { logged } from '../replication/healing-steps.ts';
+import { logged } from '../replication/repair/healing-steps.ts';
 
 type Change = (config: string) => string;
 

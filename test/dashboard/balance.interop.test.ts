@@ -4,9 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { ensureTool, Site } from '../documents/runbook.ts';
-import { busiestOf } from '../replication/balance-world.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
-import { settled, tagged } from '../replication/peers-world.ts';
+import { busiestOf } from '../replication/moves/balance-world.ts';
+import { settled, tagged } from '../replication/steps/peers-world.ts';
 import { openTab } from './browser.ts';
 import { pageOf } from './watched-cluster.ts';
 

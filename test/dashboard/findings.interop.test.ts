@@ -255,7 +255,10 @@ test('three servers of tnatsd', async (t) => {
     await tab.sees('The JetStream cluster has no leader: 2 of its 3 servers are offline (n2, n3)');
     await tab.sees('The stream A > JOBS has no leader: 2 of its 3 servers are offline');
     await cluster.startAll();
-    await cluster.until('health', async () => !(await n1.healthError()) && !(await n2.healthError()));
+    await cluster.until(
+      'health',
+      async () => !(await n1.healthError()) && !(await n2.healthError()),
+    );
     await isWell(tab);
   });
 });

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { dismissLossesSubject } from '../../src/jetstream/recovery/recovery-protocol.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { withStream } from '../replication/healing-steps.ts';
-import { lossesOf } from '../replication/loss-steps.ts';
-import { addConsumer, addStream } from '../replication/meta-steps.ts';
+import { withStream } from '../replication/repair/healing-steps.ts';
+import { lossesOf } from '../replication/repair/loss-steps.ts';
+import { addConsumer, addStream } from '../replication/steps/meta-steps.ts';
 import { copyStore, damageFile, filesOfKind } from '../sim/replication/damage.ts';
 import { findingsOf } from './sim-findings.ts';
 

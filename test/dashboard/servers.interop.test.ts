@@ -1,7 +1,7 @@
 /** The page "Servers" in Chromium: load, storage, replicas and moves. */
 import { test } from 'node:test';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
-import { tagged } from '../replication/peers-world.ts';
+import { tagged } from '../replication/steps/peers-world.ts';
 import { openTab } from './browser.ts';
 import { pageOf } from './watched-cluster.ts';
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { KnownConsumers } from '../../src/jetstream/meta/assets/known-consumers.ts';
 import { buildMetrics } from '../../src/monitor/metrics.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
-import { addConsumer, addStream } from '../replication/meta-steps.ts';
+import { addConsumer, addStream } from '../replication/steps/meta-steps.ts';
 import { streamsOf } from '../sim/replication/replicas.ts';
 import { findingsOf } from './sim-findings.ts';
 

@@ -11,11 +11,11 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { withCleanup } from '../offload/outside-tests.ts';
-import { busiestOf, logged, onMachines, setOption } from '../replication/balance-world.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
-import { serversOf, settled } from '../replication/peers-world.ts';
+import { busiestOf, logged, onMachines, setOption } from '../replication/moves/balance-world.ts';
 import { BalanceLoad } from '../replication/soak/balance-load.ts';
 import { checkCopies } from '../replication/soak/judge-soak.ts';
+import { serversOf, settled } from '../replication/steps/peers-world.ts';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });
@@ -76,7 +76,12 @@ async function playRound(cluster: ProcessJsCluster, load: BalanceLoad): Promise<
   await (how === 'pause' ? node.resume() : node.start());
   await setOption(cluster.nodes, 'drain', '[]');
   for (const one of cluster.nodes)
-    await cluster.until(`a healthy ${one.name}`, async () => !(await one.healthError()), 120_000, 500);
+    await cluster.until(
+      `a healthy ${one.name}`,
+      async () => !(await one.healthError()),
+      120_000,
+      500,
+    );
   assert.deepEqual([...load.findings.problems, ...logged(cluster, alarm)], []);
 }
 

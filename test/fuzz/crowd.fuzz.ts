@@ -18,8 +18,8 @@ import { contentOf, metadata } from '../offload/offload-server.ts';
 import { withCleanup } from '../offload/outside-tests.ts';
 import { SeaweedFs } from '../offload/seaweedfs.ts';
 import { pause } from '../patience.ts';
-import { logged, setOption } from '../replication/balance-world.ts';
-import { addConsumer } from '../replication/peers-world.ts';
+import { logged, setOption } from '../replication/moves/balance-world.ts';
+import { addConsumer } from '../replication/steps/peers-world.ts';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });

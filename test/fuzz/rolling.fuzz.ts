@@ -5,8 +5,8 @@
  */
 import { parseArgs } from 'node:util';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
-import { rollRestarts } from '../replication/rolling-restart.ts';
-import { lead } from '../replication/stream-works.ts';
+import { rollRestarts } from '../replication/steps/rolling-restart.ts';
+import { lead } from '../replication/steps/stream-works.ts';
 
 const text = { type: 'string' } as const;
 const { values } = parseArgs({ options: { minutes: text, seed: text, server: text, node: text } });

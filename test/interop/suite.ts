@@ -7,7 +7,7 @@ import { isJetStreamActive } from '../conformance/jetstream/run.ts';
 import { findReference, type TargetKind } from '../conformance/target.ts';
 import { hubWith } from '../replication/harness/process-hub.ts';
 import { ProcessJsCluster, type ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
-import { untilJoined } from '../replication/hub-stories.ts';
+import { untilJoined } from '../replication/links/hub-stories.ts';
 import { play, type RunClient, scenarios } from './scenarios.ts';
 
 const inCi = process.env.CI === 'true';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { firstValuesIdleMs } from '../../src/jetstream/consumer/first-values.ts';
 import type { Json, Received } from '../replication/harness/js-client.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
-import { addConsumer, serversOf } from '../replication/peers-world.ts';
+import { addConsumer, serversOf } from '../replication/steps/peers-world.ts';
 
 const keys = ['a', 'b', 'c', 'd', 'e'];
 const shown = ({ subject, payload, reply }: Received): string =>

@@ -6,7 +6,7 @@ import { createAccount, createUser, encodeUser } from '@nats-io/jwt';
 import { connect, jwtAuthenticator, type NatsConnection } from '@nats-io/transport-node';
 import { startTarget, type Target } from '../conformance/target.ts';
 import { pause, until } from '../patience.ts';
-import { Jobs } from '../replication/jobs.ts';
+import { Jobs } from '../replication/steps/jobs.ts';
 import { accountJwt, makeTrust } from '../resolver/world.ts';
 
 const ordered = { 'tnatsd.order': 'subject' };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeDirectory } from '../../src/platform/files/replace-file.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
-import { logged } from '../replication/healing-steps.ts';
+import { logged } from '../replication/repair/healing-steps.ts';
 
 /** A stopped server. Each of the accounts has a stream with one message. */
 async function stoppedWith(...accounts: string[]) {

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
-import { OrderedReader } from '../replication/ordered-reader.ts';
-import { addConsumer } from '../replication/peers-world.ts';
+import { OrderedReader } from '../replication/reads/ordered-reader.ts';
+import { addConsumer } from '../replication/steps/peers-world.ts';
 
 async function start(replicas: number) {
   const cluster = await (replicas > 1 ? SimJsCluster.start() : SimJsCluster.alone());

@@ -9,7 +9,7 @@ import { type Cleanup, temporaryFolder } from '../conformance/spawned-server.ts'
 import { pythonWithClient } from '../interop/python-client.ts';
 import { pause } from '../patience.ts';
 import type { JsClient, Json } from '../replication/harness/js-client.ts';
-import { addConsumer } from '../replication/peers-world.ts';
+import { addConsumer } from '../replication/steps/peers-world.ts';
 import { ackWaitSeconds, type Door } from './site.ts';
 import type { Tally } from './tally.ts';
 

@@ -5,7 +5,7 @@ import { Kvm } from '@nats-io/kv';
 import { connect } from '@nats-io/transport-node';
 import { mapConcurrently } from '../../src/base/concurrently.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
-import { monitor, serversOf } from '../replication/peers-world.ts';
+import { monitor, serversOf } from '../replication/steps/peers-world.ts';
 
 const watchers = process.env.WHOLE ? 20_000 : 2000;
 const keys = Array.from({ length: 200 }, (_, i) => `k${i}`);

@@ -1,6 +1,6 @@
 /** What an operator does to a site. Each operation resolves when its streams and consumers have leaders again. */
-import { infoSubject } from '../replication/peers-world.ts';
-import { PlannedChanges } from '../replication/planned-changes.ts';
+import { infoSubject } from '../replication/steps/peers-world.ts';
+import { PlannedChanges } from '../replication/steps/planned-changes.ts';
 import type { Site } from './site.ts';
 
 export type Operation = (site: Site) => Promise<void>;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { buildRelease, hasHistory } from '../earlier-release.ts';
 import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
-import { addConsumer } from '../replication/peers-world.ts';
+import { addConsumer } from '../replication/steps/peers-world.ts';
 import { crashes, playCrash, WatchedBucket } from './watchers.ts';
 
 /** 0.9.0, the last version in which every consumer has an assignment. */

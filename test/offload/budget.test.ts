@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createServer } from '../../src/index.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
-import { streamOf } from '../replication/reconcile-world.ts';
+import { streamOf } from '../replication/meta/reconcile-world.ts';
 import { configOf, settingsFor } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
 import { OffloadCluster } from './offload-cluster.ts';

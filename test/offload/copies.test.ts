@@ -1,9 +1,9 @@
 /** Nobody deletes an object that another server needs: not a replica with an old view, and not a copy of the store. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logged } from '../replication/balance-world.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { folderOf } from '../replication/reconcile-world.ts';
+import { folderOf } from '../replication/meta/reconcile-world.ts';
+import { logged } from '../replication/moves/balance-world.ts';
 import { alone, OffloadCluster, rangesOf } from './offload-cluster.ts';
 import { offloaded, upTo } from './offload-world.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { JsClient, Json } from '../replication/harness/js-client.ts';
-import { streamOf } from '../replication/reconcile-world.ts';
+import { streamOf } from '../replication/meta/reconcile-world.ts';
 import { OffloadCluster } from './offload-cluster.ts';
 import { down, OffloadWorld, offloaded, payloadOf, upTo, working } from './offload-world.ts';
 import type { Service } from './sim-s3.ts';

@@ -6,7 +6,7 @@ import type { JsClient, Json } from '../replication/harness/js-client.ts';
 import { raftGroupOf } from '../replication/harness/replica-of.ts';
 import { SimJsCluster, type SimJsClusterOptions } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { streamOf } from '../replication/reconcile-world.ts';
+import { streamOf } from '../replication/meta/reconcile-world.ts';
 import { copiesOf, differenceOf, messagesOf } from '../sim/replication/replicas.ts';
 import { ClusterBucket, offloadBlock } from './cluster-bucket.ts';
 import { imageOf } from './disk-image.ts';

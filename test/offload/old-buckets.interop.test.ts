@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { buildRelease, hasHistory } from '../earlier-release.ts';
 import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
-import { addConsumer } from '../replication/meta-steps.ts';
+import { addConsumer } from '../replication/steps/meta-steps.ts';
 import { runProgram } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
 import { rangesOf } from './offload-cluster.ts';

@@ -1,9 +1,9 @@
 /** Credentials and keys that change or are wrong, buckets that protect objects, and the way back of a quiet stream. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { found, logged } from '../replication/balance-world.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { streamOf } from '../replication/reconcile-world.ts';
+import { streamOf } from '../replication/meta/reconcile-world.ts';
+import { found, logged } from '../replication/moves/balance-world.ts';
 import { messagesOf } from '../sim/replication/replicas.ts';
 import { s3Error } from './loopback.ts';
 import { OffloadCluster, withoutBlock } from './offload-cluster.ts';

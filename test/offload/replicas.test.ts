@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Check } from '../../src/jetstream/replication/check/check-entry.ts';
-import { logged } from '../replication/balance-world.ts';
 import { streamReplicaOf } from '../replication/harness/replica-of.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { folderOf, onlyOn, quarantined, streamOf } from '../replication/reconcile-world.ts';
+import { folderOf, onlyOn, quarantined, streamOf } from '../replication/meta/reconcile-world.ts';
+import { logged } from '../replication/moves/balance-world.ts';
 import { messagesOf } from '../sim/replication/replicas.ts';
 import { alone, OffloadCluster, rangesOf } from './offload-cluster.ts';
 import { offloaded, payloadOf, upTo } from './offload-world.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { buildMsg } from '../../src/deliver/build-msg.ts';
 import type { Stream } from '../../src/jetstream/local/stream.ts';
 import type { Json } from '../replication/harness/js-client.ts';
-import { streamOf } from '../replication/reconcile-world.ts';
+import { streamOf } from '../replication/meta/reconcile-world.ts';
 import { OffloadCluster } from './offload-cluster.ts';
 import { OffloadWorld, offloaded, payloadOf, slowBucket, upTo } from './offload-world.ts';
 

@@ -3,13 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
 import {
+  fill,
+  messagesOf,
+  quarantined,
+  store,
+  tagged,
+} from '../replication/meta/reconcile-world.ts';
+import {
   ailmentOf,
   logged,
   streamOn,
   untilHealthy,
   withStream,
-} from '../replication/healing-steps.ts';
-import { fill, messagesOf, quarantined, store, tagged } from '../replication/reconcile-world.ts';
+} from '../replication/repair/healing-steps.ts';
 import { copiesOf, differenceOf } from '../sim/replication/replicas.ts';
 
 const always = Number.POSITIVE_INFINITY;

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { buildRelease, hasHistory, releaseWithoutLossRecords } from '../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
-import { untilStored } from '../replication/hub-stories.ts';
+import { untilStored } from '../replication/links/hub-stories.ts';
 
 type Cluster = ProcessJsCluster;
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { JsClient, Received } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
-import { withStream } from '../../replication/healing-steps.ts';
+import { withStream } from '../../replication/repair/healing-steps.ts';
 
 const sequencesOf = (messages: Received[]): number[] =>
   messages.map(({ reply }) => Number(reply.split('.').at(-4)));

@@ -1,7 +1,7 @@
 /** A hub of three real servers, and leaf nodes that share its system account. */
 import type { TestContext } from 'node:test';
 import { freePort } from '../../free-port.ts';
-import { asHub, asLeaf } from '../hub-stories.ts';
+import { asHub, asLeaf } from '../links/hub-stories.ts';
 import { ProcessJsCluster, type ProcessJsNode } from './process-js-cluster.ts';
 
 export type Kind = ProcessJsNode['kind'];

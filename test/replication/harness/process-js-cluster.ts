@@ -24,6 +24,7 @@ export class ProcessJsNode implements JsNode {
   config = '';
   /** Others for a server in a network namespace: its address, and the command that enters it. */
   host = '127.0.0.1';
+  /** The command under which the server runs, such as `env` or `strace`. */
   under: readonly string[] = [];
   isPaused = false;
   /** Undefined while it is down. */

@@ -6,7 +6,7 @@ import { ConsumerHistory } from '../../sim/replication/consumer-history.ts';
 import { Findings } from '../../sim/replication/findings.ts';
 import { idOf, StreamHistory } from '../../sim/replication/stream-history.ts';
 import type { ProcessJsCluster } from '../harness/process-js-cluster.ts';
-import { addConsumer } from '../peers-world.ts';
+import { addConsumer } from '../steps/peers-world.ts';
 
 const apartMs = 1000;
 /** A message of this size counts twice for the balancer. */

@@ -5,7 +5,7 @@ import { encodeRemove } from '../../../src/jetstream/replication/stream/stream-o
 import { freePort } from '../../free-port.ts';
 import type { JsClient } from '../../replication/harness/js-client.ts';
 import { ProcessJsCluster } from '../../replication/harness/process-js-cluster.ts';
-import { lead } from '../../replication/stream-works.ts';
+import { lead } from '../../replication/steps/stream-works.ts';
 import { closedSubjects, subjectsOf } from './samples.ts';
 import { accountsWith, trafficSettings } from './sim-hub.ts';
 

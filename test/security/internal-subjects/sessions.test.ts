@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { wayHash } from '../../../src/cluster/gateway/remote-cluster.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
-import { placeStream } from '../../replication/hub-stories.ts';
+import { placeStream } from '../../replication/links/hub-stories.ts';
 import { subjectsOf } from './samples.ts';
 import { leafListener, rawLeafAt } from './sim-hub.ts';
 

@@ -5,7 +5,7 @@ import { encodeRemove } from '../../../src/jetstream/replication/stream/stream-o
 import type { JsClient, Received } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import { addressOf } from '../../replication/harness/sim-js-node.ts';
-import { asHub, asLeaf, placeStream, untilJoined } from '../../replication/hub-stories.ts';
+import { asHub, asLeaf, placeStream, untilJoined } from '../../replication/links/hub-stories.ts';
 import { accountsWith, leafListener, ports, rawLeafAt, trafficSettings } from './sim-hub.ts';
 
 const start = (traffic = 'system', more = {}, jetstream = '') =>

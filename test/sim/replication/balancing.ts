@@ -1,5 +1,5 @@
 /** The balancer in a random trial: it is made to move streams all the time, so that faults strike in the middle of a move. */
-import { logged, setOption } from '../../replication/balance-world.ts';
+import { logged, setOption } from '../../replication/moves/balance-world.ts';
 import type { Scene } from './faults.ts';
 import type { Trial } from './trial.ts';
 

@@ -17,11 +17,11 @@ import { imageOf } from '../../offload/disk-image.ts';
 import { OffloadCluster } from '../../offload/offload-cluster.ts';
 import { offloaded, payloadOf } from '../../offload/offload-world.ts';
 import { down, isBookkeeping, type Service } from '../../offload/sim-s3.ts';
-import { logged } from '../../replication/balance-world.ts';
 import type { Json } from '../../replication/harness/js-client.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
-import { acceptMissingStreams } from '../../replication/loss-steps.ts';
-import { streamOf } from '../../replication/reconcile-world.ts';
+import { streamOf } from '../../replication/meta/reconcile-world.ts';
+import { logged } from '../../replication/moves/balance-world.ts';
+import { acceptMissingStreams } from '../../replication/repair/loss-steps.ts';
 import { copiesOf } from './replicas.ts';
 
 const configs: Record<string, Json> = {

@@ -12,8 +12,8 @@ import {
   pairServers,
   pairs,
   playPair,
-} from '../../replication/operation-pairs.ts';
-import { slowDown } from '../../replication/slow-link.ts';
+} from '../../replication/leaders/operation-pairs.ts';
+import { slowDown } from '../../replication/steps/slow-link.ts';
 
 async function simulatePair(pair: Pair, seed: number): Promise<string[]> {
   const cluster = await SimJsCluster.start({

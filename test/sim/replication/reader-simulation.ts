@@ -6,9 +6,9 @@ import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
-import { ailmentOf } from '../../replication/healing-steps.ts';
-import { addStream } from '../../replication/meta-steps.ts';
-import { OrderedReader } from '../../replication/ordered-reader.ts';
+import { OrderedReader } from '../../replication/reads/ordered-reader.ts';
+import { ailmentOf } from '../../replication/repair/healing-steps.ts';
+import { addStream } from '../../replication/steps/meta-steps.ts';
 import { electedMs, type Fault, faults as ofServers } from './sleep-simulation.ts';
 
 const faultsPerRun = 3;

@@ -11,7 +11,7 @@ import { ReplicaFault } from '../../../src/jetstream/replication/stream/replica-
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { JournalWitness } from '../../../src/store/commit/journal-witness.ts';
 import { PromiseLedger } from '../../../src/store/raft/promise-ledger.ts';
-import { playCell } from '../../replication/damage-table.ts';
+import { playCell } from '../../replication/repair/damage-table.ts';
 import { simulateWrongClock } from './clock-faults.ts';
 import { type DoubleFault, playDoubleFault } from './double-fault.ts';
 import { Patches } from './patches.ts';

@@ -1,7 +1,7 @@
 /** An application that never repeats anything, and notes every error, loss, duplicate, reordering and pause that it sees. */
 import type { JsClient, Json, Received } from '../../replication/harness/js-client.ts';
 import type { JsCluster } from '../../replication/harness/js-cluster.ts';
-import { addConsumer } from '../../replication/peers-world.ts';
+import { addConsumer } from '../../replication/steps/peers-world.ts';
 
 const statusOf = ({ header }: Received): string => /^NATS\/1.0 (\d+)/.exec(header)?.[1] ?? '';
 

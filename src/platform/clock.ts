@@ -25,6 +25,8 @@ export function certainMs(clock: Clock): number {
 /** A running timer; `clear` is idempotent. */
 export interface Timer {
   clear(): void;
+  /** From now on it does not keep the process alive. */
+  unref?(): void;
 }
 
 /**
@@ -43,7 +45,7 @@ export interface Jump {
 
 /**
  * Timers. Callbacks run on the owner loop, never synchronously inside `after`/`every`.
- * A timer does not keep the process alive unless `ref` says so (default: it does).
+ * A timer keeps the process alive unless its `unref` is called.
  */
 export interface Timers {
   after(delayMs: number, callback: () => void, kind?: TimerKind): Timer;

@@ -191,6 +191,7 @@ export class ProgramServer {
     // JetStream sweeps the pool together with its caches.
     if (this.parts.options.jetstream.enabled) return;
     const sweeping = platform.timers.every(sweepEveryMs, sweepReusedMemory);
+    sweeping.unref?.();
     server.onShutdown(() => sweeping.clear());
   }
 

@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { nameHash } from '../../src/base/name-hash.ts';
+import { sweepReusedMemory } from '../../src/base/reused-memory.ts';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { LineClient } from '../cluster/line-client.ts';
 import { freePort } from '../free-port.ts';
@@ -16,6 +17,8 @@ import { type Hello, kept } from './harness/packets.ts';
 
 async function used(): Promise<NodeJS.MemoryUsage> {
   for (let i = 0; i < 3; i++) {
+    // The pool's free memory belongs to no client. It has a limit of its own, and an idle server gives it back in the same way.
+    sweepReusedMemory();
     globalThis.gc!();
     await pause(20);
   }

@@ -3,10 +3,11 @@
  * names the sequence, so it misses a lease that was renewed meanwhile.
  *
  * No clocks are compared. A lease has run out when it is older than the end of the stream was some successful looks ago. So
- * neither a pause of this server nor an outage of JetStream counts against it.
+ * neither a pause of this server nor an outage of JetStream counts against it. A leader that has lost its majority still responds
+ * for a while, so such a look does not count either.
  */
 
-import { countOf, objectOf } from '../../base/foreign-json.ts';
+import { countOf, listOf, objectOf } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { RecentMap } from '../../base/recent-map.ts';
 import { isAlone } from '../../options/baseline-options.ts';
@@ -20,10 +21,21 @@ const missedRenewalsMax = 3;
 /** Between looks while no other server has a lease. A record with a will ends this wait. */
 const idleMs = 60_000;
 const responseMs = 2000;
+/** Less than two renewals, so that an outage shows before the last look. */
+const contactNs = 4e9;
 /** A lease that is forgotten here is only looked up again. */
 const remembered = { ms: 600_000, max: 1024 };
 
 const nameOf = (subject: string): string => subject.split('.').slice(-2).join('.');
+
+/** Whether the stream could store a renewal, going by `cluster` of its info. */
+function hasMajority(cluster: unknown): boolean {
+  if (cluster === undefined) return true;
+  const { leader, replicas } = objectOf(cluster);
+  const silences = listOf(replicas).map((one) => countOf(objectOf(one).active));
+  const heard = silences.filter((ns) => ns > 0 && ns <= contactNs);
+  return Boolean(leader) && 2 * (1 + heard.length) > 1 + silences.length;
+}
 
 export class LeaseWatch {
   /** A lease has ended, and the records between these sequences may name it. */
@@ -83,14 +95,13 @@ export class LeaseWatch {
   private async look(): Promise<void> {
     const { js, watched } = this;
     const subjects_filter = utf8FromLatin1(leaseSubject(js.domain, '*.*'));
-    const state = objectOf(
-      (await js.api('STREAM.INFO', streams.sessions, { subjects_filter })).state,
-    );
+    const info = await js.api('STREAM.INFO', streams.sessions, { subjects_filter });
+    const state = objectOf(info.state);
     const last = countOf(state.last_seq);
     const stored = new Set(Object.keys(objectOf(state.subjects)).map(nameOf));
     for (const name of stored)
       if (name !== this.own.name && !watched.has(name)) watched.set(name, last + 1);
-    this.marks = watched.size === 0 ? [] : [...this.marks, last];
+    this.marks = watched.size > 0 && hasMajority(info.cluster) ? [...this.marks, last] : [];
     if (this.marks.length > missedRenewalsMax) {
       const stale = await this.leasesThrough(this.marks.shift()!);
       await Promise.all(stale.map((lease) => this.removeIfSilent(lease)));

@@ -56,6 +56,10 @@ class NodeTimer implements Timer {
     this.handle = handle;
   }
 
+  unref(): void {
+    this.handle.unref();
+  }
+
   clear(): void {
     clearTimeout(this.handle);
   }

@@ -20,6 +20,7 @@ var latencyRows = []wideRow{
 // delivering has one consumer with acknowledgements on each stream. A step lasts two seconds.
 func delivering(streams, perSecond int) func(*scene) step {
 	return func(s *scene) step {
+		streams := min(streams, s.scaled(streams))
 		began, count := time.Now(), 2*perSecond
 		took := make(chan int64, count)
 		worker := s.newJetStream()

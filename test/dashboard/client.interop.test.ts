@@ -55,7 +55,7 @@ test('a user has their own permissions and account, and credentials are not stor
     'JSON.stringify([localStorage, sessionStorage, document.cookie, history.state, location.href])';
   assert.doesNotMatch(await tab.page.evaluate<string>(stored), /secret|reader/);
   await tab.press('Log out');
-  await tab.logIn('data?account=SHOP&stream=KEPT', 'other');
+  await tab.logIn('streams?tab=messages&account=SHOP&stream=KEPT', 'other');
   await tab.sees('is for the account SHOP, but you are logged in to OTHER');
 });
 
@@ -155,7 +155,7 @@ test('a consumer is created, paused, resumed, edited and deleted', async (t) => 
   await jsm.streams.add({ name: 'JOBS', subjects: ['jobs.>'] });
   const info = () => jsm.consumers.info('JOBS', 'worker');
   const tab = await openTab(t, shop.url);
-  await tab.logIn('data?account=SHOP&stream=JOBS', 'admin');
+  await tab.logIn('streams?tab=messages&account=SHOP&stream=JOBS', 'admin');
   const managed = tab.page.locator('[aria-label="Manage consumers"] tr', { hasText: 'worker' });
   await tab.turnTo('Consumers');
   await tab.press('New consumer');
@@ -264,7 +264,7 @@ test('hostile names, subjects, headers and payloads stay text, in their place', 
   await tab.logIn('data', 'admin');
   const places = {
     data: name,
-    'data?stream=OBJ_hostile': '<img src=x>',
+    'streams?tab=messages&stream=OBJ_hostile': '<img src=x>',
     consumers: `${name} ${name}`,
     'connections?state=closed': markup,
     subjects: '__proto__',

@@ -18,7 +18,7 @@ test('JSON is formatted, and a message is published again, changed or byte for b
   await shop.store('again.json', json, own);
   const binary = Buffer.alloc(200_000, 'ff00fe', 'hex');
   await shop.store('again.binary', binary);
-  const tab = await shop.open(t, 'data?stream=AGAIN');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=AGAIN');
   await tab.press('again.json');
   const payload = await tab.page.locator('dialog pre').last().textContent();
   assert.ok(payload?.startsWith(`{\n  "id": 12345678901234567890,\n  "note": "${markup}",\n`));
@@ -56,7 +56,7 @@ test('a time, a sequence and a link lead to their message; a consumer is reset t
   const time = (await shop.stored('TIMES', 12)).timestamp;
   await shop.jsm.consumers.add('TIMES', { durable_name: 'c', ack_policy: 'explicit' });
   const consumer = await shop.jsm.jetstream().consumers.get('TIMES', 'c');
-  const tab = await shop.open(t, 'data?stream=TIMES&seq=7');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=TIMES&seq=7');
   await tab.answer('Close');
   await tab.sees(/Actions 7 .* 26 times.x/, list);
   await tab.submit('Show', { 'From time': time });
@@ -95,7 +95,7 @@ test('a search by subject and text shows its progress, halts at its bound, and c
     else shop.client.publish(subject, needles.get(i) ?? 'straw');
   }
   await shop.store('hay.common');
-  const tab = await shop.open(t, 'data?stream=HAY');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=HAY');
   await tab.submit('Show', { Subject: 'hay.rare', Text: 'NEEDLE' });
   await tab.sees(/ 1 found in 11 messages, up to sequence 10,050 of 10,050 .*a Needle/);
   // As on a slow link, so that there is time to stop it.
@@ -195,7 +195,7 @@ test('a key has its history, is watched, and gets an old value back', async (t) 
     ['mode', markup],
   ] as const)
     await bucket.put(key, value);
-  const tab = await shop.open(t, 'data?stream=KV_flags');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=KV_flags');
   await tab.press('History', tab.row('mode'));
   await tab.sees(/Actions 3 <img[^>]*> \d+ B \S+ 1 slow \d B \S+ Restore Close$/, 'dialog');
   await bucket.delete('mode');
@@ -263,14 +263,14 @@ test('MQTT devices are listed by their client ids, with sessions and retained to
   await tab.press('boiler');
   await tab.sees('QoS house/+/set 1 all/# 1', 'dialog');
   await tab.answer('Close');
-  await tab.go('data?stream=$MQTT_msgs');
+  await tab.go('streams?tab=messages&stream=$MQTT_msgs');
   await tab.turnTo('Consumers');
   await tab.sees(/\w{8}_\w+ ?valve/, '[aria-label="Manage consumers"]');
 });
 
 test('there is a sign while messages load', async (t) => {
   await shop.jsm.streams.add({ name: 'EMPTY' });
-  const tab = await shop.open(t, 'data?stream=EMPTY');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=EMPTY');
   await tab.sees('No messages were found.');
   await tab.page.evaluate('void (WebSocket.prototype.send = () => {})');
   await tab.press('Oldest');

@@ -48,7 +48,7 @@ test('Publish reports what the stream has answered', async (t) => {
 test('an upload shows its progress, and neither Cancel nor a reload leaves chunks for good', async (t) => {
   const store = await new Objm(shop.client).create('large');
   const buffer = Buffer.alloc(8 * 2 ** 20, 'large');
-  const tab = await shop.open(t, 'data?stream=OBJ_large');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=OBJ_large');
   async function begin(): Promise<void> {
     await tab.ask('Upload');
     await tab.chooseFile('large.bin', buffer);
@@ -88,7 +88,7 @@ test('a search keeps its hits, is in the address, and pages backwards by subject
   await shop.jsm.streams.add({ name: 'FIND', subjects: ['find.*'], storage: 'memory' });
   const subjectOf = (seq: number) => (seq <= 100 || seq === 900 ? 'find.early' : 'find.late');
   await shop.storeMany(1000, subjectOf, (seq) => (seq <= 250 && seq % 10 === 0 ? 'Needle' : 'hay'));
-  const tab = await shop.open(t, 'data?stream=FIND');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=FIND');
   await tab.submit('Show', { Text: ' needle ' });
   await lists(tab, range(10, 200, 10));
   await tab.press('Continue search');
@@ -120,7 +120,7 @@ test('a search keeps its hits, is in the address, and pages backwards by subject
 test('the link of a message opens it, or says that it is gone', async (t) => {
   await shop.jsm.streams.add({ name: 'LINKS', subjects: ['links.*'] });
   await shop.storeMany(3, (seq) => `links.${seq}`);
-  const tab = await shop.open(t, 'data?stream=LINKS');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=LINKS');
   await tab.press('links.2');
   const link = await tab.page.getByText('Link to this message').getAttribute('href');
   await tab.go(link!.slice(1));
@@ -143,9 +143,9 @@ test('on a phone, the buttons of keys, objects, messages and consumers are on th
   const tab = await openTab(t, shop.url, { viewport: { width: 375, height: 720 } });
   await tab.logIn('data', 'admin');
   for (const [address, label] of [
-    ['data?stream=KV_phone', 'Keys'],
-    ['data?stream=OBJ_phone', 'Objects'],
-    ['data?stream=PHONE', 'Stored messages'],
+    ['streams?tab=messages&stream=KV_phone', 'Keys'],
+    ['streams?tab=messages&stream=OBJ_phone', 'Objects'],
+    ['streams?tab=messages&stream=PHONE', 'Stored messages'],
     ['streams?stream=PHONE&tab=consumers', 'Manage consumers'],
   ] as const) {
     await tab.go(address);

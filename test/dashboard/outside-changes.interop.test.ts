@@ -24,7 +24,7 @@ async function openFrozen(t: TestContext, address: string, wanted: string | RegE
 
 test('Edit changes only the edited fields of a stream, shows conflicts, and says what it removes', async (t) => {
   await shop.jsm.streams.add({ name: 'EDIT', subjects: ['edit.a'], max_msgs: 10, num_replicas: 3 });
-  const tab = await openFrozen(t, 'data?stream=EDIT', 'Messages 0');
+  const tab = await openFrozen(t, 'streams?tab=messages&stream=EDIT', 'Messages 0');
   await shop.jsm.streams.update('EDIT', { max_msgs: 1000 });
   await tab.ask('Edit');
   assert.equal(await tab.page.getByLabel('Message limit').inputValue(), '1000');
@@ -55,7 +55,7 @@ test('each lower limit says how many messages it removes, and Cancel removes non
     (i) => `limits.${i % 4}`,
     () => 'x'.repeat(62),
   );
-  const tab = await shop.open(t, 'data?stream=LIMITS');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=LIMITS');
   for (const [fields, loss] of [
     [{ 'Limit per subject': '20' }, 20],
     [{ 'Size limit': '7500' }, 25],
@@ -73,7 +73,7 @@ test('each lower limit says how many messages it removes, and Cancel removes non
 
 test('Edit all as JSON keeps what was typed, and the metadata of others', async (t) => {
   await shop.jsm.streams.add({ name: 'JSON', metadata: { team: 'a' } });
-  const tab = await shop.open(t, 'data?stream=JSON');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=JSON');
   await tab.ask('Edit');
   await tab.answer('Edit all as JSON', { 'Keep for': 'long' }, /"long" is not a duration/);
   await tab.submit('Edit all as JSON', { 'Keep for': '', Description: 'typed' });
@@ -89,7 +89,7 @@ test('Edit all as JSON keeps what was typed, and the metadata of others', async 
 
 test('paging, searching, Purge and Delete use the present counts', async (t) => {
   await shop.jsm.streams.add({ name: 'GROWS', subjects: ['grows.*'], num_replicas: 3 });
-  const tab = await openFrozen(t, 'data?stream=GROWS', 'No messages were found.');
+  const tab = await openFrozen(t, 'streams?tab=messages&stream=GROWS', 'No messages were found.');
   await shop.storeMany(500, (i) => `grows.${i % 2}`);
   await tab.press('Newest');
   await tab.sees(/Actions 481 grows.* 500 grows/, list);
@@ -114,7 +114,7 @@ test('a stream that was created again is not taken for the one in the dialog', a
     await shop.store('TWIN', 'only');
   };
   await create();
-  const tab = await shop.open(t, 'data?stream=TWIN');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=TWIN');
   for (const [label, verb, refusal] of [
     ['Publish', 'Publish', /TWIN was deleted and created again/],
     ['Edit', 'Save', /TWIN was deleted and created again/],
@@ -186,7 +186,7 @@ test('a consumer is followed, and its buttons act on its present state', async (
 test('the buttons of a key show its present value, and never replace an unseen one', async (t) => {
   const bucket = await new Kvm(shop.client).create('flags', { history: 64 });
   await bucket.put('mode', 'first');
-  const tab = await openFrozen(t, 'data?stream=KV_flags', 'mode first');
+  const tab = await openFrozen(t, 'streams?tab=messages&stream=KV_flags', 'mode first');
   await bucket.put('mode', 'second');
   await tab.ask('Edit', tab.row('mode'));
   assert.equal(await tab.page.getByLabel('Value').inputValue(), 'second');
@@ -231,7 +231,7 @@ test('the buttons of an object act on its present version', async (t) => {
   const store = await new Objm(shop.client).create('files');
   const put = (text: string, name = 'a.txt') => store.putBlob({ name }, Buffer.from(text));
   await put('old');
-  const tab = await openFrozen(t, 'data?stream=OBJ_files', 'a.txt 3 B');
+  const tab = await openFrozen(t, 'streams?tab=messages&stream=OBJ_files', 'a.txt 3 B');
   await put('newer');
   await tab.ask('Download');
   await tab.sees('It has 5 B', 'dialog');
@@ -271,7 +271,7 @@ test('New stream and New consumer do not replace what was created meanwhile', as
 test('Publish again asks first if the stream no longer takes the subject', async (t) => {
   await shop.jsm.streams.add({ name: 'FORMER', subjects: ['moved'] });
   await shop.store('moved', 'once');
-  const tab = await openFrozen(t, 'data?stream=FORMER', 'once');
+  const tab = await openFrozen(t, 'streams?tab=messages&stream=FORMER', 'once');
   await tab.ask('Publish again');
   await shop.jsm.streams.update('FORMER', { subjects: ['former'] });
   await tab.answer('Publish', {}, /FORMER does not acknowledge .* No stream will/);
@@ -285,7 +285,7 @@ test('Publish again asks first if the stream no longer takes the subject', async
 test('Purge of a subject counts only the messages that it removes', async (t) => {
   await shop.jsm.streams.add({ name: 'PART', subjects: ['part.*'] });
   await shop.storeMany(5, () => 'part.a');
-  const tab = await shop.open(t, 'data?stream=PART');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=PART');
   await tab.ask('Purge');
   await shop.storeMany(6, (n) => (n % 2 ? 'part.a' : 'part.b'));
   await tab.answer('Purge', { 'Only this subject': 'part.b' }, /Nothing was removed/);
@@ -320,11 +320,11 @@ test('the mirror of a bucket lists its keys, and has no button that changes its 
   await origin.put('mode', 'first');
   await kvm.create('copy', { mirror: { name: 'origin' } });
   await until(async () => (await shop.messagesIn('KV_copy')) === 1);
-  const tab = await shop.open(t, 'data?stream=KV_copy');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=KV_copy');
   await tab.sees('mode first', '[aria-label=Keys]');
   assert.doesNotMatch(await tab.text(), /New key|History/);
 
-  await tab.go('data?stream=KV_origin');
+  await tab.go('streams?tab=messages&stream=KV_origin');
   await tab.sees('History');
   await origin.delete('mode');
   await tab.ask('Edit', tab.row('mode'));

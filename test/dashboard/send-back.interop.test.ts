@@ -49,7 +49,7 @@ test('a letter goes back byte for byte, although a subscriber replies first', as
   own.set('Trace', 'grüße');
   const worker = await fail('ORDERS', [payload], { retention: 'workqueue' }, own);
   shop.client.subscribe('ORDERS.job', { callback: (_, msg) => void msg.respond('{"seq":1}') });
-  const tab = await shop.open(t, 'data?stream=DLQ');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=DLQ');
   await tab.sees(`_DLQ.ORDERS.work.ORDERS.job term: ${markup}`);
   await tab.press('Send back');
   await inspect(tab, 'send-back');
@@ -70,7 +70,7 @@ test('a letter stays while its stream refuses it, and is not sent twice if it ca
   await fail('FULL', ['job'], { max_msgs: 1, discard: 'new' });
   shop.client.subscribe('FULL.job', { callback: (_, msg) => void msg.respond('{"seq":1}') });
   const counts = async () => [await shop.messagesIn('FULL'), await shop.messagesIn('DLQ')];
-  const tab = await shop.open(t, 'data?stream=DLQ', 'keeper');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=DLQ', 'keeper');
   await tab.press('Send back');
   await tab.answer('Send back', {}, /FULL refused the message: maximum messages/);
   assert.deepEqual(await counts(), [1, 1]);
@@ -83,7 +83,7 @@ test('a letter stays while its stream refuses it, and is not sent twice if it ca
   assert.deepEqual(await counts(), [2, 1]);
   await tab.answer('Cancel');
   await tab.press('Log out');
-  await tab.logIn('data?stream=DLQ', 'admin');
+  await tab.logIn('streams?tab=messages&stream=DLQ', 'admin');
   await tab.press('Send back');
   await tab.answer('Send back');
   assert.deepEqual(await counts(), [2, 0]);
@@ -100,7 +100,7 @@ test('all go back in their order, but for those that would be lost or lead elsew
   await shop.store('_DLQ.GONE.work.$JS.API.STREAM.DELETE.GONE', '', forged);
   const payloads = [...Array.from({ length: 24 }, (_, i) => `job-${i}`), large];
   const worker = await fail('MANY', payloads);
-  const tab = await shop.open(t, 'data?stream=DLQ');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=DLQ');
   await tab.sees('job-23');
   await inspect(tab, 'dead-letters');
   await tab.press('Send all back');
@@ -116,7 +116,7 @@ test('all go back in their order, but for those that would be lost or lead elsew
 
 test('Send all back counts and sends what the search lists, and no letter that comes later', async (t) => {
   const worker = await fail('SOME', ['job-a', 'wanted-1', 'job-b', 'wanted-2', 'job-c']);
-  const tab = await shop.open(t, 'data?stream=DLQ');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=DLQ');
   await tab.press('_DLQ.SOME.work.SOME.job');
   await tab.sees('Send back', 'dialog');
   assert.doesNotMatch(await tab.text('#app'), /Publish again/);
@@ -141,7 +141,7 @@ test('letters that fail again at once are sent back only once', async (t) => {
   );
   const consuming = await worker.consume({ callback: (msg) => msg.term() });
   t.after(() => consuming.close());
-  const tab = await shop.open(t, 'data?stream=DLQ');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=DLQ');
   await tab.press('Send all back');
   await tab.press('Send back', tab.page.locator('dialog'));
   // Each letter takes four requests from the browser, so each has its own time limit.
@@ -165,7 +165,7 @@ test('a letter that has taken the sequence of the one on the page is not removed
     await fail(name, ['job']);
   };
   await remake('EARLIER');
-  const tab = await shop.open(t, 'data?stream=DLQ');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=DLQ');
   await tab.press('Send back');
   await remake('LATER');
   await tab.answer('Send back', {}, /no longer stored/);
@@ -183,7 +183,7 @@ test('a letter from a bucket undoes no later change of its key', async (t) => {
     (await worker.next())!.term();
   }
   await until(async () => (await shop.messagesIn('DLQ')) === 3);
-  const tab = await shop.open(t, 'data?stream=DLQ');
+  const tab = await shop.open(t, 'streams?tab=messages&stream=DLQ');
   await tab.ask('Send all back');
   await bucket.put('changed', 'new');
   await shop.jsm.streams.purge('KV_prices', { filter: '$KV.prices.purged' });

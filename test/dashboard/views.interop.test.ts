@@ -39,7 +39,7 @@ const views: [string, string, RegExp][] = [
   ['stream', 'streams?account=SHOP&stream=PAYMENTS', /Storage memory .* of 64 MiB .* Stored\/s/],
   ['stream-consumers', 'streams?account=SHOP&stream=PAYMENTS&tab=consumers', /ledger PAYMENTS/],
   ['single', 'servers', /no routes, gateways or leaf nodes/],
-  ['login', 'data?stream=ORDERS', /Log in with/],
+  ['login', 'streams?tab=messages&stream=ORDERS', /Log in with/],
 ];
 
 const screens = {
@@ -64,7 +64,7 @@ for (const [screen, options] of Object.entries(screens)) {
       await tab.go(address);
       await look(name, wanted);
     }
-    await tab.logIn('data?stream=ORDERS', 'admin');
+    await tab.logIn('streams?tab=messages&stream=ORDERS', 'admin');
     await look('data', /Stream ORDERS .*"currency":"EUR"/);
     await tab.turnTo('Consumers');
     await look('manage', /invoices ORDERS .* Manage consumers .* invoices/);
@@ -132,7 +132,7 @@ test('one page has all of a stream, and its plots begin before it was opened', a
   await tab.audit();
   await tab.turnTo('Messages');
   await tab.sees('Stored messages');
-  await tab.go('data?stream=ORDERS&seq=3');
+  await tab.go('streams?tab=messages&stream=ORDERS&seq=3');
   await tab.sees(/Stream ORDERS .* Summary Messages Consumers Configuration .* Actions 3 orders/);
   await tab.sees(/^Streams$/, 'header [aria-current]');
   await streams.delete('RETURNS');

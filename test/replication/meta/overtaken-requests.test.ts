@@ -35,3 +35,30 @@ for (const [before, request, body, overtaker] of cases)
       await client.tryApi('STREAM.DELETE.S');
     }
   });
+
+for (const [kind, name, body] of [
+  ['STREAM', 'S', stream(3)],
+  ['CONSUMER', 'S.C', consumer],
+] as const)
+  test(`${kind}.CREATE that changes nothing, and waits for a silent leader, does not undo a later delete`, async () => {
+    const cluster = await SimJsCluster.start();
+    await cluster.client().api('STREAM.CREATE.S', stream(3));
+    await cluster.client().api('CONSUMER.CREATE.S.C', consumer);
+    await cluster.sleep(1000);
+    const silent = cluster.node(
+      (await cluster.client().api(`${kind}.INFO.${name}`)).cluster.leader,
+    );
+    if ((await cluster.metaLeader()) === silent)
+      await cluster.client(silent, 'SYS').api('META.LEADER.STEPDOWN');
+    await cluster.sleep(1000);
+    const client = cluster.client(await cluster.metaLeader());
+    silent.pause();
+    const creating = client.tryApi(`${kind}.CREATE.${name}`, body);
+    await cluster.sleep(50);
+    const deleting = client.tryApi(`${kind}.DELETE.${name}`);
+    await cluster.sleep(500);
+    silent.resume();
+    assert.equal((await deleting)?.success, true);
+    assert.equal((await creating)?.error?.code, 503);
+    assert.equal((await client.tryApi(`${kind}.INFO.${name}`))?.error?.code, 404);
+  });

@@ -19,7 +19,7 @@ import { regroupConsumer } from '../peers/regroup.ts';
 import { checkAddedFeatures } from '../place/needed-features.ts';
 import { placeConsumer } from '../place/place-group.ts';
 import { assignedStream } from './assign-streams.ts';
-import { asLeader, isSettled, unchangedResponse } from './unchanged.ts';
+import { confirmUnchanged, isSettled } from './unchanged.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -58,10 +58,7 @@ export function proposeConsumer(
     isSettled(cluster, known) &&
     sameConsumerConfig(config, known.config)
   ) {
-    return unchangedResponse(cluster, known).then(
-      (response) =>
-        response ?? asLeader(cluster, () => proposeConsumer(cluster, call, request, false)),
-    );
+    return confirmUnchanged(cluster, known, () => proposeConsumer(cluster, call, request, false));
   }
   const group = known
     ? regroupConsumer(peers.planner, stream, known, config)

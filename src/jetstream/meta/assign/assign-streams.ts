@@ -31,7 +31,7 @@ import {
   checkClusterOffloads,
   whyNotWhole,
 } from './offload-checks.ts';
-import { asLeader, isSettled, unchangedResponse } from './unchanged.ts';
+import { asLeader, confirmUnchanged, isSettled } from './unchanged.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -63,10 +63,7 @@ export function proposeStream(
       throw apiError('JSStreamNameExist');
     checkChangeable(cluster, known);
     if (maySkip && isSettled(cluster, known)) {
-      return unchangedResponse(cluster, known).then(
-        (response) =>
-          response ?? asLeader(cluster, () => proposeStream(cluster, call, request, false)),
-      );
+      return confirmUnchanged(cluster, known, () => proposeStream(cluster, call, request, false));
     }
   }
   const assignment = known

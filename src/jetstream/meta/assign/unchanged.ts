@@ -10,9 +10,10 @@ import { parseRfc3339 } from '../../../base/rfc3339.ts';
 import type { ApiResponse } from '../../api/api-call.ts';
 import { reported } from '../../config/asset-metadata.ts';
 import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
+import { apiError } from '../../errors/error-table.ts';
 import { LeftToSuccessor } from '../../errors/leadership-lost.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import type { Assignment } from '../group/assignment.ts';
+import { type Assignment, accountOf } from '../group/assignment.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'meta' | 'infos'>;
 
@@ -32,8 +33,26 @@ export function isSettled({ meta, js }: ClusterView, known: Assignment): boolean
   return meta.isApplied(known) && known.group.desired === undefined && ageNs > settledAfterNs;
 }
 
-/** Undefined: its leader does not answer, has something else, or cannot confirm it yet. Then it is to be assigned again. */
-export async function unchangedResponse(
+/**
+ * Responds with the leader's info, or else calls `assignAgain`. A request that came later may have changed or deleted it during the wait.
+ * To assign it again would undo that, so the earlier request fails.
+ */
+export async function confirmUnchanged<Result>(
+  cluster: ClusterView,
+  known: Assignment,
+  assignAgain: () => Result,
+): Promise<ApiResponse | Result> {
+  const response = await unchangedResponse(cluster, known);
+  if (response !== undefined) return response;
+  const consumer = known.kind === 'consumer' ? known.name : undefined;
+  const now = cluster.meta.proposed.find(accountOf(known), known.stream, consumer);
+  if (now?.created !== known.created || goJson(now.config) !== goJson(known.config))
+    throw apiError('JSClusterNotAvail');
+  return asLeader(cluster, assignAgain);
+}
+
+/** Undefined: its leader does not answer, has something else, or cannot confirm it yet. */
+async function unchangedResponse(
   { infos }: ClusterView,
   known: Assignment,
 ): Promise<ApiResponse | undefined> {

@@ -5,6 +5,7 @@
  *
  * Rounds are short, because a later change of a consumer would sweep away what an earlier fault has left.
  */
+import { holdLimits } from '../../../src/cluster/holds/hold.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { JsClient } from '../../replication/harness/js-client.ts';
@@ -37,6 +38,7 @@ class InterestSimulation {
   private readonly story: string[] = [];
   private readonly clients = new Map<string, JsClient>();
   private updates = 0;
+  private unanswered = 0;
 
   constructor(cluster: SimJsCluster, random: SimRandom) {
     this.cluster = cluster;
@@ -147,6 +149,7 @@ class InterestSimulation {
     const isConfirmed = isGone || (response !== undefined && response.error === undefined);
     if (isConfirmed) consumer.onConfirmed();
     else consumer.hasOpenRequest = true;
+    if (response === undefined) this.unanswered++;
     this.tell(`${name} is to have ${asked?.join(' ') ?? 'ended'}: ${isConfirmed ? 'yes' : 'open'}`);
     return isConfirmed;
   }
@@ -202,8 +205,11 @@ class InterestSimulation {
     this.heal();
     await cluster.sleep(3000);
     await cluster.metaLeader();
+    const { unanswered } = this;
     for (const consumer of model.consumers)
       await cluster.until(consumer.name, () => consumer.isConfirmed || this.request(consumer));
+    // These clients give up sooner than a hold, so such a request may still wait on its server.
+    if (this.unanswered > unanswered) await cluster.sleep(holdLimits.ms);
     model.onSettled();
   }
 

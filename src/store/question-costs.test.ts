@@ -61,10 +61,12 @@ async function fill({ store, until }: Rig, keys: number, rounds: number): Promis
 
 test('a message that pushes out the oldest of hundreds of its subject reads nothing', async () => {
   const rig = await openRig('file', { ...plainConfig, maxMsgsPerSubject: 300 });
+  // It stays the first message. The time of a new first one would have to be read.
+  rig.store.stage(msg('kv.first', 'value'));
   await fill(rig, 200, 300);
   const reads = rig.reads();
   await fill(rig, 200, 20);
-  assert.equal(rig.store.state().msgs, 200 * 300);
+  assert.equal(rig.store.state().msgs, 1 + 200 * 300);
   assert.equal(rig.reads(), reads);
 });
 

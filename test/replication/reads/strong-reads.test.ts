@@ -153,7 +153,8 @@ test('reads share rounds; too many, and those of a leader that steps down, are r
   await read(readsWaitingMax + 5);
   assert.equal(responses.length, 5);
   void raftGroupOf(streamOn(leader)).stepDown();
-  await cluster.sleep(700);
+  // A leader needs over a second to tell silent servers from slow ones. The reads would end by themselves only after two.
+  await cluster.sleep(1100);
   assert.equal(
     responses.filter(({ header }) => header.includes(' 503 ')).length,
     readsWaitingMax + 5,

@@ -330,10 +330,10 @@ test('a source knows where it was, also when that could not be written at its en
     await world.js.committer.settled();
     await world.crash();
     const { durable } = world.account.streams.get('W')!.sources.positions;
-    // The position, and the time of its message.
+    // The start of the source, its position, and the time of its message.
     assert.deepEqual(
       [...durable.values()].map(({ sequence }) => sequence),
-      [3, 3],
+      [0, 3, 3],
     );
   }));
 

@@ -52,10 +52,14 @@ export async function readIndex(
   loader: Loader,
   gone: GoneMessages,
 ): Promise<boolean> {
-  const file = await readIfThere(core.parts.disk, pathBesideBlocks(core, storeNames.index));
-  if (file === undefined) return false;
   try {
-    return await new IndexReader(core, keys, loader, file).read(gone);
+    const beside = await readIfThere(core.parts.disk, pathBesideBlocks(core, companionName));
+    const companion = await inTurns(core.turns, companionContent(core.parts.name, beside));
+    // The sums hold also without an index.
+    core.savedSums = companion && decodeSums(companion);
+    const file = await readIfThere(core.parts.disk, pathBesideBlocks(core, storeNames.index));
+    if (file === undefined) return false;
+    return await new IndexReader(core, keys, loader, file, companion).read(gone);
   } catch (error) {
     core.reset();
     if (error instanceof StoreFormatError) return false;
@@ -72,22 +76,22 @@ class IndexReader {
   private entries = new Uint32Array(0);
   private count = 0;
   /** The content of `tnatsd.db`. */
-  private companion: Buffer | undefined = undefined;
+  private readonly companion: Buffer | undefined;
   private missing: readonly IndexBlock[] = [];
   private present: readonly IndexBlock[] = [];
   /** Blocks that are on disk but not in the index. */
   private unknown: readonly number[] = [];
 
-  constructor(core: StoreCore, keys: StoreKeys, loader: Loader, file: Buffer) {
+  constructor(core: StoreCore, keys: StoreKeys, loader: Loader, file: Buffer, companion?: Buffer) {
     this.core = core;
     this.keys = keys;
     this.loader = loader;
     this.file = file;
+    this.companion = companion;
   }
 
   async read(gone: GoneMessages): Promise<boolean> {
     const { core, keys } = this;
-    await this.loadCompanion();
     const key = HighwayKey.from(core.parts.name);
     const sealed = await inTurns(core.turns, checkedContent(key, this.file));
     if (sealed === undefined || this.file.length < indexDbBytesMin) return false;
@@ -252,13 +256,6 @@ class IndexReader {
     core.lastSequence = db.lastSequence;
     core.lastHi = db.lastTimeHi;
     core.lastLo = db.lastTimeLo;
-  }
-
-  private async loadCompanion(): Promise<void> {
-    const { core } = this;
-    const bytes = await readIfThere(core.parts.disk, pathBesideBlocks(core, companionName));
-    this.companion = await inTurns(core.turns, companionContent(core.parts.name, bytes));
-    core.savedSums = this.companion && decodeSums(this.companion);
   }
 
   private async readCompanion(db: IndexDb): Promise<Companion | undefined> {

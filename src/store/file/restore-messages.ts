@@ -1,6 +1,7 @@
 /**
  * Puts messages back into the blocks of a closed store, which has lost them by damage. Only the blocks that get some are
- * written, each all or nothing. The index goes first, so that the store is found anew from its blocks.
+ * written, each all or nothing. The index goes first, so that the store is found anew from its blocks. `tnatsd.db` stays,
+ * because only its sums show a wrong length in a record (length-sums.ts).
  */
 
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
@@ -11,7 +12,6 @@ import { isCompressedBlock } from '../format/block-compression.ts';
 import { blockFileName, blockKeyFileName, storeNames } from '../format/meta-files.ts';
 import { decodeBlockFile, encodeBlockFile } from './block-file.ts';
 import { GoneMessages, goneName } from './gone-file.ts';
-import { companionName } from './index-companion.ts';
 import { findRecord } from './loader.ts';
 import {
   encodeRecord,
@@ -46,10 +46,8 @@ export async function restoreMessages(
 ): Promise<void> {
   const { disk, committer } = parts;
   const folder = `${parts.directory}/${storeNames.messages}`;
-  const indexes = [storeNames.index, companionName];
-  const paths = indexes.map((name) => `${parts.path}/${storeNames.messages}/${name}`);
-  await committer.remove(paths, async () => {
-    for (const name of indexes) await removeIfThere(disk, `${folder}/${name}`);
+  await committer.remove([`${parts.path}/${storeNames.messages}/${storeNames.index}`], async () => {
+    await removeIfThere(disk, `${folder}/${storeNames.index}`);
     await disk.syncDirectory(folder);
   });
   const gone = await GoneMessages.read(parts);

@@ -23,7 +23,7 @@ function flipLength({ disk }: SimJsNode, file: RegExp, field: 'subject' | 'heade
 }
 
 for (const field of ['subject', 'header'] as const) {
-  test(`the comparison of replicas repairs a wrong length of a ${field}`, async () => {
+  test(`a replica repairs a wrong length of a ${field}`, async () => {
     const { cluster, node, before } = await start(
       field === 'header' ? { Key: 'value' } : undefined,
     );
@@ -31,6 +31,11 @@ for (const field of ['subject', 'header'] as const) {
     flipLength(node, damageable.block, field);
     await node.start();
     await cluster.until('the repair', () => node.log.some((line) => line.includes('was repaired')));
+    assert.deepEqual(await messagesOf(await lead(cluster, 'S', node), 'S'), before);
+    await cluster.sleep(30_000);
+    assert.equal(node.log.filter((line) => line.includes('was repaired')).length, 1);
+    await node.kill();
+    await node.start();
     assert.deepEqual(await messagesOf(await lead(cluster, 'S', node), 'S'), before);
   });
 }

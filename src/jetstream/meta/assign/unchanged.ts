@@ -7,7 +7,7 @@ import { goJson } from '../../../base/go-json.ts';
 import { GoDecodeError } from '../../../base/go-json-decode.ts';
 import { rawMembers } from '../../../base/go-struct-decode.ts';
 import { parseRfc3339 } from '../../../base/rfc3339.ts';
-import type { ApiResponse } from '../../api/api-call.ts';
+import type { ApiResponse, Handled } from '../../api/api-call.ts';
 import { reported } from '../../config/asset-metadata.ts';
 import { consumerConfigOf, streamConfigOf } from '../../config/decode-config.ts';
 import { apiError } from '../../errors/error-table.ts';
@@ -37,11 +37,11 @@ export function isSettled({ meta, js }: ClusterView, known: Assignment): boolean
  * Responds with the leader's info, or else calls `assignAgain`. A request that came later may have changed or deleted it during the wait.
  * To assign it again would undo that, so the earlier request fails.
  */
-export async function confirmUnchanged<Result>(
+export async function confirmUnchanged(
   cluster: ClusterView,
   known: Assignment,
-  assignAgain: () => Result,
-): Promise<ApiResponse | Result> {
+  assignAgain: () => Handled,
+): Promise<ApiResponse | undefined> {
   const response = await unchangedResponse(cluster, known);
   if (response !== undefined) return response;
   const consumer = known.kind === 'consumer' ? known.name : undefined;

@@ -92,7 +92,12 @@ export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
   // The cluster suite is one file, in which a step must not wait for the processor.
   // The large cluster of the dashboard takes both cores, and checks by the clock how soon a lost server is shown.
   // Installing from git is one command with a minute of processor time, which exceeds its time limit beside twenty other processes.
-  const alone = ['dashboard/large-cluster.interop.test.ts', 'embed/git-package.interop.test.ts'];
+  // The pairs of operations keep five servers busy, under applications that wait only four seconds.
+  const alone = [
+    'leaders/process-pairs.test.ts',
+    'dashboard/large-cluster.interop.test.ts',
+    'embed/git-package.interop.test.ts',
+  ];
   const isAlone = suite === 'cluster' || alone.some((end) => name.endsWith(end));
   return { isAlone, msMax: isLong ? 4_800_000 : 600_000 };
 }

@@ -1,6 +1,7 @@
 // The test files that `npm test` leaves out because they take two seconds of processor time or more, or wait for long. The longest are first.
 // Each entry is the end of the path of exactly one file; otherwise no test runs.
 export const slowTests = [
+  'leaders/process-pairs.test.ts',
   'replication/moves/crash-while-moving.test.ts',
   'replication/moves/crash-while-scaling.test.ts',
   'conformance/replay-rest.test.ts',

@@ -6,7 +6,10 @@ import { freePort } from '../free-port.ts';
 import { startNode, until } from './leaf-servers.ts';
 
 /** Passes everything on after `delayMs`, which may change. */
-async function slowWay(t: TestContext, target: number): Promise<{ port: number; delayMs: number }> {
+export async function slowWay(
+  t: TestContext,
+  target: number,
+): Promise<{ port: number; delayMs: number }> {
   const way = { port: 0, delayMs: 0 };
   const server = createServer({ noDelay: true }, (near) => {
     const far = connect({ port: target, host: '127.0.0.1', noDelay: true });

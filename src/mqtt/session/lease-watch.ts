@@ -10,6 +10,7 @@
 import { countOf, listOf, objectOf } from '../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { RecentMap } from '../../base/recent-map.ts';
+import { majorityOf } from '../../jetstream/meta/majority.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { within } from '../../platform/waits.ts';
@@ -34,7 +35,7 @@ function hasMajority(cluster: unknown): boolean {
   const { leader, replicas } = objectOf(cluster);
   const silences = listOf(replicas).map((one) => countOf(objectOf(one).active));
   const heard = silences.filter((ns) => ns > 0 && ns <= contactNs);
-  return Boolean(leader) && 2 * (1 + heard.length) > 1 + silences.length;
+  return Boolean(leader) && 1 + heard.length >= majorityOf(1 + silences.length);
 }
 
 export class LeaseWatch {

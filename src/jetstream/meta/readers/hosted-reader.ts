@@ -1,6 +1,5 @@
 /** A reader that runs on this server: its consumer, and what the other servers are told of it. */
 import { omitEmpty } from '../../../base/omit-empty.ts';
-import { wireSubject } from '../../../subject/tokens.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
 import { hasClient } from '../../consumer/has-client.ts';
@@ -11,6 +10,7 @@ import { rebuildSkipList } from '../../replication/consumer/resume-skip-list.ts'
 import type { ClusterContext } from '../cluster-context.ts';
 import { anyEpoch, type ReaderDirectory } from './reader-directory.ts';
 import {
+  inboxesOf,
   isNewer,
   type Phase,
   type Position,
@@ -197,9 +197,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   /** Whether its client listens on one of these subjects. */
   deliversTo(subjects: ReadonlySet<string>): boolean {
-    const { deliver_subject } = this.consumer.config;
-    if (deliver_subject) return subjects.has(wireSubject(deliver_subject));
-    return this.pulls.some(([reply]) => subjects.has(reply));
+    return inboxesOf(this.consumer.config, this.pulls).some((inbox) => subjects.has(inbox));
   }
 
   hold(): void {

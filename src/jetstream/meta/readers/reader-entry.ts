@@ -3,6 +3,7 @@ import { countOf, listOf, textOf } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import { decodeLeniently } from '../../../base/go-struct-decode.ts';
 import type { PeerId } from '../../../raft/words.ts';
+import { wireSubject } from '../../../subject/tokens.ts';
 import { consumerConfigShape } from '../../config/config-shapes.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { consumerConfigOf } from '../../config/decode-config.ts';
@@ -17,6 +18,11 @@ export type Phase = (typeof phases)[number];
 
 /** The reply subject of a client's pull requests, and the most messages and bytes that it has asked for at once. */
 export type Pull = readonly [reply: string, messages: number, bytes: number];
+
+/** The subjects on which the client of a reader listens. */
+export function inboxesOf({ deliver_subject }: ConsumerConfig, pulls: readonly Pull[]): string[] {
+  return deliver_subject ? [wireSubject(deliver_subject)] : pulls.map(([reply]) => reply);
+}
 
 export interface Position {
   readonly phase: Phase;

@@ -6,13 +6,12 @@
 import { closeReasons } from '../../../connection/close-reason.ts';
 import type { Connection } from '../../../connection/connection.ts';
 import { connectionKinds } from '../../../connection/kinds.ts';
-import { wireSubject } from '../../../subject/tokens.ts';
 import { allowsStaleReads } from '../../config/feature-keys.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { accountOf } from '../group/assignment.ts';
 import { cutOffError } from '../status/cut-off.ts';
 import type { ReaderDirectory } from './reader-directory.ts';
-import type { ReaderEntry } from './reader-entry.ts';
+import { inboxesOf } from './reader-entry.ts';
 
 export class StrandedClients {
   private readonly cluster: ClusterContext;
@@ -44,17 +43,15 @@ export class StrandedClients {
       // A stream whose only replica is here goes on.
       if (assignment.group.peers.length === 1 && assets.of(assignment) !== undefined) continue;
       const sublist = js.account(accountOf(assignment))?.account.sublist;
-      for (const inbox of [...entries.values()].flatMap(inboxesOf)) {
+      const inboxes = [...entries.values()].flatMap(({ definition, position }) =>
+        inboxesOf(definition.config, position.pulls),
+      );
+      for (const inbox of inboxes) {
         const owners = sublist?.matchString(inbox).plain.subs.map(({ owner }) => owner) ?? [];
         yield* (owners as Connection[]).filter(canGoElsewhere);
       }
     }
   }
-}
-
-function inboxesOf({ definition, position }: ReaderEntry): string[] {
-  const { deliver_subject } = definition.config;
-  return deliver_subject ? [wireSubject(deliver_subject)] : position.pulls.map(([reply]) => reply);
 }
 
 function canGoElsewhere({ kind, transport }: Connection): boolean {

@@ -1,4 +1,5 @@
 /** One pull from a consumer. */
+import { holdLimits } from '../cluster/holds/hold.ts';
 import type { Call } from './call.ts';
 import { HttpError, noResponders } from './http-error.ts';
 import type { Inbox } from './inbox.ts';
@@ -24,8 +25,8 @@ export interface Pull {
   readonly waitedMs?: number;
 }
 
-/** How much later than a pull's expiry JetStream's notice of it may arrive. */
-const graceMs = 2000;
+/** How much later than a pull's expiry JetStream's notice of it may arrive. The pull itself may have waited for a new leader. */
+const graceMs = holdLimits.ms + 1000;
 const loadingMsMax = 30_000;
 
 /** Calls `onMessage` for each message as it arrives. Resolves when the batch is complete or has expired. */

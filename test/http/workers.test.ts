@@ -41,6 +41,17 @@ test(
   },
 );
 
+test('a pull outlasts the wait for a new leader', async (t) => {
+  const { node, api } = await startApi(t, jetStream);
+  const consumer = await nats(t, node.port);
+  consumer.subscribe('$JS.API.CONSUMER.MSG.NEXT.S.C', {
+    callback: (_, pull) => void setTimeout(() => pull.respond('job'), 3000),
+  });
+  await consumer.flush();
+  const jobs = await api.json<JsonMessage[]>('POST /js/streams/S/consumers/C/next?timeout=100');
+  assert.deepEqual(jobs.map(textOf), ['job']);
+});
+
 test('max_ack_pending does not hold back the messages of a pull', brief, async (t) => {
   const { add, next } = await startQueue(t, { max_ack_pending: 2 });
   await add('abc');

@@ -302,6 +302,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['[Watchers and ordered consumers](WATCHERS.md) have no', 'test/replication/reads/readers.test.ts', 'a thousand readers add no meta entry and no file'],
   ['When the client of a watch or', 'test/jetstream/returning-clients.test.ts', 'a ${mode} reader with ${replicas} replicas gets the last change that was lost with a connection that ${how}'],
   ['Ephemeral consumers without acknowledgements have', 'test/replication/reads/readers.test.ts', 'the default limit of consumers does not count readers, unless somebody has set it'],
+  ['A pull of an ordered consumer with heartbeats', 'test/jetstream/returning-clients.test.ts', 'an ordered consumer that has lost count and asks for no message gets the usual batch'],
   ['Another replica continues a watcher', 'test/replication/reads/readers.test.ts', 'a ${mode} reader goes on within a second after a ${how} of its server'],
   ['An ephemeral consumer with one replica', 'test/replication/reads/readers.test.ts', 'an ephemeral consumer with acknowledgements is not found after a crash, and a durable one is kept'],
   ['A list of keys has those', 'test/jetstream/first-values.test.ts', 'a list has a key whose whole history is overwritten before its turn'],

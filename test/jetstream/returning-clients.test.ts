@@ -49,6 +49,18 @@ test('a pull request is ended if its client subscribes again and does not repeat
   assert.match(got[1]!.header, /408 Request Timeout\r\nNats-Pending-Messages: 10\r/);
 });
 
+test('an ordered consumer that has lost count and asks for no message gets the usual batch', async () => {
+  const { cluster, client } = await start(3);
+  for (let i = 0; i < 120; i++) await client.store('S.a');
+  const config = { name: 'R_2', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
+  await addConsumer(client, 'S', config);
+  const got = client.collect('inbox');
+  const pull = { batch: 0, max_bytes: 0, idle_heartbeat: 15e9, expires: 30e9 };
+  client.publish('$JS.API.CONSUMER.MSG.NEXT.S.R_2', pull, {}, 'inbox');
+  await cluster.sleep(1000);
+  assert.equal(got.length, 100);
+});
+
 test('a consumer that is not ordered repeats nothing for a client that comes back', async () => {
   const { cluster, client } = await start(1);
   const unsubscribe = client.subscribe('plain', () => {});

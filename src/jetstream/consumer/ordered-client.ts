@@ -18,13 +18,23 @@ import { lastMatch } from './state/start-position.ts';
 type ConsumerView = PacedConsumer &
   Pick<
     ConsumerContext,
-    'host' | 'account' | 'settings' | 'state' | 'count' | 'replica' | 'changed' | 'complain'
+    | 'host'
+    | 'account'
+    | 'config'
+    | 'settings'
+    | 'state'
+    | 'count'
+    | 'replica'
+    | 'changed'
+    | 'complain'
   >;
 
 /** More than a client can be ahead by messages that were removed since. */
 const sequenceGap = 1_000_000;
 /** How long a client that has subscribed again may take to pull again by itself. */
 const pullAgainMs = 1000;
+/** What JavaScript's `consume()` asks for by default. */
+const usualBatch = 100;
 
 /**
  * Whether it is configured as the official clients configure a watch or an ordered consumer. Those discard a message whose consumer
@@ -73,7 +83,12 @@ export class OrderedClient {
     account.interest.watch(inbox, this.onInterest);
   }
 
-  onRequest({ reply, left, bytesLeft }: WaitingRequest): void {
+  onRequest(request: WaitingRequest): void {
+    // JavaScript's `consume()` asks its new consumer for no message if it has pulled from the old one while it started again.
+    // It pulls again only when a quarter of what it believes to have requested has arrived.
+    if (request.left === 0 && request.heartbeatMs > 0)
+      request.left = Math.min(usualBatch, this.consumer.config.max_batch || usualBatch);
+    const { reply, left, bytesLeft } = request;
     if (reply !== this.inbox) this.listenAt(reply);
     const { messages, bytes } = this.asked;
     if (left > messages || bytesLeft > bytes)

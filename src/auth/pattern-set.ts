@@ -5,6 +5,7 @@
  * A subject being looked up may have wildcards itself (a subscription's). As a filter, `foo.>` is
  * covered by `foo.>` and `>`; as the subject of a message, where `>` is an ordinary token, also by `foo.*`.
  */
+import { BytePatterns } from '../subject/byte-patterns.ts';
 import { isSubsetMatch } from '../subject/match.ts';
 import { hasWildcard, splitTokens } from '../subject/tokens.ts';
 
@@ -20,6 +21,8 @@ export interface PatternMatch {
   /** The queues of the patterns that matched and have one. */
   queues: string[];
 }
+
+const dot = 0x2e;
 
 class PatternNode {
   readonly next = new Map<string, PatternNode>();
@@ -41,6 +44,7 @@ class PatternNode {
 export class PatternSet {
   readonly patterns: readonly Pattern[];
   private readonly root = new PatternNode();
+  private bytes: BytePatterns | undefined = undefined;
 
   /** Patterns must be valid subjects. */
   constructor(patterns: readonly Pattern[]) {
@@ -60,11 +64,29 @@ export class PatternSet {
     return match;
   }
 
+  /** Hot: `match(subject).plain` for the subject in `buffer[start, end)`. Only the first call allocates. */
+  matchesBytes(buffer: Uint8Array, start: number, end: number): boolean {
+    this.bytes ??= new BytePatterns(
+      this.patterns.flatMap(({ subject, queue }) => (queue === '' ? subject : [])),
+    );
+    return this.bytes.matches(buffer, start, end) && !hasEmptyToken(buffer, start, end);
+  }
+
   /** Does a pattern cover the subject, be it for everyone or for this queue? */
   covers(subject: string, queue: string, isFilter = false): boolean {
     const { plain, queues } = this.match(subject, isFilter);
     return plain || (queue !== '' && queueMatches(queue, queues));
   }
+}
+
+function hasEmptyToken(buffer: Uint8Array, start: number, end: number): boolean {
+  let previous = dot;
+  for (let at = start; at < end; at++) {
+    const byte = buffer[at]!;
+    if (byte === dot && previous === dot) return true;
+    previous = byte;
+  }
+  return previous === dot;
 }
 
 function walk(

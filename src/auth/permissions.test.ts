@@ -182,13 +182,39 @@ test('entries are subjects with an optional queue, in wire form', () => {
   assert.throws(() => build({ subscribe: { deny: ['a..b'] } }), InvalidPermission);
 });
 
+test('the bytes of a subject get the same verdict as its text, also with empty tokens and wildcards', () => {
+  const joined = (...words: string[]) =>
+    fc.array(fc.constantFrom(...words), { minLength: 1, maxLength: 4 }).map((all) => all.join('.'));
+  const entry = fc
+    .tuple(joined('a', 'ab', 'abc', 'b', '*a', '*'), fc.constantFrom('', '.>'))
+    .map((two) => two.join(''));
+  const list = fc.array(fc.oneof({ arbitrary: entry, weight: 30 }, fc.constant('>')));
+  const subjects = fc.array(joined('a', 'ab', 'abc', 'abd', 'b', '*a', '*', '>', ''), {
+    minLength: 50,
+  });
+  fc.assert(
+    fc.property(list, list, subjects, (allow, deny, all) => {
+      const permissions = build({ publish: { allow, deny } });
+      for (const subject of all) {
+        const verdict = permissions.canPublishBytes(
+          Buffer.from(`.${subject}a`),
+          1,
+          1 + subject.length,
+        );
+        assert.equal(verdict, permissions.canPublish(subject), subject);
+      }
+    }),
+    { numRuns: 300 },
+  );
+});
+
 test('many subjects in a small cache never give a wrong verdict', () => {
-  const permissions = build({ publish: { allow: ['even.*'] } });
+  const filter = build({ subscribe: { deny: ['even.*'] } }).denyFilterFor('>')!;
   for (let round = 0; round < 2; round++) {
     for (let i = 0; i < 5000; i++) {
       const subject = `${i % 2 ? 'odd' : 'even'}.${i}${'x'.repeat(i % 200)}`;
       const buf = Buffer.from(subject);
-      assert.equal(permissions.canPublishBytes(buf, 0, buf.length), i % 2 === 0, subject);
+      assert.equal(filter.deniesBytes(buf, 0, buf.length), i % 2 === 0, subject);
     }
   }
 });

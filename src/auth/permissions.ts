@@ -75,7 +75,7 @@ export function parseSubjectQueue(entry: string): Pattern {
   return { subject, queue };
 }
 
-const publishSlots = 256;
+const dollar = 0x24;
 const filterSlots = 64;
 /** Filters kept for reuse; they differ by queue name, which the client chooses. */
 const filtersMax = 64;
@@ -102,7 +102,6 @@ export class PermissionSet {
   private readonly publishDeny: PatternSet | undefined;
   private readonly subscribeAllow: PatternSet | undefined;
   private readonly subscribeDeny: PatternSet | undefined;
-  private publishCache: VerdictCache | undefined;
   private readonly filters = new Map<string, DeliveryFilter>();
 
   /** `userName` fills `{{name()}}` for a user with rights. Throws InvalidPermission. */
@@ -120,7 +119,6 @@ export class PermissionSet {
     this.publishDeny = publishPatterns(nonEmpty(publish?.deny));
     this.subscribeAllow = patterns(nonEmpty(subscribe?.allow) ?? (rights && []));
     this.subscribeDeny = patterns(nonEmpty(subscribe?.deny));
-    this.publishCache = undefined;
   }
 
   /** It has rights or denials, which also apply to stored data. */
@@ -139,15 +137,13 @@ export class PermissionSet {
     return this.publishDeny?.match(subject).plain === true;
   }
 
-  /** `canPublish` of the subject in `buf[start, end)`; allocates nothing for a subject seen lately. */
+  /** Hot: `canPublish` of the subject in `buf[start, end)`, without making a string of it. */
   canPublishBytes(buf: Uint8Array, start: number, end: number): boolean {
-    if (this.publishAllow === undefined && this.publishDeny === undefined) return true;
-    this.publishCache ??= new VerdictCache(publishSlots);
-    const known = this.publishCache.get(buf, start, end);
-    if (known >= 0) return known === 1;
-    const allowed = this.canPublish(textOf(buf, start, end));
-    this.publishCache.set(buf, start, end, allowed);
-    return allowed;
+    const { rights, publishAllow, publishDeny } = this;
+    if (rights !== undefined && buf[start] === dollar)
+      return this.canPublish(textOf(buf, start, end));
+    if (publishAllow !== undefined && !publishAllow.matchesBytes(buf, start, end)) return false;
+    return publishDeny === undefined || !publishDeny.matchesBytes(buf, start, end);
   }
 
   /** `queue` is empty for a plain subscription. */

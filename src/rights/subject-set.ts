@@ -1,8 +1,8 @@
 /**
  * Hot: subjects with wildcards, each with the rule that it comes from. `matchesBytes` runs for each delivery to a user with denials
- * or rights, and allocates nothing. It compares bytes, because subjects that never repeat would defeat a cache.
+ * or rights, and allocates nothing.
  */
-import { VerdictCache } from '../auth/verdict-cache.ts';
+import { BytePatterns } from '../subject/byte-patterns.ts';
 import { isSubsetMatch, subjectsCollide } from '../subject/match.ts';
 
 export interface Ruled {
@@ -11,28 +11,13 @@ export interface Ruled {
   readonly rule: string;
 }
 
-const dot = 0x2e;
-const anyToken = -1;
-const anyRest = -2;
-/** A longer list gets a cache in front of it. */
-const uncachedMax = 32;
-const cacheSlots = 256;
-
 export class SubjectSet {
   readonly entries: readonly Ruled[];
-  private readonly patterns: readonly Int16Array[];
-  /** Which bytes a matching subject can begin with. */
-  private readonly firstBytes: number[] = [0, 0, 0, 0, 0, 0, 0, 0];
-  private readonly cache: VerdictCache | undefined;
+  private readonly patterns: BytePatterns;
 
   constructor(entries: readonly Ruled[]) {
     this.entries = entries;
-    this.patterns = entries.map(({ subject }) => compile(subject));
-    this.cache = entries.length > uncachedMax ? new VerdictCache(cacheSlots) : undefined;
-    for (const [first = 0] of this.patterns) {
-      if (first < 0) this.firstBytes.fill(-1);
-      else this.firstBytes[first >> 5]! |= 1 << (first & 31);
-    }
+    this.patterns = new BytePatterns(entries.map(({ subject }) => subject));
   }
 
   get isEmpty(): boolean {
@@ -51,37 +36,8 @@ export class SubjectSet {
 
   /** Whether an entry matches the subject of a message, in which wildcards are ordinary tokens. */
   matchesBytes(buffer: Uint8Array, start: number, end: number): boolean {
-    const first = buffer[start]!;
-    if ((this.firstBytes[first >> 5]! & (1 << (first & 31))) === 0) return false;
-    const { cache, patterns } = this;
-    const known = cache === undefined ? -1 : cache.get(buffer, start, end);
-    if (known >= 0) return known === 1;
-    let found = false;
-    for (let i = 0; i < patterns.length && !found; i++)
-      found = matches(patterns[i]!, buffer, start, end);
-    cache?.set(buffer, start, end, found);
-    return found;
+    return this.patterns.matches(buffer, start, end);
   }
-}
-
-function compile(subject: string): Int16Array {
-  const tokens = subject.split('.').map((token) => {
-    if (token === '*') return [anyToken];
-    return token === '>' ? [anyRest] : [...Buffer.from(token, 'latin1')];
-  });
-  return Int16Array.from(tokens.flatMap((bytes, i) => (i === 0 ? bytes : [dot, ...bytes])));
-}
-
-function matches(pattern: Int16Array, buffer: Uint8Array, start: number, end: number): boolean {
-  let at = start;
-  for (let i = 0; i < pattern.length; i++) {
-    if (at === end) return false;
-    const wanted = pattern[i]!;
-    if (wanted === anyRest) return true;
-    if (wanted === anyToken) while (at < end && buffer[at] !== dot) at++;
-    else if (buffer[at++] !== wanted) return false;
-  }
-  return at === end;
 }
 
 /** The filter for all subjects that both match. Undefined if there are none. */

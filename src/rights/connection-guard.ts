@@ -15,6 +15,7 @@ import { buildMsg } from '../deliver/build-msg.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
 import { withHeader } from '../deliver/message-header.ts';
 import { withheldVerb } from '../jetstream/consumer/leader/ack-verb.ts';
+import type { ReadCheck } from '../jetstream/stream/direct/direct-get.ts';
 import { headerNames, headers } from '../jetstream/stream/header-scan.ts';
 import type { SubscriptionFilter } from '../subject/subscription.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
@@ -40,12 +41,13 @@ import {
   type Request,
 } from './inquiry.ts';
 import { Lanes } from './lanes.ts';
+import { getLocally, sequenceIn } from './local-get.ts';
 import { Policy, policyOf } from './policy.ts';
 import { hasOrders } from './publish-checks.ts';
 import { Questions, type Response } from './questions.ts';
 import { isOnlyForClientsHere, receptionOf } from './receivers.ts';
 import type { Form } from './request-table.ts';
-import { reviews } from './reviews.ts';
+import { reviews, storedError } from './reviews.ts';
 import type { SubjectSet } from './subject-set.ts';
 
 /** An allowance is renewed when it is used after the first time, and is forgotten after the second. */
@@ -76,6 +78,8 @@ interface Case {
   /** Names the allowance of a row that lasts, and is empty for the others. */
   readonly key: string;
 }
+
+type Refused = Pick<Case, 'subject' | 'located'> & { readonly request: Pick<Request, 'reply'> };
 
 /** Whether a stream of this server's JetStream stores the subject, on whatever member. */
 export type IsStored = (account: Account, subject: string) => boolean;
@@ -127,7 +131,13 @@ class ConnectionGuard implements Guard {
     const isRenamed = this.isRenamed(buffer, subjectStart, subjectEnd);
     if (headerSize <= 0 || !hasOrders(buffer, payloadStart, payloadStart + headerSize)) {
       if (buffer[subjectStart] === dollar) {
-        if (this.lanes.passes(msg, this.deliverer.nowMs)) return true;
+        const lane = this.lanes.find(msg, this.deliverer.nowMs);
+        if (lane !== undefined) {
+          if (lane.check === undefined) return true;
+          if (!getLocally(this.deliverer, this.account, msg, lane.check))
+            this.defer(copyOf(this.caseOf(msg, sender, isRenamed)));
+          return false;
+        }
       } else if (!isRenamed) {
         const { hasRights, permissions } = this.policy;
         const isListed =
@@ -135,7 +145,7 @@ class ConnectionGuard implements Guard {
         if (isListed && this.lanes.allowsReply(msg)) return true;
       }
     }
-    return this.examine(this.caseOf(msg, sender, isRenamed));
+    return this.examine(this.caseOf(msg, sender, isRenamed), msg);
   }
 
   admitsAtOnce({ buffer, start, end }: Bytes, reply: string, body: Bytes): boolean | undefined {
@@ -223,7 +233,7 @@ class ConnectionGuard implements Guard {
   }
 
   /** As `admits`. */
-  private examine(one: Case): boolean {
+  private examine(one: Case, msg: InboundMsg): boolean {
     const { request, located, subject, key } = one;
     const listed = this.listError(one);
     const verdict = listed ?? decide(this.policy, request, noFacts, located);
@@ -233,6 +243,7 @@ class ConnectionGuard implements Guard {
     }
     if (!isQuestion(verdict)) {
       if (verdict.ackError !== undefined) return this.admitsWithoutAck(one, verdict.ackError);
+      if (isGetBySequence(one, msg)) return this.admitsBySequence(one, msg, verdict);
       if (verdict.review === undefined && verdict.payload === undefined) {
         if (subject === request.subject) this.lanes.open(subject, located, Infinity);
         return true;
@@ -240,6 +251,30 @@ class ConnectionGuard implements Guard {
     } else if (key !== '' && this.isRemembered(one)) return true;
     this.defer(copyOf(one));
     return false;
+  }
+
+  /** The reply subject of a leaf node's request may have to find its way back, which only an ordinary delivery notes. */
+  private admitsBySequence(one: Case, msg: InboundMsg, { review }: Allowance): boolean {
+    if (review === undefined) {
+      this.lanes.openForSequences(one.subject, undefined);
+      return true;
+    }
+    if (this.connection.link === null) {
+      const check = this.readCheckOf(one.subject, one.located);
+      this.lanes.openForSequences(one.subject, check);
+      if (getLocally(this.deliverer, this.account, msg, check)) return false;
+    }
+    this.defer(copyOf(one));
+    return false;
+  }
+
+  private readCheckOf(subject: string, located: Located): ReadCheck {
+    return (stored, reply) => {
+      const error = storedError(this.policy, located.place.stream, stored);
+      if (error !== undefined)
+        this.refuse({ request: { reply }, subject, located }, forbidden(error), located.row.form);
+      return error === undefined;
+    };
   }
 
   /** Streams in other accounts and domains are not known here. A header keeps those from acknowledging. */
@@ -369,7 +404,7 @@ class ConnectionGuard implements Guard {
 
   // ---- refusals ----
 
-  private refuse({ request, subject, located }: Case, refusal: Refusal, form: Form): void {
+  private refuse({ request, subject, located }: Refused, refusal: Refusal, form: Form): void {
     const { code, errCode } = refusal;
     const isViolation = code === 403;
     const reason = printable(refusal.reason);
@@ -434,6 +469,11 @@ class ConnectionGuard implements Guard {
   private respond(reply: string, { header, payload }: Response): void {
     this.deliverer.publish(this.account, reply, '', payload, header);
   }
+}
+
+function isGetBySequence({ subject, request, located }: Case, msg: InboundMsg): boolean {
+  const isDirect = located.row.pattern === 'DIRECT.GET.<stream>';
+  return isDirect && subject === request.subject && sequenceIn(msg) > 0;
 }
 
 function statusOf(code: number, text: string): Response {

@@ -8,6 +8,7 @@ import { consumerRequestShape } from '../jetstream/config/config-shapes.ts';
 import { deadLetterKey, deadLetterPrefix } from '../jetstream/config/feature-keys.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
+import { flatConfigIn } from './flat-create.ts';
 import {
   type Allowance,
   errorIn,
@@ -31,32 +32,49 @@ function filtersOf({ filter_subject, filter_subjects }: Json): string[] {
 }
 
 export function checkCreate(inquiry: Inquiry): Allowance {
-  const { scope, place } = inquiry;
-  const isReader = scope !== undefined && scope.manages === undefined;
-  const body = inquiry.decode(consumerRequestShape, isReader);
-  const config = objectOf(body.config);
+  const { scope, request } = inquiry;
+  if (scope !== undefined && scope.manages === undefined) return checkCreateReader(inquiry);
+  const config =
+    flatConfigIn(request.payload) ?? objectOf(inquiry.decode(consumerRequestShape).config);
+  return { rule: checkConfig(inquiry, config) };
+}
+
+const metadataOf = ({ metadata }: Json) => metadata as ReadonlyMap<string, string> | undefined;
+
+/** All that the request gives, of which the first counts. */
+function namesOf({ place }: Inquiry, { name, durable_name }: Json): string[] {
+  const names = [place.consumer, wireSubject(textOf(name)), wireSubject(textOf(durable_name))];
+  return names.filter((one) => one !== '');
+}
+
+/** Returns the rule that allows the filters. */
+function checkConfig(inquiry: Inquiry, config: Json): string {
+  const { place } = inquiry;
   const filters = filtersOf(config);
   const rule = checkReads(inquiry, place.stream, filters);
   const to = wireSubject(textOf(config.deliver_subject));
   if (to !== '') inquiry.checkDestination('the deliver subject', to);
   checkNotStored(inquiry, to);
-  const metadata = new Map(config.metadata as ReadonlyMap<string, string> | undefined);
-  const names = [
-    place.consumer,
-    ...[config.name, config.durable_name].map(textOf).map(wireSubject),
-  ];
-  const name = names.find((one) => one !== '') ?? '';
-  if ((metadata.get(deadLetterKey.name) ?? 'none') !== 'none') checkDeadLetters(inquiry, name);
+  if ((metadataOf(config)?.get(deadLetterKey.name) ?? 'none') !== 'none')
+    checkDeadLetters(inquiry, namesOf(inquiry, config)[0] ?? '');
   const advice = 'give the consumer a filter that leaves them out';
   checkContents(inquiry, place, { filters, depth: 'stored', advice });
-  if (!isReader) return { rule };
+  return rule;
+}
+
+function checkCreateReader(inquiry: Inquiry): Allowance {
+  const { place } = inquiry;
+  const body = inquiry.decode(consumerRequestShape, true);
+  const config = objectOf(body.config);
+  const rule = checkConfig(inquiry, config);
+  const [name = '', ...others] = namesOf(inquiry, config);
   if (config.direct || config.sourcing) refuse('only mirrors and sources use such a consumer');
-  if (names.some((one) => one !== '' && one !== name)) refuse('the consumer has two names');
+  if (others.some((one) => one !== name)) refuse('the consumer has two names');
   checkLeavesMessages(inquiry, place.stream, place.api);
   // If another user creates it first, "create" fails instead of changing theirs.
   if (!existsAsOwn(inquiry, name) && body.action !== 'update') body.action = 'create';
   else if (body.action === 'update') inquiry.learn(`CONSUMER.INFO.${place.stream}.${name}`);
-  config.metadata = metadata.set(ownerKey, inquiry.request.owner);
+  config.metadata = new Map(metadataOf(config)).set(ownerKey, inquiry.request.owner);
   return { rule, payload: Buffer.from(goJson({ ...body, config })) };
 }
 

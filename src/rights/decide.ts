@@ -35,8 +35,30 @@ export const noFacts: Facts = new Map();
 
 /** A stream or a domain can be named `API`, so `$JS.ACK.API.…` is tried as an acknowledgement first. */
 const apiPrefix = /^\$JS\.(?:API|[^.]+\.API)(?=\.)/;
-const split = (rows: readonly Row[]) => rows.map((row) => ({ row, words: row.pattern.split('.') }));
-const [apiPatterns, otherPatterns] = [split(apiRows), split(otherRows)];
+const [apiPatterns, otherPatterns] = [patternsOf(apiRows), patternsOf(otherRows)];
+
+/** The pattern of a row, prepared for `find`. */
+interface Pattern {
+  readonly row: Row;
+  /** Empty where any token fits. */
+  readonly words: readonly string[];
+  readonly takesRest: boolean;
+  readonly streamAt: number;
+  readonly consumerAt: number;
+}
+
+function patternsOf(rows: readonly Row[]): Pattern[] {
+  return rows.map((row) => {
+    const words = row.pattern.split('.');
+    return {
+      row,
+      words: words.map((word) => ('<*>'.includes(word[0]!) ? '' : word)),
+      takesRest: words.at(-1) === '>',
+      streamAt: words.indexOf('<stream>'),
+      consumerAt: words.indexOf('<consumer>'),
+    };
+  });
+}
 
 const messageRow: Row = { pattern: '>', form: 'json', lasts: false, check: checkMessage };
 export const unknownRow: Row = {
@@ -50,31 +72,37 @@ export const unknownRow: Row = {
 export function locate({ subject, api, payload }: Request): Located {
   const nowhere = { api: api ?? usualApi, stream: '', consumer: '', rest: '' };
   if (!isOfJetStream(subject)) return { row: messageRow, place: nowhere };
-  const other = find(otherPatterns, subject, nowhere.api);
+  const tokens = subject.split('.');
+  if (tokens.includes('')) return { row: unknownRow, place: nowhere };
+  const other = find(otherPatterns, tokens, nowhere.api);
   if (other !== undefined) {
     const asksForNext = subject.startsWith('$JS.ACK.') && payload.latin1Slice().startsWith('+NXT');
     return asksForNext ? { row: nextRow, place: other.place } : other;
   }
   const prefix = apiPrefix.exec(subject)?.[0];
-  const found = prefix && find(apiPatterns, subject.slice(prefix.length + 1), api ?? prefix);
+  const found =
+    prefix && find(apiPatterns, tokens.slice(prefix === usualApi ? 2 : 3), api ?? prefix);
   return found || { row: unknownRow, place: nowhere };
 }
 
-function find(patterns: typeof apiPatterns, subject: string, api: string): Located | undefined {
-  const tokens = subject.split('.');
-  if (tokens.includes('')) return undefined;
-  const found = patterns.find(({ words }) => matches(words, tokens));
+function find(
+  patterns: readonly Pattern[],
+  tokens: readonly string[],
+  api: string,
+): Located | undefined {
+  const found = patterns.find((pattern) => matches(pattern, tokens));
   if (found === undefined) return undefined;
-  const { row, words } = found;
-  const rest = words.at(-1) === '>' ? tokens.slice(words.length - 1).join('.') : '';
-  const stream = tokens[words.indexOf('<stream>')] ?? storeOf(words[0]!, tokens[1]!);
-  return { row, place: { api, stream, consumer: tokens[words.indexOf('<consumer>')] ?? '', rest } };
+  const { row, words, takesRest, streamAt, consumerAt } = found;
+  const rest = takesRest ? tokens.slice(words.length - 1).join('.') : '';
+  const stream = streamAt < 0 ? storeOf(words[0]!, tokens[1]!) : tokens[streamAt]!;
+  return { row, place: { api, stream, consumer: consumerAt < 0 ? '' : tokens[consumerAt]!, rest } };
 }
 
-function matches(words: readonly string[], tokens: readonly string[]): boolean {
-  if (words.at(-1) === '>' ? tokens.length < words.length : tokens.length !== words.length)
-    return false;
-  return words.every((word, i) => word === tokens[i] || '<*>'.includes(word[0]!));
+function matches({ words, takesRest }: Pattern, tokens: readonly string[]): boolean {
+  if (takesRest ? tokens.length < words.length : tokens.length !== words.length) return false;
+  for (let i = 0; i < words.length; i++)
+    if (words[i] !== '' && words[i] !== tokens[i]) return false;
+  return true;
 }
 
 function storeOf(first: string, name: string): string {

@@ -1,20 +1,24 @@
 /**
- * Hot: the kinds of request that one connection was allowed last, as bytes. Acknowledgements, pulls, and reads and writes of keys that fit
+ * Hot: the kinds of request that one connection was allowed last, as bytes. Acknowledgements, pulls, gets by sequence, and reads and writes of keys that fit
  * one of them pass without a string being made. Budget: no allocation. What fits none is decided as usual, so a lane may only
  * pass what `decide` would allow; test/rights/shortcuts.test.ts compares both.
  */
 import { ackTokenLength, inboxTokenMin } from '../auth/rights.ts';
+import type { ReadCheck } from '../jetstream/stream/direct/direct-get.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import type { Located } from './decide.ts';
+import { sequenceIn } from './local-get.ts';
 import type { Policy } from './policy.ts';
 import { hasPrefix, type SubjectSet } from './subject-set.ts';
 
-interface Lane {
-  readonly kind: 'ack' | 'pull' | 'get' | 'put';
+export interface Lane {
+  readonly kind: 'ack' | 'pull' | 'get' | 'put' | 'sequence';
   readonly prefix: Buffer;
   /** For a get or a put of a user with rights. */
   readonly subjects: SubjectSet | undefined;
   readonly untilMs: number;
+  /** For gets by sequence that are allowed only if the message passes this check. */
+  readonly check: ReadCheck | undefined;
 }
 
 /** A consumer takes two lanes, and so does a bucket. */
@@ -39,11 +43,8 @@ export class Lanes {
   /** The request was allowed as it is, and those like it are until `untilMs`. */
   open(subject: string, { row, place }: Located, untilMs: number): void {
     const scope = this.policy.hasRights ? this.policy.scopeOf(place.stream) : undefined;
-    const add = (kind: Lane['kind'], text: string, subjects?: SubjectSet): void => {
-      const prefix = Buffer.from(text, 'latin1');
-      const others = this.lanes.filter((lane) => !lane.prefix.equals(prefix));
-      this.lanes = [{ kind, prefix, subjects, untilMs }, ...others.slice(0, lanesMax - 1)];
-    };
+    const add = (kind: Lane['kind'], text: string, subjects?: SubjectSet): void =>
+      this.add({ kind, prefix: Buffer.from(text, 'latin1'), subjects, untilMs, check: undefined });
     if (!subject.endsWith(place.rest)) return;
     const before = subject.slice(0, subject.length - place.rest.length);
     if (row.pattern === 'DIRECT.GET.<stream>.>') add('get', before, scope?.reads);
@@ -57,23 +58,35 @@ export class Lanes {
     }
   }
 
-  /** The caller has made sure that the headers give no orders to a stream. */
-  passes(msg: InboundMsg, nowMs: number): boolean {
+  /** A get by sequence on this subject was allowed, and the verdict is the same for every sequence. */
+  openForSequences(subject: string, check: ReadCheck | undefined): void {
+    const prefix = Buffer.from(subject, 'latin1');
+    this.add({ kind: 'sequence', prefix, subjects: undefined, untilMs: Infinity, check });
+  }
+
+  private add(lane: Lane): void {
+    const others = this.lanes.filter(({ prefix }) => !prefix.equals(lane.prefix));
+    this.lanes = [lane, ...others.slice(0, lanesMax - 1)];
+  }
+
+  /** The lane that the message passes. The caller has made sure that its headers give no orders to a stream. */
+  find(msg: InboundMsg, nowMs: number): Lane | undefined {
     const { buffer, subjectStart, subjectEnd } = msg;
     const { lanes, policy } = this;
     for (let i = 0; i < lanes.length; i++) {
       const lane = lanes[i]!;
       if (!hasPrefix(buffer, subjectStart, subjectEnd, lane.prefix)) continue;
       if (nowMs >= lane.untilMs || policy.barred.matchesBytes(buffer, subjectStart, subjectEnd))
-        return false;
-      if (this.fits(lane, msg)) return this.allowsReply(msg);
+        return undefined;
+      if (this.fits(lane, msg)) return this.allowsReply(msg) ? lane : undefined;
     }
-    return false;
+    return undefined;
   }
 
   private fits({ kind, prefix, subjects }: Lane, msg: InboundMsg): boolean {
     const { buffer, subjectStart, subjectEnd } = msg;
     const rest = subjectStart + prefix.length;
+    if (kind === 'sequence') return rest === subjectEnd && sequenceIn(msg) > 0;
     if (kind === 'pull') {
       const isInbox = hasPrefix(buffer, msg.replyStart, msg.replyEnd, anyInboxPrefix);
       return rest === subjectEnd && (isInbox || !this.policy.limitsWrites);

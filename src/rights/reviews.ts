@@ -14,6 +14,7 @@ import {
   parseJsonTree,
 } from '../base/json-tree.ts';
 import { shapes } from '../jetstream/api/request-shapes.ts';
+import type { StoredMsg } from '../store/stored-msg.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { ownerOf } from './consumer-checks.ts';
 import {
@@ -68,14 +69,27 @@ export function subjectInHeader({ header }: Response): string | undefined {
   return block.slice(at + subjectLine.length, block.indexOf('\r\n', at + 2));
 }
 
-/** Why the user may not read a message of this subject. The text does not name the subject. */
-function readError({ policy, place }: Reviewed, subject: string): string | undefined {
-  const bytes = Buffer.from(subject, 'latin1');
-  if (policy.hidden.matchesBytes(bytes, 0, bytes.length))
+/** Hot: why the user may not read a message of the stream. The text does not name the subject. */
+export function storedError(
+  policy: Policy,
+  stream: string,
+  { buffer, subjectStart, subjectEnd }: Pick<StoredMsg, 'buffer' | 'subjectStart' | 'subjectEnd'>,
+): string | undefined {
+  if (policy.hidden.matchesBytes(buffer, subjectStart, subjectEnd)) {
+    const subject = buffer.latin1Slice(subjectStart, subjectEnd);
     return `the message is denied by ${policy.hidden.touching(subject)?.rule ?? 'a rule'}`;
-  if (!policy.hasRights || policy.scopeOf(place.stream).reads.matchesBytes(bytes, 0, bytes.length))
+  }
+  if (
+    !policy.hasRights ||
+    policy.scopeOf(stream).reads.matchesBytes(buffer, subjectStart, subjectEnd)
+  )
     return undefined;
-  return `no right on the stream "${place.stream}" covers the subject of the message`;
+  return `no right on the stream "${stream}" covers the subject of the message`;
+}
+
+function readError({ policy, place }: Reviewed, subject: string): string | undefined {
+  const buffer = Buffer.from(subject, 'latin1');
+  return storedError(policy, place.stream, { buffer, subjectStart: 0, subjectEnd: buffer.length });
 }
 
 async function reviewMessage(reviewed: Reviewed, isDirect: boolean): Promise<Outcome> {

@@ -25,7 +25,8 @@ const pastAllSubjects = 2 ** 31 - 1;
 
 /** The hidden subjects that the filters match. */
 export function hiddenParts({ policy }: Inquiry, filters: readonly string[]): Ruled[] {
-  return narrowed(policy.hidden.entries, filters);
+  const { hidden } = policy;
+  return filters.some((filter) => hidden.touching(filter)) ? narrowed(hidden.entries, filters) : [];
 }
 
 function narrowed(parts: readonly Ruled[], filters: readonly string[]): Ruled[] {

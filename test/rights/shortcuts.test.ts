@@ -2,9 +2,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { type Json, objectOf } from '../../src/base/foreign-json.ts';
+import { decodeRequest, GoDecodeError } from '../../src/base/go-struct-decode.ts';
 import { buildMsg } from '../../src/deliver/build-msg.ts';
+import { consumerRequestShape } from '../../src/jetstream/config/config-shapes.ts';
+import {
+  decodeDirectRequest,
+  noRequest,
+} from '../../src/jetstream/stream/direct/direct-request.ts';
 import { locate } from '../../src/rights/decide.ts';
+import { flatConfigIn } from '../../src/rights/flat-create.ts';
 import { Lanes } from '../../src/rights/lanes.ts';
+import { sequenceIn } from '../../src/rights/local-get.ts';
 import { intersection, SubjectSet } from '../../src/rights/subject-set.ts';
 import { matchesSubject } from '../../src/subject/match.ts';
 import { inbox, policyWith, requestTo, settle } from './pure.ts';
@@ -91,7 +100,7 @@ test('a lane passes only what the table allows', () => {
         for (const one of requests) {
           const verdict = settle(policy, one);
           const isAllowed = 'rule' in verdict && verdict.review === undefined;
-          if (lanes.passes(buildMsg(one.subject, one.reply, one.payload, undefined), 0)) {
+          if (lanes.find(buildMsg(one.subject, one.reply, one.payload, undefined), 0)) {
             passed++;
             assert.ok(isAllowed, `${one.subject} ${one.reply} ${one.payload}`);
           } else if (isAllowed && !verdict.isProvisional) lanes.open(one.subject, locate(one), 1);
@@ -100,4 +109,67 @@ test('a lane passes only what the table allows', () => {
     ),
   );
   assert.ok(passed > 100, `${passed}`);
+});
+
+test('the sequence of a get is the one that JetStream reads', () => {
+  const of = (body: string): number =>
+    sequenceIn(buildMsg('get', inbox, Buffer.from(body), undefined));
+  for (const seq of [1, 90, 10 ** 15 - 1]) {
+    const body = JSON.stringify({ seq });
+    assert.deepEqual(decodeDirectRequest(Buffer.from(body)), { ...noRequest, seq: of(body) });
+  }
+  const others = ['', '0', '01', '-1', '1.0', '1e3', '"1"', '1,"batch":9', '1'.repeat(16)];
+  for (const body of ['', '{"seq":', '{"seq":12', ...others.map((one) => `{"seq":${one}}`)])
+    assert.equal(of(body), 0, body);
+});
+
+test('a flat request for a consumer has the filter and the deliver subject that JetStream reads', () => {
+  const usual = fc.constantFrom(
+    '"filter_subject":"a.>"',
+    '"filter_subject":""',
+    '"deliver_subject":"b"',
+    '"deliver_subject":"c"',
+    '"name":"n"',
+    '"max_deliver":-1',
+    '"mem_storage":true',
+    '"unknown":1',
+  );
+  const odd = fc.constantFrom(
+    '"FILTER_SUBJECT":"d"',
+    '"filter_\\u0073ubject":"e"',
+    '"filter_\u017fubject":"f"',
+    '"filter_subject":null',
+    '"filter_subject":7',
+    '"filter_subject":"\\ud800"',
+    '"filter_subjects":["g"]',
+    '"filter_subjects":"h"',
+    '"metadata":{"tnatsd.dead_letter":"all"}',
+    '"metadata":"i"',
+    '"max_deliver":01',
+    '"config":{"name":"m"}',
+    '"config":1',
+    '"config":null',
+  );
+  const members = fc.array(fc.oneof({ arbitrary: usual, weight: 4 }, odd), { maxLength: 3 });
+  const decoded = (payload: Buffer): Json | undefined => {
+    try {
+      return objectOf(decodeRequest(payload, consumerRequestShape, false).config);
+    } catch (error) {
+      if (error instanceof GoDecodeError) return undefined;
+      throw error;
+    }
+  };
+  let compared = 0;
+  fc.assert(
+    fc.property(members, members, members, (before, inside, after) => {
+      const payload = Buffer.from(`{${[...before, `"config":{${inside}}`, ...after]}}`);
+      const [flat, config] = [flatConfigIn(payload), decoded(payload)];
+      if (flat === undefined || config === undefined) return;
+      compared++;
+      for (const key of ['filter_subject', 'filter_subjects', 'deliver_subject', 'metadata'])
+        assert.equal(flat[key], config[key], `${payload}`);
+    }),
+    { numRuns: 3000 },
+  );
+  assert.ok(compared > 300, `${compared}`);
 });

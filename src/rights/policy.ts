@@ -30,6 +30,7 @@ const containers = [
   `${deadLetterRoot}*.*.$MQTT.>`,
   '$MQTT.sess.>',
   '$MQTT.qos2.>',
+  '$JS.SNAPSHOT.RESTORE.>',
 ];
 /** Responses to the server's own requests, and the replication of streams. */
 const ofServers = [`${factsPrefix}>`, `${directGetPrefix}*.*`, '$NRG.>'];

@@ -94,6 +94,7 @@ export const slowTests = [
   'test/rights/rights.test.ts',
   'test/rights/denials.test.ts',
   'test/rights/withheld.test.ts',
+  'test/rights/gets-by-sequence.test.ts',
   'test/rights/reply-subjects.test.ts',
   'test/rights/random-requests.test.ts',
   'test/rights/logins.test.ts',

@@ -127,7 +127,9 @@ export function checkStreamConfig(inquiry: Inquiry): Allowance {
 /** A stream subscribes to its subjects. */
 function captureError({ policy, scope, place }: Inquiry, subject: string): string | undefined {
   const takesInboxes = subject.startsWith('_INBOX') || /^(?:>|\*\.(?:\*\.)*[*>])$/.test(subject);
-  if (takesInboxes && (policy.hasRights || !policy.denied.isEmpty))
+  // The user may have learned the token of an inbox, and can write it after the wildcard.
+  const mayTakeOne = subject.startsWith('*.') && (policy.hasRights || !policy.hiddenData.isEmpty);
+  if (mayTakeOne || (takesInboxes && (policy.hasRights || !policy.denied.isEmpty)))
     return `a stream on "${subject}" would store the responses that other users get`;
   if (scope === undefined || subject === place.stream || scope.writes.covering(subject))
     return undefined;

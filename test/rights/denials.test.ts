@@ -124,7 +124,7 @@ test('no stream that the user sets up copies or renames a denied message', async
     { sources: [{ name: 'NEWS' }, { name: 'ALL', filter_subject: '*.pay' }] },
     { sources: [{ name: 'NEWS', subject_transforms: renamed }] },
     { sources: [{ name: 'NEWS' }], republish: renamed[0] },
-    { subjects: ['*.pay'], subject_transform: renamed[0] },
+    { subjects: ['hr.pay'], subject_transform: renamed[0] },
   ])
     assertRefused(await create(more), byRule);
   assertRefused(await create({ subjects: ['_INBOX.>'] }), /responses/);

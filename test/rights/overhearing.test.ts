@@ -1,12 +1,29 @@
 /** A user with denials does not get denied messages from the requests and responses of other users. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startWorld, textOf } from './world.ts';
+import { assertRefused, startWorld, textOf, type User } from './world.ts';
 
 const users = {
   app: 'subscribe: { deny: "hr.>" }',
   plain: 'subscribe: { deny: "$SYS.>" }',
 };
+
+test('a stream of the user does not store the responses in the inbox of another user', async () => {
+  const { admin, as } = await startWorld(users);
+  const app = as('app');
+  await admin.api('STREAM.CREATE.ALL', { name: 'ALL', subjects: ['hr.pay'] });
+  await admin.store('hr.pay', 'SALARY');
+  const token = admin.inbox.slice('_INBOX.'.length);
+  const create = (user: User, subject: string) =>
+    user.tryApi('STREAM.CREATE.X', { name: 'X', subjects: [subject], no_ack: true });
+  const created = await create(app, `*.${token}.>`);
+  await admin.api('STREAM.MSG.GET.ALL', { seq: 1 });
+  const { message } = await app.tryApi('STREAM.MSG.GET.X', { seq: 1 });
+  assert.doesNotMatch(atob(message?.data ?? ''), /hr\.pay/);
+  assertRefused(created, /would store the responses/);
+  assertRefused(await create(app, '*.*.1'), /would store the responses/);
+  assert.equal((await create(as('plain'), '*.orders.>')).error, undefined);
+});
 
 test('the user does not receive the archive that another user restores', async () => {
   const { admin, as, cluster } = await startWorld(users);

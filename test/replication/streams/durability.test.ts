@@ -438,8 +438,11 @@ async function cutOneLater(seed: number): Promise<number[]> {
   return world.lost();
 }
 
+/** A member with a shorter log is the first to campaign with about half of all seeds. */
+const campaignSeeds = [5, 6, 8, 9, 1, 2, 3];
+
 test('when all members are in doubt, the longest log wins', async () => {
-  for (const seed of [1, 2, 3]) assert.deepEqual(await cutOneLater(seed), []);
+  for (const seed of campaignSeeds) assert.deepEqual(await cutOneLater(seed), []);
 });
 
 test('sabotage: if a shorter log can win among members in doubt, messages are lost', async (t) => {
@@ -450,8 +453,8 @@ test('sabotage: if a shorter log can win among members in doubt, messages are lo
     }),
   );
   const lost: number[] = [];
-  for (let seed = 1; seed <= 3 && lost.length === 0; seed++)
-    lost.push(...(await cutOneLater(seed).catch(() => [0])));
+  for (const seed of campaignSeeds)
+    if (lost.length === 0) lost.push(...(await cutOneLater(seed).catch(() => [0])));
   assert.notDeepEqual(lost, []);
 });
 

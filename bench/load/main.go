@@ -58,6 +58,7 @@ type load struct {
 	strong        bool
 	row           string
 	monitor       string
+	api           string
 	scale         float64
 }
 
@@ -192,6 +193,7 @@ func parseFlags(args []string) *load {
 	f.BoolVar(&l.strong, "strong", false, "the bucket has strong reads")
 	f.StringVar(&l.row, "row", "", "of the wide bench")
 	f.StringVar(&l.monitor, "monitor", "", "URL of the monitoring port")
+	f.StringVar(&l.api, "api", "", "URL of the HTTP API, with its version")
 	f.Float64Var(&l.scale, "scale", 1, "multiplies the data of a wide row")
 	_ = f.Parse(args)
 	return l

@@ -127,6 +127,13 @@ export const setups = {
   'leaf-s2': leaf('s2_fast', false),
   'leaf-tls': leaf('s2_auto', true),
   gateway,
+  /** nats-server has no HTTP API, so the rows do the same work there over NATS. */
+  async http(servers) {
+    if (servers.arm.id === 'reference') return servers.addJetStream();
+    const address = `127.0.0.1:${await lastingPort()}`;
+    servers.flags.api = `http://${address}/v1`;
+    await servers.addJetStream(`http_api { listen: "${address}", no_tls: true }\n`);
+  },
   /** mosquitto takes the place of nats-server. */
   async mosquitto(servers) {
     if (servers.arm.id !== 'reference') return servers.addJetStream();

@@ -63,8 +63,9 @@ function renderMeans(what, rows) {
   return `${what}: speed ${mean('speed')}, CPU ${mean('cpuNs')}; ${slower} of ${rows.length} rows are below 0.9`;
 }
 
-/** The setups whose reference is not nats-server. */
+/** The setups whose reference is not nats-server with the same load. */
 const otherReferences = {
+  http: 'The HTTP API beside the same work over NATS with nats-server',
   mosquitto: 'Beside mosquitto',
   denials: 'A user with denials beside one without rules',
   rights: 'A user with rights beside one without rules',

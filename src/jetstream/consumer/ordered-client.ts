@@ -87,7 +87,7 @@ export class OrderedClient {
     // JavaScript's `consume()` asks its new consumer for no message if it has pulled from the old one while it started again.
     // It pulls again only when a quarter of what it believes to have requested has arrived.
     if (request.left === 0 && request.heartbeatMs > 0)
-      request.left = Math.min(usualBatch, this.consumer.config.max_batch || usualBatch);
+      request.left = Math.min(usualBatch, Number(this.consumer.config.max_batch) || usualBatch);
     const { reply, left, bytesLeft } = request;
     if (reply !== this.inbox) this.listenAt(reply);
     const { messages, bytes } = this.asked;

@@ -593,6 +593,8 @@ async function rights(cluster: SimJsCluster, answers: string[]): Promise<void> {
     await v.consumer('o', 'all', { filter_subject: 'o.>' });
     await v.api(`CONSUMER.MSG.NEXT.o.${name}`, { no_wait: true });
     for (const get of ['DIRECT.GET.o', 'STREAM.MSG.GET.o']) await v.api(get, { seq: 1 });
+    // A replica on this server checks only the usual body itself.
+    await v.api('DIRECT.GET.o', { no_hdr: false, seq: 1 });
     await v.api('STREAM.INFO.o', { subjects_filter: '>' });
     for (const list of ['STREAM.NAMES', 'STREAM.LIST', 'CONSUMER.NAMES.o']) await v.api(list);
   }

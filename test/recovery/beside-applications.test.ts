@@ -151,6 +151,27 @@ describe('a restore', { concurrency: 2 }, () => {
     assert.equal((await rig.info()).config.sources, undefined);
   });
 
+  for (const servers of [1, 3]) {
+    test(`an application can create its stream while --append runs: ${servers}`, async (t) => {
+      const rig = await Rig.start(t, { servers });
+      await rig.fill(3, queue);
+      await loseAfterBackup(rig, 'S');
+      const config = { name: 'S', num_replicas: servers, ...queue };
+      await rig.client.api('STREAM.CREATE.S', config);
+      await rig.client.store('S', 'new');
+      const errors: unknown[] = [];
+      const context = await rig.relay(async (subject) => {
+        if (!subject.includes('INFO.S-appended-') || errors.length > 0) return;
+        if ((await rig.info()).config.sources === undefined) return;
+        for (const one of [config, { ...config, max_msgs: 9 }])
+          errors.push((await rig.client.tryApi('STREAM.CREATE.S', one)).error?.err_code);
+      });
+      await rig.run(`restore S --backup b --append --context ${context}`, finished);
+      assert.deepEqual(errors, [undefined, 10058]);
+      assert.deepEqual(await work(rig), ['new', payloadOf(2), payloadOf(3)]);
+    });
+  }
+
   test('after --append a mirror follows its origin, or the command says that it cannot', async (t) => {
     const rig = await Rig.start(t, { servers: 1 });
     const { client } = rig;

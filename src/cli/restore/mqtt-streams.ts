@@ -8,6 +8,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { isCarrierOf } from '../../jetstream/config/carriers.ts';
 import { counted } from '../../monitor/findings/wording.ts';
 import { streams } from '../../mqtt/stored/names.ts';
 import type { Target } from '../backup/restored-stream.ts';
@@ -15,13 +16,7 @@ import { readContents } from '../backup/saved-contents.ts';
 import { isApiError } from '../client/client-errors.ts';
 import { labelOf } from '../client/named-stream.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
-import {
-  carrierName,
-  drainCarrier,
-  fillCarrier,
-  isCarrierOf,
-  setSource,
-} from './append/append-by-source.ts';
+import { carrierName, drainCarrier, fillCarrier, setSource } from './append/append-by-source.ts';
 import { appendStream } from './append/append-stream.ts';
 import { bringStream, type Source } from './bring-stream.ts';
 import type { Conversion } from './converted-archive.ts';

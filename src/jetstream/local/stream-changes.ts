@@ -8,6 +8,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { copyLevel, withOffloadId } from '../config/asset-metadata.ts';
+import { withoutCarriers } from '../config/carriers.ts';
 import type { Neighbour } from '../config/check-consumer-capacity.ts';
 import {
   checkOffloadUpdate,
@@ -74,9 +75,11 @@ export function checkAmongStreams(account: JsAccount, config: StreamConfig): voi
   checkStrongReads(undefined, config, account.configs());
 }
 
-/** Levels that a server writes into the metadata do not count. */
+/** Levels that a server writes into the metadata do not count, and neither does the temporary source of a restore. */
 export function isSameConfig(config: StreamConfig, other: StreamConfig): boolean {
-  const [one, two] = [copyLevel(config, other), other].map((each) => goJson(streamConfigOf(each)));
+  const [one, two] = [copyLevel(config, other), other].map((each) =>
+    goJson(streamConfigOf(withoutCarriers(each))),
+  );
   return one === two;
 }
 

@@ -5,6 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import { countOf, type Json, listOf, objectOf } from '../../../base/foreign-json.ts';
+import { carrierPrefixOf } from '../../../jetstream/config/carriers.ts';
 import { restoredHeader } from '../../../jetstream/sourcing/former-position.ts';
 import { withHeaderSet } from '../../../jetstream/stream/header-edit.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
@@ -21,12 +22,8 @@ import { checkRoomPerSubject } from './subject-limits.ts';
 /** A copied message gets headers with its subject, the name of the carrier and its former place. This is an estimate of their size. */
 const addedHeaderBytes = 260;
 
-const prefixOf = (stream: string): string => `${stream.slice(0, 200)}-appended-`;
-export const isCarrierOf = (stream: string, name: string): boolean =>
-  name.startsWith(prefixOf(stream));
-
 export const carrierName = (stream: string, identity: readonly unknown[]): string =>
-  prefixOf(stream) + createHash('sha256').update(identity.join()).digest('hex').slice(0, 12);
+  carrierPrefixOf(stream) + createHash('sha256').update(identity.join()).digest('hex').slice(0, 12);
 
 /** Resolves with a sentence for the operator. The empty carrier stays, because it is the proof that a repetition has nothing to add. */
 export async function appendBySource(

@@ -1,13 +1,14 @@
 /** Adds the messages of a backup to a stream that was created again. It removes and replaces none of the messages that are there. */
 import { errorText } from '../../../base/error-text.ts';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../../base/foreign-json.ts';
+import { isCarrierOf } from '../../../jetstream/config/carriers.ts';
 import type { Target } from '../../backup/restored-stream.ts';
 import { readContents, readDescription } from '../../backup/saved-contents.ts';
 import { ResponseError } from '../../client/client-errors.ts';
 import { labelOf } from '../../client/named-stream.ts';
 import { say, withProgress } from '../../terminal.ts';
 import { appendByKey } from './append-by-key.ts';
-import { appendBySource, checkRoom, isCarrierOf } from './append-by-source.ts';
+import { appendBySource, checkRoom } from './append-by-source.ts';
 import { isKeyed } from './subject-limits.ts';
 
 export async function appendStream(target: Target): Promise<void> {

@@ -118,7 +118,7 @@ export const storeFiles = {
   'message ids': { folder: 'stream', names: ['msgids.db'], holds: 'the ids of the duplicate window', format: 'binary', hasChecksum: true, effect: rebuilt },
   'stream owner': { folder: 'stream', names: ['owner.tnatsd'], holds: 'the assignment and the Raft group of the files', format: 'JSON', hasChecksum: true,
     effect: 'The server [compares the files with the assignment](QUARANTINE.md#a-server-that-was-away).' },
-  'restore note': { folder: 'stream', names: ['restored.tnatsd'], holds: 'the entry of the quarantine from which it was restored', format: 'JSON', hasChecksum: true,
+  'restore note': { folder: 'stream', names: ['restored.tnatsd'], holds: 'the entry of the quarantine from which it was restored, and the receipts of other restores', format: 'JSON', hasChecksum: true,
     effect: 'A repeated restore reports that the stream exists.' },
   'configuration index': { folder: 'stream', names: ['config.tnatsd'], holds: 'the last entry of the log that changed the configuration', format: 'JSON', hasChecksum: true,
     effect: 'A start applies the configurations in the log again.' },

@@ -5,6 +5,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
 import { connect, headers } from '@nats-io/transport-node';
+import { receiptLengthMax, receiptsMax } from '../../src/jetstream/recovery/kept-receipts.ts';
 import { payloadOf, Rig } from './recovery-rig.ts';
 
 const finished = /is finished\.\nexit 0$/;
@@ -83,6 +84,40 @@ describe('a restore', { concurrency: 2 }, () => {
     for (const words of ['backup restore b', 'backup restore --append b', 'restore S --backup b'])
       await rig.run(words, finished);
     assert.deepEqual(await work(rig), []);
+  });
+
+  for (const [servers, storage] of [
+    [1, 'memory'],
+    [3, 'file'],
+  ] as const) {
+    test(`with a read-only backup, the servers know the work queue that it has restored: ${servers}`, async (t) => {
+      const rig = await Rig.start(t, { servers });
+      await rig.fill(3, { ...queue, storage });
+      await loseAfterBackup(rig, 'S');
+      // Permissions would not stop root.
+      mkdirSync(`${rig.folder}/b/${readdirSync(`${rig.folder}/b`)[0]}/.restores`);
+      assert.doesNotMatch(await rig.run('backup restore b', finished), /Note/);
+      await rig.client.store('S', 'new');
+      assert.deepEqual(await work(rig), [payloadOf(2), payloadOf(3), 'new']);
+      if (storage === 'file') {
+        await rig.restart('kill');
+        await rig.untilHealthy();
+      }
+      for (const words of ['backup restore b', 'restore S --backup b --append'])
+        await rig.run(words, finished);
+      assert.deepEqual(await work(rig), []);
+    });
+  }
+
+  test('a stream keeps only its last receipts, and no long ones', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    await rig.fill(1);
+    const ask = (action: string, receipt?: string) =>
+      rig.client.tryApi('STREAM.RESTORE.S', { tnatsd_recovery: { action, server: 'n1', receipt } });
+    const receipts = Array.from({ length: receiptsMax + 1 }, (_, n) => `restored ${n}`);
+    for (const receipt of receipts) await ask('keep_receipt', receipt);
+    assert.ok((await ask('keep_receipt', 'x'.repeat(receiptLengthMax + 1))).error);
+    assert.deepEqual((await ask('copies')).receipts, receipts.slice(1));
   });
 
   test('it does not repeat the jobs of a queue that was never lost', async (t) => {

@@ -73,12 +73,13 @@ export class Rig {
     return output;
   }
 
-  /** Forwards each request of the API after `before`. Resolves with a context that uses it. */
+  /** Forwards each request of the API after `before`, except that questions about the servers pass at once. Resolves with a context that uses it. */
   async relay(before: (subject: string) => Promise<void>): Promise<string> {
     const { client } = this;
     client.subscribe('relay.>', ({ subject, reply, payload }) => {
       const body = Buffer.from(payload);
-      void before(subject).then(() =>
+      const isQuestion = /"action":"(servers|copies)"/.test(body.toString());
+      void (isQuestion ? Promise.resolve() : before(subject)).then(() =>
         client.publish(subject.replace('relay', '$JS.API'), body, {}, reply),
       );
     });

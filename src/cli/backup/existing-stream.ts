@@ -2,7 +2,7 @@
 import { countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
 import { isMqttStream } from '../restore/mqtt-streams.ts';
 import { isUnused } from '../restore/unused-stream.ts';
-import type { Receipts } from './restore-receipts.ts';
+import { findOnServers, type Outcome, type Receipts } from './restore-receipts.ts';
 import type { Target } from './restored-stream.ts';
 import { readContents, readDescription, type SavedContents } from './saved-contents.ts';
 
@@ -28,6 +28,8 @@ export interface Evidence {
   readonly keepsUnused: boolean;
 }
 
+const relations: Record<Outcome, Relation> = { restored: 'same', appended: 'appended' };
+
 export function relationOf(target: Target, evidence: Evidence): Promise<Relation> {
   return examine(target, evidence).catch(() => 'unknown');
 }
@@ -37,12 +39,14 @@ async function examine(target: Target, evidence: Evidence): Promise<Relation> {
   const info = await login.streamInfo(stream);
   if (info === undefined) return 'absent';
   const outcome = evidence.receipts.find(target, info);
-  if (outcome !== undefined) return outcome === 'restored' ? 'same' : 'appended';
+  if (outcome !== undefined) return relations[outcome];
   if (isUnused(info))
     return evidence.keepsUnused && isUnused(await readDescription(folder)) ? 'same' : 'unused';
   const state = objectOf(info.state);
   const saved = await readContents(folder, countOf(state.first_seq));
   if (sharesMessage(saved, state)) return 'same';
+  const recorded = await findOnServers(target, info);
+  if (recorded !== undefined) return relations[recorded];
   if (countOf(state.last_seq) < saved.lastSequence) return 'other';
   if (Date.parse(textOf(info.created)) < evidence.backupMs) return 'older';
   if (!isMqttStream(stream)) return 'other';

@@ -1,15 +1,19 @@
 /**
  * A file in the backup lists the streams into which it was restored, each with the time at which that stream was created. When a restored
- * work queue has done all saved jobs, nothing else tells it from one that never had them. A mark in the stream's own configuration
- * would make the servers refuse an application that creates the stream at each start.
+ * work queue has done all saved jobs, nothing else tells it from one that never had them. If the file cannot be written, each replica
+ * of the stream keeps the receipt in its folder. A mark in the stream's own configuration would make a nats-server refuse an
+ * application that creates the stream at each start.
  */
+import { createHash } from 'node:crypto';
 import { appendFile, readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { errorText } from '../../base/error-text.ts';
-import { type Json, parseObject } from '../../base/foreign-json.ts';
-import { labelOf } from '../client/named-stream.ts';
+import { type Json, listOf, parseObject } from '../../base/foreign-json.ts';
+import type { RecoveryServer } from '../../jetstream/recovery/recovery-protocol.ts';
+import { SilenceError } from '../client/client-errors.ts';
+import { labelOf, serversOf, surveyServers } from '../client/named-stream.ts';
 import { say } from '../terminal.ts';
 import type { Target } from './restored-stream.ts';
+import { readDescription } from './saved-contents.ts';
 
 const outcomes = ['restored', 'appended'] as const;
 export type Outcome = (typeof outcomes)[number];
@@ -18,16 +22,16 @@ export type Outcome = (typeof outcomes)[number];
 const fileName = '.restores';
 
 export class Receipts {
-  private readonly backup: string;
+  /** Undefined: the backup is a temporary one. */
+  private readonly backup: string | undefined;
   private readonly lines: ReadonlySet<string>;
-  private isWritable = true;
+  private hasWarned = false;
 
-  private constructor(backup: string, text: string) {
+  constructor(backup?: string, text = '') {
     this.backup = backup;
     this.lines = new Set(text.split('\n'));
   }
 
-  /** Without the file, streams are judged by their messages alone. */
   static async read(backup: string): Promise<Receipts> {
     return new Receipts(backup, await readFile(join(backup, fileName), 'utf8').catch(() => ''));
   }
@@ -49,18 +53,54 @@ export class Receipts {
 
   async add(target: Target, outcome: Outcome): Promise<void> {
     const info = await target.login.streamInfo(target.stream);
-    if (info === undefined || !this.isWritable) return;
-    const line = `${this.lineOf(target, info, outcome)}\n`;
-    await appendFile(join(this.backup, fileName), line).catch((error: unknown) => {
-      this.isWritable = false;
-      say(
-        `Note: the backup cannot record this restore (${errorText(error)}). A repetition will recognize a stream only while it has saved messages.`,
-      );
-    });
+    if (info === undefined || (await this.write(this.lineOf(target, info, outcome)))) return;
+    const receipt = await receiptOf(target, info, outcome);
+    const servers = await keepersOf(target);
+    const { responses } = await surveyServers(target, servers, 'keep_receipt', receipt);
+    if (responses.length > 0 || this.hasWarned) return;
+    this.hasWarned = true;
+    say(
+      'Note: neither the backup nor the servers can record this restore. A repetition will recognize a stream only while it has saved messages.',
+    );
+  }
+
+  private async write(line: string): Promise<boolean> {
+    if (this.backup === undefined) return false;
+    return appendFile(join(this.backup, fileName), `${line}\n`).then(
+      () => true,
+      () => false,
+    );
   }
 
   private lineOf(target: Target, { created }: Json, outcome: Outcome): string {
-    const folder = relative(this.backup, target.folder);
+    const folder = relative(this.backup ?? '', target.folder);
     return JSON.stringify({ folder, outcome, stream: labelOf(target), created });
   }
+}
+
+/** Rejects if servers could have a receipt, and none of them responds. `info` is that of the stream. */
+export async function findOnServers(target: Target, info: Json): Promise<Outcome | undefined> {
+  const servers = await keepersOf(target);
+  const { responses, failures } = await surveyServers(target, servers, 'copies');
+  if (responses.length === 0 && failures.length > 0) throw new Error(failures.join('\n'));
+  const kept = responses.flatMap(({ json }) => listOf(json.receipts));
+  for (const outcome of outcomes)
+    if (kept.includes(await receiptOf(target, info, outcome))) return outcome;
+  return undefined;
+}
+
+/** There are none beside a nats-server. */
+async function keepersOf(target: Target): Promise<RecoveryServer[]> {
+  const servers = await serversOf(target).catch((error: unknown) => {
+    if (error instanceof SilenceError) throw error;
+    return [];
+  });
+  return servers.filter(({ hasReplica, mayRespond }) => hasReplica && mayRespond);
+}
+
+/** It names the saved stream by its state, because the path of a backup may change. */
+async function receiptOf({ folder }: Target, { created }: Json, outcome: Outcome): Promise<string> {
+  const { first_seq, last_seq, last_ts, messages } = (await readDescription(folder)).state;
+  const facts = [created, first_seq, last_seq, last_ts, messages].join();
+  return `${outcome} ${createHash('sha256').update(facts).digest('hex').slice(0, 32)}`;
 }

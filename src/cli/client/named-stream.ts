@@ -79,10 +79,15 @@ export async function surveyServers(
   named: NamedStream,
   servers: readonly RecoveryServer[],
   action: string,
+  receipt?: string,
 ): Promise<Survey> {
   const ask = async ({ name: server, mayRespond }: RecoveryServer) => {
     if (!mayRespond) return `${server} is offline, or is a nats-server`;
-    return askServer(named, { action, server }, Math.min(surveyMs, named.login.timeoutMs)).then(
+    return askServer(
+      named,
+      { action, server, receipt },
+      Math.min(surveyMs, named.login.timeoutMs),
+    ).then(
       (json) => ({ server, json }),
       (error: unknown) => `${server} could not be asked: ${errorText(error)}`,
     );

@@ -17,6 +17,7 @@ export function recoveryRequestOf({ subject, payload }: ApiRequest): RecoveryReq
     server: textOf(asked.server),
     entry: textOf(asked.entry),
     replicas: countOf(asked.replicas),
+    receipt: textOf(asked.receipt),
   };
 }
 

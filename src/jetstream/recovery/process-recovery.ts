@@ -4,6 +4,7 @@ import type { ApiCall, ApiResponse } from '../api/api-call.ts';
 import { isAssetName } from '../config/asset-names.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
+import { keepReceipt, receiptsOf } from './kept-receipts.ts';
 import { describeCopies } from './quarantined-copies.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 import type { RecoveryRequest } from './recovery-protocol.ts';
@@ -23,7 +24,7 @@ export function processRecovery(
 
 async function carryOut(
   call: ApiCall,
-  { action, server, entry = '', replicas }: RecoveryRequest,
+  { action, server, entry = '', replicas, receipt = '' }: RecoveryRequest,
   cluster: RecoveryCluster | undefined,
 ): Promise<ApiResponse> {
   const { account } = call;
@@ -45,12 +46,16 @@ async function carryOut(
         copies: await describeCopies(account, name),
         isArriving: await isArriving(account, name),
         restoredFrom: await restoredFrom(account, name),
+        receipts: await receiptsOf(account, name),
         adoptionError: cluster?.adoptionError(),
       };
     case 'replica':
       return { replica: reportReplica(call, name, cluster) };
     case 'take':
       await takeCopy({ account, name, entry, replicas, cluster });
+      return { success: true };
+    case 'keep_receipt':
+      await keepReceipt(account, name, receipt);
       return { success: true };
     case 'accept':
       await acceptCopy(call, name, cluster);

@@ -21,12 +21,14 @@ export const acceptLossCommand = (stream: string): string =>
   `tnatsd repair ${shellWord(stream)} --accept-loss`;
 
 export interface RecoveryRequest {
-  /** `servers`, `copies`, `take`, `replica`, `accept` or `discard`. */
+  /** `servers`, `copies`, `take`, `keep_receipt`, `replica`, `accept` or `discard`. */
   readonly action: string;
   readonly server?: string;
   /** These two are for `take`. */
   readonly entry?: string;
   readonly replicas?: number | undefined;
+  /** For `keep_receipt`. */
+  readonly receipt?: string | undefined;
 }
 
 export interface RecoveryServer {

@@ -1,10 +1,20 @@
-import { textOf } from '../../base/foreign-json.ts';
+import { listOf, textOf } from '../../base/foreign-json.ts';
 import { SmallFile } from '../../store/small-file.ts';
 
-/** A folder that has come back from the quarantine names its entry there, so that a repeated restore finds its work done. */
-export const restoredNote = new SmallFile<{ readonly entry?: string }>({
+export interface RestoredNote {
+  /** The entry of the quarantine from which the folder has come back. */
+  readonly entry?: string | undefined;
+  /** What else was restored into the stream (cli/backup/restore-receipts.ts). */
+  readonly receipts?: readonly string[];
+}
+
+/** By this file in the folder of a stream, a repeated restore finds its work done. */
+export const restoredNote = new SmallFile<RestoredNote>({
   name: 'restored.tnatsd',
   ifMissing: {},
   ifDamaged: {},
-  decode: ({ entry }) => (textOf(entry) === '' ? undefined : { entry: textOf(entry) }),
+  decode: ({ entry, receipts }) => ({
+    entry: textOf(entry) || undefined,
+    receipts: listOf(receipts).map(textOf),
+  }),
 });

@@ -56,8 +56,6 @@ export const restoreSources = {
         '--backup <dir>',
         'One backup, or a directory whose newest backup of the stream is used',
       ),
-      flag('--as <name>', 'Restore a copy under this name, beside the stream that exists'),
-      append,
     ],
   },
   bucket: {
@@ -242,6 +240,8 @@ const details: Record<CommandName, Omit<CommandRow, 'name' | 'synopsis' | 'doc'>
         '--replicas <count>',
         'Give the stream this many replicas, instead of as many as it had',
       ),
+      flag('--as <name>', 'Restore a copy under this name, beside the stream that exists'),
+      append,
       flag(
         '--timeout <time>',
         'How long to wait for a server (default: 30s), or for the bucket (default: 1m)',

@@ -1,9 +1,10 @@
 /** The checks of requests about a stream as a whole. Each returns why the request is allowed, or interrupts. */
-import { type Json, listOf, objectOf, textOf } from '../base/foreign-json.ts';
+import { type Json, listOf, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
 import { field, type GoShape } from '../base/go-struct-decode.ts';
 import { shapes } from '../jetstream/api/request-shapes.ts';
 import { streamConfigRequestShape, streamConfigShape } from '../jetstream/config/config-shapes.ts';
+import { recoveryMember } from '../jetstream/recovery/recovery-protocol.ts';
 import { isSubsetMatch } from '../subject/match.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { type Allowance, filterOf, type Inquiry, Interruption, refuse } from './inquiry.ts';
@@ -95,12 +96,15 @@ export function checkSnapshot(inquiry: Inquiry): Allowance {
 
 /** An archive can hold messages of any subject, and consumers that push them anywhere. */
 export function checkRestore(inquiry: Inquiry): Allowance {
-  const { hasRights, barredData } = inquiry.policy;
+  const { hasRights, barredData, hidden, denied } = inquiry.policy;
   if (hasRights) refuse('no right allows a restore, because an archive can publish to any subject');
   if (barredData !== undefined)
     refuse(`an archive can hold subjects that ${barredData.rule} covers`);
-  if (!inquiry.policy.denied.isEmpty)
-    checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config));
+  const { action } = objectOf(parseObject(inquiry.request.payload.toString())?.[recoveryMember]);
+  // The subjects of a stream in quarantine cannot be looked up.
+  if (action === 'send' && !(hidden.isEmpty && denied.isEmpty))
+    refuse('only a user without denials may read a stream from the quarantine');
+  if (!denied.isEmpty) checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config));
   return { rule: '' };
 }
 

@@ -380,18 +380,62 @@ describe('a restore', { concurrency: 2 }, () => {
     assert.equal((await copy.info('b'))?.bucket, 'OLD');
   });
 
-  test('its advice keeps the messages of a deleted stream and those of its successor', async (t) => {
-    const rig = await Rig.start(t, { servers: 1, jetstream: 'keep_deleted: 1h' });
+  for (const [servers, keys] of [
+    [1, 'key: secret'],
+    [3, ''],
+  ] as const) {
+    test(`a deleted queue is added to its successor once, or restored beside it, while publishers go on: ${servers}`, async (t) => {
+      const rig = await Rig.start(t, { servers, jetstream: `keep_deleted: 1h\n${keys}` });
+      const TMPDIR = `${rig.folder}/temporary`;
+      mkdirSync(TMPDIR);
+      const run = (words: string, expected: RegExp) => rig.run(words, expected, { TMPDIR });
+      await rig.fill(3, queue, 100_000);
+      await rig.client.api('STREAM.DELETE.S');
+      await rig.untilLogged(/To get it back/);
+      await rig.client.api('STREAM.CREATE.S', { name: 'S', num_replicas: servers, ...queue });
+      const saved = [payloadOf(2, 100_000), payloadOf(3, 100_000)];
+      const published = ['new 0'];
+      await rig.client.store('S', 'new 0');
+      const advice = await run('restore S', /nothing was changed.*--append.*--as.*exit 1$/s);
+      const [, choice = ''] = /repeat this command with (.*)\.\n/.exec(advice) ?? [];
+      let isOver = false;
+      const adding = run(`restore S --append ${choice.replaceAll("'", '')}`, finished).finally(
+        () => (isOver = true),
+      );
+      for (; !isOver; await rig.cluster.sleep(50)) {
+        published.push(`new ${published.length}`);
+        await rig.client.store('S', published.at(-1));
+      }
+      await adding;
+      assert.deepEqual((await work(rig)).sort(), [...saved, ...published].sort());
+      await run(`restore S --append --server n${servers}`, /were added earlier.*exit 0$/s);
+      assert.deepEqual(await work(rig), []);
+      await run('restore S --as OLD', /Restored A > OLD\n.*exit 0$/s);
+      await run('restore S --as OLD', finished);
+      const jobs = await rig.client.fetch('OLD', 'C', 2, 10_000);
+      assert.deepEqual(
+        jobs.map(({ payload }) => `${payload}`),
+        saved,
+      );
+      assert.deepEqual(readdirSync(TMPDIR), []);
+      for (const { storeDir } of rig.nodes)
+        assert.equal(readdirSync(`${storeDir}/jetstream.quarantine/strays`).length, 1);
+    });
+  }
+
+  test('--append undeletes a stream that is not in use, and does not add the copy of another replica then', async (t) => {
+    const rig = await Rig.start(t, { jetstream: 'keep_deleted: 1h' });
     await rig.fill(3, queue);
     await rig.client.api('STREAM.DELETE.S');
-    await rig.client.api('STREAM.CREATE.S', { name: 'S', ...queue });
+    await rig.untilLogged(/To get it back/);
+    await rig.run('restore S --append --server n1', /Restored A > S with 2 messages.*exit 0$/s);
     await rig.client.store('S', 'new');
-    const advice = await rig.run('restore S', /nothing was changed.*--append.*exit 1$/s);
-    const [, choice = ''] = /repeat this command with (.*)\.\n/.exec(advice) ?? [];
-    await loseAfterBackup(rig, 'S');
-    for (const _ of ['first', 'again'])
-      await rig.run(`restore S ${choice.replaceAll("'", '')}`, /exit 0$/);
-    await rig.run('restore S --backup b --append', finished);
     assert.deepEqual(await work(rig), [payloadOf(2), payloadOf(3), 'new']);
+    const [, entry] = /^n2 .* (strays\S+)/m.exec(await rig.run('restore S --list', /exit 0$/))!;
+    await rig.run(
+      `restore S --append --server n2 --entry ${entry}`,
+      /nothing was changed.*exit 0$/s,
+    );
+    assert.deepEqual(await work(rig), []);
   });
 });

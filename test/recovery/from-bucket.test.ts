@@ -5,10 +5,20 @@ import { describe, type TestContext, test } from 'node:test';
 import { MockS3 } from '../offload/mock-s3.ts';
 import { blockOf } from '../offload/offload-processes.ts';
 import { sumOfMetric } from '../offload/offload-server.ts';
-import { Rig } from './recovery-rig.ts';
+import { payloadOf, Rig } from './recovery-rig.ts';
 
 const metadata = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1MB' };
 const [count, bytes] = [200, 100_000];
+const ends = [payloadOf(1, bytes), payloadOf(count, bytes)];
+
+function payloadsAt({ client }: Rig, stream: string, ...sequences: number[]): Promise<string[]> {
+  return Promise.all(
+    sequences.map(async (seq) => {
+      const { message } = await client.api(`STREAM.MSG.GET.${stream}`, { seq });
+      return Buffer.from(message.data, 'base64').toString();
+    }),
+  );
+}
 
 async function offloaded(t: TestContext, servers: number, more = '', deleteAfter = '1h') {
   const mock = await MockS3.start(t);
@@ -80,13 +90,23 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
     await rig.run(command('T'), /^(?!.*delete it).*no readable history of A > T.*exit 1$/s);
     await rig.client.api('STREAM.CREATE.S', { name: 'S', metadata });
     await rig.client.store('S', 'new');
-    const advice = new RegExp(`create --include-offloaded .* with --id ${id}.*exit 1$`, 's');
-    await rig.run(`${command('S')} --id ${id}`, advice);
-    await rig.run('backup create --include-offloaded new', /exit 0$/);
-    await rig.client.api('STREAM.DELETE.S');
-    await rig.run(`${command('S')} --id ${id}`, new RegExp(`with ${count} messages.*exit 0$`, 's'));
-    await rig.run('restore S --backup new --append', /Added the saved messages.*exit 0$/s);
+    const chosen = `${command('S')} --id ${id}`;
+    await rig.run(chosen, new RegExp(`--append.*--as.* with --id ${id}.*exit 1$`, 's'));
+    await rig.run(`${chosen} --append`, /Added the saved messages.*store delete.*exit 0$/s);
+    await rig.run(`${chosen} --append`, /were added earlier.*exit 0$/s);
+    await rig.run(`${chosen} --as OLD`, /Restored A > OLD.*exit 0$/s);
     assert.equal((await rig.info()).state.messages, count + 1);
+    assert.deepEqual(await payloadsAt(rig, 'S', 1, 2, count + 1), ['new', ...ends]);
+    assert.deepEqual(await payloadsAt(rig, 'OLD', 1, count), ends);
+  });
+
+  test('is added from the quarantine to its successor, with the messages that only the bucket has', async (t) => {
+    const { rig } = await offloaded(t, 1, 'keep_deleted: 1h');
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.client.api('STREAM.CREATE.S', { name: 'S' });
+    await rig.client.store('S', 'new');
+    await rig.run('restore S --append', /Added the saved messages.*exit 0$/s);
+    assert.deepEqual(await payloadsAt(rig, 'S', 1, 2, count + 1), ['new', ...ends]);
   });
 
   test('"offload restore --context" takes the same way after a delete', async (t) => {

@@ -29,7 +29,7 @@ import {
   type Step,
 } from './restore-plan.ts';
 import { type Outcome, Receipts } from './restore-receipts.ts';
-import { differencesOf, scaleConsumers } from './restored-stream.ts';
+import { differencesOf, restoreCommandOf, scaleConsumers } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
 
 /** What this command has done with each stream. One that it has skipped has no entry. */
@@ -76,6 +76,16 @@ export async function restoreBackup(
   if (errors.length > 0) return [...errors, 'fix the cause, and repeat the command'];
   say(`The restore of ${backup} is finished.`);
   return [];
+}
+
+/** The same for one stream in a folder that is no part of a backup. */
+export async function restoreTemporary(saved: Placed, options: RestoreOptions): Promise<string[]> {
+  const receipts = new Receipts();
+  const evidence = { receipts, backupMs: Date.now(), keepsUnused: true };
+  const steps = await planSteps([saved], options, evidence);
+  const errors = [...obstacles([saved], steps, [], options)];
+  if (errors.length === 0) await restoreStreams(steps, options, receipts, errors);
+  return errors;
 }
 
 async function restoreStreams(
@@ -256,7 +266,7 @@ async function compare(step: Step, mayLackAll: boolean): Promise<string[]> {
     else say(`Warning: ${head}: ${text}`);
   }
   if (errors.length === 0) return [];
-  const command = `tnatsd restore ${step.stream} --backup <dir>`;
+  const command = restoreCommandOf(step);
   const append =
     mayLackAll && step.relation !== 'older'
       ? ''

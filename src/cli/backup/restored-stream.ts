@@ -1,6 +1,7 @@
 /** Scales the consumers of a restored stream, and fetches what is needed to compare it with its backup. */
 
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import type { Login } from '../client/login.ts';
 import type { Conversion } from '../restore/converted-archive.ts';
 import { compareStream, type Difference } from './compare-stream.ts';
@@ -13,7 +14,13 @@ export interface Target {
   readonly folder: string;
   /** It is set for a copy under another name. */
   readonly conversion?: Conversion;
+  /** The flags that choose the saved stream, unless it comes from a backup. */
+  readonly sourceFlags?: string;
 }
+
+/** For advice, which adds more flags. */
+export const restoreCommandOf = ({ stream, sourceFlags = '--backup <dir>' }: Target): string =>
+  `tnatsd restore ${shellWord(stream)} ${sourceFlags}`;
 
 /**
  * The server changes only those consumers whose own number of replicas the stream does not allow. This also continues an

@@ -2,7 +2,7 @@
 import { type FileHandle, mkdir, open, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
-import { countOf, objectOf } from '../../base/foreign-json.ts';
+import { countOf, type Json, objectOf } from '../../base/foreign-json.ts';
 import { goJson } from '../../base/go-json.ts';
 import { sizeText, spanText } from '../../monitor/findings/wording.ts';
 import { nodeTimers } from '../../platform/node/node-timers.ts';
@@ -14,6 +14,7 @@ import { descriptionName, readContents } from './saved-contents.ts';
 
 const archiveNames = { current: 'stream.arc.s2', before215: 'stream.tar.s2' };
 const chunkBytes = 128 << 10;
+const heartbeatCode = 100;
 
 export interface SnapshotPace {
   /** How much the server may send ahead. Undefined: its default. */
@@ -28,40 +29,52 @@ export async function saveArchive(
   pace: SnapshotPace,
   onProgress: OnProgress,
 ): Promise<{ hasPositions: boolean }> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const path = join(folder, archiveNames.current);
-  const connection = await login.connected();
-  const file = await open(path, 'w', 0o600);
-  const chunks = connection.subscribe(login.newInbox());
-  try {
-    const request = {
-      deliver_subject: chunks.getSubject(),
+  const { created } = await login.insist(`STREAM.INFO.${stream}`);
+  const ask = (deliver_subject: string): Promise<Json> =>
+    login.exactApi(`STREAM.SNAPSHOT.${stream}`, {
+      deliver_subject,
       chunk_size: chunkBytes,
       window_size: pace.windowBytes,
-    };
-    const { created } = await login.insist(`STREAM.INFO.${stream}`);
-    const { config, state } = await login.exactApi(`STREAM.SNAPSHOT.${stream}`, request);
-    const head = new ArchiveHead(objectOf(config).retention);
-    const fix = (): void => pace.onFixed(countOf(objectOf(state).last_seq));
-    let bytes = 0;
-    await receive({ login, connection, chunks }, file, (chunk) => {
-      head.push(chunk);
-      if (head.isFixed) fix();
-      onProgress(sizeText((bytes += chunk.length)));
     });
-    fix();
-    await writeFile(
-      join(folder, descriptionName),
-      goJson({ config, state, tnatsd_created: created }, 2),
-    );
+  const fix = (state: unknown): void => pace.onFixed(countOf(objectOf(state).last_seq));
+  let head: ArchiveHead | undefined;
+  let bytes = 0;
+  const { config, state } = await receiveArchive({ login, folder }, ask, (chunk, response) => {
+    head ??= new ArchiveHead(objectOf(response.config).retention);
+    head.push(chunk);
+    if (head.isFixed) fix(response.state);
+    onProgress(sizeText((bytes += chunk.length)));
+  });
+  fix(state);
+  await writeFile(
+    join(folder, descriptionName),
+    goJson({ config, state, tnatsd_created: created }, 2),
+  );
+  onProgress('validating');
+  const { listsMessages, hasPositions = false } = await readContents(folder);
+  if (!listsMessages)
+    await rename(join(folder, archiveNames.current), join(folder, archiveNames.before215));
+  return { hasPositions };
+}
+
+/** `ask` has a server send an archive to a subject. This writes it into the folder, and resolves with the response to `ask`. */
+export async function receiveArchive(
+  { login, folder }: { login: Login; folder: string },
+  ask: (deliverSubject: string) => Promise<Json>,
+  onReceived: (chunk: Buffer, response: Json) => void,
+): Promise<Json> {
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const connection = await login.connected();
+  const file = await open(join(folder, archiveNames.current), 'w', 0o600);
+  const chunks = connection.subscribe(login.newInbox());
+  try {
+    const response = await ask(chunks.getSubject());
+    await receive({ login, connection, chunks }, file, (chunk) => onReceived(chunk, response));
+    return response;
   } finally {
     chunks.unsubscribe();
     await file.close();
   }
-  onProgress('validating');
-  const { listsMessages, hasPositions = false } = await readContents(folder);
-  if (!listsMessages) await rename(path, join(folder, archiveNames.before215));
-  return { hasPositions };
 }
 
 interface Transfer {
@@ -87,10 +100,11 @@ async function receive(
       silence.clear();
       const { code = 0, description = '' } = chunk.headers ?? {};
       if (code >= 300) throw new Error(`the server has ended the transfer: ${description}`);
-      if (chunk.data.length === 0) return;
-      await file.appendFile(chunk.data);
-      if (!connection.isClosed()) chunk.respond();
-      onReceived(Buffer.from(chunk.data.buffer, chunk.data.byteOffset, chunk.data.length));
+      if (chunk.data.length > 0) {
+        await file.appendFile(chunk.data);
+        if (!connection.isClosed()) chunk.respond();
+        onReceived(Buffer.from(chunk.data.buffer, chunk.data.byteOffset, chunk.data.length));
+      } else if (code !== heartbeatCode) return;
       silence = nodeTimers.after(login.timeoutMs, giveUp);
     }
     if (!isSilent) throw connectionLost();

@@ -15,6 +15,8 @@ export interface FoundCopies {
   readonly arrivingOn: string | undefined;
   /** The entry of the quarantine from which the stream that exists was restored. */
   readonly restoredFrom: string | undefined;
+  /** Those of the stream that exists. */
+  readonly receipts: readonly string[];
   readonly failures: readonly string[];
 }
 
@@ -28,6 +30,7 @@ export async function findCopies(named: NamedStream): Promise<FoundCopies> {
     ),
     arrivingOn: responses.find(({ json }) => json.isArriving === true)?.server,
     restoredFrom: responses.map(({ json }) => textOf(json.restoredFrom)).find(Boolean),
+    receipts: responses.flatMap(({ json }) => listOf(json.receipts).map(textOf)),
     failures,
   };
 }

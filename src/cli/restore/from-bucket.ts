@@ -13,11 +13,11 @@ import { meantStream } from '../stream-names.ts';
 import { say } from '../terminal.ts';
 import type { Destination } from './bring-stream.ts';
 import { findCopies, locateCopies } from './find-copies.ts';
-import { type Provider, restoreCopy } from './restore-copy.ts';
+import { type CopyDestination, type Provider, restoreCopy } from './restore-copy.ts';
 
 /** If the id of `given` is empty, the history is found by the names of the account and the stream. */
 export async function restoreFromHistory(
-  to: Destination,
+  to: CopyDestination,
   configFile: string,
   given: RestoreRequest,
 ): Promise<void> {

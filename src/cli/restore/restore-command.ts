@@ -11,10 +11,10 @@ import { runJob, say } from '../terminal.ts';
 import type { Destination } from './bring-stream.ts';
 import { locateCopies, printCopies } from './find-copies.ts';
 import { restoreFromHistory } from './from-bucket.ts';
-import { fromQuarantine, restoreCopy } from './restore-copy.ts';
+import { type CopyDestination, fromQuarantine, restoreCopy } from './restore-copy.ts';
 
 /** Resolves with its errors. */
-type Restore = (to: Destination) => Promise<string[]>;
+type Restore = (to: CopyDestination) => Promise<string[]>;
 
 const parsers = { quarantine: quarantineRestore, backup: backupRestore, bucket: bucketRestore };
 
@@ -27,10 +27,14 @@ export function restoreCommand(line: CommandLine, program: string): Promise<numb
         `the flag "${foreign.name}" does not apply to a restore from the ${source}`,
       );
   }
+  const [newName, appends] = [line.flags.get('as'), line.flags.has('append')];
+  if (newName !== undefined && appends) throw new UsageError('use either --as or --append');
+  if (newName !== undefined && !isAssetName(newName))
+    throw new UsageError(`"${newName}" cannot be the name of a stream`);
   const [restore, replicas] = [parsers[source](line), countFlag(line, 'replicas')];
   return runJob(
     program,
-    jobOnStream(line, (named) => restore({ ...named, replicas })),
+    jobOnStream(line, (named) => restore({ ...named, replicas, newName, appends })),
   );
 }
 
@@ -58,15 +62,10 @@ async function listCopies(to: Destination): Promise<string[]> {
 }
 
 function backupRestore({ flags }: CommandLine): Restore {
-  const [path, newName] = [resolve(flags.get('backup') ?? ''), flags.get('as')];
-  const ifUsed = flags.has('append') ? 'append' : 'compare';
-  if (newName !== undefined && ifUsed === 'append')
-    throw new UsageError('use either --as or --append');
-  if (newName !== undefined && !isAssetName(newName))
-    throw new UsageError(`"${newName}" cannot be the name of a stream`);
-  return ({ login, stream: only, replicas }) =>
+  const path = resolve(flags.get('backup') ?? '');
+  return ({ login, stream: only, replicas, newName, appends }) =>
     restoreBackup(
-      { path, only, newName, replicas, ifUsed, isPartial: true },
+      { path, only, newName, replicas, ifUsed: appends ? 'append' : 'compare', isPartial: true },
       { logins: [login], errors: [] },
     );
 }

@@ -3,15 +3,16 @@
  * servers how far the last attempt has come, and goes on from there.
  */
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { receiptOfTaken } from '../../jetstream/recovery/recovery-protocol.ts';
 import { bestCopy } from '../../jetstream/replication/check/best-copy.ts';
 import type { CopyReport } from '../../jetstream/replication/check/copy-report.ts';
 import { counted } from '../../monitor/findings/wording.ts';
-import { bucketIdOf } from '../backup/offloaded-streams.ts';
 import { isApiError, SilenceError } from '../client/client-errors.ts';
 import { askServer, labelOf } from '../client/named-stream.ts';
 import { waitFor } from '../client/wait-for.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
+import { flagsOfCopy, restoreBeside } from './beside-stream.ts';
 import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
 import { doubtsAbout } from './copy-doubts.ts';
 import { type FoundCopies, findCopies, printCopies } from './find-copies.ts';
@@ -20,20 +21,29 @@ import { isUnused, removeIfUnused } from './unused-stream.ts';
 export interface Provider {
   /** Chooses or makes the copy to restore. It gets those that the quarantines have. */
   provide(copies: readonly CopyReport[]): CopyReport | Promise<CopyReport>;
-  /** The flags that choose the same again after the present stream is deleted. It fails if there is nothing to provide. */
+  /** The flags that choose the same again. It fails if there is nothing to provide. */
   flagsOf(copies: readonly CopyReport[]): string | Promise<string>;
   /** Whether it could have provided this entry. */
   offers(entry: string): boolean;
 }
 
+export interface CopyDestination extends Destination {
+  /** `--as`. */
+  readonly newName: string | undefined;
+  /** `--append`. */
+  readonly appends: boolean;
+}
+
 export async function restoreCopy(
-  to: Destination,
+  to: CopyDestination,
   found: FoundCopies,
   provider: Provider,
 ): Promise<void> {
   const { login, stream } = to;
   const label = labelOf(to);
   const { copies, arrivingOn, restoredFrom } = found;
+  if (to.newName !== undefined)
+    return restoreBeside(to, await provider.provide(copies), to.newName);
   const existing = arrivingOn === undefined ? await login.streamInfo(stream) : undefined;
   if (arrivingOn !== undefined || wantedReplicasOf(existing) > 0)
     say(`Continuing the earlier restore of ${label}.`);
@@ -41,9 +51,9 @@ export async function restoreCopy(
     return say(
       `An earlier command has restored ${label} from ${restoredFrom}, so nothing was changed.`,
     );
-  else if (existing !== undefined && !isUnused(existing)) throw await existsError(to, provider);
+  else if (existing !== undefined && !isUnused(existing)) return addToExisting(to, provider);
   else if (!(await bringStream(to, copySource(await provider.provide(copies)))))
-    throw await existsError(to, provider);
+    return addToExisting(to, provider);
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
     if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
     return addReplicas(to, onProgress);
@@ -55,15 +65,19 @@ export async function restoreCopy(
   );
 }
 
-/** It advises to delete the stream only after it has found what would take its place. */
-async function existsError(to: Destination, provider: Provider): Promise<Error> {
-  const choice = await provider.flagsOf((await findCopies(to)).copies);
-  const config = objectOf((await to.login.streamInfo(to.stream))?.config);
-  const whole = bucketIdOf(config) === undefined ? '' : '--include-offloaded ';
-  return new Error(
-    `stream ${labelOf(to)} exists and has had messages, so nothing was changed
-To keep its messages too, stop its publishers, save it with "tnatsd backup create ${whole}<dir>", delete it, and repeat this command with ${choice}.
-Then add them with "tnatsd restore ${to.stream} --backup <dir> --append".`,
+/** The stream that has the name has had messages. */
+async function addToExisting(to: CopyDestination, provider: Provider): Promise<void> {
+  const { copies, receipts } = await findCopies(to);
+  const label = labelOf(to);
+  if (!to.appends)
+    throw new Error(
+      `stream ${label} exists and has had messages, so nothing was changed
+Add the old messages to it with --append, or restore them beside it with --as <name>. To be sure of the same copy, repeat this command with ${await provider.flagsOf(copies)}.`,
+    );
+  const copy = await provider.provide(copies);
+  if (!receipts.includes(receiptOfTaken(copy.created))) return restoreBeside(to, copy, undefined);
+  say(
+    `An earlier command has restored ${label} from another copy, so nothing was changed. --as <name> restores this one beside it.`,
   );
 }
 
@@ -92,10 +106,7 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
     for (const doubt of doubtsAbout(copy, all)) say(`Warning: ${doubt}`);
     return copy;
   };
-  const flagsOf = (all: readonly CopyReport[]): string => {
-    const { copy } = choose(all);
-    return `--server ${copy.server} --entry '${copy.entry}'`;
-  };
+  const flagsOf = (all: readonly CopyReport[]): string => flagsOfCopy(choose(all).copy);
   return { provide, flagsOf, offers: (one) => one === (entry ?? one) };
 }
 

@@ -44,9 +44,7 @@ export const streamSnapshot: ApiHandler = {
     const request = snapshotRequestOf(body);
     // Behind a long change, the positions of a replica are ahead of its messages.
     if (isCopy(stream) && stream.store.isLagging) await afterLongChanges(stream);
-    if (call.account.snapshots >= snapshotsMax) {
-      throw apiError('JSStreamSnapshot', 'too many concurrent backups');
-    }
+    checkSnapshotCount(call.account);
     const state = streamState(stream);
     const messages = stream.store.snapshot(everything, state.last_seq);
     const positions = positionsOf(stream);
@@ -80,7 +78,12 @@ interface RequestBody {
 }
 
 /** Throws ApiError. */
-function snapshotRequestOf(body: RequestBody): SnapshotRequest {
+export function checkSnapshotCount({ snapshots }: ApiCall['account']): void {
+  if (snapshots >= snapshotsMax) throw apiError('JSStreamSnapshot', 'too many concurrent backups');
+}
+
+/** Throws ApiError. */
+export function snapshotRequestOf(body: RequestBody): SnapshotRequest {
   const deliverSubject = wireSubject(body.deliver_subject ?? '');
   if (!isValidPublishSubject(deliverSubject) || isClosedDestination(deliverSubject))
     throw apiError('JSSnapshotDeliverSubjectInvalid');

@@ -32,6 +32,8 @@ export interface BackupSource {
   readonly positions?: readonly SavedPosition[] | undefined;
 }
 
+type StreamView = Pick<Stream, 'account' | 'host' | 'closed'>;
+
 /** The number of messages that are sent before other work gets a turn. */
 const pieceMsgs = 1000;
 /** A backup fails when one offloaded message cannot be read for this long. */
@@ -55,7 +57,8 @@ export async function sendSnapshot(
   stream.backups++;
   try {
     await sender.open();
-    await sendEntries(stream, request.consumers, source, sender);
+    const consumers = request.consumers ? await consumerEntries(stream, source.state.last_seq) : [];
+    await sendEntries(stream, consumers, source, sender);
     sender.close();
     return undefined;
   } catch (error) {
@@ -69,16 +72,15 @@ export async function sendSnapshot(
   }
 }
 
-async function sendEntries(
-  stream: Stream,
-  withConsumers: boolean,
+/** `consumers` has the name and the `consumerEntry` of each. */
+export async function sendEntries(
+  stream: StreamView,
+  consumers: readonly [string, object][],
   { state, messages, positions }: BackupSource,
   sender: ChunkSender,
 ): Promise<void> {
   const { account } = stream;
-  const lastSequence = state.last_seq;
   const writer = new SnapshotWriter();
-  const consumers = withConsumers ? await consumerEntries(stream, lastSequence) : [];
   const nowNs = account.host.clock.nowNs();
   const saved = { ...state, consumer_count: consumers.length, tnatsd_positions: positions };
   addJson(writer, archiveNames.state, saved, nowNs);
@@ -105,7 +107,7 @@ async function sendEntries(
 
 /** A large backup takes many requests to the bucket, so some of them are slow or fail. */
 function warmPatiently(
-  stream: Stream,
+  stream: StreamView,
   messages: StoreSnapshot,
   sender: ChunkSender,
 ): Promise<void> {

@@ -37,7 +37,11 @@ export interface StreamInfo {
   ts: string;
 }
 
-export function streamState(stream: Stream): StreamStateInfo {
+interface StreamView extends Pick<Stream, 'store' | 'beginsGiven'> {
+  readonly consumers: { listed(): Iterable<unknown> };
+}
+
+export function streamState(stream: StreamView): StreamStateInfo {
   const state = stream.store.state();
   return {
     messages: state.msgs,
@@ -56,7 +60,10 @@ export function streamState(stream: Stream): StreamStateInfo {
 }
 
 /** After a removal, the time of the new first message may still be on its way from the disk. */
-export async function addFirstTime({ store }: Stream, state: StreamStateInfo): Promise<void> {
+export async function addFirstTime(
+  { store }: Pick<Stream, 'store'>,
+  state: StreamStateInfo,
+): Promise<void> {
   if (state.messages === 0 || state.first_ts !== zeroTimeText) return;
   const heads = headsOf(store);
   const msg = new StoredMsg();

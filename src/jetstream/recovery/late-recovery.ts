@@ -16,6 +16,7 @@ export function recoveryRequestOf({ subject, payload }: ApiRequest): RecoveryReq
     action: textOf(asked.action),
     server: textOf(asked.server),
     entry: textOf(asked.entry),
+    deliver_subject: textOf(asked.deliver_subject),
     replicas: countOf(asked.replicas),
     receipt: textOf(asked.receipt),
   };

@@ -9,6 +9,7 @@ import { describeCopies } from './quarantined-copies.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 import type { RecoveryRequest } from './recovery-protocol.ts';
 import { acceptCopy, discardCopy, reportReplica } from './replica-choice.ts';
+import { sendCopy } from './send-copy.ts';
 import { isArriving, restoredFrom, takeCopy } from './take-copy.ts';
 
 /** Rejects with an ApiError. */
@@ -24,7 +25,7 @@ export function processRecovery(
 
 async function carryOut(
   call: ApiCall,
-  { action, server, entry = '', replicas, receipt = '' }: RecoveryRequest,
+  { action, server, entry = '', deliver_subject = '', replicas, receipt = '' }: RecoveryRequest,
   cluster: RecoveryCluster | undefined,
 ): Promise<ApiResponse> {
   const { account } = call;
@@ -54,6 +55,8 @@ async function carryOut(
     case 'take':
       await takeCopy({ account, name, entry, replicas, cluster });
       return { success: true };
+    case 'send':
+      return sendCopy(call, entry, deliver_subject);
     case 'keep_receipt':
       await keepReceipt(account, name, receipt);
       return { success: true };

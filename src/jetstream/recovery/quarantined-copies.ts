@@ -35,6 +35,12 @@ export async function findEntries(account: JsAccount, name: string): Promise<str
   return entries;
 }
 
+/** Only what is listed can be named, so no entry leads to another account or out of the quarantine. */
+export async function checkEntry(account: JsAccount, name: string, entry: string): Promise<void> {
+  if (!(await findEntries(account, name)).includes(entry))
+    throw new Error(`the quarantine of ${account.host.serverName} has no such copy of the stream`);
+}
+
 /** The folder of `strays` in which an entry lies. */
 export const folderOf = (entry: string): string => entry.split('/')[1] ?? '';
 
@@ -62,7 +68,7 @@ export async function describeCopies(account: JsAccount, name: string): Promise<
   return copies;
 }
 
-async function describeCopy(parts: FileStoreParts, entry: string): Promise<QuarantinedCopy> {
+export async function describeCopy(parts: FileStoreParts, entry: string): Promise<QuarantinedCopy> {
   const { disk, directory } = parts;
   let error = '';
   const definition = await readDefinition(parts).catch((cause: unknown) => {

@@ -20,12 +20,18 @@ export const dismissLossesSubject = '$SYS.JSC.TNATSD.DISMISS_LOSSES';
 export const acceptLossCommand = (stream: string): string =>
   `tnatsd repair ${shellWord(stream)} --accept-loss`;
 
+/** A stream has this receipt if it has come from the quarantine, where its copies had this time of creation. */
+export const receiptOfTaken = (created: string): string => `taken ${created}`;
+
 export interface RecoveryRequest {
-  /** `servers`, `copies`, `take`, `keep_receipt`, `replica`, `accept` or `discard`. */
+  /** `servers`, `copies`, `take`, `send`, `keep_receipt`, `replica`, `accept` or `discard`. */
   readonly action: string;
   readonly server?: string;
-  /** These two are for `take`. */
+  /** For `take` and `send`. */
   readonly entry?: string;
+  /** For `send`. */
+  readonly deliver_subject?: string;
+  /** For `take`. */
   readonly replicas?: number | undefined;
   /** For `keep_receipt`. */
   readonly receipt?: string | undefined;

@@ -26,9 +26,16 @@ import { moveTree } from '../replication/move-tree.ts';
 import { removeEmptyParents } from '../replication/quarantine.ts';
 import { replicaFile } from '../stream/replica-file.ts';
 import { deletedNote } from './deleted-folder.ts';
-import { findEntries, folderOf, partsOf, readDefinition } from './quarantined-copies.ts';
+import {
+  checkEntry,
+  describeCopy,
+  findEntries,
+  folderOf,
+  partsOf,
+  readDefinition,
+} from './quarantined-copies.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
-import { bucketFolderPrefix, wantedReplicasKey } from './recovery-protocol.ts';
+import { bucketFolderPrefix, receiptOfTaken, wantedReplicasKey } from './recovery-protocol.ts';
 import { restoredNote } from './restored-note.ts';
 
 export interface Taking {
@@ -80,15 +87,14 @@ export function takeCopy(taking: Taking): Promise<void> {
 async function take(taking: Taking): Promise<void> {
   const { account, name, entry, cluster } = taking;
   const { js, host } = account;
-  // Only what is listed can be named, so no entry leads to another account or out of the quarantine.
-  if (!(await findEntries(account, name)).includes(entry))
-    throw new Error(`the quarantine of ${host.serverName} has no such copy of the stream`);
+  await checkEntry(account, name, entry);
   const parts = partsOf(account, name, entry);
   const { disk, random, directory, encryption: keys } = parts;
   if (keys !== undefined)
     await convertFolder({ disk, random, keys }, streamFolder(keys.account, name, directory));
   const { config, createdNs } = newDefinition(taking, await readDefinition(parts));
-  await restoredNote.replace(disk, directory, { entry });
+  const receipts = [receiptOfTaken((await describeCopy(parts, entry)).created)];
+  await restoredNote.replace(disk, directory, { entry, receipts });
   await prepareFiles(parts, { config, createdNs }, cluster !== undefined);
   await moveIn(account, config, directory);
   await reopenStream({ account, config, createdNs, name });

@@ -2,7 +2,7 @@
 import { errorText } from '../../../base/error-text.ts';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../../base/foreign-json.ts';
 import { isCarrierOf } from '../../../jetstream/config/carriers.ts';
-import type { Target } from '../../backup/restored-stream.ts';
+import { restoreCommandOf, type Target } from '../../backup/restored-stream.ts';
 import { readContents, readDescription } from '../../backup/saved-contents.ts';
 import { ResponseError } from '../../client/client-errors.ts';
 import { labelOf } from '../../client/named-stream.ts';
@@ -20,7 +20,7 @@ export async function appendStream(target: Target): Promise<void> {
   const reason = refusalOf(stream, config) ?? refusalOf(stream, saved.config);
   if (reason !== undefined)
     throw new Error(
-      `messages cannot be added to a stream that ${reason}: restore a copy with "tnatsd restore ${stream} --backup <dir> --as <name>"`,
+      `messages cannot be added to a stream that ${reason}: restore a copy with "${restoreCommandOf(target)} --as <name>"`,
     );
   const result = await withProgress(`Adding to ${label}`, async (onProgress) => {
     // With interest retention, a message stays only if its consumer is there.

@@ -96,13 +96,13 @@ export function checkSnapshot(inquiry: Inquiry): Allowance {
 
 /** An archive can hold messages of any subject, and consumers that push them anywhere. */
 export function checkRestore(inquiry: Inquiry): Allowance {
-  const { hasRights, barredData, hidden, denied } = inquiry.policy;
+  const { hasRights, barredData, barred, denied } = inquiry.policy;
   if (hasRights) refuse('no right allows a restore, because an archive can publish to any subject');
   if (barredData !== undefined)
     refuse(`an archive can hold subjects that ${barredData.rule} covers`);
   const { action } = objectOf(parseObject(inquiry.request.payload.toString())?.[recoveryMember]);
   // The subjects of a stream in quarantine cannot be looked up.
-  if (action === 'send' && !(hidden.isEmpty && denied.isEmpty))
+  if (action === 'send' && !(barred.isEmpty && denied.isEmpty))
     refuse('only a user without denials may read a stream from the quarantine');
   if (!denied.isEmpty) checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config));
   return { rule: '' };

@@ -423,6 +423,19 @@ describe('a restore', { concurrency: 2 }, () => {
     });
   }
 
+  test('a backup and the later copy in the quarantine together add each message once', async (t) => {
+    const rig = await Rig.start(t, { servers: 1, jetstream: 'keep_deleted: 1h' });
+    await rig.fill(3, queue);
+    await loseAfterBackup(rig);
+    await rig.client.store('S', 'after the backup');
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.client.api('STREAM.CREATE.S', { name: 'S', ...queue });
+    await rig.client.store('S', 'new');
+    await rig.run('restore S --backup b --append', finished);
+    await rig.run('restore S --append', /were left out.*exit 0$/s);
+    assert.deepEqual(await work(rig), ['new', payloadOf(2), payloadOf(3), 'after the backup']);
+  });
+
   test('--append undeletes a stream that is not in use, and does not add the copy of another replica then', async (t) => {
     const rig = await Rig.start(t, { jetstream: 'keep_deleted: 1h' });
     await rig.fill(3, queue);

@@ -17,6 +17,7 @@ import type { OnProgress } from '../../terminal.ts';
 import { bringStream } from '../bring-stream.ts';
 import { type Conversion, originOf } from '../converted-archive.ts';
 import { archiveSource } from '../send-archive.ts';
+import { carrierMetadataOf, type EarlierCarrier, earlierCarriersOf } from './earlier-carriers.ts';
 import { checkRoomPerSubject } from './subject-limits.ts';
 
 /** A copied message gets headers with its subject, the name of the carrier and its former place. This is an estimate of their size. */
@@ -25,23 +26,46 @@ const addedHeaderBytes = 260;
 export const carrierName = (stream: string, identity: readonly unknown[]): string =>
   carrierPrefixOf(stream) + createHash('sha256').update(identity.join()).digest('hex').slice(0, 12);
 
-/** Resolves with a sentence for the operator. The empty carrier stays, because it is the proof that a repetition has nothing to add. */
+/** A repeated command finds the same name. `info` is that of the stream. */
+export async function carrierOf({ stream, folder }: Target, { created }: Json): Promise<string> {
+  const { state } = await readDescription(folder);
+  return carrierName(stream, [created, state.first_seq, state.last_seq, state.last_ts]);
+}
+
+/** The empty carrier stays, because it is the proof that a repetition has nothing to add. */
+export const carrierAdvice = (name: string): string =>
+  `The empty stream ${name} records that, so delete it when you will not repeat this restore.`;
+
+/** Resolves with a sentence for the operator. */
 export async function appendBySource(
   target: Target,
   info: Json,
   onProgress: OnProgress,
 ): Promise<string> {
-  const { login, stream, folder } = target;
-  const { state } = await readDescription(folder);
-  const name = carrierName(stream, [info.created, state.first_seq, state.last_seq, state.last_ts]);
-  const carrier = await login.streamInfo(name);
-  checkRoom(info, carrier === undefined ? state : objectOf(carrier.state));
-  if (carrier === undefined) await checkRoomPerSubject(target, objectOf(info.config));
-  const identity = await readIdentity(folder);
-  if (carrier === undefined)
-    await fillCarrier(target, name, objectOf(info.config), (entry) => withOrigin(entry, identity));
+  const name = await carrierOf(target, info);
+  const carrier = await target.login.streamInfo(name);
+  const earlier = await earlierCarriersOf(target, info, name);
+  for (const one of earlier) await drainCarrier(target, one.name, onProgress);
+  if (carrier === undefined) await fillOwnCarrier(target, info, name, earlier);
+  else checkRoom(info, objectOf(carrier.state));
   await drainCarrier(target, name, onProgress);
-  return `The empty stream ${name} records that, so delete it when you will not repeat this restore.`;
+  const leftOut = 'Those that an earlier restore of that stream has covered were left out. ';
+  return (earlier.length > 0 ? leftOut : '') + carrierAdvice(name);
+}
+
+async function fillOwnCarrier(
+  target: Target,
+  info: Json,
+  name: string,
+  earlier: readonly EarlierCarrier[],
+): Promise<void> {
+  const config = objectOf(info.config);
+  checkRoom(info, (await readDescription(target.folder)).state);
+  await checkRoomPerSubject(target, config);
+  const identity = await readIdentity(target.folder);
+  const message = (entry: ArchiveEntry): ArchiveEntry | undefined =>
+    earlier.some((one) => one.has(entry)) ? undefined : withOrigin(entry, identity);
+  await fillCarrier(target, name, config, message, await carrierMetadataOf(target, info));
 }
 
 function withOrigin(entry: ArchiveEntry, identity: string): ArchiveEntry {
@@ -71,6 +95,7 @@ export async function fillCarrier(
   name: string,
   live: Json,
   message: Conversion['message'],
+  metadata?: Json,
 ): Promise<void> {
   const { storage, num_replicas, placement, compression, max_age, max_bytes, allow_msg_ttl } = live;
   const inherited = {
@@ -83,7 +108,7 @@ export async function fillCarrier(
     allow_msg_ttl,
   };
   const conversion: Conversion = {
-    config: () => ({ ...inherited, name, retention: 'workqueue', discard: 'new' }),
+    config: () => ({ ...inherited, name, metadata, retention: 'workqueue', discard: 'new' }),
     keepsConsumer: () => false,
     message,
   };

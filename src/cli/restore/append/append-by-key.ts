@@ -18,6 +18,7 @@ import { isApiError } from '../../client/client-errors.ts';
 import { bucketPrefixes } from '../../stream-names.ts';
 import type { OnProgress } from '../../terminal.ts';
 import { entriesOf, originOf } from '../converted-archive.ts';
+import { type Preimages, preimagesOf } from './subject-preimages.ts';
 
 const subjectsAtOnce = 64;
 /** These were instructions for the first time that the message was stored. */
@@ -40,7 +41,7 @@ export async function appendByKey(
 ): Promise<string> {
   const isWanted = await filterOf(target);
   const identity = await readIdentity(target.folder);
-  const appender = new KeyAppender(target, identity, Number(config.max_age ?? 0) / 1e6);
+  const appender = new KeyAppender(target, identity, config);
   // An object is described after its chunks, and must not appear before them.
   const atOnce = target.stream.startsWith(bucketPrefixes.objects) ? 1 : subjectsAtOnce;
   for await (const entries of entriesOf(target.folder)) {
@@ -99,11 +100,13 @@ class KeyAppender {
   private readonly identity: string;
   /** 0: there is no limit. */
   private readonly ageMsMax: number;
+  private readonly preimageOf: Preimages;
 
-  constructor(target: Target, identity: string, ageMsMax: number) {
+  constructor(target: Target, identity: string, config: Json) {
     this.target = target;
     this.identity = identity;
-    this.ageMsMax = ageMsMax;
+    this.ageMsMax = Number(config.max_age ?? 0) / 1e6;
+    this.preimageOf = preimagesOf(config);
   }
 
   /** The messages of a subject must come one after the other. */
@@ -117,7 +120,8 @@ class KeyAppender {
       ['Nats-Expected-Last-Subject-Sequence', expected],
     );
     try {
-      const { seq } = await login.store(utf8FromLatin1(entry.name), headers, entry.payload);
+      const subject = utf8FromLatin1(this.preimageOf(entry.name) ?? entry.name);
+      const { seq } = await login.store(subject, headers, entry.payload);
       this.last.set(entry.name, { sequence: countOf(seq), origin: originOf(entry, this.identity) });
       this.added++;
     } catch (error) {

@@ -18,7 +18,9 @@ import { bringStream } from '../bring-stream.ts';
 import { type Conversion, originOf } from '../converted-archive.ts';
 import { archiveSource } from '../send-archive.ts';
 import { carrierMetadataOf, type EarlierCarrier, earlierCarriersOf } from './earlier-carriers.ts';
+import { refusal } from './refusals.ts';
 import { checkRoomPerSubject } from './subject-limits.ts';
+import { preimagesOf } from './subject-preimages.ts';
 
 /** A copied message gets headers with its subject, the name of the carrier and its former place. This is an estimate of their size. */
 const addedHeaderBytes = 260;
@@ -60,11 +62,20 @@ async function fillOwnCarrier(
   earlier: readonly EarlierCarrier[],
 ): Promise<void> {
   const config = objectOf(info.config);
+  const isCounter = config.allow_msg_counter === true;
+  if (isCounter && earlier.length > 0)
+    throw refusal(target, 'an earlier restore has added the totals of that stream');
   checkRoom(info, (await readDescription(target.folder)).state);
-  await checkRoomPerSubject(target, config);
+  // The last message of a counter includes all that it pushes out.
+  if (!isCounter || config.discard_new_per_subject) await checkRoomPerSubject(target, config);
+  const preimageOf = preimagesOf(config);
   const identity = await readIdentity(target.folder);
-  const message = (entry: ArchiveEntry): ArchiveEntry | undefined =>
-    earlier.some((one) => one.has(entry)) ? undefined : withOrigin(entry, identity);
+  const message = (entry: ArchiveEntry): ArchiveEntry | undefined => {
+    if (earlier.some((one) => one.has(entry))) return undefined;
+    // A stream that sums up this counter must not pass over the new totals.
+    const marked = isCounter ? entry : withOrigin(entry, identity);
+    return { ...marked, name: preimageOf(entry.name) ?? entry.name };
+  };
   await fillCarrier(target, name, config, message, await carrierMetadataOf(target, info));
 }
 

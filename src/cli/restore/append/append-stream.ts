@@ -1,14 +1,14 @@
 /** Adds the messages of a backup to a stream that was created again. It removes and replaces none of the messages that are there. */
 import { errorText } from '../../../base/error-text.ts';
-import { countOf, type Json, listOf, objectOf, textOf } from '../../../base/foreign-json.ts';
-import { isCarrierOf } from '../../../jetstream/config/carriers.ts';
-import { restoreCommandOf, type Target } from '../../backup/restored-stream.ts';
+import { countOf, type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
+import type { Target } from '../../backup/restored-stream.ts';
 import { readContents, readDescription } from '../../backup/saved-contents.ts';
 import { ResponseError } from '../../client/client-errors.ts';
 import { labelOf } from '../../client/named-stream.ts';
 import { say, withProgress } from '../../terminal.ts';
 import { appendByKey } from './append-by-key.ts';
 import { appendBySource, checkRoom } from './append-by-source.ts';
+import { checkAddable } from './refusals.ts';
 import { isKeyed } from './subject-limits.ts';
 
 export async function appendStream(target: Target): Promise<void> {
@@ -17,31 +17,19 @@ export async function appendStream(target: Target): Promise<void> {
   const info = await login.insist(`STREAM.INFO.${stream}`);
   const config = objectOf(info.config);
   const saved = await readDescription(folder);
-  const reason = refusalOf(stream, config) ?? refusalOf(stream, saved.config);
-  if (reason !== undefined)
-    throw new Error(
-      `messages cannot be added to a stream that ${reason}: restore a copy with "${restoreCommandOf(target)} --as <name>"`,
-    );
+  const isEmpty = countOf(saved.state.messages) === 0;
+  // A counter adds the total of each of its sources, so the saved total comes on top of the new one.
+  const byKey = !isEmpty && !config.allow_msg_counter && (await isKeyed(target, config));
+  if (!isEmpty) await checkAddable(target, config, byKey);
   const result = await withProgress(`Adding to ${label}`, async (onProgress) => {
     // With interest retention, a message stays only if its consumer is there.
     await addMissingConsumers(target);
-    if (countOf(saved.state.messages) === 0) return 'The backup has none.';
-    if (!(await isKeyed(target, config))) return appendBySource(target, info, onProgress);
+    if (isEmpty) return 'The backup has none.';
+    if (!byKey) return appendBySource(target, info, onProgress);
     if (config.discard !== 'new') checkRoom(info, saved.state);
     return appendByKey(target, config, onProgress);
   });
   say(`Added the saved messages to ${label}. ${result}`);
-}
-
-function refusalOf(stream: string, config: Json): string | undefined {
-  const copies = listOf(config.sources).some(
-    (one) => !isCarrierOf(stream, textOf(objectOf(one).name)),
-  );
-  if (config.mirror || copies) return 'copies other streams';
-  if (config.sealed) return 'is sealed';
-  if (config.subject_transform) return 'transforms its subjects';
-  if (config.allow_msg_counter || config.allow_msg_schedules) return 'has counters or schedules';
-  return undefined;
 }
 
 /** Their positions are sequences of the saved stream, which mean nothing in the new one. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '../platform/sim/sim-random.ts';
 import { FilterTree } from './filter-tree.ts';
-import { isSubsetMatch, subjectsCollide } from './match.ts';
+import { isSubsetMatch, matchesSubject, subjectsCollide } from './match.ts';
 
 test('the tree finds what a comparison of each filter with each finds', () => {
   const random = new SimRandom(1);
@@ -17,6 +17,9 @@ test('the tree finds what a comparison of each filter with each finds', () => {
       const others = filters.filter((_, other) => other !== index);
       const expected = [isSubsetMatch, subjectsCollide].map((is) => others.some((o) => is(one, o)));
       assert.deepEqual([tree.isCovered(index), tree.collides(one, index)], expected, one);
+      const subject = one.replace(/[*>]/g, 'a');
+      const matching = [...filters.keys()].filter((at) => matchesSubject(filters[at]!, subject));
+      assert.deepEqual(new Set(tree.matching(subject)), new Set(matching), subject);
       outcomes.add(expected.join());
     }
   }

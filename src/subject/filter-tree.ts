@@ -63,6 +63,13 @@ export class FilterTree {
     return false;
   }
 
+  /** The indexes of the filters that match a literal subject. */
+  matching(subject: string): number[] {
+    return this.candidates(this.root, subject, false).filter((index) =>
+      isSubsetMatch(subject, this.filters[index]!),
+    );
+  }
+
   /** `widens`: the wildcards of `filter` stand for every token, and not only for themselves. */
   private candidates(root: Branch, filter: string, widens: boolean): readonly number[] {
     if (this.split(root) === undefined) return root.indexes;

@@ -149,17 +149,81 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
     await (await device('meter')).getsOnly('to/meter=saved q1');
   });
 
-  test('messages that are queued for a device are never given up for the saved ones', async (t) => {
+  for (const servers of [1, 3]) {
+    test(`the saved queues are added while a new message waits for an absent device: ${servers}`, async (t) => {
+      const { rig, device } = await backedUp(t, servers);
+      // The second filter of this session begins behind sequences that the new stream will use for its messages.
+      const sender = await device('sender', false);
+      for (let i = 0; i < 5; i++) await sender.publish('to/lamp', 'more', 1);
+      const valve = await (await device('valve')).subscribe('to/valve', 1);
+      await (await valve.subscribe('late/valve', 1)).leave();
+      await sender.publish('late/valve', 'saved', 1);
+      await sender.leave();
+      await rig.run('backup create later', /exit 0$/);
+      await rig.restart('wipe');
+      await (await (await device('fan')).subscribe('to/fan', 1)).leave();
+      await (await (await device('lamp')).subscribe('to/lamp', 1)).leave();
+      await (await device('sender', false)).publish('to/fan', 'new', 1);
+      const output = await rig.run('backup restore --timeout 10s later', finished);
+      assert.match(output, /1 saved MQTT queue with 6 messages will not be delivered/);
+      await (await device('fan')).getsOnly('to/fan=new q1');
+      await (await device('valve')).getsOnly('late/valve=saved q1');
+      await (await device('lamp')).getsNothing();
+      const meter = await device('meter');
+      await meter.getsOnly('to/meter=saved q1');
+      await rig.run('backup restore --timeout 10s later', finished);
+      await meter.getsNothing();
+    });
+  }
+
+  test('a restore that is killed while it adds the queues goes on, although the stream is empty by then', async (t) => {
     const { rig, device } = await backedUp(t);
     await rig.restart('wipe');
     await (await (await device('fan')).subscribe('to/fan', 1)).leave();
-    await (await device('sender', false)).publish('to/fan', 'new', 1);
+    const sender = await device('sender', false);
+    for (let i = 0; i < 3; i++) await sender.publish('to/fan', 'new', 1);
+    await killAt(rig, 'UPDATE.$MQTT_msgs');
+    await (await device('fan')).getsOnly(...Array(3).fill('to/fan=new q1'));
+    await rig.run('backup restore --timeout 10s b', /Added the saved queues.*exit 0$/s);
+    await (await device('meter')).getsOnly('to/meter=saved q1');
+  });
+
+  test('only --append lets saved messages reach a device that was not waiting for them', async (t) => {
+    const { rig, device } = await backedUp(t);
+    await rig.restart('wipe');
+    await (await (await device('fan')).subscribe('to/+', 1)).leave();
+    const sender = await device('sender', false);
+    // The new stream reaches the last saved sequence.
+    for (const _ of [1, 2]) await sender.publish('to/fan', 'new', 1);
     await rig.run(
       'backup restore --timeout 10s b',
-      /Restored A > S\n.*holds new messages for devices.*exit 1$/s,
+      /Restored A > S\n.*1 queue would get saved messages.*--append.*exit 1$/s,
     );
+    const meter = await device('meter');
+    await meter.getsNothing();
+    await rig.run('backup restore --timeout 10s --append b', /1 queue will get.*exit 0$/s);
+    await meter.getsOnly('to/meter=saved q1');
+    await (await device('fan')).getsOnly(
+      'to/fan=new q1',
+      'to/fan=new q1',
+      'to/meter=saved q1',
+      'to/lamp=saved q1',
+    );
+  });
+
+  test('the queues wait for the new messages if the backup has half an exchange with QoS 2', async (t) => {
+    const { rig, device } = await backedUp(t);
+    const valve = await (await device('valve')).subscribe('to/valve', 2);
+    await (await device('sender', false)).publish('to/valve', 'saved', 2);
+    valve.send({ cmd: 'pubrec', messageId: (await valve.next('publish')).messageId! });
+    await valve.next('pubrel');
+    await rig.run('backup create later', /exit 0$/);
+    await rig.restart('wipe');
+    await (await (await device('fan')).subscribe('to/fan', 1)).leave();
+    await (await device('sender', false)).publish('to/fan', 'new', 1);
+    await rig.run('backup restore --timeout 10s --append later', /exchange with QoS 2.*exit 1$/s);
     await (await device('fan')).getsOnly('to/fan=new q1');
-    await rig.run('backup restore --timeout 10s b', finished);
+    await rig.run('backup restore --timeout 10s later', finished);
     await (await device('meter')).getsOnly('to/meter=saved q1');
   });
 

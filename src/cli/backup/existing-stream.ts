@@ -1,8 +1,8 @@
 /** Finds out what the stream that has the name of a saved one has to do with the backup. */
 import { countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
-import { isMqttStream } from '../restore/mqtt-streams.ts';
+import { hasQueueCarrier, isMqttStream } from '../restore/mqtt-streams.ts';
 import { isUnused } from '../restore/unused-stream.ts';
-import { findOnServers, type Outcome, type Receipts } from './restore-receipts.ts';
+import { findOnServers, type Receipt, type Receipts } from './restore-receipts.ts';
 import type { Target } from './restored-stream.ts';
 import { readContents, readDescription, type SavedContents } from './saved-contents.ts';
 
@@ -28,7 +28,11 @@ export interface Evidence {
   readonly keepsUnused: boolean;
 }
 
-const relations: Record<Outcome, Relation> = { restored: 'same', appended: 'appended' };
+const relations: Record<Receipt, Relation> = {
+  restored: 'same',
+  appended: 'appended',
+  refused: 'other',
+};
 
 export function relationOf(target: Target, evidence: Evidence): Promise<Relation> {
   return examine(target, evidence).catch(() => 'unknown');
@@ -49,7 +53,7 @@ async function examine(target: Target, evidence: Evidence): Promise<Relation> {
   if (recorded !== undefined) return relations[recorded];
   if (countOf(state.last_seq) < saved.lastSequence) return 'other';
   if (Date.parse(textOf(info.created)) < evidence.backupMs) return 'older';
-  if (!isMqttStream(stream)) return 'other';
+  if (!isMqttStream(stream) || (await hasQueueCarrier(target, info))) return 'other';
   // The consumers of sessions have random names.
   const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
   return consumers.some(

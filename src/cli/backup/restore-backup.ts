@@ -7,6 +7,7 @@ import { errorText } from '../../base/error-text.ts';
 import { countOf } from '../../base/foreign-json.ts';
 import { streams as mqttStreams } from '../../mqtt/stored/names.ts';
 import { type Login, placeText } from '../client/login.ts';
+import { QueuesRefusedError } from '../restore/append/append-queues.ts';
 import { appendStream } from '../restore/append/append-stream.ts';
 import { bringStream } from '../restore/bring-stream.ts';
 import { deleteAbandonedQueues, isMqttStream, restoreMqttStream } from '../restore/mqtt-streams.ts';
@@ -106,7 +107,13 @@ async function restoreStreams(
   const outcomes: Outcomes = new Map();
   const appended = steps.filter(({ relation }) => relation === 'appended');
   const present = await forEach(ready, 'was not restored', errors, async (step) => {
-    const outcome = await restore(step, options, appended);
+    const hasOtherSequences = lacksSavedSequences(step, steps, outcomes);
+    const outcome = await restore(step, options, appended, hasOtherSequences).catch(
+      async (error: unknown) => {
+        if (error instanceof QueuesRefusedError) await receipts.add(step, 'refused');
+        throw error;
+      },
+    );
     if (outcome === 'appended') appended.push(step);
     if (outcome !== undefined) {
       outcomes.set(step, outcome);
@@ -125,6 +132,16 @@ async function restoreStreams(
     errors.push(
       'nothing was restored, because all streams exist: check that these are the right servers',
     );
+}
+
+/** For the MQTT sessions: whether their queues, which are restored before them, lack the saved sequences. */
+function lacksSavedSequences(step: Step, steps: readonly Step[], outcomes: Outcomes): boolean {
+  if (step.stream !== mqttStreams.sessions) return false;
+  const queues = steps.find(
+    (one) => one.stream === mqttStreams.messages && one.login === step.login,
+  );
+  if (queues === undefined || outcomes.get(queues) === 'restored') return false;
+  return !['same', 'older', 'unknown'].includes(queues.relation);
 }
 
 /** Whether the stream is known to have got the saved messages. */
@@ -202,10 +219,12 @@ async function restore(
   step: Step,
   { replicas, ifUsed }: RestoreOptions,
   appended: readonly Step[],
+  hasOtherSequences: boolean,
 ): Promise<Outcome | undefined> {
   const { login, stream, folder, relation, conversion } = step;
   if (relation !== 'absent' && relation !== 'unused' && relation !== 'other') return undefined;
-  if (isMqttStream(stream)) return restoreMqttStream(step, replicas);
+  if (isMqttStream(stream))
+    return restoreMqttStream(step, { replicas, mayRepeat: ifUsed === 'append', hasOtherSequences });
   const mayChange = relation !== 'other' || ifUsed === 'append';
   if (mayChange && (await mirrorAgain(step, appended, replicas))) return 'appended';
   const source = archiveSource(folder, conversion);

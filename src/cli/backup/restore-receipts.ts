@@ -15,8 +15,12 @@ import { say } from '../terminal.ts';
 import type { Target } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
 
-const outcomes = ['restored', 'appended'] as const;
-export type Outcome = (typeof outcomes)[number];
+export type Outcome = 'restored' | 'appended';
+/** Only MQTT queues are `refused`. Devices then create consumers under the saved names, so that the stream looks restored. */
+export type Receipt = Outcome | 'refused';
+
+/** The first one that is found counts. */
+const outcomes: readonly Receipt[] = ['restored', 'appended', 'refused'];
 
 /** No folder of an account begins with a dot. */
 const fileName = '.restores';
@@ -37,7 +41,7 @@ export class Receipts {
   }
 
   /** `info` is that of the stream. */
-  find(target: Target, info: Json): Outcome | undefined {
+  find(target: Target, info: Json): Receipt | undefined {
     return outcomes.find((outcome) => this.lines.has(this.lineOf(target, info, outcome)));
   }
 
@@ -51,7 +55,7 @@ export class Receipts {
     });
   }
 
-  async add(target: Target, outcome: Outcome): Promise<void> {
+  async add(target: Target, outcome: Receipt): Promise<void> {
     const info = await target.login.streamInfo(target.stream);
     if (info === undefined || (await this.write(this.lineOf(target, info, outcome)))) return;
     const receipt = await receiptOf(target, info, outcome);
@@ -72,14 +76,14 @@ export class Receipts {
     );
   }
 
-  private lineOf(target: Target, { created }: Json, outcome: Outcome): string {
+  private lineOf(target: Target, { created }: Json, outcome: Receipt): string {
     const folder = relative(this.backup ?? '', target.folder);
     return JSON.stringify({ folder, outcome, stream: labelOf(target), created });
   }
 }
 
 /** Rejects if servers could have a receipt, and none of them responds. `info` is that of the stream. */
-export async function findOnServers(target: Target, info: Json): Promise<Outcome | undefined> {
+export async function findOnServers(target: Target, info: Json): Promise<Receipt | undefined> {
   const servers = await keepersOf(target);
   const { responses, failures } = await surveyServers(target, servers, 'copies');
   if (responses.length === 0 && failures.length > 0) throw new Error(failures.join('\n'));
@@ -99,7 +103,7 @@ async function keepersOf(target: Target): Promise<RecoveryServer[]> {
 }
 
 /** It names the saved stream by its state, because the path of a backup may change. */
-async function receiptOf({ folder }: Target, { created }: Json, outcome: Outcome): Promise<string> {
+async function receiptOf({ folder }: Target, { created }: Json, outcome: Receipt): Promise<string> {
   const { first_seq, last_seq, last_ts, messages } = (await readDescription(folder)).state;
   const facts = [created, first_seq, last_seq, last_ts, messages].join();
   return `${outcome} ${createHash('sha256').update(facts).digest('hex').slice(0, 32)}`;

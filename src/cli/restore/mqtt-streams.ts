@@ -1,27 +1,42 @@
 /**
  * The servers create the streams of MQTT again as soon as one device connects, so a restore must expect them to be in use. Such a stream
- * is replaced while it holds no message, and keeps the consumers of the devices. Otherwise the saved sessions and retained messages
- * are added to it. Queued messages cannot be added, because sessions refer to them by their sequences.
+ * is replaced while it holds no message, and keeps the consumers of the devices. Otherwise the saved sessions, retained messages
+ * or queues are added to it.
  */
 
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { mapConcurrently } from '../../base/concurrently.ts';
-import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import {
+  countOf,
+  type Json,
+  listOf,
+  objectOf,
+  parseObject,
+  textOf,
+} from '../../base/foreign-json.ts';
 import { isCarrierOf } from '../../jetstream/config/carriers.ts';
-import { counted } from '../../monitor/findings/wording.ts';
 import { streams } from '../../mqtt/stored/names.ts';
+import type { ArchiveEntry } from '../../store/format/snapshot-archive.ts';
 import type { Target } from '../backup/restored-stream.ts';
 import { readContents } from '../backup/saved-contents.ts';
 import { isApiError } from '../client/client-errors.ts';
 import { labelOf } from '../client/named-stream.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
-import { carrierName, drainCarrier, fillCarrier, setSource } from './append/append-by-source.ts';
+import {
+  carrierName,
+  carrierOf,
+  drainCarrier,
+  fillCarrier,
+  setSource,
+} from './append/append-by-source.ts';
+import { appendQueues } from './append/append-queues.ts';
 import { appendStream } from './append/append-stream.ts';
+import { presentCounts } from './append/subject-limits.ts';
 import { bringStream, type Source } from './bring-stream.ts';
 import type { Conversion } from './converted-archive.ts';
 import { archiveSource } from './send-archive.ts';
-import { readSessionConsumers } from './session-consumers.ts';
+import { readSessionConsumers, sessionHashOf, warnOfAbandoned } from './session-consumers.ts';
 import { removeIfUnused } from './unused-stream.ts';
 
 /** Messages for connected devices leave their stream within moments. */
@@ -33,11 +48,33 @@ export const isMqttStream = (name: string): boolean =>
 
 const isEmpty = ({ state }: Json): boolean => countOf(objectOf(state).messages) === 0;
 
+export interface MqttRules {
+  readonly replicas: number | undefined;
+  /** Devices may get saved messages for which they were not waiting. */
+  readonly mayRepeat: boolean;
+  /** The saved queues have not come back under their sequences. */
+  readonly hasOtherSequences: boolean;
+}
+
+/** Whether an earlier command has begun to add the saved queues. They must not replace the stream then, although it may be empty. */
+export async function hasQueueCarrier(target: Target, info: Json | undefined): Promise<boolean> {
+  if (target.stream !== streams.messages || info === undefined) return false;
+  return (await target.login.streamInfo(await carrierOf(target, info))) !== undefined;
+}
+
 export async function restoreMqttStream(
   target: Target,
-  replicas: number | undefined,
+  { replicas, mayRepeat, hasOtherSequences }: MqttRules,
 ): Promise<'restored' | 'appended'> {
   const { stream } = target;
+  const addQueues = async (): Promise<'appended'> => {
+    await withProgress(`Adding to ${labelOf(target)}`, (show) =>
+      appendQueues(target, mayRepeat, show),
+    );
+    return 'appended';
+  };
+  if (await hasQueueCarrier(target, await target.login.streamInfo(stream))) return addQueues();
+  const message = hasOtherSequences && stream === streams.sessions ? withoutSequences : undefined;
   const mayAppend = stream === streams.sessions || stream === streams.retained;
   // A device may create the stream again just after its removal, so these outlast an attempt.
   const consumers: Json[] = [];
@@ -50,7 +87,7 @@ export async function restoreMqttStream(
   }
   const isDraining = mayAppend ? undefined : watchDeliveries();
   for (let tries = mayAppend ? 1 : deliveryWait.tries; tries > 0; tries--) {
-    if (await replaceIfEmpty(target, replicas, { consumers, lastSequenceMin }, isDraining))
+    if (await replaceIfEmpty(target, replicas, { consumers, lastSequenceMin, message }, isDraining))
       return 'restored';
     await pause(deliveryWait.pauseMs);
   }
@@ -58,12 +95,12 @@ export async function restoreMqttStream(
     throw new Error(
       'devices use it, and a nats-server before 2.15 has saved it: stop the devices, and delete the stream',
     );
-  if (!mayAppend)
-    throw new Error(
-      `it holds new messages for devices: wait until they are delivered, or give them up with "nats stream purge '${stream}'"`,
-    );
+  if (!mayAppend) return addQueues();
   if (stream === streams.retained) await appendStream(target);
-  else await withProgress(`Adding to ${labelOf(target)}`, (show) => appendSessions(target, show));
+  else
+    await withProgress(`Adding to ${labelOf(target)}`, (show) =>
+      appendSessions(target, message, show),
+    );
   return 'appended';
 }
 
@@ -81,11 +118,17 @@ function watchDeliveries(): (info: Json) => boolean {
   };
 }
 
+interface Changes {
+  readonly consumers: Json[];
+  readonly lastSequenceMin: number;
+  readonly message: Conversion['message'] | undefined;
+}
+
 /** The consumers of devices go into the archive, so the restored stream has them before it takes a message. */
 async function replaceIfEmpty(
   target: Target,
   replicas: number | undefined,
-  { consumers: addedConsumers, lastSequenceMin }: { consumers: Json[]; lastSequenceMin: number },
+  { consumers: addedConsumers, lastSequenceMin, message }: Changes,
   isDraining: ((info: Json) => boolean) | undefined,
 ): Promise<boolean> {
   const { login, stream, folder } = target;
@@ -97,7 +140,7 @@ async function replaceIfEmpty(
   const conversion: Conversion = {
     config: (saved) => saved,
     keepsConsumer: () => true,
-    message: (saved) => saved,
+    message: message ?? ((saved) => saved),
     addedConsumers,
     lastSequenceMin,
   };
@@ -107,10 +150,10 @@ async function replaceIfEmpty(
     isEmpty(info) &&
     (listsMessages || stream === streams.retained || !objectOf(info.state).consumer_count);
   const source: Source = (to, onProgress) =>
-    archiveSource(folder, listsMessages && addedConsumers.length > 0 ? conversion : undefined)(
-      to,
-      onProgress,
-    );
+    archiveSource(
+      folder,
+      listsMessages && (addedConsumers.length > 0 || message) ? conversion : undefined,
+    )(to, onProgress);
   return bringStream({ login, stream, replicas }, source, () =>
     removeIfUnused(login, stream, {
       isSpare,
@@ -121,7 +164,11 @@ async function replaceIfEmpty(
 }
 
 /** No client may publish a session, so they come through a carrier. That of an interrupted attempt may have outdated ones. */
-async function appendSessions(target: Target, onProgress: OnProgress): Promise<void> {
+async function appendSessions(
+  target: Target,
+  message: Changes['message'],
+  onProgress: OnProgress,
+): Promise<void> {
   const { login, stream } = target;
   for (const name of (await login.streamNames()).filter((one) => isCarrierOf(stream, one))) {
     await setSource(target, name, false);
@@ -131,7 +178,7 @@ async function appendSessions(target: Target, onProgress: OnProgress): Promise<v
   const present = await subjectsOf(target);
   const name = carrierName(stream, [randomUUID()]);
   await fillCarrier(target, name, objectOf(config), (one) =>
-    present.has(one.name) ? undefined : one,
+    present.has(one.name) ? undefined : (message?.(one) ?? one),
   );
   // More devices have connected during that transfer.
   for (const filter of await subjectsOf(target)) {
@@ -142,15 +189,17 @@ async function appendSessions(target: Target, onProgress: OnProgress): Promise<v
   say(`Added the saved sessions to ${labelOf(target)}. Devices that have a new one keep it.`);
 }
 
-async function subjectsOf({ login, stream }: Target): Promise<Set<string>> {
-  const subjects = new Set<string>();
-  for (let offset = 0; ; ) {
-    const page = await login.insist(`STREAM.INFO.${stream}`, { subjects_filter: '>', offset });
-    const more = Object.keys(objectOf(objectOf(page.state).subjects));
-    for (const subject of more) subjects.add(subject);
-    offset += more.length;
-    if (more.length === 0 || offset >= countOf(page.total)) return subjects;
-  }
+const subjectsOf = async (target: Target): Promise<Set<string>> =>
+  new Set((await presentCounts(target)).keys());
+
+/** A session passes over the queued messages up to a sequence for each filter that it has added later. */
+function withoutSequences(entry: ArchiveEntry): ArchiveEntry {
+  const record = entry.payload.includes('"since"')
+    ? parseObject(entry.payload.toString())
+    : undefined;
+  if (record === undefined) return entry;
+  delete objectOf(record.v5).since;
+  return { ...entry, payload: Buffer.from(JSON.stringify(record)) };
 }
 
 /** A device that came back before its session has begun a new one. Its saved consumer would collect messages for ever. */
@@ -163,17 +212,14 @@ export async function deleteAbandonedQueues(queues: Target): Promise<void> {
   let [count, messages] = [0, 0];
   await mapConcurrently(infos, requestsAtOnce, async (info) => {
     const name = textOf(info.name);
-    const [, hash] = /^([0-9A-Za-z]+)_/.exec(name) ?? [];
+    const hash = sessionHashOf(name);
     if (hash === undefined || !saved.has(name)) return;
     if ((await recordOf(queues, prefix + hash)).includes(`"${name}"`)) return;
     await login.api(`CONSUMER.DELETE.${stream}.${name}`);
     count++;
     messages += countOf(info.num_pending) + countOf(info.num_ack_pending);
   });
-  if (count > 0)
-    say(
-      `Warning: ${counted(count, 'saved MQTT queue')} with ${counted(messages, 'message')} will not be delivered, because the devices have begun new sessions`,
-    );
+  warnOfAbandoned(count, messages);
 }
 
 /** It is empty if there is no such session. */

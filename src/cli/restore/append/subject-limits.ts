@@ -45,7 +45,8 @@ export async function checkRoomPerSubject(target: Target, config: Json): Promise
     );
 }
 
-async function presentCounts({ login, stream }: Target): Promise<Map<string, number>> {
+/** The number of messages of each subject. */
+export async function presentCounts({ login, stream }: Target): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   for (let offset = 0; ; ) {
     const request = { subjects_filter: '>', offset };

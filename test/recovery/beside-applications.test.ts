@@ -120,6 +120,55 @@ describe('a restore', { concurrency: 2 }, () => {
     assert.deepEqual((await ask('copies')).receipts, receipts.slice(1));
   });
 
+  for (const servers of [1, 3]) {
+    test(`workers get their jobs only when all streams are back, also if it is killed before that: ${servers}`, async (t) => {
+      const rig = await Rig.start(t, { servers });
+      const { client } = rig;
+      await rig.fill(3, queue);
+      await client.api('STREAM.CREATE.T', { name: 'T' });
+      await client.store('T');
+      const pause_until = '2200-01-01T00:00:00Z';
+      const paused = { durable_name: 'P', ack_policy: 'explicit', pause_until };
+      await client.api('CONSUMER.CREATE.T.P', { stream_name: 'T', config: paused });
+      await client.api('STREAM.CREATE.U', { name: 'U' });
+      const { config } = await client.api('CONSUMER.INFO.S.C');
+      await loseAfterBackup(rig, 'S', 'T', 'U');
+      const context = await rig.relay(async (subject) => {
+        if (!subject.endsWith('RESTORE.U')) return;
+        run.child.kill('SIGKILL');
+        await new Promise(() => {});
+      });
+      const run = rig.spawn(`backup restore b ${context}`);
+      assert.match(await run.output, /Restored A > S\n.*exit SIGKILL$/s);
+      // The worker creates its consumer at each start.
+      await client.api('CONSUMER.CREATE.S.C', { stream_name: 'S', action: 'create', config });
+      assert.deepEqual(await client.fetch('S', 'C', 1, 500), []);
+      const waiting = client.fetch('S', 'C', 1, 60_000);
+      await rig.run('backup restore b', finished);
+      assert.ok(await client.ack((await waiting)[0]!));
+      assert.deepEqual(await work(rig), [payloadOf(3)]);
+      assert.deepEqual((await client.api('CONSUMER.INFO.S.C')).config, config);
+      assert.equal((await client.api('CONSUMER.INFO.T.P')).config.pause_until, pause_until);
+    });
+  }
+
+  test('jobs that are done during its comparison do not count as lost', async (t) => {
+    const rig = await Rig.start(t, { servers: 1 });
+    await rig.fill(20, queue);
+    await loseAfterBackup(rig, 'S');
+    const context = await rig.relay(async (subject) => {
+      if (!/(STREAM\.INFO|CONSUMER\.LIST)\.S$/.test(subject)) return;
+      const before = (await rig.client.tryApi('STREAM.INFO.S')).state?.messages;
+      if (before === undefined) return;
+      await rig.client.ack((await rig.client.fetch('S', 'C', 1, 10_000))[0]!);
+      await rig.cluster.until(
+        'the removal',
+        async () => (await rig.info()).state.messages < before,
+      );
+    });
+    await rig.run(`backup restore b ${context}`, finished);
+  });
+
   test('it does not repeat the jobs of a queue that was never lost', async (t) => {
     const rig = await Rig.start(t, { servers: 1 });
     await rig.fill(3, queue);

@@ -17,7 +17,8 @@ import { meantStream } from '../stream-names.ts';
 import { say, withProgress } from '../terminal.ts';
 import { chooseBackup, doubtsAbout } from './choose-backup.ts';
 import { mirrorAgain, warnOfNewOrigins } from './copies-of-new-origins.ts';
-import { holdsSavedMessage } from './existing-stream.ts';
+import { holdsSavedMessage, type Relation } from './existing-stream.ts';
+import { holdingConversion, releaseConsumers } from './held-consumers.ts';
 import { damageOf, type OffloadedStream, readManifest } from './manifest.ts';
 import { bucketCommand, completeOffloaded } from './offloaded-streams.ts';
 import type { Logins } from './open-logins.ts';
@@ -35,6 +36,8 @@ import { readDescription } from './saved-contents.ts';
 
 /** What this command has done with each stream. One that it has skipped has no entry. */
 type Outcomes = Map<Step, Outcome>;
+
+const mayChange: readonly Relation[] = ['absent', 'unused', 'other'];
 
 /** A backup of nats-server or of version 0.9.0 has the position of a source only in the headers of its messages. */
 const mayLackPositions =
@@ -106,14 +109,14 @@ async function restoreStreams(
   );
   const outcomes: Outcomes = new Map();
   const appended = steps.filter(({ relation }) => relation === 'appended');
+  const last = ready.findLast(({ relation }) => mayChange.includes(relation));
   const present = await forEach(ready, 'was not restored', errors, async (step) => {
     const hasOtherSequences = lacksSavedSequences(step, steps, outcomes);
-    const outcome = await restore(step, options, appended, hasOtherSequences).catch(
-      async (error: unknown) => {
-        if (error instanceof QueuesRefusedError) await receipts.add(step, 'refused');
-        throw error;
-      },
-    );
+    const progress = { appended, hasOtherSequences, isLast: step === last };
+    const outcome = await restore(step, options, progress).catch(async (error: unknown) => {
+      if (error instanceof QueuesRefusedError) await receipts.add(step, 'refused');
+      throw error;
+    });
     if (outcome === 'appended') appended.push(step);
     if (outcome !== undefined) {
       outcomes.set(step, outcome);
@@ -121,12 +124,14 @@ async function restoreStreams(
     }
     await finish(step, outcome, options.replicas);
   });
+  const restored = present.filter(
+    (step) => outcomes.get(step) === 'restored' || step.relation === 'same',
+  );
+  await forEach(restored, 'may still have paused consumers', errors, releaseConsumers);
   await checkResult(present, outcomes, errors);
   const others = steps.filter((step) => step.relation === 'other' && !outcomes.has(step));
-  for (const step of others.length + appended.length > 0 ? present : []) {
-    if (outcomes.get(step) === 'restored' || step.relation === 'same')
-      await warnOfNewOrigins(step, others, appended);
-  }
+  for (const step of others.length + appended.length > 0 ? restored : [])
+    await warnOfNewOrigins(step, others, appended);
   const isIdle = errors.length === 0 && !steps.some((step) => isBack(step, outcomes));
   if (isIdle && options.only === undefined && (await hasMessages(steps)))
     errors.push(
@@ -214,20 +219,28 @@ async function forEach<One extends Placed>(
   return done.filter(({ login }) => !silent.has(login));
 }
 
+interface Progress {
+  /** The streams to which their saved messages were added. */
+  readonly appended: readonly Step[];
+  /** See `MqttRules`. */
+  readonly hasOtherSequences: boolean;
+  /** No other stream remains to be restored. */
+  readonly isLast: boolean;
+}
+
 /** Resolves with undefined if the stream that exists was left as it is. */
 async function restore(
   step: Step,
   { replicas, ifUsed }: RestoreOptions,
-  appended: readonly Step[],
-  hasOtherSequences: boolean,
+  { appended, hasOtherSequences, isLast }: Progress,
 ): Promise<Outcome | undefined> {
   const { login, stream, folder, relation, conversion } = step;
-  if (relation !== 'absent' && relation !== 'unused' && relation !== 'other') return undefined;
+  if (!mayChange.includes(relation)) return undefined;
   if (isMqttStream(stream))
     return restoreMqttStream(step, { replicas, mayRepeat: ifUsed === 'append', hasOtherSequences });
-  const mayChange = relation !== 'other' || ifUsed === 'append';
-  if (mayChange && (await mirrorAgain(step, appended, replicas))) return 'appended';
-  const source = archiveSource(folder, conversion);
+  const mayMirror = relation !== 'other' || ifUsed === 'append';
+  if (mayMirror && (await mirrorAgain(step, appended, replicas))) return 'appended';
+  const source = archiveSource(folder, isLast ? conversion : await holdingConversion(step));
   if (relation !== 'other' && (await bringStream({ login, stream, replicas }, source)))
     return 'restored';
   if (ifUsed !== 'append') return undefined;

@@ -50,8 +50,9 @@ export async function scaleConsumers(
 
 export async function differencesOf(target: Target): Promise<Difference[]> {
   const { login, stream, folder, conversion } = target;
-  const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
+  // In this order, the consumers account for all that workers have removed from the stream.
   const info = await login.whenAvailable(() => login.api(`STREAM.INFO.${stream}`));
+  const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
   const live = { info, consumers, nowMs: Date.parse(textOf(info.ts)) || Date.now() };
   const state = objectOf(info.state);
   const saved = converted(await readContents(folder, countOf(state.first_seq)), conversion);

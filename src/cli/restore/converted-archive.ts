@@ -11,10 +11,15 @@ import {
   SnapshotWriter,
 } from '../../store/format/snapshot-archive.ts';
 import { archiveIn } from '../backup/saved-contents.ts';
+import { parseExactly } from '../client/exact-json.ts';
+
+class OlderFormatError extends Error {}
 
 export interface Conversion {
   config(saved: Json): Json;
   keepsConsumer(config: Json): boolean;
+  /** Changes the `config` or `state` of a consumer. Undefined: it stays as it is. */
+  consumer?(saved: Json): Json | undefined;
   /** The configurations of more consumers, which begin behind the saved messages. Of two with one name, the saved or the first one counts. */
   readonly addedConsumers?: readonly Json[];
   /** New messages get higher sequences than this. */
@@ -32,7 +37,7 @@ export function originOf({ timeHi, timeLo, sequence }: ArchiveEntry, identity: s
 export async function* entriesOf(folder: string): AsyncGenerator<ArchiveEntry[]> {
   const entries: ArchiveEntry[] = [];
   const refuse = (): never => {
-    throw new Error(
+    throw new OlderFormatError(
       'it was saved by a nats-server before 2.15, so it can only be restored as it is: restore it on a spare tnatsd, and take a backup there',
     );
   };
@@ -51,6 +56,22 @@ export async function* entriesOf(folder: string): AsyncGenerator<ArchiveEntry[]>
     if (entries.length > 0) yield entries.splice(0);
   }
   reader.finish();
+}
+
+/** The state and the consumers. It is empty for an archive of the older format. */
+export async function readHead(folder: string): Promise<Json[]> {
+  const head: Json[] = [];
+  try {
+    for await (const entries of entriesOf(folder)) {
+      for (const { sequence, payload } of entries) {
+        if (sequence > 0) return head;
+        head.push(parseObject(payload.toString()) ?? {});
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof OlderFormatError)) throw error;
+  }
+  return head;
 }
 
 /** The pieces of the new archive, of any size. */
@@ -73,6 +94,11 @@ export async function* convertArchive(folder: string, how: Conversion): AsyncGen
   yield writer.take();
 }
 
+function changedConsumer(entry: ArchiveEntry, how: Conversion): ArchiveEntry {
+  const changed = how.consumer?.(parseExactly(entry.payload));
+  return changed === undefined ? entry : { ...entry, payload: Buffer.from(goJson(changed)) };
+}
+
 /** The state says how many consumers follow it. */
 function writeHead(writer: SnapshotWriter, head: readonly ArchiveEntry[], how: Conversion): void {
   const jsonOf = ({ payload }: ArchiveEntry): Json => parseObject(payload.toString()) ?? {};
@@ -82,7 +108,7 @@ function writeHead(writer: SnapshotWriter, head: readonly ArchiveEntry[], how: C
       how.keepsConsumer(objectOf(jsonOf(one).config)),
   );
   const [first] = head as [ArchiveEntry];
-  const byName = new Map(consumers.map((one) => [one.name, one]));
+  const byName = new Map(consumers.map((one) => [one.name, changedConsumer(one, how)]));
   const saved = jsonOf(first);
   const last_seq = Math.max(countOf(saved.last_seq), how.lastSequenceMin ?? 0);
   const end = { consumer_seq: 0, stream_seq: last_seq };

@@ -101,9 +101,9 @@ export function checkRestore(inquiry: Inquiry): Allowance {
   if (barredData !== undefined)
     refuse(`an archive can hold subjects that ${barredData.rule} covers`);
   const { action } = objectOf(parseObject(inquiry.request.payload.toString())?.[recoveryMember]);
-  // The subjects of a stream in quarantine cannot be looked up.
-  if (action === 'send' && !(barred.isEmpty && denied.isEmpty))
-    refuse('only a user without denials may read a stream from the quarantine');
+  // Both hand out messages whose subjects are not checked.
+  if ((action === 'send' || action === 'add_queues') && !(barred.isEmpty && denied.isEmpty))
+    refuse('only a user without denials may read from the quarantine, or add MQTT queues');
   if (!denied.isEmpty) checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config));
   return { rule: '' };
 }

@@ -1,6 +1,7 @@
 /** Restores into servers to which MQTT devices have connected again. */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
+import { queuesPerRequestMax } from '../../src/jetstream/recovery/recovery-protocol.ts';
 import { freePort } from '../free-port.ts';
 import { Device, tcp } from '../mqtt/harness/device.ts';
 import { kept } from '../mqtt/harness/packets.ts';
@@ -186,6 +187,20 @@ describe('a restore beside MQTT devices', { concurrency: 2 }, () => {
     await (await device('fan')).getsOnly(...Array(3).fill('to/fan=new q1'));
     await rig.run('backup restore --timeout 10s b', /Added the saved queues.*exit 0$/s);
     await (await device('meter')).getsOnly('to/meter=saved q1');
+  });
+
+  test('the request that adds queues makes no other consumers, and only a few at a time', async (t) => {
+    const { rig } = await backedUp(t);
+    const queue = { durable_name: 'Q', deliver_subject: '$MQTT.sub.q', ack_policy: 'explicit' };
+    for (const [stream, consumers] of [
+      ['S', [queue]],
+      ['$MQTT_msgs', [{ ...queue, deliver_subject: 'inbox' }]],
+      ['$MQTT_msgs', Array(queuesPerRequestMax + 1).fill(queue)],
+    ] as const) {
+      const tnatsd_recovery = { action: 'add_queues', server: 'n1', consumers };
+      const { error } = await rig.client.tryApi(`STREAM.RESTORE.${stream}`, { tnatsd_recovery });
+      assert.match(error.description, /consumers of MQTT sessions/);
+    }
   });
 
   test('only --append lets saved messages reach a device that was not waiting for them', async (t) => {

@@ -58,8 +58,10 @@ for (const servers of [1, 3]) {
     assert.deepEqual([info.total, info.state.subjects], [1, { 'shop.order': 1 }]);
     assertRefused(await app.tryApi('STREAM.SNAPSHOT.ALL', { deliver_subject: 'backup' }), byRule);
     await app.api('STREAM.SNAPSHOT.NEWS', { deliver_subject: 'backup' });
-    const tnatsd_recovery = { action: 'send', server: 'n1', deliver_subject: 'backup' };
-    assertRefused(await app.tryApi('STREAM.RESTORE.ALL', { tnatsd_recovery }), /without denials/);
+    for (const action of ['send', 'add_queues']) {
+      const tnatsd_recovery = { action, server: 'n1', deliver_subject: 'backup' };
+      assertRefused(await app.tryApi('STREAM.RESTORE.ALL', { tnatsd_recovery }), /without denials/);
+    }
   });
 
   test(`a consumer that reaches a denied subject is refused, and loses nothing, ${where}`, async () => {

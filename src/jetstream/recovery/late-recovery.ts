@@ -1,5 +1,12 @@
 /** Recognizes the requests of recovery-protocol.ts. Their code is loaded with the first of them. */
-import { countOf, isObject, parseObject, textOf } from '../../base/foreign-json.ts';
+import {
+  countOf,
+  isObject,
+  listOf,
+  objectOf,
+  parseObject,
+  textOf,
+} from '../../base/foreign-json.ts';
 import type { ApiHandler } from '../api/api-handler.ts';
 import type { ApiRequest } from '../local/api-listener.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
@@ -18,6 +25,7 @@ export function recoveryRequestOf({ subject, payload }: ApiRequest): RecoveryReq
     entry: textOf(asked.entry),
     deliver_subject: textOf(asked.deliver_subject),
     replicas: countOf(asked.replicas),
+    consumers: listOf(asked.consumers).map(objectOf),
     receipt: textOf(asked.receipt),
   };
 }

@@ -4,6 +4,7 @@ import type { ApiCall, ApiResponse } from '../api/api-call.ts';
 import { isAssetName } from '../config/asset-names.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
+import { addQueues } from './add-queues.ts';
 import { keepReceipt, receiptsOf } from './kept-receipts.ts';
 import { describeCopies } from './quarantined-copies.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
@@ -25,7 +26,15 @@ export function processRecovery(
 
 async function carryOut(
   call: ApiCall,
-  { action, server, entry = '', deliver_subject = '', replicas, receipt = '' }: RecoveryRequest,
+  {
+    action,
+    server,
+    entry = '',
+    deliver_subject = '',
+    replicas,
+    consumers = [],
+    receipt = '',
+  }: RecoveryRequest,
   cluster: RecoveryCluster | undefined,
 ): Promise<ApiResponse> {
   const { account } = call;
@@ -57,6 +66,9 @@ async function carryOut(
       return { success: true };
     case 'send':
       return sendCopy(call, entry, deliver_subject);
+    case 'add_queues':
+      await addQueues(account, name, consumers);
+      return { success: true };
     case 'keep_receipt':
       await keepReceipt(account, name, receipt);
       return { success: true };

@@ -4,7 +4,7 @@
  * the meta leader if it names none.
  */
 
-import { objectOf, textOf } from '../../base/foreign-json.ts';
+import { type Json, objectOf, textOf } from '../../base/foreign-json.ts';
 import { shellWord } from '../../base/shell-word.ts';
 
 export const recoveryMember = 'tnatsd_recovery';
@@ -23,8 +23,10 @@ export const acceptLossCommand = (stream: string): string =>
 /** A stream has this receipt if it has come from the quarantine, where its copies had this time of creation. */
 export const receiptOfTaken = (created: string): string => `taken ${created}`;
 
+export const queuesPerRequestMax = 16;
+
 export interface RecoveryRequest {
-  /** `servers`, `copies`, `take`, `send`, `keep_receipt`, `replica`, `accept` or `discard`. */
+  /** `servers`, `copies`, `take`, `send`, `add_queues`, `keep_receipt`, `replica`, `accept` or `discard`. */
   readonly action: string;
   readonly server?: string;
   /** For `take` and `send`. */
@@ -33,6 +35,8 @@ export interface RecoveryRequest {
   readonly deliver_subject?: string;
   /** For `take`. */
   readonly replicas?: number | undefined;
+  /** For `add_queues`: their configurations. */
+  readonly consumers?: readonly Json[];
   /** For `keep_receipt`. */
   readonly receipt?: string | undefined;
 }

@@ -7,9 +7,9 @@
  * the operator can decide that.
  */
 import { dirname, join } from 'node:path';
-import { mapConcurrently } from '../../../base/concurrently.ts';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../../base/foreign-json.ts';
 import { headerValue } from '../../../deliver/message-header.ts';
+import { queuesPerRequestMax } from '../../../jetstream/recovery/recovery-protocol.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
 import { streams } from '../../../mqtt/stored/names.ts';
 import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
@@ -17,7 +17,7 @@ import { FilterTree } from '../../../subject/filter-tree.ts';
 import { wireSubject } from '../../../subject/tokens.ts';
 import type { Target } from '../../backup/restored-stream.ts';
 import { readContents, readDescription, type SavedContents } from '../../backup/saved-contents.ts';
-import { labelOf } from '../../client/named-stream.ts';
+import { askServer, labelOf, serversOf, surveyServers } from '../../client/named-stream.ts';
 import { type OnProgress, say } from '../../terminal.ts';
 import { entriesOf } from '../converted-archive.ts';
 import { readSessionConsumers, sessionHashOf, warnOfAbandoned } from '../session-consumers.ts';
@@ -29,8 +29,6 @@ import {
   fillCarrier,
 } from './append-by-source.ts';
 import { presentCounts } from './subject-limits.ts';
-
-const requestsAtOnce = 32;
 
 /** Nothing was changed. */
 export class QueuesRefusedError extends Error {}
@@ -48,6 +46,7 @@ export async function appendQueues(
 ): Promise<void> {
   const { login, stream } = target;
   const info = await login.insist(`STREAM.INFO.${stream}`);
+  const server = await findCreator(target);
   const queues = await readQueues(target);
   const name = await carrierOf(target, info);
   const hasMessages = queues.saved.messages > 0;
@@ -57,7 +56,7 @@ export async function appendQueues(
       queues.isAwaited(entry) ? entry : undefined,
     );
   }
-  await createConsumers(target, queues);
+  await createConsumers(target, queues, server);
   if (hasMessages) await drainCarrier(target, name, onProgress);
   say(
     `Added the saved queues to ${labelOf(target)}. ${hasMessages ? carrierAdvice(name) : ''}`.trimEnd(),
@@ -187,15 +186,24 @@ async function hasOpenExchange({ folder }: Target): Promise<boolean> {
 }
 
 /** Unlike the consumers of other streams, each one is needed, or its messages would be removed as they arrive. */
-async function createConsumers({ login, stream }: Target, queues: Queues): Promise<void> {
+async function createConsumers(target: Target, queues: Queues, server: string): Promise<void> {
+  const { login, stream } = target;
   const config = objectOf((await login.insist(`STREAM.INFO.${stream}`)).config);
   const max_consumers = countOf(queues.saved.config.max_consumers);
   if (max_consumers > countOf(config.max_consumers))
     await login.updateStream({ ...config, max_consumers });
-  await mapConcurrently(queues.missing, requestsAtOnce, (saved) =>
-    login.insist(`CONSUMER.CREATE.${stream}.${textOf(saved.durable_name)}`, {
-      stream_name: stream,
-      config: { ...saved, num_replicas: 0 },
-    }),
-  );
+  for (let at = 0; at < queues.missing.length; at += queuesPerRequestMax) {
+    const consumers = queues.missing
+      .slice(at, at + queuesPerRequestMax)
+      .map((saved) => ({ ...saved, num_replicas: 0 }));
+    await login.whenAvailable(() => askServer(target, { action: 'add_queues', server, consumers }));
+  }
+}
+
+/** A client cannot create a consumer that delivers to a device, so a server has to do it. */
+async function findCreator(target: Target): Promise<string> {
+  const servers = await serversOf(target).catch(() => []);
+  const [first] = (await surveyServers(target, servers, 'add_queues')).responses;
+  if (first !== undefined) return first.server;
+  throw holdsNewMessages(target, 'only a tnatsd after 0.9.0 can add the saved ones');
 }

@@ -35,6 +35,7 @@ export const slowTests = [
   'recovery/backups.test.ts',
   'recovery/beside-applications.test.ts',
   'recovery/beside-devices.test.ts',
+  'recovery/append-kinds.test.ts',
   'recovery/consistent-backups.test.ts',
   'recovery/scheduled-backups.test.ts',
   'recovery/disk-faults.test.ts',

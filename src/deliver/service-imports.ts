@@ -26,6 +26,7 @@ import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
 import type { Deliverer, ServiceBorder } from './deliver.ts';
 import { type SampledHeader, sampleRequest } from './latency-sampling.ts';
+import { localResponders } from './local-responders.ts';
 import { headerValue, withHeader } from './message-header.ts';
 import { type MessageTrace, traceDestHeader, traceDisabled } from './message-trace.ts';
 import type { ServiceLatencies } from './service-latency.ts';
@@ -118,7 +119,8 @@ export class ServiceImports implements ServiceBorder {
     const { trace } = this.deliverer;
     const delivered =
       trace === null
-        ? this.cross(from, service, service.account, parcel)
+        ? this.isTakenHere(from, service, parcel) ||
+          this.cross(from, service, service.account, parcel)
         : this.crossTraced(from, importer, service, parcel, { trace, published: msg.subject() });
     if (trace?.only && response !== undefined) response.owner.remove(response);
     if (!delivered && response !== undefined) response.owner.giveUp(response, 'noDelivery');
@@ -140,6 +142,15 @@ export class ServiceImports implements ServiceBorder {
     const isOfServer =
       from === null || from.kind === connectionKinds.leaf || from.kind === connectionKinds.system;
     return isOfServer && (msg.reply() === '' || msg.reply().startsWith('$JS.'));
+  }
+
+  private isTakenHere(
+    from: Connection | null,
+    { account }: ServiceImport,
+    parcel: Parcel,
+  ): boolean {
+    if (account !== this.host.systemAccount || from?.kind !== connectionKinds.client) return false;
+    return localResponders.get(this.deliverer)?.(parcel, from) === true;
   }
 
   /** Pull requests and direct gets are heard by consumers and streams themselves, or by nobody. */

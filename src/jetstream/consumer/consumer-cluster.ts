@@ -1,4 +1,6 @@
 /** What consumers know of a cluster. Its code is loaded only by servers that are in one. */
+import type { InternalClient, InternalHandler } from '../../deliver/internal-client.ts';
+import type { Subscription } from '../../subject/subscription.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { GroupMembership } from '../context/membership.ts';
 import type { StreamContext } from '../stream/stream-context.ts';
@@ -31,6 +33,8 @@ export interface ConsumerCluster {
 export interface ReaderKeeper<Consumer = never> {
   /** Sets the state of a reader that is continued. Returns undefined for a new one. */
   begin(consumer: Consumer): Promise<void> | undefined;
+  /** See `ConsumerContext.subscribe`. */
+  subscribe(client: InternalClient, subject: string, handler: InternalHandler): Subscription;
   /** Hot. */
   onChanged(): void;
   onRequest(request: WaitingRequest): void;

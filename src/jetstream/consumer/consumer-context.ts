@@ -1,6 +1,8 @@
 /** What the parts of a consumer see of it (consumer.ts). Each picks what it needs. */
 
+import type { InternalHandler } from '../../deliver/internal-client.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
+import type { Subscription } from '../../subject/subscription.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { ConsumerSettings } from '../config/consumer-settings.ts';
 import type { AccountContext } from '../context/account-context.ts';
@@ -64,6 +66,8 @@ export interface ConsumerContext {
   changed(): void;
   /** What follows from a change that is durable already did not work out: counts and retention may be behind. */
   complain(error: unknown): void;
+  /** Subscribes in its account. Other servers may learn of a reader's subscription some milliseconds later. */
+  subscribe(subject: string, handler: InternalHandler): Subscription;
   /** Nobody used it for its inactive threshold. */
   onUnused(): void;
   /** See consumer-reset.ts. */

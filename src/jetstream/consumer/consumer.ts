@@ -8,8 +8,10 @@
  */
 
 import { errorText } from '../../base/error-text.ts';
+import type { InternalHandler } from '../../deliver/internal-client.ts';
 import type { ConsumerStore } from '../../store/consumer-store.ts';
 import type { ConsumerState, ConsumerStateView } from '../../store/format/consumer-state.ts';
+import type { Subscription } from '../../subject/subscription.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { reportedConfig } from '../config/consumer-definition.ts';
 import type { ConsumerSettings } from '../config/consumer-settings.ts';
@@ -194,6 +196,11 @@ export class Consumer implements ConsumerContext {
     this.ordered?.stop();
     this.ownLeader?.end(deleted);
     this.keeper?.onStopped(deleted);
+  }
+
+  subscribe(subject: string, handler: InternalHandler): Subscription {
+    const { client } = this.account;
+    return this.keeper?.subscribe(client, subject, handler) ?? client.subscribe(subject, handler);
   }
 
   onUnused(): void {

@@ -15,6 +15,8 @@ export interface GroupView {
   readonly isCurrent: boolean;
   /** It has been cut off from its group, or behind it, for longer than an election takes. */
   readonly isStale: boolean;
+  /** It leads, and has begun to hand over. */
+  readonly isHandingOver: boolean;
   /** A time on the monotonic clock. */
   readonly openedMs: number;
   /** The index up to which the log is applied. */

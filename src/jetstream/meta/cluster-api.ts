@@ -1,10 +1,13 @@
 /**
  * API requests in a cluster. Accounts import `$JS.API.>` from the system account, where every server listens; the
  * header `Nats-Request-Info` says who asks. A request goes on to its handler only on the server that is to answer
- * (disposition.ts). One that does no harm when two servers take it waits for an election that is under way.
+ * (disposition.ts). One that does no harm when two servers take it waits for an election that is under way. A request for a
+ * reader that runs on its client's own server stays there.
  */
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
+import type { Connection } from '../../connection/connection.ts';
+import { type ImportedRequest, localResponders } from '../../deliver/local-responders.ts';
 import { requesterIn } from '../../deliver/service-imports.ts';
 import { ApiCall } from '../api/api-call.ts';
 import type { ApiHandler } from '../api/api-handler.ts';
@@ -61,6 +64,7 @@ const directCreate: ApiHandler = {
 };
 const infos: readonly ApiHandler[] = [streamInfoApi, consumerInfoApi];
 const repeatable: readonly ApiHandler[] = [...infos, msgGet, directCreate];
+const consumerPrefix = `${apiPrefix}CONSUMER.`;
 const electionMs = 2000;
 /** Of requests that wait for a leader, an account, or the time to refuse them. More get no answer from here. */
 const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
@@ -83,6 +87,31 @@ export class ClusterApi {
     ]);
     this.system = new SystemApi(cluster.js, this.dispatch);
     this.readers = new ReaderRequests(cluster, this.dispatch, (one) => this.countWait(one));
+    localResponders.set(cluster.js.host.deliverer, (request, from) => this.takes(request, from));
+  }
+
+  /** See LocalResponder. */
+  private takes({ subject, reply, header, payload }: ImportedRequest, from: Connection): boolean {
+    const { js, isStopped } = this.cluster;
+    if (isStopped || js.closing || !subject.startsWith(consumerPrefix)) return false;
+    const handler = this.dispatch.find(subject.slice(apiPrefix.length));
+    if (handler === undefined || !this.readers.mayStayHere(handler, payload)) return false;
+    const client = requesterIn(header);
+    if (client === undefined) return false;
+    const request = {
+      account: js.host.systemAccount,
+      subject,
+      reply,
+      header: header && Buffer.from(header),
+      payload: Buffer.from(payload),
+      from,
+      client,
+    };
+    const account = accountOf({ client });
+    const begin = this.readers.staysHere(handler, request, account);
+    if (begin === undefined) return false;
+    js.host.deliverer.afterwards(() => this.dispatch.pace.admit(account, request, begin));
+    return true;
   }
 
   process(heard: ApiRequest): void {

@@ -4,10 +4,12 @@ import { test } from 'node:test';
 import { firstSeed as seed } from '../../../src/base/test-support/seeds.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { strandedMs } from '../../../src/jetstream/meta/peers/stranded-consumers.ts';
+import { SimStream } from '../../../src/platform/sim/sim-stream.ts';
 import { hostedOn } from '../../sim/replication/reader-simulation.ts';
 import type { JsClient, Json } from '../harness/js-client.ts';
 import { SimJsCluster, type SimJsClusterOptions } from '../harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../harness/sim-js-node.ts';
+import { formWithHub } from '../harness/with-hub.ts';
 import { addConsumer, errorOf, monitor, serversOf } from '../steps/peers-world.ts';
 import { OrderedReader } from './ordered-reader.ts';
 
@@ -219,7 +221,131 @@ test("a watch on its client's server waits for no other server to hear of it, an
       await client.api(`CONSUMER.DELETE.S.R${i}`);
       assert.equal(await errorOf(client, `CONSUMER.INFO.S.R${i}`), '10014 consumer not found');
     }
-    assert.equal(ask.mock.callCount(), 0);
+    const kinds = ask.mock.calls.map((call) => call.arguments[1].kind);
+    assert.deepEqual(kinds, Array(20).fill('claim'));
+  }
+});
+
+test('the other servers hear only the claim, the entry and the removal of a short watch', async (t) => {
+  const { cluster, follower } = await start();
+  const client = await cluster.connect(follower);
+  const got = client.collect('to');
+  const use = async (name: string): Promise<void> => {
+    await add(client, name, watch);
+    assert.equal(got.splice(0).length, 3, 'its first messages come with the response');
+    await client.api(`CONSUMER.INFO.S.${name}`);
+    await client.api(`CONSUMER.DELETE.S.${name}`);
+  };
+  await use('first');
+  await cluster.sleep(100);
+  let sent = '';
+  const { write } = SimStream.prototype;
+  t.mock.method(
+    SimStream.prototype,
+    'write',
+    function (this: SimStream, buffer: Buffer, from: number, to: number) {
+      if (cluster.nodes.filter(({ address }) => this.id.includes(`${address}:`)).length === 2)
+        sent += buffer.latin1Slice(from, to);
+      return write.call(this, buffer, from, to);
+    },
+  );
+  await use('short');
+  await cluster.sleep(100);
+  assert.doesNotMatch(sent, /CONSUMER\.(CREATE|INFO|DELETE|RESET)/);
+  const records = sent.match(/"(claim|entry|position|removed)"/g);
+  assert.equal(records?.join().replaceAll('"', ''), 'claim,entry,entry,removed,removed');
+});
+
+test('a watch can be reset from its own server at once, and from others after some milliseconds', async () => {
+  const { cluster, client, follower } = await start();
+  const own = await cluster.connect(follower);
+  await add(own, 'R', watch);
+  assert.equal((await own.api('CONSUMER.RESET.S.R')).name, 'R');
+  await cluster.sleep(15);
+  assert.equal((await client.api('CONSUMER.RESET.S.R')).name, 'R');
+  const refusal = await client.request('$JS.API.CONSUMER.MSG.NEXT.S.R');
+  assert.match(refusal!.header, /409 Consumer is push based/);
+});
+
+test('a follower that has another configuration of the stream leaves the reader to the leader', async () => {
+  const { client, leader, other } = await start();
+  const { config } = clusterOf(other.jetstream)!.meta.applied.stream('A', 'S')!;
+  config.consumer_limits.inactive_threshold = 1_000_000_000n;
+  for (const inactive_threshold of [0, 300e9]) {
+    const info = await add(client, `R${inactive_threshold}`, { inactive_threshold });
+    assert.equal(info.cluster.leader, leader.name);
+    assert.equal(info.config.inactive_threshold, inactive_threshold || 5e9);
+  }
+});
+
+for (const [how, withinMs] of [
+  ['kill', 500],
+  ['pause', 11_000],
+] as const) {
+  test(`a name that a follower has claimed is free again after a ${how} of that server`, async () => {
+    const { cluster, client, leader, follower } = await start({ max_consumers: 1 });
+    const lost = await cluster.connect(follower);
+    cluster.block(leader, follower);
+    lost.publish('$JS.API.CONSUMER.CREATE.S.R', creation({}), {}, 'nowhere');
+    await cluster.sleep(50);
+    assert.match(await errorOf(client, 'CONSUMER.CREATE.S.other', creation({})), /^10026/);
+    cluster.heal();
+    await follower[how]();
+    await cluster.sleep(withinMs);
+    assert.equal((await add(client, 'R')).num_pending, 3);
+  });
+}
+
+test('a reader is used through the name of its domain, also from a hub', async () => {
+  const cluster = new SimJsCluster({ seed, jetstream: 'domain: edge' });
+  const [hub] = await formWithHub(cluster, { servers: 1, domain: '' });
+  const members = cluster.others(hub!);
+  const admin = cluster.client(members[0]);
+  await admin.api('STREAM.CREATE.S', ofStream);
+  await admin.store('S.a');
+  for (const node of [...members, hub!]) {
+    const client = await cluster.connect(node);
+    const api = (verb: string, body?: Json) => client.ask(`$JS.edge.API.CONSUMER.${verb}`, body);
+    const got = client.collect('to');
+    const info = await api('CREATE.S.R', creation(watch));
+    assert.deepEqual(members.flatMap(hostedOn), ['R']);
+    if (node !== hub) assert.equal(info.cluster.leader, node.name);
+    await cluster.sleep(50);
+    assert.equal(got.length, 1);
+    assert.deepEqual((await api('NAMES.S')).consumers, ['R']);
+    assert.equal((await api('INFO.S.R')).delivered.stream_seq, 1);
+    assert.equal((await api('DELETE.S.R')).success, true);
+    assert.deepEqual(members.flatMap(hostedOn), []);
+    assert.equal(await client.ask('$JS.other.API.CONSUMER.CREATE.S.R', creation({})), undefined);
+    client.close();
+    await cluster.sleep(50);
+  }
+});
+
+test('permissions and accounts decide who may create, inspect and delete a reader', async () => {
+  const accounts = `accounts {
+    A { jetstream: enabled, users: [{ user: a, password: a }
+      { user: narrow, password: narrow, permissions: { publish: "$JS.API.CONSUMER.CREATE.S.*.S.b" } }] }
+    B { jetstream: enabled, users: [{ user: b, password: b }] }
+    SYS { users: [{ user: sys, password: sys }] }
+  }
+  system_account: SYS`;
+  const { cluster, client, leader, follower } = await start({}, { accounts });
+  await client.store('S.b');
+  for (const node of [leader, follower]) {
+    const narrow = cluster.client(node, 'narrow');
+    const create = (filter: string, filter_subject: string) =>
+      narrow.tryApi(`CONSUMER.CREATE.S.R.${filter}`, creation({ filter_subject }));
+    assert.equal(await create('S.a', 'S.a'), undefined);
+    assert.equal((await create('S.b', 'S.a')).error.err_code, 10131);
+    assert.deepEqual(cluster.nodes.flatMap(hostedOn), []);
+    assert.equal((await create('S.b', 'S.b')).num_pending, 1);
+    for (const subject of ['CONSUMER.INFO.S.R', 'CONSUMER.DELETE.S.R']) {
+      assert.equal(await narrow.tryApi(subject), undefined);
+      assert.equal(await errorOf(cluster.client(node, 'B'), subject), '10059 stream not found');
+    }
+    assert.deepEqual(hostedOn(node), ['R']);
+    await client.api('CONSUMER.DELETE.S.R');
   }
 });
 

@@ -20,7 +20,7 @@ import { reportedInfo } from '../reported-info.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'account' | 'stream' | 'name' | 'config' | 'replica' | 'closed' | 'reset' | 'info'
+  'account' | 'stream' | 'name' | 'config' | 'replica' | 'closed' | 'reset' | 'info' | 'subscribe'
 >;
 
 const type = 'io.nats.jetstream.api.v1.consumer_reset_response';
@@ -38,9 +38,9 @@ export class ResetRequests {
   }
 
   open(): void {
-    const { account, stream, name } = this.consumer;
+    const { stream, name } = this.consumer;
     const subject = `$JS.API.CONSUMER.RESET.${wireSubject(stream.name)}.${wireSubject(name)}`;
-    this.sub = account.client.subscribe(subject, (_subject, reply, header, payload) => {
+    this.sub = this.consumer.subscribe(subject, (_subject, reply, header, payload) => {
       if (reply === '') return;
       const asks = header !== undefined && headerValue(header, identityHeader) !== undefined;
       void this.reset(reply, Buffer.from(payload), asks, requiresHigherApiLevel(header));

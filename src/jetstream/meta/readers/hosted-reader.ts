@@ -1,13 +1,17 @@
 /** A reader that runs on this server: its consumer, and what the other servers are told of it. */
 import { omitEmpty } from '../../../base/omit-empty.ts';
+import type { InternalClient, InternalHandler } from '../../../deliver/internal-client.ts';
+import type { Subscription } from '../../../subject/subscription.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
 import { hasClient } from '../../consumer/has-client.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
+import { isOrdered } from '../../consumer/ordered-client.ts';
 import type { Stream } from '../../local/stream.ts';
 import { endedStatus } from '../../replication/consumer/known-pullers.ts';
 import { rebuildSkipList } from '../../replication/consumer/resume-skip-list.ts';
 import type { ClusterContext } from '../cluster-context.ts';
+import type { LateInterest } from './late-interest.ts';
 import { anyEpoch, type ReaderDirectory } from './reader-directory.ts';
 import {
   inboxesOf,
@@ -22,12 +26,20 @@ import {
 export interface HostParts {
   readonly cluster: Pick<ClusterContext, 'js' | 'name' | 'self' | 'changes'>;
   readonly directory: ReaderDirectory;
+  readonly lateInterest: LateInterest;
   /** The readers of this server, by their entries. */
   readonly hosted: Map<ReaderEntry, HostedReader>;
   /** Those whose position is to be announced with the next tick. */
   readonly moved: Set<HostedReader>;
   /** Call it when there is work for the next ticks. */
   wake(): void;
+}
+
+interface Origin {
+  /** The entry of the reader that is continued. */
+  readonly former?: ReaderEntry;
+  /** The client that creates it is connected to this server. */
+  readonly isClientHere?: boolean;
 }
 
 /** Of the reply subjects that were pulled from last. */
@@ -48,6 +60,8 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   private entry!: ReaderEntry;
   private readonly parts: HostParts;
   private readonly from: Position | undefined;
+  /** Only a client of this server uses it. */
+  private isPrivate = false;
   private pulls: readonly Pull[];
   private phase: Phase = 'running';
   private releaseHold: (() => void) | undefined;
@@ -67,13 +81,14 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     parts: HostParts,
     stream: Stream,
     definition: ReaderDefinition,
-    former?: ReaderEntry,
+    { former, isClientHere = false }: Origin,
   ): Promise<HostedReader | undefined> {
     const { cluster, directory, hosted } = parts;
     const { name, createdNs, config } = definition;
     const isFree = (): boolean => stream.consumers.get(name) === undefined;
     if (!isFree()) await cluster.changes.until(isFree, namesakeMs);
     const reader = new HostedReader(parts, former?.position);
+    reader.isPrivate = isClientHere && isOrdered(name, config);
     const options = { name, createdNs, keeper: reader, recovering: former !== undefined };
     const consumer = await stream.consumers.create(config, options);
     reader.consumer = consumer;
@@ -165,6 +180,12 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     for (const [reply, messages, bytes] of from.pulls.slice(-1))
       ordered?.expectPulls(reply, { messages, bytes });
     return rebuildSkipList(consumer, from.listThrough);
+  }
+
+  subscribe(client: InternalClient, subject: string, handler: InternalHandler): Subscription {
+    return this.isPrivate
+      ? this.parts.lateInterest.subscribe(client, subject, handler)
+      : client.subscribe(subject, handler);
   }
 
   onChanged(): void {

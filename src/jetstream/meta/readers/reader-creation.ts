@@ -1,228 +1,159 @@
 /**
- * Creates readers. The leader of the stream checks the request, so that names and limits have one judge. If the client's own server
- * has a replica, the leader has the reader run there, and says how far that replica must have come. Otherwise it runs it itself.
+ * Creates readers on this server: as the leader of their stream, or as the follower to which their client is connected. A follower
+ * leaves every refusal to the leader, by sending the request to all servers.
  */
 import { errorText } from '../../../base/error-text.ts';
-import { countOf, type Json, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { nameHash } from '../../../base/name-hash.ts';
-import { checkedClientInfo } from '../../../connection/client-info.ts';
-import type { PeerId } from '../../../raft/words.ts';
 import type { ApiCall, ApiResponse } from '../../api/api-call.ts';
 import type { ConsumerCreateRequest } from '../../api/catalog.ts';
 import { setConsumerLevel } from '../../config/asset-metadata.ts';
-import type { Neighbour } from '../../config/check-consumer-capacity.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { allowsStaleReads } from '../../config/feature-keys.ts';
+import type { Consumer } from '../../consumer/consumer.ts';
 import { reportedInfo } from '../../consumer/reported-info.ts';
-import { restartPace } from '../../consumer/restart-pace.ts';
 import { consumerRules } from '../../context/account-tiers.ts';
-import type { Requester } from '../../context/requester.ts';
+import { ApiError } from '../../errors/api-error.ts';
 import { apiError } from '../../errors/error-table.ts';
 import { LeftToSuccessor } from '../../errors/leadership-lost.ts';
 import { checkConsumerRequest } from '../../local/add-consumer.ts';
 import type { Stream } from '../../local/stream.ts';
 import { confirmLead } from '../../stream/confirm-lead.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import { accountOf, type StreamAssignment } from '../group/assignment.ts';
-import { targetPeers } from '../place/peer-sets.ts';
+import type { StreamAssignment } from '../group/assignment.ts';
 import { HostedReader, type HostParts } from './hosted-reader.ts';
+import type { ReaderClaims } from './reader-claims.ts';
 import { ReaderDefinition, scopeOf } from './reader-entry.ts';
 import type { ReaderQuestions } from './reader-questions.ts';
 
-type ClusterView = Pick<
-  ClusterContext,
-  'js' | 'self' | 'meta' | 'assets' | 'peers' | 'responses' | 'isStopped'
->;
+type ClusterView = Pick<ClusterContext, 'js' | 'self' | 'responses'>;
+type Parts = HostParts & { readonly questions: ReaderQuestions; readonly claims: ReaderClaims };
+/** Resolves when this server may run the reader. */
+type Permit = (stream: Stream, definition: ReaderDefinition) => Promise<void>;
 
-interface Opening extends Neighbour {
-  readonly done: Promise<unknown>;
-}
-
-/** How long the client's server may take to catch up, before the leader runs the reader itself. */
-const catchUpMs = 100;
-const openMs = 10_000;
+/** So many messages leave in one write with the response. */
+const firstMessages = 8;
 
 export class ReaderCreation {
   private readonly cluster: ClusterView;
-  private readonly parts: HostParts;
-  private readonly questions: ReaderQuestions;
-  /** The readers that this server has accepted, and that are not in the directory yet. */
-  private readonly opening = new WeakMap<Stream, Map<string, Opening>>();
+  private readonly parts: Parts;
 
-  constructor(cluster: ClusterView, parts: HostParts, questions: ReaderQuestions) {
+  constructor(cluster: ClusterView, parts: Parts) {
     this.cluster = cluster;
     this.parts = parts;
-    this.questions = questions;
-    questions.answers.set('open', (order) => this.processOrder(order));
   }
 
-  /** Resolves with undefined if the client's server responds. Throws ApiError, and LeftToSuccessor if the request must be sent again. */
-  async create(
+  /** Throws ApiError, and LeftToSuccessor if the request must be sent again. */
+  asLeader(
     call: ApiCall,
     assignment: StreamAssignment,
     request: ConsumerCreateRequest,
-  ): Promise<ApiResponse | undefined> {
+  ): Promise<ApiResponse> {
+    return this.create(call, assignment, request, checkCurrent);
+  }
+
+  /** Throws LeftToSuccessor if the leader has to respond. */
+  async asFollower(
+    call: ApiCall,
+    assignment: StreamAssignment,
+    request: ConsumerCreateRequest,
+  ): Promise<ApiResponse> {
+    const { claims } = this.parts;
+    let release: (() => void) | undefined;
+    try {
+      return await this.create(call, assignment, request, async (stream, definition) => {
+        const leader = stream.replica?.group.core.leader ?? '';
+        release = () => claims.release(definition, leader);
+        if (!(await claims.claim(assignment, stream, definition, leader)))
+          throw new LeftToSuccessor();
+      });
+    } catch (error) {
+      release?.();
+      throw error instanceof ApiError ? new LeftToSuccessor() : error;
+    }
+  }
+
+  private async create(
+    call: ApiCall,
+    assignment: StreamAssignment,
+    request: ConsumerCreateRequest,
+    permit: Permit,
+  ): Promise<ApiResponse> {
+    const { claims } = this.parts;
     const { name } = request;
     const stream = call.stream(assignment.stream);
-    const opening = this.opening.get(stream) ?? new Map<string, Opening>();
-    this.opening.set(stream, opening);
-    if (opening.has(name) || this.parts.directory.of(assignment).has(name)) {
-      await opening.get(name)?.done.catch(() => {});
+    if (claims.isTaken(assignment, name)) {
+      await claims.whenEnded(assignment, name);
       throw new LeftToSuccessor();
     }
     const config = this.check(assignment, stream, request);
-    const createdNs = stream.host.clock.nowNs();
-    const definition = new ReaderDefinition(scopeOf(assignment), name, createdNs, config);
-    const done = this.place(assignment, stream, definition, call.requester);
-    opening.set(name, { name, config, done });
-    return done.finally(() => {
-      opening.delete(name);
-      restartPace(stream.host).onCreated();
-    });
+    const scope = scopeOf(assignment);
+    const definition = new ReaderDefinition(scope, name, stream.host.clock.nowNs(), config);
+    claims.add(scope, definition, this.cluster.self);
+    try {
+      await permit(stream, definition);
+      return await this.open(call, assignment, stream, definition);
+    } catch (error) {
+      claims.end(scope, name, this.cluster.self);
+      throw error;
+    }
   }
 
   private check(
     assignment: StreamAssignment,
-    stream: Stream,
+    { account }: Stream,
     request: ConsumerCreateRequest,
   ): ConsumerConfig {
-    const { account } = stream;
+    const { claims } = this.parts;
     setConsumerLevel(request.config);
-    const rules = consumerRules({ account, config: assignment.config }, request.config);
     return checkConsumerRequest(request, {
-      rules,
+      rules: consumerRules({ account, config: assignment.config }, request.config),
       known: () => undefined,
-      neighbours: () => this.neighbours(assignment, stream),
-      count:
-        this.cluster.meta.proposed.consumerCount(account.name, stream.name) +
-        this.parts.directory.of(assignment).size +
-        (this.opening.get(stream)?.size ?? 0),
+      neighbours: () => claims.neighbours(assignment),
+      count: claims.count(assignment),
       hasInterest: (subject) => account.client.hasInterest(subject),
       streams: () => account.configs(),
     });
   }
 
-  private neighbours(assignment: StreamAssignment, stream: Stream): Neighbour[] {
-    const { directory, hosted } = this.parts;
-    const { proposed } = this.cluster.meta;
-    const account = accountOf(assignment);
-    const readers = directory.of(assignment);
-    const opening = this.opening.get(stream) ?? new Map<string, Opening>();
-    return [
-      ...proposed.consumers(account, stream.name),
-      ...[...opening.values()].filter(({ name }) => !readers.has(name)),
-      ...[...readers.values()]
-        .filter((entry) => hosted.get(entry)?.mayBeReplaced !== true)
-        .map(({ definition }) => definition),
-    ];
-  }
-
-  private async place(
-    assignment: StreamAssignment,
-    stream: Stream,
-    definition: ReaderDefinition,
-    requester: Requester,
-  ): Promise<ApiResponse | undefined> {
-    const host = this.serverOfClient(assignment, stream, requester);
-    // A follower checks that it is in the same term. Where the two are a majority, that shows that no other server leads.
-    const isShownByHost = host !== undefined && stream.replica!.group.core.quorum <= 2;
-    if (!isShownByHost) await this.checkCurrent(stream);
-    if (host !== undefined && stream.replica !== undefined) {
-      const { name: group, core, applied: index } = stream.replica.group;
-      const { lastSequence } = stream.store.state();
-      const reader = definition.encode();
-      const order = {
-        kind: 'open',
-        reader,
-        requester,
-        group,
-        term: core.term,
-        index,
-        lastSequence,
-      };
-      const response = await this.questions.ask(host, order, openMs);
-      if (parseObject(response)?.isRefused !== true) return undefined;
-      await this.checkCurrent(stream);
-    }
-    return this.open(assignment, stream, definition, requester);
-  }
-
-  private async checkCurrent(stream: Stream): Promise<void> {
-    if (await confirmLead(stream)) return;
-    const { leader = '' } = stream.replica?.group.core ?? {};
-    const isAlone = stream.leads || leader === '';
-    if (isAlone && allowsStaleReads(stream.config)) return;
-    throw stream.leads ? apiError('JSClusterNotAvail') : new LeftToSuccessor();
-  }
-
-  /** Undefined unless it is a follower that keeps up and stays. */
-  private serverOfClient(
-    { group }: StreamAssignment,
-    { replica, leads }: Stream,
-    { client }: Requester,
-  ): PeerId | undefined {
-    const { self, peers, js } = this.cluster;
-    if (replica === undefined || !leads || client.server === js.host.serverName) return undefined;
-    const peer = targetPeers(group).find((id) => peers.table.nameOf(id) === client.server);
-    if (peer === undefined || peer === self) return undefined;
-    if (peers.table.isLeaving(peer) || peers.table.isBehind(peer)) return undefined;
-    const isMember = replica.group.core.members.peers.includes(peer);
-    return isMember && replica.lagOf(peer) === 0 ? peer : undefined;
-  }
-
   /** Resolves when the client's next request will find the reader. */
   private async open(
+    call: ApiCall,
     assignment: StreamAssignment,
     stream: Stream,
     definition: ReaderDefinition,
-    requester: Requester,
   ): Promise<ApiResponse> {
     const { js, responses } = this.cluster;
-    const reader = await HostedReader.open(this.parts, stream, definition).catch((error) => {
+    const { requester } = call;
+    const isClientHere = requester.client.server === js.host.serverName;
+    const opening = HostedReader.open(this.parts, stream, definition, { isClientHere });
+    const reader = await opening.catch((error) => {
       if (stream.closed) throw new LeftToSuccessor();
       throw apiError('JSConsumerCreate', errorText(error));
     });
     if (reader === undefined) throw new LeftToSuccessor();
     const { consumer } = reader;
     const info = { ...reportedInfo(consumer) };
-    const awaitsPulls = !consumer.settings.push && requester.client.server !== js.host.serverName;
     await Promise.all([
-      this.questions.whenKnown(assignment, reader, requester),
-      awaitsPulls ? responses.whenAnnounced(requester) : undefined,
+      this.parts.questions.whenKnown(assignment, reader, requester),
+      consumer.settings.push || isClientHere ? undefined : responses.whenAnnounced(requester),
     ]);
     if (consumer.isPaused) consumer.events.paused(true, consumer.config.pause_until);
+    call.afterwards = () => deliverFirst(consumer);
     return info;
   }
+}
 
-  // ---- on the client's server ----
+async function checkCurrent(stream: Stream): Promise<void> {
+  if (await confirmLead(stream)) return;
+  const { leader = '' } = stream.replica?.group.core ?? {};
+  const isAlone = stream.leads || leader === '';
+  if (isAlone && allowsStaleReads(stream.config)) return;
+  throw stream.leads ? apiError('JSClusterNotAvail') : new LeftToSuccessor();
+}
 
-  private async processOrder(order: Json): Promise<{ isRefused: boolean }> {
-    const { assets, responses } = this.cluster;
-    const definition = ReaderDefinition.decode(order.reader);
-    const assignment = definition && this.parts.directory.streamOf(definition.scope);
-    const stream = assignment && assets.of(assignment)?.stream;
-    if (!definition || !assignment || !stream || !(await this.isLevel(stream, order)))
-      return { isRefused: true };
-    const { client, subject, reply } = objectOf(order.requester);
-    const requester = {
-      client: checkedClientInfo(objectOf(client)),
-      subject: textOf(subject),
-      reply: textOf(reply),
-    };
-    const info = await this.open(assignment, stream, definition, requester).catch(() => undefined);
-    if (info !== undefined) responses.send(requester, 'consumer_create_response', info);
-    return { isRefused: info === undefined };
-  }
-
-  /** Resolves with whether this replica has all that the leader had when it got the request. */
-  private async isLevel(stream: Stream, order: Json): Promise<boolean> {
-    const { replica } = stream;
-    if (replica === undefined || this.cluster.isStopped || replica.state !== 'sound') return false;
-    const { group } = replica;
-    if (group.name !== order.group || group.core.term !== order.term) return false;
-    const point = { index: countOf(order.index), lastSequence: countOf(order.lastSequence) };
-    return replica.reach(point, catchUpMs);
-  }
+/** Its ordinary turn comes after the response has been written. */
+function deliverFirst({ leader }: Consumer): void {
+  if (leader?.queued) leader.takeTurn(firstMessages);
 }
 
 /** The same on every server, so that a request which is sent again creates no second reader. */

@@ -31,6 +31,8 @@ type ClusterView = Pick<
 export interface DirectoryListener {
   /** Another server has sent something. `hasUnhosted`: it has given up a reader. */
   onHeard(hasUnhosted: boolean, hasWork: boolean): void;
+  /** This server or another one has announced a reader, or announced it again. */
+  onEntry(entry: ReaderEntry): void;
   /** Another server has replaced the entry, or removed it. */
   onSuperseded(entry: ReaderEntry, isRemoved: boolean): void;
 }
@@ -247,6 +249,7 @@ export class ReaderDirectory {
     const { scope, name } = entry.definition;
     const entries = this.scopes.get(scope) ?? new Map<string, ReaderEntry>();
     this.scopes.set(scope, entries.set(name, entry));
+    this.listener.onEntry(entry);
   }
 
   /** Does nothing if the entry was replaced. */

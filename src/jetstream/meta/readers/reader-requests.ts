@@ -1,5 +1,6 @@
 /**
- * API requests for readers. Every server hears them. The leader of the stream creates a reader, and its host responds to all else.
+ * API requests for readers. A request stays on its client's server if that runs the reader, or has a replica on which to create it.
+ * Every server hears the others: the leader of the stream creates a reader, and its host responds to all else.
  * While a reader has no host or its stream has no leader, the servers that may be next keep the request.
  */
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
@@ -27,6 +28,7 @@ import type { ApiRequest } from '../../local/api-listener.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { dispositionFor, isOffline, suspicionMs } from '../disposition.ts';
 import { accountOf, isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
+import { targetPeers } from '../place/peer-sets.ts';
 import type { HostedReader } from './hosted-reader.ts';
 import { nameFor } from './reader-creation.ts';
 import { anyEpoch } from './reader-directory.ts';
@@ -68,27 +70,31 @@ export class ReaderRequests {
     this.countWait = countWait;
   }
 
-  /** False: the request is not for a reader. */
+  /** For a request that every server hears. False: it is not for a reader. */
   takes(handler: ApiHandler, request: ApiRequest, account: string): boolean {
-    const { meta, readers } = this.cluster;
-    const asked =
-      handler === consumerCreate
-        ? this.decodeCreation(request, account)
-        : this.decodeOther(handler, request, account);
+    if (handler === consumerCreate && this.isForOthers(request, account)) return false;
+    const asked = this.decode(handler, request, account);
     if (asked === undefined) return false;
-    const { stream, name, creation } = asked;
-    if (meta.proposed.consumer(account, stream.stream, name) !== undefined) return false;
+    const { stream, creation } = asked;
     if (this.entryOf(asked) !== undefined) void this.passToHost(asked);
-    else if (creation !== undefined && this.becomesReader(stream, creation) && readers.suit(stream))
+    else if (creation !== undefined && this.becomesReader(stream, creation))
       void this.passToLeader(asked, creation);
     else return false;
     return true;
   }
 
+  private decode(handler: ApiHandler, request: ApiRequest, account: string): Asked | undefined {
+    const asked =
+      handler === consumerCreate
+        ? this.decodeCreation(request, account)
+        : this.decodeOther(handler, request, account);
+    const { proposed } = this.cluster.meta;
+    return asked && proposed.consumer(account, asked.stream.stream, asked.name) ? undefined : asked;
+  }
+
   private decodeCreation(request: ApiRequest, account: string): Asked | undefined {
     const { js, meta, readers } = this.cluster;
     if (readers.isEmpty && hasAcks.test(request.payload.latin1Slice())) return undefined;
-    if (this.isForOthers(request, account)) return undefined;
     try {
       const decoded = decodeCreateRequest(new ApiCall(js, undefined, request));
       const stream = meta.applied.stream(account, decoded.stream);
@@ -117,7 +123,8 @@ export class ReaderRequests {
 
   private becomesReader(stream: StreamAssignment, { config }: ConsumerCreateRequest): boolean {
     if (stream.unsupported !== undefined || isBeingRestored(stream)) return false;
-    return isReaderConfig(config, stream.config) && !this.isAway(stream);
+    const { readers } = this.cluster;
+    return isReaderConfig(config, stream.config) && !this.isAway(stream) && readers.suit(stream);
   }
 
   private isAway(stream: StreamAssignment): boolean {
@@ -163,12 +170,63 @@ export class ReaderRequests {
     return true;
   }
 
+  // ---- a request of this server's own client ----
+
+  /** A quick test that rules out most requests for other consumers. */
+  mayStayHere(handler: ApiHandler, payload: Buffer): boolean {
+    if (handler === consumerCreate) return !hasAcks.test(payload.latin1Slice());
+    return this.cluster.readers.hosted.size > 0;
+  }
+
+  /** Returns what begins the request, unless other servers must hear it. It runs in the middle of a delivery, and changes nothing. */
+  staysHere(handler: ApiHandler, request: ApiRequest, account: string): (() => void) | undefined {
+    const asked = this.decode(handler, request, account);
+    if (asked === undefined) return undefined;
+    const stays = this.entryOf(asked) === undefined ? this.mayHost(asked) : this.runningHere(asked);
+    return stays ? () => this.beginHere(asked) : undefined;
+  }
+
+  private runningHere(asked: Asked): HostedReader | undefined {
+    const entry = this.entryOf(asked);
+    const reader = entry && this.cluster.readers.hosted.get(entry);
+    return reader?.isHeld === false ? reader : undefined;
+  }
+
+  private mayHost({ stream, creation }: Asked): boolean {
+    const { self, assets, peers, readers } = this.cluster;
+    const local = assets.of(stream)?.stream;
+    if (creation === undefined || local === undefined || peers.table.isLeaving(self)) return false;
+    if (!this.becomesReader(stream, creation)) return false;
+    const { replica } = local;
+    if (local.leads) return replica?.group.isHandingOver !== true;
+    return (
+      replica?.state === 'sound' &&
+      targetPeers(stream.group).includes(self) &&
+      readers.directory.channel.isReachable(replica.group.core.leader)
+    );
+  }
+
+  /** If things have changed while the request waited for its turn, it is sent to all servers. */
+  private beginHere(asked: Asked): void {
+    const { creation: creator } = this.cluster.readers;
+    const { stream, creation } = asked;
+    this.start(asked, (call) => {
+      const reader = this.runningHere(asked);
+      if (reader !== undefined) return this.carryOut(asked, call, reader);
+      const role = this.roleIn(stream);
+      if (creation === undefined || role === 'waits') throw new LeftToSuccessor();
+      return role === 'leads'
+        ? creator.asLeader(call, stream, creation)
+        : creator.asFollower(call, stream, creation);
+    });
+  }
+
   // ---- a new reader ----
 
   private async passToLeader(asked: Asked, creation: ConsumerCreateRequest): Promise<void> {
     const { self, assets, readers } = this.cluster;
     const { stream } = asked;
-    const create = (call: ApiCall): Handled => readers.creation.create(call, stream, creation);
+    const create = (call: ApiCall): Handled => readers.creation.asLeader(call, stream, creation);
     const first = this.roleIn(stream);
     if (first === 'leads') this.start(asked, create);
     if (first !== 'waits') return;

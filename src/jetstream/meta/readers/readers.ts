@@ -13,7 +13,9 @@ import type { ClusterContext, ReaderList } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { accountOf, type StreamAssignment } from '../group/assignment.ts';
 import type { HostedReader, HostParts } from './hosted-reader.ts';
+import { LateInterest } from './late-interest.ts';
 import { tickMs } from './reader-channel.ts';
+import { ReaderClaims } from './reader-claims.ts';
 import { ReaderCreation } from './reader-creation.ts';
 import { ReaderDirectory } from './reader-directory.ts';
 import type { ReaderDefinition, ReaderEntry } from './reader-entry.ts';
@@ -37,7 +39,9 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   readonly cluster: ClusterContext;
   readonly directory: ReaderDirectory;
   readonly questions: ReaderQuestions;
+  readonly claims: ReaderClaims;
   readonly creation: ReaderCreation;
+  readonly lateInterest: LateInterest;
   readonly hosted = new Map<ReaderEntry, HostedReader>();
   readonly moved = new Set<HostedReader>();
   private readonly saved: SavedReaders;
@@ -62,11 +66,14 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
         if (hasWork) this.wake();
         if (hasUnhosted) this.lookSoon();
       },
+      onEntry: (entry) => this.onEntry(entry),
       onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
     });
     this.saved = new SavedReaders(cluster.js);
     this.questions = new ReaderQuestions(cluster, this.directory.channel);
-    this.creation = new ReaderCreation(cluster, this, this.questions);
+    this.claims = new ReaderClaims(cluster, this, this.questions);
+    this.creation = new ReaderCreation(cluster, this);
+    this.lateInterest = new LateInterest(cluster.js.host.timers);
     this.takeovers = new Takeovers(cluster, this, this.questions);
     this.stranded = new StrandedClients(cluster, this.directory);
     this.questions.answers.set('info', ({ scope, name }) => {
@@ -145,6 +152,12 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
 
   // ---- what happens ----
 
+  private onEntry({ definition: { scope, name }, host }: ReaderEntry): void {
+    const { assets, js } = this.cluster;
+    const stream = this.claims.end(scope, name, host) && this.directory.streamOf(scope);
+    if (stream && assets.of(stream)?.leads) restartPace(js.host).onCreated();
+  }
+
   onAssetLeader(asset: LocalAsset): void {
     this.onAssetChange(asset);
   }
@@ -187,6 +200,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
 
   stop(): void {
     restartPace(this.cluster.js.host).stop();
+    this.lateInterest.stop();
     this.timer?.clear();
   }
 
@@ -203,6 +217,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     for (const reader of this.moved) reader.announcePosition();
     this.moved.clear();
     this.directory.tick();
+    this.claims.tick();
     const isSlow = ++this.ticks % slowTicks === 0;
     if (isSlow) this.dropUnknown();
     this.look(isSlow);
@@ -210,7 +225,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.saveLasting();
     // A list of keys may have ended.
     if (this.takeovers.isLeaving) this.cluster.changes.notify();
-    this.idleTicks = this.isEmpty ? this.idleTicks + 1 : 0;
+    this.idleTicks = this.isEmpty && this.claims.isEmpty ? this.idleTicks + 1 : 0;
     if (this.idleTicks < idleTicksMax) return;
     this.timer?.clear();
     this.timer = undefined;

@@ -81,7 +81,7 @@ export class Takeovers {
       const own = hosted.get(former);
       own?.takeBack();
       if (own !== undefined) return undefined;
-      return HostedReader.open(this.parts, stream, former.definition, former).catch(
+      return HostedReader.open(this.parts, stream, former.definition, { former }).catch(
         (error: unknown) => void (failure = error),
       );
     });

@@ -385,6 +385,8 @@ export interface StoreSnapshot {
   lasts(upTo: number, max: number): Promise<Float64Array>;
   /** Rejects with StoreClosedError when the store was closed, and with the error of the disk. */
   warm(isWanted?: () => boolean): Promise<void>;
+  /** Another snapshot of the same moment, up to a sequence. Call it before any read. */
+  copy(through: number): StoreSnapshot;
   close(): void;
 }
 

@@ -31,7 +31,7 @@ export interface ConsumerCluster {
 
 /** Stands in for the assignment and the store of a reader, and tells other servers of its state (meta/readers/). */
 export interface ReaderKeeper<Consumer = never> {
-  /** Sets the state of a reader that is continued. Returns undefined for a new one. */
+  /** Sets the state of a reader that is continued, or that continues a list of keys. Returns undefined for any other. */
   begin(consumer: Consumer): Promise<void> | undefined;
   /** See `ConsumerContext.subscribe`. */
   subscribe(client: InternalClient, subject: string, handler: InternalHandler): Subscription;

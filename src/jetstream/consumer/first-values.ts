@@ -11,12 +11,14 @@ import { SequenceSet } from '../../store/format/sequence-set.ts';
 import type { StoreSnapshot } from '../../store/stream-store.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { isLiteral } from '../../subject/tokens.ts';
+import type { ConsumerConfig } from '../config/consumer-config.ts';
+import type { StreamConfig } from '../config/stream-config.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 import { hasClient, type Served } from './has-client.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'host' | 'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'count' | 'complain'
+  'host' | 'stream' | 'settings' | 'state' | 'skipList' | 'count' | 'complain'
 > &
   Served;
 
@@ -25,19 +27,37 @@ export const firstValuesIdleMs = 60_000;
 /** A client that is still there may be working through what flow control has let pass. It gets this many intervals. */
 const slowIntervalsMax = 60;
 
-export function needsFirstValues({ config, settings, stream }: ConsumerView): boolean {
-  const { filters } = settings;
+/** What a stream notifies while a list is under way. */
+export interface OverwriteListener {
+  onOverwritten(sequence: number, subject: string): void;
+  /** The whole stream was purged. */
+  abandon(): void;
+  end(): void;
+}
+
+/** Of a list that another consumer has begun. The snapshot belongs to the one that continues it. */
+export interface EarlierValues {
+  readonly through: number;
+  readonly snapshot: StoreSnapshot;
+  readonly overwritten: SequenceSet;
+}
+
+export function needsFirstValues(
+  config: ConsumerConfig,
+  filters: readonly string[],
+  stream: StreamConfig,
+): boolean {
   return (
     config.deliver_policy === 'last_per_subject' &&
     config.ack_policy === 'none' &&
     !config.durable_name &&
-    stream.config.max_msgs_per_subject > 0n &&
+    stream.max_msgs_per_subject > 0n &&
     // With one key, its newer value simply takes the place of the older one.
     !(filters.length === 1 && isLiteral(filters[0]!))
   );
 }
 
-export class FirstValues {
+export class FirstValues implements OverwriteListener {
   readonly snapshot: StoreSnapshot;
   /** The end of the stream when the consumer began. */
   readonly through: number;
@@ -50,12 +70,13 @@ export class FirstValues {
   private deliveredBefore = 0;
   private idleIntervals = 0;
 
-  constructor(consumer: ConsumerView, onEnd: () => void) {
+  constructor(consumer: ConsumerView, onEnd: () => void, earlier?: EarlierValues) {
     const { store } = consumer.stream;
     this.consumer = consumer;
     this.onEnd = onEnd;
-    this.through = store.state().lastSequence;
-    this.snapshot = store.snapshot(consumer.settings.filters, this.through);
+    this.through = earlier?.through ?? store.state().lastSequence;
+    this.snapshot = earlier?.snapshot ?? store.snapshot(consumer.settings.filters, this.through);
+    earlier?.overwritten.ranges((first, last) => void this.overwritten.addRange(first, last));
     this.timer = consumer.host.timers.every(firstValuesIdleMs, () => this.endIfIdle());
   }
 
@@ -73,6 +94,7 @@ export class FirstValues {
   onStarted(): void {
     const { overwritten } = this;
     this.hasStarted = true;
+    overwritten.deleteFrom(this.through + 1);
     for (let at = overwritten.next(1); at > 0; at = overwritten.next(at + 1))
       if (!this.isToCome(at)) overwritten.delete(at);
   }

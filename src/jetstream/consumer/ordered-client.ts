@@ -135,11 +135,19 @@ export class OrderedClient {
     const { consumer } = this;
     if (consumer.closed) return;
     this.lossAtMs = consumer.steadyMs;
+    this.resetFlowControl();
     const release = consumer.hold();
     const isRewound = await this.rewind().catch((error) => consumer.complain(error));
     if (consumer.count.reported > 0 && !consumer.closed)
       restartPace(consumer.host).add(consumer, isRewound === true);
     release();
+  }
+
+  /** A request for flow control may be among the lost messages, and nothing would be sent before the next heartbeat. */
+  private resetFlowControl(): void {
+    const { leader, steadyMs } = this.consumer;
+    const push = leader?.isServing ? leader.push : null;
+    push?.resume({ ...push.note(), unanswered: 0, asked: '', askedBytes: 0 }, steadyMs);
   }
 
   /** Resolves with whether the last message is going to be sent again. */

@@ -146,10 +146,12 @@ export class PendingCount {
     onFewer?: (count: number) => void,
   ): Promise<boolean> {
     const { config, settings, state, skipList, stream } = this.consumer;
-    const isAfterCut = onFewer !== undefined;
+    const isBySubject = config.deliver_policy === 'last_per_subject';
+    // With another policy, it continues the list of an earlier reader.
+    const countsList = onFewer !== undefined || (!isBySubject && skipList.through > 0);
     // Like nats-server, other counts take one message for each subject. A cut must not drop the rest from a running count.
-    const last = config.deliver_policy === 'last_per_subject' && !isAfterCut;
-    const after = isAfterCut ? skipList.through : basis?.lastSequence;
+    const last = isBySubject && !countsList;
+    const after = countsList ? skipList.through : basis?.lastSequence;
     const from = Math.max(state.nextSequence, after === undefined ? 0 : after + 1);
     const { deliveredConsumer } = state;
     let isExact = true;
@@ -157,7 +159,7 @@ export class PendingCount {
     run.later = 0;
     const take = (counted: MatchCount): void => {
       if (!this.running.includes(run)) return;
-      const earlier = isAfterCut ? skipList.countIn(stream.store) : (basis?.pending ?? 0);
+      const earlier = countsList ? skipList.countIn(stream.store) : (basis?.pending ?? 0);
       const later = counted.through === run.until ? run.later : 0;
       const total = earlier + counted.total + later + (this.consumer.firstValues?.size ?? 0);
       if (total < this.value) onFewer?.(this.value - total);

@@ -30,7 +30,12 @@ import { Consumer } from './consumer.ts';
 import type { ConsumerCluster, ReaderKeeper } from './consumer-cluster.ts';
 import { abstainWhileLacking } from './consumer-cluster.ts';
 import { deleteUnused } from './delete-consumer.ts';
-import { FirstValues, needsFirstValues } from './first-values.ts';
+import {
+  type EarlierValues,
+  FirstValues,
+  needsFirstValues,
+  type OverwriteListener,
+} from './first-values.ts';
 import { FrontCuts } from './front-cuts.ts';
 import { deliveryTurns } from './leader/delivery-turns.ts';
 import { PurgeNotices } from './purge-notices.ts';
@@ -79,7 +84,8 @@ export class StreamConsumers implements StreamPart {
   /** All consumers share them. */
   private storeParts: ConsumerStoreParts | undefined;
   private readonly cuts = new FrontCuts();
-  private readonly firstValues = new Set<FirstValues>();
+  /** The lists of keys that are under way, here or on another replica. */
+  readonly lists = new Set<OverwriteListener>();
   private readonly purgeNotices: PurgeNotices;
   /** Why consumers that are on disk do nothing, by name; see recover-consumers.ts. */
   readonly offline = new Map<string, string>();
@@ -111,7 +117,7 @@ export class StreamConsumers implements StreamPart {
   /** Called when the stream's store was replaced, or messages were added or removed without notifications. */
   onStoreChanged(): void {
     this.removals++;
-    for (const values of this.firstValues) values.end();
+    for (const list of this.lists) list.end();
     this.retention.sweeps.ask('acked');
     for (const consumer of this.all) abstainWhileLacking(consumer);
     this.recount();
@@ -296,12 +302,20 @@ export class StreamConsumers implements StreamPart {
   }
 
   private keepFirstValues(consumer: Consumer): FirstValues | undefined {
-    if (consumer.closed || !needsFirstValues(consumer)) return undefined;
-    const values: FirstValues = new FirstValues(consumer, () => {
-      this.firstValues.delete(values);
+    const { closed, config, settings } = consumer;
+    if (closed || !needsFirstValues(config, settings.filters, this.stream.config)) return undefined;
+    return this.keepValues(consumer);
+  }
+
+  /** For a consumer that is being created. */
+  keepValues(consumer: Consumer, earlier?: EarlierValues): FirstValues {
+    const onEnd = (): void => {
+      this.lists.delete(values);
       consumer.firstValues = undefined;
-    });
-    this.firstValues.add(values);
+      consumer.keeper?.onChanged();
+    };
+    const values: FirstValues = new FirstValues(consumer, onEnd, earlier);
+    this.lists.add(values);
     consumer.firstValues = values;
     return values;
   }
@@ -409,9 +423,9 @@ export class StreamConsumers implements StreamPart {
 
   onRemoved(sequence: number, subject: string, _size: number, reason: RemovalReason): void {
     this.removals++;
+    if (this.lists.size > 0 && reason === 'limit')
+      for (const list of this.lists) list.onOverwritten(sequence, subject);
     if (this.all.size === 0) return;
-    if (this.firstValues.size > 0 && reason === 'limit')
-      for (const values of this.firstValues) values.onOverwritten(sequence, subject);
     const quietly = reason === 'purge' || reason === 'rollup' || reason === 'ack';
     this.audiences.onRemoved(sequence, subject, quietly, this.isByLimits(reason));
   }
@@ -440,8 +454,8 @@ export class StreamConsumers implements StreamPart {
   onAllPurged(through: number): void {
     this.removals++;
     this.audiences.collecting.notifyAll();
+    for (const list of this.lists) list.end();
     for (const consumer of this.all) {
-      consumer.firstValues?.end();
       consumer.count.onRemoved(0);
       consumer.count.nothingUpTo(through);
     }
@@ -475,7 +489,7 @@ export class StreamConsumers implements StreamPart {
     if (this.stream.closed) return;
     const { firstSequence, lastSequence } = this.stream.store.state();
     if (filter === '') {
-      for (const values of this.firstValues) values.abandon();
+      for (const list of this.lists) list.abandon();
       for (const consumer of this.all) consumer.leader?.onPurged(firstSequence);
       return;
     }

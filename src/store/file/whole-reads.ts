@@ -128,6 +128,7 @@ export class WholeReads implements MessageReads {
         listed = upcomingIn(sequences);
         return sequences;
       },
+      copy: (through) => this.over(snapshot.copy(through), filters),
       close: () => snapshot.close(),
     };
   }

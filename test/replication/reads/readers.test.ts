@@ -297,8 +297,8 @@ for (const [how, withinMs] of [
 }
 
 test('a reader is used through the name of its domain, also from a hub', async () => {
-  const cluster = new SimJsCluster({ seed, jetstream: 'domain: edge' });
-  const [hub] = await formWithHub(cluster, { servers: 1, domain: '' });
+  const cluster = new SimJsCluster({ seed });
+  const [hub] = await formWithHub(cluster, { servers: 1, domain: 'edge' });
   const members = cluster.others(hub!);
   const admin = cluster.client(members[0]);
   await admin.api('STREAM.CREATE.S', ofStream);

@@ -11,6 +11,8 @@ import type { Stream } from '../../local/stream.ts';
 import { endedStatus } from '../../replication/consumer/known-pullers.ts';
 import { rebuildSkipList } from '../../replication/consumer/resume-skip-list.ts';
 import type { ClusterContext } from '../cluster-context.ts';
+import type { KeptList } from './kept-list.ts';
+import type { KeptLists } from './kept-lists.ts';
 import type { LateInterest } from './late-interest.ts';
 import { anyEpoch, type ReaderDirectory } from './reader-directory.ts';
 import {
@@ -27,6 +29,7 @@ export interface HostParts {
   readonly cluster: Pick<ClusterContext, 'js' | 'name' | 'self' | 'changes'>;
   readonly directory: ReaderDirectory;
   readonly lateInterest: LateInterest;
+  readonly lists: KeptLists;
   /** The readers of this server, by their entries. */
   readonly hosted: Map<ReaderEntry, HostedReader>;
   /** Those whose position is to be announced with the next tick. */
@@ -60,6 +63,8 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   private entry!: ReaderEntry;
   private readonly parts: HostParts;
   private readonly from: Position | undefined;
+  /** The list of keys that it continues, until it has begun. */
+  private list: KeptList | undefined;
   /** Only a client of this server uses it. */
   private isPrivate = false;
   private pulls: readonly Pull[];
@@ -89,6 +94,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     if (!isFree()) await cluster.changes.until(isFree, namesakeMs);
     const reader = new HostedReader(parts, former?.position);
     reader.isPrivate = isClientHere && isOrdered(name, config);
+    reader.list = parts.lists.find(definition, former);
     const options = { name, createdNs, keeper: reader, recovering: former !== undefined };
     const consumer = await stream.consumers.create(config, options);
     reader.consumer = consumer;
@@ -138,7 +144,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     return this.consumer.ordered !== undefined && hasClient(this.consumer);
   }
 
-  /** Its client is taking a list of keys, which only this server can complete. */
+  /** Its client is taking a list of keys, which other replicas may be unable to complete. */
   get isListing(): boolean {
     return this.consumer.firstValues !== undefined && hasClient(this.consumer);
   }
@@ -147,7 +153,16 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     const { phase, pulls } = this;
     const { nextSequence, deliveredStream, deliveredConsumer } = this.consumer.state;
     const listThrough = this.consumer.skipList.through;
-    return { phase, nextSequence, deliveredStream, deliveredConsumer, listThrough, pulls };
+    const valuesThrough = this.consumer.firstValues?.through ?? 0;
+    return {
+      phase,
+      nextSequence,
+      deliveredStream,
+      deliveredConsumer,
+      listThrough,
+      pulls,
+      valuesThrough,
+    };
   }
 
   announcePosition(): void {
@@ -170,8 +185,14 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   // ---- what its consumer says ----
 
   begin(consumer: Consumer): Promise<void> | undefined {
-    const { from } = this;
-    if (from === undefined) return undefined;
+    const { from, list } = this;
+    this.list = undefined;
+    if (from === undefined) {
+      if (list === undefined) return undefined;
+      const sequence = Math.max(1, Number(consumer.config.opt_start_seq ?? 0n));
+      consumer.startAt({ sequence, skipList: null, resume: 0 });
+      return list.continueIn(consumer);
+    }
     const { state, ordered } = consumer;
     this.releaseHold = consumer.hold();
     consumer.startAt({ sequence: from.nextSequence, skipList: null, resume: 0 });
@@ -179,7 +200,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     state.deliveredConsumer = state.floorConsumer = from.deliveredConsumer;
     for (const [reply, messages, bytes] of from.pulls.slice(-1))
       ordered?.expectPulls(reply, { messages, bytes });
-    return rebuildSkipList(consumer, from.listThrough);
+    return list?.continueIn(consumer) ?? rebuildSkipList(consumer, from.listThrough);
   }
 
   subscribe(client: InternalClient, subject: string, handler: InternalHandler): Subscription {

@@ -78,7 +78,7 @@ export class ReaderCreation {
     request: ConsumerCreateRequest,
     permit: Permit,
   ): Promise<ApiResponse> {
-    const { claims } = this.parts;
+    const { claims, lists } = this.parts;
     const { name } = request;
     const stream = call.stream(assignment.stream);
     if (claims.isTaken(assignment, name)) {
@@ -90,6 +90,8 @@ export class ReaderCreation {
     const definition = new ReaderDefinition(scope, name, stream.host.clock.nowNs(), config);
     claims.add(scope, definition, this.cluster.self);
     try {
+      lists.announce(stream, definition);
+      this.parts.wake();
       await permit(stream, definition);
       return await this.open(call, assignment, stream, definition);
     } catch (error) {
@@ -125,6 +127,11 @@ export class ReaderCreation {
     const { js, responses } = this.cluster;
     const { requester } = call;
     const isClientHere = requester.client.server === js.host.serverName;
+    const { lists } = this.parts;
+    // The new inbox of a client on another server takes another route than its request.
+    if (!isClientHere && lists.mayContinue(definition)) await responses.whenAnnounced(requester);
+    if (!stream.leads && isClientHere && lists.find(definition)?.isComplete === false)
+      throw new LeftToSuccessor();
     const opening = HostedReader.open(this.parts, stream, definition, { isClientHere });
     const reader = await opening.catch((error) => {
       if (stream.closed) throw new LeftToSuccessor();

@@ -33,6 +33,8 @@ export interface DirectoryListener {
   onHeard(hasUnhosted: boolean, hasWork: boolean): void;
   /** This server or another one has announced a reader, or announced it again. */
   onEntry(entry: ReaderEntry): void;
+  /** Another server is about to begin a list of keys. */
+  onKeep(fields: readonly unknown[]): void;
   /** Another server has replaced the entry, or removed it. */
   onSuperseded(entry: ReaderEntry, isRemoved: boolean): void;
 }
@@ -150,6 +152,7 @@ export class ReaderDirectory {
         hasUnhosted = this.processPosition(sender, fields) || hasUnhosted;
       else if (kind === 'removed') this.processRemoval(fields);
       else if (kind === 'forget') this.processForget(fields);
+      else if (kind === 'keep') this.listener.onKeep(fields);
       else if (kind === 'ask') this.processAsk(textOf(fields[0]));
       else if (kind === 'list') this.processListBegin(sender);
       else if (kind === 'listed') this.processListEnd(sender);

@@ -1,5 +1,5 @@
 /** What every server knows of a reader, and its form in messages between servers. */
-import { countOf, listOf, textOf } from '../../../base/foreign-json.ts';
+import { countOf, listOf, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import { decodeLeniently } from '../../../base/go-struct-decode.ts';
 import type { PeerId } from '../../../raft/words.ts';
@@ -33,6 +33,8 @@ export interface Position {
   /** See `SkipList.through`. */
   readonly listThrough: number;
   readonly pulls: readonly Pull[];
+  /** `FirstValues.through` while the first values are being delivered, and otherwise 0. */
+  readonly valuesThrough: number;
 }
 
 /** Names a stream, and tells it from an earlier one with the same name. */
@@ -53,6 +55,7 @@ export class ReaderDefinition {
   private readonly json: string;
   /** Most servers never need it. */
   private decoded: ConsumerConfig | undefined;
+  private deliverSubject: string | undefined;
 
   constructor(scope: string, name: string, createdNs: bigint, config: ConsumerConfig | string) {
     this.scope = scope;
@@ -65,6 +68,14 @@ export class ReaderDefinition {
   get config(): ConsumerConfig {
     this.decoded ??= consumerConfigOf(decodeLeniently(Buffer.from(this.json), consumerConfigShape));
     return this.decoded;
+  }
+
+  /** Its deliver subject as on the wire, or an empty string. This costs less than `config`. */
+  get inbox(): string {
+    this.deliverSubject ??= wireSubject(
+      textOf((this.decoded ?? parseObject(this.json))?.deliver_subject),
+    );
+    return this.deliverSubject;
   }
 
   encode(): unknown[] {
@@ -97,11 +108,12 @@ export function isNewer(one: ReaderEntry, other: ReaderEntry): boolean {
 
 export function encodePosition(at: Position): unknown[] {
   const { phase, nextSequence, deliveredStream, deliveredConsumer, listThrough, pulls } = at;
-  return [phase, nextSequence, deliveredStream, deliveredConsumer, listThrough, pulls];
+  const sequences = [nextSequence, deliveredStream, deliveredConsumer, listThrough];
+  return [phase, ...sequences, pulls, at.valuesThrough];
 }
 
 export function decodePosition(row: unknown): Position {
-  const [phase, next, ofStream, ofConsumer, through, pulls] = listOf(row);
+  const [phase, next, ofStream, ofConsumer, through, pulls, valuesThrough] = listOf(row);
   return {
     phase: phases.find((one) => one === phase) ?? 'running',
     nextSequence: Math.max(1, countOf(next)),
@@ -111,6 +123,7 @@ export function decodePosition(row: unknown): Position {
     pulls: listOf(pulls)
       .map(listOf)
       .map(([reply, messages, bytes]) => [textOf(reply), countOf(messages), countOf(bytes)]),
+    valuesThrough: countOf(valuesThrough),
   };
 }
 

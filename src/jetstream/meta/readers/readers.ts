@@ -13,6 +13,7 @@ import type { ClusterContext, ReaderList } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { accountOf, type StreamAssignment } from '../group/assignment.ts';
 import type { HostedReader, HostParts } from './hosted-reader.ts';
+import { KeptLists } from './kept-lists.ts';
 import { LateInterest } from './late-interest.ts';
 import { tickMs } from './reader-channel.ts';
 import { ReaderClaims } from './reader-claims.ts';
@@ -42,6 +43,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   readonly claims: ReaderClaims;
   readonly creation: ReaderCreation;
   readonly lateInterest: LateInterest;
+  readonly lists: KeptLists;
   readonly hosted = new Map<ReaderEntry, HostedReader>();
   readonly moved = new Set<HostedReader>();
   private readonly saved: SavedReaders;
@@ -67,8 +69,10 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
         if (hasUnhosted) this.lookSoon();
       },
       onEntry: (entry) => this.onEntry(entry),
+      onKeep: (fields) => this.lists.processKeep(fields),
       onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
     });
+    this.lists = new KeptLists(cluster, this.directory);
     this.saved = new SavedReaders(cluster.js);
     this.questions = new ReaderQuestions(cluster, this.directory.channel);
     this.claims = new ReaderClaims(cluster, this, this.questions);
@@ -152,9 +156,11 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
 
   // ---- what happens ----
 
-  private onEntry({ definition: { scope, name }, host }: ReaderEntry): void {
+  private onEntry(entry: ReaderEntry): void {
     const { assets, js } = this.cluster;
-    const stream = this.claims.end(scope, name, host) && this.directory.streamOf(scope);
+    const { scope, name } = entry.definition;
+    this.lists.onEntry(entry);
+    const stream = this.claims.end(scope, name, entry.host) && this.directory.streamOf(scope);
     if (stream && assets.of(stream)?.leads) restartPace(js.host).onCreated();
   }
 
@@ -201,6 +207,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   stop(): void {
     restartPace(this.cluster.js.host).stop();
     this.lateInterest.stop();
+    this.lists.stop();
     this.timer?.clear();
   }
 
@@ -218,6 +225,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.moved.clear();
     this.directory.tick();
     this.claims.tick();
+    this.lists.tick();
     const isSlow = ++this.ticks % slowTicks === 0;
     if (isSlow) this.dropUnknown();
     this.look(isSlow);
@@ -225,7 +233,8 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.saveLasting();
     // A list of keys may have ended.
     if (this.takeovers.isLeaving) this.cluster.changes.notify();
-    this.idleTicks = this.isEmpty && this.claims.isEmpty ? this.idleTicks + 1 : 0;
+    const isIdle = this.isEmpty && this.claims.isEmpty && this.lists.isEmpty;
+    this.idleTicks = isIdle ? this.idleTicks + 1 : 0;
     if (this.idleTicks < idleTicksMax) return;
     this.timer?.clear();
     this.timer = undefined;

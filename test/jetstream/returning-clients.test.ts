@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
+import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { OrderedReader } from '../replication/reads/ordered-reader.ts';
 import { addConsumer } from '../replication/steps/peers-world.ts';
 
@@ -33,6 +34,54 @@ for (const replicas of [1, 3]) {
         assert.deepEqual([one.sequences, one.restarts], [[1, 2, 3, 4, 5], 1]);
       });
     }
+  }
+}
+
+/** Resolves with a server of another cluster, which shares its JetStream. */
+async function formWithGateway(cluster: SimJsCluster): Promise<SimJsNode> {
+  const [near, far] = [cluster.nodes.slice(0, 2), cluster.nodes.slice(2)];
+  const urls = (nodes: SimJsNode[], port: number): string =>
+    JSON.stringify(nodes.map(({ address }) => `nats://${address}:${port}`));
+  const all = `{ name: C, urls: ${urls(near, 7222)} }, { name: D, urls: ${urls(far, 7222)} }`;
+  for (const node of cluster.nodes) {
+    const [name, own] = near.includes(node) ? ['C', near] : ['D', far];
+    node.config = node.config
+      .replace('name: C', `name: ${name}`)
+      .replace(/routes: .*/, `routes: ${urls(own, 6222)}`);
+    node.config += `gateway { name: ${name}, listen: "${node.address}:7222", gateways: [${all}] }`;
+  }
+  await cluster.startAll();
+  await cluster.metaLeader();
+  return far[0]!;
+}
+
+for (const mode of ['push', 'pull'] as const) {
+  for (const [place, how] of [
+    ['a server without a replica', 'stays open'],
+    ['another cluster', 'stays open'],
+    ['another cluster', 'closes'],
+  ] as const) {
+    test(`a ${mode} reader gets the last change if its client returns to ${place}, and the old connection ${how}`, async () => {
+      const cluster = new SimJsCluster({ servers: 4 });
+      const far = place === 'another cluster' ? await formWithGateway(cluster) : undefined;
+      if (far === undefined) await cluster.form();
+      const client = cluster.client();
+      const config = { name: 'S', subjects: ['S.*'], placement: { cluster: 'C' } };
+      const create = async () => (await client.tryApi('STREAM.CREATE.S', config))?.cluster?.leader;
+      const host = cluster.node(await cluster.until('a stream', create));
+      const node = far ?? cluster.others(host)[0]!;
+      await cluster.sleep(100);
+      await client.store('S.a');
+      const one = await OrderedReader.start(cluster, node, { stream: 'S', id: 'R', mode });
+      await cluster.sleep(1500);
+      one.goDeaf();
+      await client.store('S.a');
+      await cluster.sleep(100);
+      assert.deepEqual([one.sequences, one.restarts], [[1], 0]);
+      await one.reconnect(node, how === 'closes');
+      await cluster.sleep(1500);
+      assert.deepEqual([one.sequences, one.restarts], [[1, 2], 1]);
+    });
   }
 }
 

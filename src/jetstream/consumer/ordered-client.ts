@@ -104,16 +104,20 @@ export class OrderedClient {
     this.consumer.leader?.sendStatus(this.inbox, pendingStatus(code, text, this.asked));
   }
 
-  /** This runs in the middle of a SUB. */
   private readonly onInterest = (hasInterest: boolean): void => {
+    if (hasInterest) this.onSubscribed();
+  };
+
+  /** Call it when the client may have subscribed to its inbox again. It may run in the middle of a SUB. */
+  onSubscribed(): void {
     const { consumer } = this;
     const { state, leader, replica, host } = consumer;
     const isServedAlone = leader?.isServing === true && replica === undefined;
-    if (!hasInterest || !isServedAlone || state.deliveredConsumer <= this.deliveredBefore) return;
+    if (!isServedAlone || state.deliveredConsumer <= this.deliveredBefore) return;
     if (leader.pull !== null) this.awaitNewPull(leader.pull.waiting);
     const release = consumer.hold();
     host.scheduler.endOfTurn(() => void this.reveal().finally(release));
-  };
+  }
 
   /** A client that has reconnected forgets its requests. If only a link between servers was down, it has to be told. */
   private awaitNewPull(waiting: WaitQueue): void {

@@ -66,7 +66,10 @@ class GoWatch {
 
   private process({ subject, reply }: Received): void {
     if (this.listed.length >= this.heardMax || reply === '') return;
-    if (!reply.startsWith('$JS.ACK.')) return this.client.publish(reply);
+    if (!reply.startsWith('$JS.ACK.')) {
+      this.client.publish(reply);
+      return;
+    }
     const [sequence = 0, delivery, , left] = reply.split('.').slice(-4).map(Number);
     if (delivery !== ++this.delivered) {
       this.client.publish(`$JS.API.CONSUMER.DELETE.S.L${this.serial}`);

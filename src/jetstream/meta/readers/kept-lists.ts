@@ -104,10 +104,11 @@ export class KeptLists {
   onEntry({ definition, epoch, position }: ReaderEntry): void {
     const list = this.scopes.has(definition.scope) ? this.listOf(definition) : undefined;
     if (list === undefined) return;
-    if (list.reader === undefined) {
-      if (position.valuesThrough === 0) return list.end();
-      list.endAt(position.valuesThrough);
+    if (list.reader === undefined && position.valuesThrough === 0) {
+      list.end();
+      return;
     }
+    if (list.reader === undefined) list.endAt(position.valuesThrough);
     if (list.reader?.name !== definition.name) {
       list.reader = definition;
       list.isInterrupted = false;

@@ -35,6 +35,8 @@ export interface DirectoryListener {
   onEntry(entry: ReaderEntry): void;
   /** Another server is about to begin a list of keys. */
   onKeep(fields: readonly unknown[]): void;
+  /** The client of this server's reader has subscribed again on another server. */
+  onReturned(entry: ReaderEntry): void;
   /** Another server has replaced the entry, or removed it. */
   onSuperseded(entry: ReaderEntry, isRemoved: boolean): void;
 }
@@ -153,6 +155,7 @@ export class ReaderDirectory {
       else if (kind === 'removed') this.processRemoval(fields);
       else if (kind === 'forget') this.processForget(fields);
       else if (kind === 'keep') this.listener.onKeep(fields);
+      else if (kind === 'returned') this.processReturn(fields);
       else if (kind === 'ask') this.processAsk(textOf(fields[0]));
       else if (kind === 'list') this.processListBegin(sender);
       else if (kind === 'listed') this.processListEnd(sender);
@@ -221,6 +224,11 @@ export class ReaderDirectory {
       this.delete(entry);
       this.listener.onSuperseded(entry, true);
     }
+  }
+
+  private processReturn(fields: readonly unknown[]): void {
+    const entry = this.named(fields);
+    if (entry?.host === this.cluster.self) this.listener.onReturned(entry);
   }
 
   private processForget(fields: readonly unknown[]): void {

@@ -21,6 +21,7 @@ import { ReaderCreation } from './reader-creation.ts';
 import { ReaderDirectory } from './reader-directory.ts';
 import type { ReaderDefinition, ReaderEntry } from './reader-entry.ts';
 import { ReaderQuestions } from './reader-questions.ts';
+import { ReturningClients } from './returning-clients.ts';
 import { SavedReaders } from './saved-readers.ts';
 import { StrandedClients } from './stranded-clients.ts';
 import { Takeovers } from './takeovers.ts';
@@ -51,6 +52,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   private restored: ReaderEntry[] = [];
   private readonly takeovers: Takeovers;
   private readonly stranded: StrandedClients;
+  private readonly returning: ReturningClients;
   private timer: Timer | undefined;
   private ticks = 0;
   private idleTicks = 0;
@@ -65,14 +67,17 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.cluster = cluster;
     this.directory = new ReaderDirectory(cluster, {
       onHeard: (hasUnhosted, hasWork) => {
+        this.returning.isOutdated ||= hasWork;
         if (hasWork) this.wake();
         if (hasUnhosted) this.lookSoon();
       },
       onEntry: (entry) => this.onEntry(entry),
       onKeep: (fields) => this.lists.processKeep(fields),
+      onReturned: (entry) => this.hosted.get(entry)?.consumer.ordered?.onSubscribed(),
       onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
     });
     this.lists = new KeptLists(cluster, this.directory);
+    this.returning = new ReturningClients(cluster, this.directory);
     this.saved = new SavedReaders(cluster.js);
     this.questions = new ReaderQuestions(cluster, this.directory.channel);
     this.claims = new ReaderClaims(cluster, this, this.questions);
@@ -160,6 +165,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     const { assets, js } = this.cluster;
     const { scope, name } = entry.definition;
     this.lists.onEntry(entry);
+    this.returning.isOutdated = true;
     const stream = this.claims.end(scope, name, entry.host) && this.directory.streamOf(scope);
     if (stream && assets.of(stream)?.leads) restartPace(js.host).onCreated();
   }
@@ -208,6 +214,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     restartPace(this.cluster.js.host).stop();
     this.lateInterest.stop();
     this.lists.stop();
+    this.returning.stop();
     this.timer?.clear();
   }
 
@@ -226,6 +233,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.directory.tick();
     this.claims.tick();
     this.lists.tick();
+    this.returning.tick();
     const isSlow = ++this.ticks % slowTicks === 0;
     if (isSlow) this.dropUnknown();
     this.look(isSlow);

@@ -76,7 +76,10 @@ export class FirstValues implements OverwriteListener {
     this.onEnd = onEnd;
     this.through = earlier?.through ?? store.state().lastSequence;
     this.snapshot = earlier?.snapshot ?? store.snapshot(consumer.settings.filters, this.through);
-    earlier?.overwritten.ranges((first, last) => void this.overwritten.addRange(first, last));
+    earlier?.overwritten.ranges((first, last) => {
+      this.overwritten.addRange(first, last);
+      return true;
+    });
     this.timer = consumer.host.timers.every(firstValuesIdleMs, () => this.endIfIdle());
   }
 

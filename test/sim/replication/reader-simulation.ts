@@ -15,6 +15,7 @@ const faultsPerRun = 3;
 const inactiveMs = 100_000;
 /** After these, the other servers know at once that the server is gone. */
 const noticed = ['is killed', 'stops', 'loses its disk', 'is a lame duck'];
+/** From the moment at which the server is gone, including the election and the clients' reconnects. */
 const promptMs = 2000;
 /** A client whose own server was cut off may need its minute of silence. */
 const recoveredMs = 75_000;
@@ -79,9 +80,10 @@ class Scene {
     }
   }
 
-  /** Waits until these readers have all that the stream has. With `isIdle`, no new message shows them a gap. */
+  /** Waits until these readers have all that the stream has, but at most `withinMs` from now. With `isIdle`, no new message shows them a gap. */
   async expectAll(servers: SimJsNode[], withinMs: number, isIdle: boolean): Promise<void> {
     const { cluster } = this;
+    const endMs = cluster.time.nowMs() + withinMs;
     const client = cluster.client(servers[0]);
     const last: number = await cluster.until('the stream', async () =>
       isIdle
@@ -91,8 +93,9 @@ class Scene {
     client.close();
     const blind = () =>
       this.readers.find((one) => servers.some((node) => node === one.node) && one.last < last);
-    for (let waitedMs = 0; blind() && waitedMs < withinMs; waitedMs += 100)
-      await this.pass(100, servers);
+    const leftMs = (): number => endMs - cluster.time.nowMs();
+    if (leftMs() < 0) throw new Error(`the stream has responded ${-leftMs()} ms too late`);
+    while (blind() && leftMs() >= 1) await this.pass(Math.min(100, leftMs()), servers);
     const one = blind();
     if (one) throw new Error(`${one.name} on ${one.node.name} is blind at ${one.last} of ${last}`);
   }
@@ -121,9 +124,9 @@ class Scene {
     await faults[fault]!(cluster, victim);
     const isPrompt = noticed.includes(fault);
     const isShort = !isPrompt && random.chance(0.3);
-    await this.pass(isShort ? random.below(6000) : isPrompt ? 1000 : electedMs, others);
+    await this.pass(isShort ? random.below(6000) : isPrompt ? promptMs / 2 : electedMs, others);
     if (!isShort && fault !== 'loses one neighbour') {
-      await this.expectAll(others, isPrompt ? promptMs : recoveredMs, random.chance(0.5));
+      await this.expectAll(others, isPrompt ? promptMs / 2 : recoveredMs, random.chance(0.5));
       this.check(others);
     }
     story.push(`${Math.round(cluster.time.nowMs())} ms: the fault ends`);

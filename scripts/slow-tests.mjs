@@ -87,6 +87,7 @@ export const slowTests = [
   'sim/replication/sleep.test.ts',
   'sim/replication/readers.test.ts',
   'test/replication/reads/readers.test.ts',
+  'reads/interrupted-lists.test.ts',
   'jetstream/first-values.test.ts',
   'replication/leaders/returning-server.test.ts',
   'jetstream/returning-clients.test.ts',

@@ -229,6 +229,20 @@ export class Snapshot implements StoreSnapshot {
     return (this.coldPlace ?? live).warm(position);
   }
 
+  copy(upTo: number): Snapshot {
+    const through = Math.min(upTo, this.through);
+    const copy = new Snapshot(this.live, this.filters, this.set, through, this.open);
+    if (this.open.has(this)) this.open.add(copy);
+    for (const [place, { first, last }] of this.places) copy.keep(first, last, place);
+    // A span also has messages that are still in the stream.
+    copy.kept?.clear();
+    this.kept?.ranges((first, last) => {
+      if (first <= through) copy.kept?.addRange(first, Math.min(last, through));
+      return last < through;
+    });
+    return copy;
+  }
+
   close(): void {
     this.open.delete(this);
     for (const place of this.places.keys()) place.release();

@@ -300,6 +300,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['After an unplanned change of leader', 'test/replication/consumers/consumers.test.ts', 'a deposed leader tells the pull requests that its group has not heard of'],
   ['A server that stops moves consumers', 'test/replication/leaders/departure.test.ts', 'a watcher gets each message once and in order while it moves'],
   ['[Watchers and ordered consumers](WATCHERS.md) have no', 'test/replication/reads/readers.test.ts', 'a thousand readers add no meta entry and no file'],
+  ['Requests for a watcher that runs on', 'test/replication/reads/readers.test.ts', 'the other servers hear only the claim, the entry and the removal of a short watch'],
   ['When the client of a watch or', 'test/jetstream/returning-clients.test.ts', 'a ${mode} reader with ${replicas} replicas gets the last change that was lost with a connection that ${how}'],
   ['Ephemeral consumers without acknowledgements have', 'test/replication/reads/readers.test.ts', 'the default limit of consumers does not count readers, unless somebody has set it'],
   ['A pull of an ordered consumer with heartbeats', 'test/jetstream/returning-clients.test.ts', 'an ordered consumer that has lost count and asks for no message gets the usual batch'],

@@ -43,6 +43,7 @@ type ConsumerView = Pick<
   | 'closed'
   | 'nowMs'
   | 'steadyMs'
+  | 'subscribe'
 >;
 type LeaderView = Pick<
   LeaderContext,
@@ -163,9 +164,8 @@ export class PushTarget {
   }
 
   private listen(subject: string): void {
-    const { client } = this.consumer.account;
     this.subs.push(
-      client.subscribe(subject, (to, reply, header) => {
+      this.consumer.subscribe(subject, (to, reply, header) => {
         if (to.startsWith('$JS.FC.')) this.onFlowControl(to, header);
         else this.refusePull(reply);
       }),

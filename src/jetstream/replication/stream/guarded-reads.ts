@@ -102,8 +102,9 @@ export class GuardedReads {
    * During a repair it is taken when that has ended. A repair that begins later replaces the store, which ends the snapshot
    * with an error.
    */
-  snapshot(filters: readonly string[], through: number): StoreSnapshot {
-    let taken = this.closure === undefined ? this.local.snapshot(filters, through) : undefined;
+  snapshot(filters: readonly string[], through: number, copied?: StoreSnapshot): StoreSnapshot {
+    let taken =
+      copied ?? (this.closure === undefined ? this.local.snapshot(filters, through) : undefined);
     const readable = (): StoreSnapshot | undefined =>
       this.closure === undefined ? (taken ??= this.local.snapshot(filters, through)) : undefined;
     return {
@@ -113,6 +114,7 @@ export class GuardedReads {
         this.closure === undefined ? taken?.warm(isWanted) : this.closure.over,
       lasts: (upTo, max) =>
         this.whenWhole((store) => (taken ??= store.snapshot(filters, through)).lasts(upTo, max)),
+      copy: (upTo) => this.snapshot(filters, Math.min(upTo, through), taken?.copy(upTo)),
       close: () => taken?.close(),
     };
   }

@@ -56,6 +56,17 @@ export function asArray(node: ConfNode): ConfArray {
   throw new TypeMismatch(node, node.value, '[]interface {}');
 }
 
+/** For a block with an error text of its own, which ends with the value's Go type, or with what `show` returns. */
+export function expectMap(node: ConfNode, text: string, show = goTypeName): ConfMap {
+  if (isConfMap(node.value)) return node.value;
+  throw new ConfigError(node, text + show(node.value));
+}
+
+export function expectItems(node: ConfNode, text: string, show = goTypeName): ConfArray['items'] {
+  if (isConfArray(node.value)) return node.value.items;
+  throw new ConfigError(node, text + show(node.value));
+}
+
 /** A duration text in nanoseconds; `describe` words the error around Go's message. */
 export function readDurationText(
   node: ConfNode,

@@ -1,9 +1,17 @@
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import type { ConfNode } from '../../conf/node.ts';
 import { parseDuration } from '../duration.ts';
 import { goQuoteValue, goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { asArray, asBool, asInt, asString, parseGoInt } from '../read/readers.ts';
+import {
+  asArray,
+  asBool,
+  asInt,
+  asString,
+  expectItems,
+  expectMap,
+  parseGoInt,
+} from '../read/readers.ts';
 import type {
   AccountOptions,
   ServiceExportOptions,
@@ -91,14 +99,11 @@ function readSampling(node: ConfNode): number {
 /** Only the keys `sampling` and `subject` in lower case are looked at; others are ignored. */
 function readLatency(context: ParseContext, node: ConfNode): ServiceLatencyOptions {
   if (typeof node.value === 'string') return { sampling: 100, subject: node.value };
-  if (!isConfMap(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `Expected latency entry to be a map/struct or string, got ${type}`);
-  }
+  const map = expectMap(node, 'Expected latency entry to be a map/struct or string, got ');
   const latency = { sampling: 100, subject: '' };
   for (const row of latencyRows) {
     const key = row.keys[0];
-    const entry = node.value.entries.get(key);
+    const entry = map.entries.get(key);
     if (entry !== undefined) {
       context.reading({ row, key, value: entry }, () => row.read(context, entry, latency, key));
     } else if (key === 'subject') {
@@ -252,19 +257,13 @@ function readThreshold(_context: ParseContext, node: ConfNode, reading: Reading)
 
 /** Reads `exports` of an account into it. */
 export function readExports(context: ParseContext, node: ConfNode, account: AccountOptions): void {
-  if (!isConfArray(node.value)) {
-    throw new ConfigError(node, `Exports should be an array, got ${goTypeName(node.value)}`);
-  }
-  for (const item of node.value.items) {
+  for (const item of expectItems(node, 'Exports should be an array, got ')) {
     context.guard(() => readExport(context, item, account));
   }
 }
 
 function readExport(context: ParseContext, item: ConfNode, account: AccountOptions): void {
-  if (!isConfMap(item.value)) {
-    const type = goTypeName(item.value);
-    throw new ConfigError(item, `Export Items should be a map with type entry, got ${type}`);
-  }
+  const map = expectMap(item, 'Export Items should be a map with type entry, got ');
   const reading: Reading = {
     stream: undefined,
     service: undefined,
@@ -279,7 +278,7 @@ function readExport(context: ParseContext, item: ConfNode, account: AccountOptio
     allowTraceNode: undefined,
     position: 0,
   };
-  readEntries(context, item.value, exportRows, reading);
+  readEntries(context, map, exportRows, reading);
   const shared = { accounts: reading.accounts, accountTokenPosition: reading.position };
   if (reading.stream !== undefined) account.streamExports.push({ ...reading.stream, ...shared });
   if (reading.service === undefined) return;

@@ -1,8 +1,7 @@
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
-import { goTypeName } from '../read/go-values.ts';
+import type { ConfNode } from '../../conf/node.ts';
 import { ConfigError, endsBlock, type ParseContext } from '../read/parse-context.ts';
-import { asBool, asString } from '../read/readers.ts';
+import { asBool, asString, expectItems, expectMap } from '../read/readers.ts';
 import type { AccountOptions, ServiceImportOptions, StreamImportOptions } from '../types.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import { factsOf, stringRow } from './row-makers.ts';
@@ -36,13 +35,10 @@ const sourceRows: OptionRow<Source>[] = [
 ];
 
 function readSource(context: ParseContext, node: ConfNode, kind: string): Source {
-  if (!isConfMap(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `${kind} entry should be an account map, got ${type}`);
-  }
+  const map = expectMap(node, `${kind} entry should be an account map, got `);
   const source = { account: '', subject: '' };
   const before = context.errors.length;
-  readEntries(context, node.value, sourceRows, source);
+  readEntries(context, map, sourceRows, source);
   const broken = context.errors.slice(before).some((error) => endsBlock(node, error));
   if (broken || source.account === '' || source.subject === '') {
     throw new ConfigError(node, 'Expect an account name and a subject');
@@ -138,19 +134,13 @@ function readTo(_context: ParseContext, node: ConfNode, reading: Reading): void 
 
 /** Reads `imports` of an account into it. */
 export function readImports(context: ParseContext, node: ConfNode, account: AccountOptions): void {
-  if (!isConfArray(node.value)) {
-    throw new ConfigError(node, `Imports should be an array, got ${goTypeName(node.value)}`);
-  }
-  for (const item of node.value.items) {
+  for (const item of expectItems(node, 'Imports should be an array, got ')) {
     context.guard(() => readImport(context, item, account));
   }
 }
 
 function readImport(context: ParseContext, item: ConfNode, account: AccountOptions): void {
-  if (!isConfMap(item.value)) {
-    const type = goTypeName(item.value);
-    throw new ConfigError(item, `Import Items should be a map with type entry, got ${type}`);
-  }
+  const map = expectMap(item, 'Import Items should be a map with type entry, got ');
   const reading: Reading = {
     stream: undefined,
     service: undefined,
@@ -160,7 +150,7 @@ function readImport(context: ParseContext, item: ConfNode, account: AccountOptio
     allowTrace: false,
     allowTraceNode: undefined,
   };
-  readEntries(context, item.value, importRows, reading);
+  readEntries(context, map, importRows, reading);
   if (reading.service !== undefined) {
     refuseSecond(item, account, reading.service);
     account.serviceImports.push(reading.service);

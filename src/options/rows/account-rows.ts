@@ -5,7 +5,7 @@ import type { Pieces } from '../../platform/work-turns.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
 import { goQuoteValue, goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { asInt32, asString, parseGoInt } from '../read/readers.ts';
+import { asInt32, asString, expectMap, parseGoInt } from '../read/readers.ts';
 import type { AccountLimits, AccountOptions, Options } from '../types.ts';
 import { exportRows, readExports } from './account-exports-block.ts';
 import { resolveAccountHashes } from './account-hashes.ts';
@@ -220,11 +220,8 @@ export const accountRows: OptionRow<Reading>[] = [
     children: asChildren(limitRows),
     ...factsOf({ doc: 'Limits of the account.' }),
     read: (context, node, { account }) => {
-      if (!isConfMap(node.value)) {
-        const shown = goValueText(node.value);
-        throw new ConfigError(node, `Expected account limits to be a map/struct, got ${shown}`);
-      }
-      readEntries(context, node.value, limitRows, account.limits, {
+      const map = expectMap(node, 'Expected account limits to be a map/struct, got ', goValueText);
+      readEntries(context, map, limitRows, account.limits, {
         unknown: (key) => `Unknown field ${goQuote(key)} parsing account limits`,
       });
     },

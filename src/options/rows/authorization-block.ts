@@ -1,6 +1,6 @@
 import { isPublicNkey, shownNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import { type ConfNode, isConfArray } from '../../conf/node.ts';
 import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { goValueText } from '../read/go-values.ts';
 import {
@@ -10,7 +10,14 @@ import {
   type ParseContext,
   TypeMismatch,
 } from '../read/parse-context.ts';
-import { asMap, asString, readSeconds, readStrings, warnHighTimeout } from '../read/readers.ts';
+import {
+  asMap,
+  asString,
+  expectMap,
+  readSeconds,
+  readStrings,
+  warnHighTimeout,
+} from '../read/readers.ts';
 import type { AuthCalloutOptions, Options, Permissions, UserOptions } from '../types.ts';
 import { asChildren, type OptionRow, readEntries, readEntriesInPieces } from './option-row.ts';
 import { permissionRows, readPermissions } from './permissions.ts';
@@ -103,18 +110,19 @@ function calloutNames(node: ConfNode, field: string): string[] {
 }
 
 function readCallout(context: ParseContext, node: ConfNode): AuthCalloutOptions {
-  if (!isConfMap(node.value)) {
-    const shown = goValueText(node.value);
-    throw new ConfigError(node, `Expected authorization callout to be a map/struct, got ${shown}`);
-  }
+  const map = expectMap(
+    node,
+    'Expected authorization callout to be a map/struct, got ',
+    goValueText,
+  );
   const callout = { issuer: '', account: '', authUsers: [], xkey: '', allowedAccounts: [] };
-  readEntries(context, node.value, calloutRows, callout as AuthCalloutOptions, {
+  readEntries(context, map, calloutRows, callout as AuthCalloutOptions, {
     unknown: (key) => `Unknown field ${goQuote(key)} parsing authorization callout`,
     strict: true,
     unknownGoesOn: true,
   });
   callout.account ||= '$G';
-  const last = [...node.value.entries.values()].at(-1) ?? node;
+  const last = [...map.entries.values()].at(-1) ?? node;
   if (callout.issuer === '') {
     throw new ConfigError(last, 'Authorization callouts require an issuer to be specified');
   }

@@ -12,7 +12,7 @@ import type { JetStreamOptions, Options } from '../types.ts';
 import { declaredRows } from './declared-rows.ts';
 import { plainDuration } from './listen-rows.ts';
 import { checkOffloadKey, offloadRow } from './offload-block.ts';
-import { asChildren, type OptionRow, readEntries } from './option-row.ts';
+import { asChildren, type OptionRow, readBlock, readEntries } from './option-row.ts';
 import { boolRow, factsOf, intRow, stringRow } from './row-makers.ts';
 
 /*
@@ -170,25 +170,10 @@ const limitsRows: OptionRow<Limits>[] = [
     children: asChildren(batchRows),
     ...factsOf({ shownBy: shows('limits { batch }'), doc: 'Limits of batch publishing.' }),
     read: (context, node, limits) => {
-      readInner(context, node, batchRows, limits, 'batch limits');
+      readBlock(context, node, batchRows, limits, 'Expected a map to define batch limits, got ');
     },
   },
 ];
-
-/** `words` says what the map defines, in nats-server's complaint when there is none. */
-function readInner<Target>(
-  context: ParseContext,
-  node: ConfNode,
-  rows: readonly OptionRow<Target>[],
-  target: Target,
-  words: string,
-): void {
-  if (!isConfMap(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `Expected a map to define ${words}, got ${type}`);
-  }
-  readEntries(context, node.value, rows, target);
-}
 
 function readCipher(node: ConfNode): JetStreamOptions['cipher'] {
   const text = asString(node);
@@ -239,7 +224,13 @@ const tpmRows: OptionRow<{ tpm: Tpm; jetstream: JetStreamOptions }>[] = [
 
 function readTpm(context: ParseContext, node: ConfNode, { jetstream }: Options): void {
   const tpm: Tpm = { keysFile: '', keyPassword: '', srkPassword: '', pcr: 0 };
-  readInner(context, node, tpmRows, { tpm, jetstream }, 'JetStreamLimits');
+  readBlock(
+    context,
+    node,
+    tpmRows,
+    { tpm, jetstream },
+    'Expected a map to define JetStreamLimits, got ',
+  );
   jetstream.tpm = tpm;
 }
 
@@ -498,7 +489,13 @@ export const jetstreamRows: Row[] = [
     }),
     read: (context, node, { jetstream }) => {
       jetstream.limits = emptyJetStream().limits;
-      readInner(context, node, limitsRows, jetstream.limits, 'JetStreamLimits');
+      readBlock(
+        context,
+        node,
+        limitsRows,
+        jetstream.limits,
+        'Expected a map to define JetStreamLimits, got ',
+      );
     },
   },
   {

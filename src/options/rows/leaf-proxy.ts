@@ -1,9 +1,8 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfMap } from '../../conf/node.ts';
 import { parseGoUrl, redactUrl, UrlError } from '../read/go-url.ts';
-import { goTypeName } from '../read/go-values.ts';
-import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { readDuration } from '../read/readers.ts';
+import type { ParseContext } from '../read/parse-context.ts';
+import { expectMap, readDuration } from '../read/readers.ts';
 import type { OptionUrl, RemoteLeafOptions } from '../types.ts';
 import { invalidProxyUrl } from './leaf-remote-name.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
@@ -80,10 +79,8 @@ export const leafProxyRow: OptionRow<RemoteLeafOptions> = {
   children: asChildren(proxyRows),
   ...factsOf({ doc: 'HTTP proxy through which the remote is reached.' }),
   read: (context, node, remote) => {
-    if (!isConfMap(node.value)) {
-      throw new ConfigError(node, `Expected proxy to be a map, got ${goTypeName(node.value)}`);
-    }
-    readEntries(context, node.value, proxyRows, remote.proxy);
+    const map = expectMap(node, 'Expected proxy to be a map, got ');
+    readEntries(context, map, proxyRows, remote.proxy);
   },
 };
 

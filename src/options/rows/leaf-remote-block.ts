@@ -5,7 +5,7 @@ import { emptyRemoteLeaf } from '../default-options.ts';
 import { expandPath } from '../read/expand-path.ts';
 import { goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-context.ts';
-import { asString, readDuration, readUrl, readUrls } from '../read/readers.ts';
+import { asString, expectItems, readDuration, readUrl, readUrls } from '../read/readers.ts';
 import type { RemoteLeafOptions } from '../types.ts';
 import { leafProxyProblem, leafProxyRow } from './leaf-proxy.ts';
 import { remoteName } from './leaf-remote-name.ts';
@@ -207,12 +207,9 @@ export const leafRemoteRows: OptionRow<RemoteLeafOptions>[] = [
 
 /** Reads the array of remotes; throws when it is none. */
 export function readLeafRemotes(context: ParseContext, node: ConfNode): RemoteLeafOptions[] {
-  if (!isConfArray(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `Expected remotes field to be an array, got ${type}`);
-  }
+  const items = expectItems(node, 'Expected remotes field to be an array, got ');
   const names = new Set<string>();
-  return readBlockArray(context, node.value.items, {
+  return readBlockArray(context, items, {
     rows: leafRemoteRows,
     create: emptyRemoteLeaf,
     notMap: (item) =>

@@ -1,10 +1,10 @@
 import { isPublicNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfArray } from '../../conf/node.ts';
+import type { ConfNode } from '../../conf/node.ts';
 import { emptyUser } from '../default-options.ts';
 import { goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { asMap, asString, readSeconds, warnHighTimeout } from '../read/readers.ts';
+import { asMap, asString, expectItems, readSeconds, warnHighTimeout } from '../read/readers.ts';
 import type { LeafNodeOptions, Options, UserOptions } from '../types.ts';
 import { leafRemoteRows, readLeafRemotes } from './leaf-remote-block.ts';
 import {
@@ -101,11 +101,8 @@ const leafAuthorizationRows: OptionRow<LeafAuthorization>[] = [
 ];
 
 function readLeafUsers(context: ParseContext, node: ConfNode): UserOptions[] {
-  if (!isConfArray(node.value)) {
-    const shown = goValueText(node.value);
-    throw new ConfigError(node, `Expected users field to be an array, got ${shown}`);
-  }
-  return readBlockArray(context, node.value.items, {
+  const items = expectItems(node, 'Expected users field to be an array, got ', goValueText);
+  return readBlockArray(context, items, {
     rows: leafUserRows,
     create: emptyUser,
     notMap: (item) => `Expected user entry to be a map/struct, got ${goValueText(item.value)}`,

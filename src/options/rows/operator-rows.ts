@@ -3,13 +3,12 @@ import type { OperatorClaims } from '../../auth/jwt/operator-claims.ts';
 import { decodeOperatorClaims, previewAccountClaims, undecorateJwt } from '../../auth/jwt/token.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { textFileBytes } from '../../base/text-file.ts';
-import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import { type ConfNode, isConfMap } from '../../conf/node.ts';
 import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { fileErrorText } from '../options-io.ts';
 import { parseGoUrl, UrlError } from '../read/go-url.ts';
-import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { readStrings } from '../read/readers.ts';
+import { expectItems, readStrings } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import type { OptionRow } from './option-row.ts';
 import { readResolver, urlResolver } from './resolver-block.ts';
@@ -41,12 +40,9 @@ function readOperators(context: ParseContext, node: ConfNode, options: Options):
 
 function operatorNames(context: ParseContext, node: ConfNode): string[] {
   if (typeof node.value === 'string') return [node.value];
-  if (!isConfArray(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `error parsing operators: unsupported type ${type}`);
-  }
+  const items = expectItems(node, 'error parsing operators: unsupported type ');
   const names: string[] = [];
-  for (const item of node.value.items) {
+  for (const item of items) {
     if (typeof item.value !== 'string') {
       // nats-server prints the type of its own wrapper of the value.
       const type = 'unsupported type *conf.token where string is expected';

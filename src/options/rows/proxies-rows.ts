@@ -1,9 +1,9 @@
 import { isAnyPublicNkey, shownNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import type { ConfNode } from '../../conf/node.ts';
 import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { asString } from '../read/readers.ts';
+import { asString, expectItems, expectMap } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import { readBlockArray } from './listen-rows.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
@@ -39,11 +39,8 @@ const proxiesRows: OptionRow<{ trusted: TrustedProxy[] }>[] = [
 ];
 
 function readTrusted(context: ParseContext, node: ConfNode): TrustedProxy[] {
-  if (!isConfArray(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `expected proxies' trusted field to be an array, got ${type}`);
-  }
-  return readBlockArray(context, node.value.items, {
+  const items = expectItems(node, "expected proxies' trusted field to be an array, got ");
+  return readBlockArray(context, items, {
     rows: trustedRows,
     create: () => ({ key: '' }),
     notMap: (item) =>
@@ -63,11 +60,8 @@ export const proxiesRow: OptionRow<Options> = {
     shownBy: 'test/auth/login.test.ts: proxies: who must come through one shows its signature',
   }),
   read: (context, node, options) => {
-    if (!isConfMap(node.value)) {
-      const type = goTypeName(node.value);
-      throw new ConfigError(node, `expected proxies to be a map/struct, got ${type}`);
-    }
+    const map = expectMap(node, 'expected proxies to be a map/struct, got ');
     options.proxies = { trusted: [] };
-    readEntries(context, node.value, proxiesRows, options.proxies);
+    readEntries(context, map, proxiesRows, options.proxies);
   },
 };

@@ -34,57 +34,23 @@ export function factsOf(facts: Facts) {
   };
 }
 
-export function stringRow<Target>(
-  keys: Keys,
-  facts: Facts,
-  set: (target: Target, value: string) => void,
-): OptionRow<Target> {
-  return {
+function rowMaker<Value>(shape: OptionRow<unknown>['shape'], valueIn: (node: ConfNode) => Value) {
+  return <Target>(
+    keys: Keys,
+    facts: Facts,
+    set: (target: Target, value: Value) => void,
+  ): OptionRow<Target> => ({
     keys,
-    shape: 'string',
+    shape,
     ...factsOf(facts),
-    read: (_context, node, target) => set(target, asString(node)),
-  };
+    read: (_context, node, target) => set(target, valueIn(node)),
+  });
 }
 
-export function boolRow<Target>(
-  keys: Keys,
-  facts: Facts,
-  set: (target: Target, value: boolean) => void,
-): OptionRow<Target> {
-  return {
-    keys,
-    shape: 'boolean',
-    ...factsOf(facts),
-    read: (_context, node, target) => set(target, asBool(node)),
-  };
-}
-
-export function intRow<Target>(
-  keys: Keys,
-  facts: Facts,
-  set: (target: Target, value: number) => void,
-): OptionRow<Target> {
-  return {
-    keys,
-    shape: 'integer',
-    ...factsOf(facts),
-    read: (_context, node, target) => set(target, asInt(node)),
-  };
-}
-
-export function sizeRow<Target>(
-  keys: Keys,
-  facts: Facts,
-  set: (target: Target, value: bigint) => void,
-): OptionRow<Target> {
-  return {
-    keys,
-    shape: 'size',
-    ...factsOf(facts),
-    read: (_context, node, target) => set(target, asInt64(node)),
-  };
-}
+export const stringRow = rowMaker('string', asString);
+export const boolRow = rowMaker('boolean', asBool);
+export const intRow = rowMaker('integer', asInt);
+export const sizeRow = rowMaker('size', asInt64);
 
 /** A duration in nanoseconds; `field` is what nats-server calls it in errors (the first key). */
 export function durationRow<Target>(

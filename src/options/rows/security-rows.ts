@@ -1,9 +1,9 @@
 import { isPublicNkey } from '../../auth/nkeys.ts';
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import { type ConfNode, isConfArray } from '../../conf/node.ts';
 import { goTypeName } from '../read/go-values.ts';
-import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-context.ts';
-import { setEntry } from '../read/readers.ts';
+import { type ParseContext, TypeMismatch } from '../read/parse-context.ts';
+import { expectMap, setEntry } from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import { authorizationRows, readTopAuthorization } from './authorization-block.ts';
 import { asChildren, type OptionRow } from './option-row.ts';
@@ -140,12 +140,9 @@ function readTrustedKeys(context: ParseContext, node: ConfNode, options: Options
 }
 
 function readDefaultDomains(_context: ParseContext, node: ConfNode, options: Options): void {
-  if (!isConfMap(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `error default_js_domain config: unsupported type ${type}`);
-  }
+  const map = expectMap(node, 'error default_js_domain config: unsupported type ');
   const domains: Record<string, string> = {};
-  for (const [account, entry] of node.value.entries) {
+  for (const [account, entry] of map.entries) {
     if (typeof entry.value !== 'string') throw new TypeMismatch(node, entry.value, 'string');
     setEntry(domains, account, entry.value);
   }

@@ -1,9 +1,16 @@
 import { goQuote } from '../../base/go-quote.ts';
-import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
+import type { ConfNode } from '../../conf/node.ts';
 import { goTypeName } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { readOrigins } from '../read/read-origins.ts';
-import { asString, readListen, readStrings, setEntry } from '../read/readers.ts';
+import {
+  asString,
+  expectItems,
+  expectMap,
+  readListen,
+  readStrings,
+  setEntry,
+} from '../read/readers.ts';
 import type { Options } from '../types.ts';
 import { freeDurationRow } from './free-duration-row.ts';
 import { ioWorkersRow } from './io-workers-row.ts';
@@ -332,10 +339,7 @@ function readTags(_context: ParseContext, node: ConfNode, options: Options): voi
     addTag(options, node.value);
     return;
   }
-  if (!isConfArray(node.value)) {
-    throw new ConfigError(node, `error parsing tags: unsupported type ${goTypeName(node.value)}`);
-  }
-  for (const item of node.value.items) {
+  for (const item of expectItems(node, 'error parsing tags: unsupported type ')) {
     if (typeof item.value !== 'string') {
       // nats-server prints the type of its own wrapper of the value.
       throw new ConfigError(
@@ -353,11 +357,8 @@ function addTag(options: Options, text: string): void {
 }
 
 function readMetadata(context: ParseContext, node: ConfNode, options: Options): void {
-  if (!isConfMap(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `error parsing metadata: unsupported type ${type}`);
-  }
-  for (const [name, entry] of node.value.entries) {
+  const map = expectMap(node, 'error parsing metadata: unsupported type ');
+  for (const [name, entry] of map.entries) {
     context.guard(() => {
       setEntry(options.metadata, name, asString(entry));
     });
@@ -365,11 +366,8 @@ function readMetadata(context: ParseContext, node: ConfNode, options: Options): 
 }
 
 function readFeatureFlags(_context: ParseContext, node: ConfNode, options: Options): void {
-  if (!isConfMap(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `error parsing feature flags: unsupported type ${type}`);
-  }
-  for (const [name, entry] of node.value.entries) {
+  const map = expectMap(node, 'error parsing feature flags: unsupported type ');
+  for (const [name, entry] of map.entries) {
     if (typeof entry.value !== 'boolean') {
       const type = goTypeName(entry.value);
       throw new ConfigError(

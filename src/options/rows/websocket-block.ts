@@ -1,8 +1,8 @@
-import { type ConfNode, isConfMap } from '../../conf/node.ts';
+import type { ConfNode } from '../../conf/node.ts';
 import { second } from '../duration.ts';
 import { goTypeName } from '../read/go-values.ts';
-import { ConfigError, type ParseContext } from '../read/parse-context.ts';
-import { readStrings } from '../read/readers.ts';
+import type { ParseContext } from '../read/parse-context.ts';
+import { expectMap, readStrings } from '../read/readers.ts';
 import type { WebsocketOptions } from '../types.ts';
 import { advertiseRow, listenRows, plainDuration, simpleAuthorizationRow } from './listen-rows.ts';
 import type { OptionRow } from './option-row.ts';
@@ -26,12 +26,9 @@ function readHandshakeTimeout(
 }
 
 function readHeaders(context: ParseContext, node: ConfNode, target: WebsocketOptions): void {
-  if (!isConfMap(node.value)) {
-    const type = goTypeName(node.value);
-    throw new ConfigError(node, `error parsing headers: unsupported type ${type}`);
-  }
+  const map = expectMap(node, 'error parsing headers: unsupported type ');
   const headers: [string, string][] = [];
-  for (const [name, entry] of node.value.entries) {
+  for (const [name, entry] of map.entries) {
     if (typeof entry.value === 'string') headers.push([name, entry.value]);
     else {
       const type = goTypeName(entry.value);

@@ -21,7 +21,6 @@ export {
   OptionsError,
   ReloadRefusedError,
   type ReportedProblem,
-  UnsupportedOptionError,
 } from './options/option-errors.ts';
 export type { CreateServerOptions, ServerLogger } from './server/embed/create-server-options.ts';
 export type {
@@ -54,8 +53,8 @@ export { JetStreamStartError } from './server/jetstream/jetstream-start-error.ts
 export { ListenError } from './server/listeners/listen-error.ts';
 
 /**
- * Makes a server and lets it listen. Rejects with ConfigFileError, OptionsError or
- * UnsupportedOptionError for options that nats-server would refuse, with ListenError when a port
+ * Makes a server and lets it listen. Rejects with ConfigFileError or
+ * OptionsError for options that nats-server would refuse, with ListenError when a port
  * cannot be had.
  */
 export function createServer(given: CreateServerOptions = {}): Promise<NatsServer> {

@@ -4,12 +4,7 @@ import fc from 'fast-check';
 import { atOnce } from '../platform/work-turns.ts';
 import { setBaselineOptions } from './baseline-options.ts';
 import { defaultOptions } from './default-options.ts';
-import {
-  ConfigFileError,
-  OptionsError,
-  ReloadRefusedError,
-  UnsupportedOptionError,
-} from './option-errors.ts';
+import { ConfigFileError, OptionsError, ReloadRefusedError } from './option-errors.ts';
 import { processConfigString } from './process-config.ts';
 import { diffOptionsInPieces } from './reload/diff-options.ts';
 import type { OptionRow } from './rows/option-row.ts';
@@ -113,10 +108,7 @@ function ours(run: () => unknown): void {
   try {
     run();
   } catch (error) {
-    const known =
-      error instanceof OptionsError ||
-      error instanceof UnsupportedOptionError ||
-      error instanceof ReloadRefusedError;
+    const known = error instanceof OptionsError || error instanceof ReloadRefusedError;
     if (!known) throw error;
   }
 }

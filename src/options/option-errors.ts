@@ -28,22 +28,10 @@ export class ConfigFileError extends Error {
   }
 }
 
-/** Options that contradict each other. The message begins with nats-server's. */
+/** Options that contradict each other, or that cannot be honoured. Where nats-server refuses them too, the message begins with its own. */
 export class OptionsError extends Error {
   override name = 'OptionsError';
   readonly code = 'OPTIONS_INVALID';
-}
-
-/** An option that this version cannot honour and must not ignore. */
-export class UnsupportedOptionError extends Error {
-  override name = 'UnsupportedOptionError';
-  readonly code = 'OPTION_UNSUPPORTED';
-  readonly option: string;
-
-  constructor(option: string, message: string) {
-    super(message);
-    this.option = option;
-  }
 }
 
 /** A change that only a restart can make. The message is nats-server's, and names the option. */

@@ -14,7 +14,6 @@ import {
   OptionsError,
   ReloadRefusedError,
   tnatsdVersion,
-  UnsupportedOptionError,
 } from '../../src/index.ts';
 import { freePort } from '../free-port.ts';
 
@@ -207,7 +206,7 @@ test('options that nats-server would refuse have typed errors', async () => {
       port: -1,
       config: 'jetstream { tpm { keys_file: a, encryption_password: b } }',
     }),
-    UnsupportedOptionError,
+    OptionsError,
   );
   await assert.rejects(createServer({ configFile: '/does/not/exist.conf' }), ConfigFileError);
   await assert.rejects(createServer({ pidFile: (() => 1) as never }), TypeError);

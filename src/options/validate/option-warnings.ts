@@ -8,7 +8,7 @@ import { oidcWarnings } from './validate-oidc.ts';
 
 /**
  * Lines for the log about valid options that do not do what they seem to, at a start, a reload and `tnatsd -t`.
- * Throws UnsupportedOptionError for one that must not be ignored.
+ * Throws OptionsError for one that must not be ignored.
  */
 export function optionWarnings(options: Options): string[] {
   const lines = [...refuseUnsupported(options), ...unknownNameWarnings(options)];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultOptions } from '../default-options.ts';
-import { UnsupportedOptionError } from '../option-errors.ts';
+import { OptionsError } from '../option-errors.ts';
 import { processConfigFile } from '../process-config.ts';
 import { memoryIo } from '../test-support/memory-io.ts';
 import { refuseUnsupported } from './unsupported-options.ts';
@@ -19,7 +19,7 @@ test('an option that protects and is not there yet refuses to start', () => {
   for (const [text, option] of cases) {
     assert.throws(
       () => judge(text),
-      (error) => error instanceof UnsupportedOptionError && error.option === option,
+      (error) => error instanceof OptionsError && error.message.startsWith(`option "${option}"`),
       text,
     );
   }

@@ -1,5 +1,5 @@
 import { goQuote } from '../../base/go-quote.ts';
-import { UnsupportedOptionError } from '../option-errors.ts';
+import { OptionsError } from '../option-errors.ts';
 import type { Options } from '../types.ts';
 
 /*
@@ -113,16 +113,13 @@ const protects =
   'it protects or restricts access, so the server does not start instead of ignoring the option';
 
 /**
- * Throws UnsupportedOptionError for the one refused option that its reader accepts, as `nats-server -t` must.
+ * Throws OptionsError for the one refused option that its reader accepts, as `nats-server -t` must.
  * Returns a line for the log for each option that has no effect.
  */
 export function refuseUnsupported(options: Options): string[] {
   if (options.jetstream.tpm !== undefined) {
     const file = options.configFile && ` in ${options.configFile}`;
-    throw new UnsupportedOptionError(
-      'tpm',
-      `option "tpm" (jetstream)${file} is not supported yet: ${protects}`,
-    );
+    throw new OptionsError(`option "tpm" (jetstream)${file} is not supported yet: ${protects}`);
   }
   return options.written.flatMap(({ path, option, place }) => {
     const found = unsupportedAt(path);

@@ -195,7 +195,7 @@ export class NatsServer extends EventEmitter<ServerEvents> {
 
   /**
    * Reads `configFile` again and applies what can be changed. Rejects, and changes nothing, with
-   * ConfigFileError, OptionsError, UnsupportedOptionError, or with ReloadRefusedError for a change
+   * ConfigFileError, OptionsError, or with ReloadRefusedError for a change
    * that needs a restart.
    */
   async reload(): Promise<void> {

@@ -1,4 +1,5 @@
 import { Buffer, isUtf8 } from 'node:buffer';
+import { parseJson } from './foreign-json.ts';
 import { goQuote } from './go-quote.ts';
 
 /*
@@ -33,13 +34,7 @@ export function goJsonProblem(bytes: string): string | undefined {
  * depth and builds the value, so it only gets texts that are too short to be too deep.
  */
 function isShortJson(bytes: string): boolean {
-  if (bytes.length > 2 * DEPTH_MAX) return false;
-  try {
-    JSON.parse(bytes);
-    return true;
-  } catch {
-    return false;
-  }
+  return bytes.length <= 2 * DEPTH_MAX && parseJson(bytes) !== undefined;
 }
 
 /** One value of several that follow one another, as Go's json.Decoder finds them. */

@@ -1,4 +1,6 @@
 /** Acknowledges many pulled messages with one request. */
+
+import { parseJson } from '../../base/foreign-json.ts';
 import type { Call } from '../call.ts';
 import { badRequest } from '../http-error.ts';
 import { batchMax, parameters } from '../parameters.ts';
@@ -11,16 +13,8 @@ const payloads: Record<string, string> = {
   term: '+TERM',
 };
 
-function parseList(body: Buffer): unknown {
-  try {
-    return JSON.parse(body.toString().replace(/^\ufeff/, ''));
-  } catch {
-    return undefined;
-  }
-}
-
 function decodeReplies(body: Buffer): string[] {
-  const list = parseList(body);
+  const list = parseJson(body.toString().replace(/^\ufeff/, ''));
   if (!Array.isArray(list) || list.length > batchMax)
     throw badRequest(`the body must be a JSON list of up to ${batchMax} reply subjects`);
   return list.map((entry: unknown, at) => {

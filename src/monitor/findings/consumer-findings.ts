@@ -82,7 +82,7 @@ function heldUp(one: ConsumerCase): Diagnosis | undefined {
   const { blocking, oldest } = one.facts;
   const isFailing = oldest !== undefined && oldest.deliveries >= deliveriesMax && hasWaited(one);
   if (blocking !== undefined) {
-    // An older tnatsd does not report since when.
+    // The time is unknown if the message was not sent.
     const hasLasted =
       blocking.sinceMs > 0
         ? one.nowMs - blocking.sinceMs >= one.stalledAfterMs

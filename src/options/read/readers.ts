@@ -154,6 +154,16 @@ export function parseGoInt(text: string): number | undefined {
   return value === BigInt.asIntN(64, value) ? Number(value) : undefined;
 }
 
+/** What is wrong with an address to advertise, `host` or `host:port`, in the words of Go. */
+export function advertiseError(text: string): string | undefined {
+  if (text === '') return undefined;
+  const parts = splitHostPort(text) ?? splitHostPort(`${text}:0`);
+  if (parts === undefined) return `address ${text}: too many colons in address`;
+  const port = parts.port.trim();
+  if (parseGoInt(port) !== undefined) return undefined;
+  return `strconv.Atoi: parsing ${goQuote(port)}: invalid syntax`;
+}
+
 /** A URL; `kind` names what it is for in the error, e.g. `route`. */
 export function readUrl(node: ConfNode, text: string, kind: string): OptionUrl {
   const trimmed = text.trim();

@@ -2,8 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { decodeOperatorClaims } from '../../auth/jwt/token.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { goFieldName, shownValue } from '../read/field-names.ts';
-import { splitHostPort } from '../read/go-url.ts';
-import { parseGoInt } from '../read/readers.ts';
+import { advertiseError } from '../read/readers.ts';
 import { remoteName } from '../rows/leaf-remote-name.ts';
 import type {
   ClusterOptions,
@@ -132,14 +131,8 @@ function cluster(before: ClusterOptions, after: ClusterOptions): string | undefi
 
 /** Validates a `host:port` to advertise. The port may be left out. */
 function advertiseProblem(name: string, text: string): string | undefined {
-  if (text === '') return undefined;
-  const parts = splitHostPort(text) ?? splitHostPort(`${text}:0`);
-  if (parts === undefined) {
-    return `invalid ${name} value of ${text}, err=address ${text}: too many colons in address`;
-  }
-  const port = parts.port.trim();
-  if (parseGoInt(port) !== undefined) return undefined;
-  return `invalid ${name} value of ${text}, err=strconv.Atoi: parsing ${goQuote(port)}: invalid syntax`;
+  const error = advertiseError(text);
+  return error && `invalid ${name} value of ${text}, err=${error}`;
 }
 
 /** Certificates may be exchanged, also for those of single clusters, and others be pinned. */

@@ -7,12 +7,12 @@
  * head, and there is a limit to how many of them there are at once; beyond it the oldest must go.
  */
 
-import { goQuote } from '../../base/go-quote.ts';
-import { joinHostPort, splitHostPort } from '../../base/go-url.ts';
+import { joinHostPort } from '../../base/go-url.ts';
 import { isProgramFault } from '../../base/program-fault.ts';
 import type { TlsState } from '../../connection/connection.ts';
 import { matchesPinnedCert } from '../../connection/pinned-certs.ts';
 import type { Accepted, ServerListener } from '../../connection/server-network.ts';
+import { advertiseError } from '../../options/read/readers.ts';
 import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
 import { guardStream, passFault } from '../../platform/stream-fault.ts';
@@ -185,14 +185,4 @@ export class WebSocketListener {
     this.remember(handshake);
     stream.resume();
   }
-}
-
-/** What is wrong with `host` or `host:port`, in the words of Go. */
-function advertiseError(text: string): string | undefined {
-  if (text === '') return undefined;
-  const parts = splitHostPort(text) ?? splitHostPort(`${text}:0`);
-  if (parts === undefined) return `address ${text}: too many colons in address`;
-  const port = parts.port.trim();
-  if (/^[+-]?\d+$/.test(port)) return undefined;
-  return `strconv.Atoi: parsing ${goQuote(port)}: invalid syntax`;
 }

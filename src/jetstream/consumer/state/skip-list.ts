@@ -72,15 +72,7 @@ export class SkipList {
     const { sequences } = this;
     if (sequences === null) return sequence >= next;
     if (sequence > this.resume) return true;
-    let low = this.at;
-    let high = sequences.length - 1;
-    while (low <= high) {
-      const middle = (low + high) >>> 1;
-      const here = sequences[middle]!;
-      if (here === sequence) return true;
-      if (here < sequence) low = middle + 1;
-      else high = middle - 1;
-    }
-    return false;
+    const at = firstAtLeast(sequences, sequence);
+    return at >= this.at && sequences[at] === sequence;
   }
 }

@@ -3,6 +3,7 @@
  * message.
  */
 
+import { writeUvarint } from '../../../codec/uvarint.ts';
 import { ByteWriter } from '../../format/byte-writer.ts';
 import type { Pieces } from '../../format/compressed-pieces.ts';
 import {
@@ -210,8 +211,8 @@ function encodeRun(
     const subject = at + subjectOffset;
     to[length++] = 1;
     to[length++] = 0;
-    length = putUvarint(to, length, messageSizeAt(view, at));
-    length = putUvarint(
+    length = writeUvarint(to, length, messageSizeAt(view, at));
+    length = writeUvarint(
       to,
       length,
       subjects.numberOf(bytes, subject, subject + subjectSizeAt(view, at)),
@@ -220,14 +221,6 @@ function encodeRun(
   }
   run.length = length;
   return last;
-}
-
-function putUvarint(to: Buffer, start: number, value: number): number {
-  let at = start;
-  let rest = value;
-  for (; rest >= 0x80; rest >>>= 7) to[at++] = (rest & 0x7f) | 0x80;
-  to[at++] = rest;
-  return at;
 }
 
 function namesMsgId(bytes: Buffer, start: number, end: number): boolean {

@@ -55,6 +55,18 @@ export interface HoldCounts {
   dropped: number;
 }
 
+/** What a slow server has sent on these routes is on its way and will arrive, so it is worth waiting for up to `ms`. */
+export interface Patience {
+  readonly routes: readonly Connection[];
+  readonly ms: number;
+}
+
+export interface TripOutcome {
+  /** The routes of `Patience` whose servers are still sending, and have not responded. */
+  readonly slow: readonly Connection[];
+  readonly hasResponse: boolean;
+}
+
 export interface Holds {
   readonly isActive: boolean;
   readonly counts: Readonly<HoldCounts>;
@@ -68,11 +80,10 @@ export interface Holds {
   /** Calls `withdraw` while the hubs hold, and resolves when no other server sends here what it has withdrawn. */
   withdrawInterest(orders: readonly HoldOrder[], withdraw: () => void): Promise<void>;
   brakeElsewhere(order: BrakeOrder): void;
-  /**
-   * Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. The
-   * result is false if none of them responds.
-   */
-  flush(): Promise<boolean>;
+  /** Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. */
+  flush(patience?: Patience): Promise<TripOutcome & { readonly isCutOff: boolean }>;
+  /** The same for these routes alone. It does not wait for silent servers. */
+  probe(patience: Patience): Promise<TripOutcome>;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
   /** Resolves when no message waits here, or after the time limit of a hold. */

@@ -2,7 +2,14 @@
 import { nameHash } from '../../base/name-hash.ts';
 import type { Connection } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
-import type { BrakeOrder, HoldCounts, HoldOrder, Holds } from '../../deliver/holds.ts';
+import type {
+  BrakeOrder,
+  HoldCounts,
+  HoldOrder,
+  Holds,
+  Patience,
+  TripOutcome,
+} from '../../deliver/holds.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { Brakes } from './brakes.ts';
@@ -87,13 +94,13 @@ export class HoldExchange implements Holds {
   }
 
   /** Resolves when what this server had sent before the orders has taken its next step towards the leader. */
-  private settle({ hold, drains }: Orders): Promise<void> {
+  private settle({ hold, drains }: Orders): Promise<unknown> {
     const { links, host } = this;
-    if (hold?.leafCluster !== undefined) return roundTrips(host.timers, links.routeConnections());
-    if (hold !== undefined) return roundTrips(host.timers, links.outboundGateways());
+    if (hold?.leafCluster !== undefined) return roundTrips(host, links.routeConnections());
+    if (hold !== undefined) return roundTrips(host, links.outboundGateways());
     const isDrained = ({ link }: Connection): boolean =>
       !link!.spoke && link!.remoteCluster === drains;
-    return roundTrips(host.timers, [...links.leafConnections()].filter(isDrained));
+    return roundTrips(host, [...links.leafConnections()].filter(isDrained));
   }
 
   async orderHub(orders: Orders): Promise<void> {
@@ -150,10 +157,15 @@ export class HoldExchange implements Holds {
     border.announce(orders.map(({ key }) => key));
   }
 
-  async flush(): Promise<boolean> {
+  async flush(patience?: Patience): Promise<TripOutcome & { isCutOff: boolean }> {
     const routes = [...this.links.routeConnections()];
-    await roundTrips(this.host.timers, [...routes, ...this.border.holdingHubs()]);
-    return !routes.every(isOverdue);
+    const all = [...routes, ...this.border.holdingHubs()];
+    const { slow, hasResponse } = await roundTrips(this.host, all, patience);
+    return { slow, hasResponse, isCutOff: routes.every(isOverdue) };
+  }
+
+  probe(patience: Patience): Promise<TripOutcome> {
+    return roundTrips(this.host, [], patience);
   }
 
   // ---- the end ----
@@ -189,7 +201,7 @@ export class HoldExchange implements Holds {
     if (orders.length === 0) return;
     const id = nameHash(leader);
     const ways = isDistant ? links.outboundGateways() : this.routesTo(id);
-    await roundTrips(this.host.timers, ways);
+    await roundTrips(this.host, ways);
     this.releasedMs = this.host.clock.monotonicMs();
     for (const order of orders) {
       const hold = table.holds.get(order.key);

@@ -142,7 +142,7 @@ export class LeafBorder {
       if (stored.length === 0 || isOverdue(hub)) return;
       sendToLeaf(hub, { hold: { key: order.key, stored } });
       const held = this.exchange.channel.whenConfirmed(`${hub.id} ${order.key}`, 1, confirmedMsMax);
-      await Promise.all([held, roundTrips(this.host.timers, [hub])]);
+      await Promise.all([held, roundTrips(this.host, [hub])]);
     };
     await Promise.all(this.holdingHubs().map(ask));
   }

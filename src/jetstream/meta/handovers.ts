@@ -4,7 +4,8 @@
  */
 
 import { nameHash } from '../../base/name-hash.ts';
-import { type HoldOrder, type Holds, holdKey } from '../../deliver/holds.ts';
+import type { Connection } from '../../connection/connection.ts';
+import { type HoldOrder, type Holds, holdKey, type Patience } from '../../deliver/holds.ts';
 import type { PeerId } from '../../raft/words.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { RequestPace } from '../api/request-pace.ts';
@@ -20,11 +21,10 @@ import { majorityOf } from './majority.ts';
 import { isReadyToLead } from './peers/step-down.ts';
 import { awaitSuccessor } from './peers/successor.ts';
 import type { Peers } from './place/peer-sets.ts';
-import { awaitRoutes } from './slow-routes.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'host' | 'name' | 'self' | 'meta' | 'peers' | 'groups' | 'assets' | 'delays' | 'isStopped'
+  'js' | 'host' | 'name' | 'self' | 'meta' | 'peers' | 'groups' | 'assets' | 'isStopped'
 > & {
   readonly api: { readonly dispatch: { readonly pace: RequestPace } };
   readonly readers: {
@@ -39,6 +39,9 @@ const roundTripMsMax = 1500;
 /** A leader that has to go waits so long for slow servers, from the beginning of the hold. The rest is left for the election. */
 const slowServersMsMax = 3500;
 const pullPrefix = '$JS.API.CONSUMER.MSG.NEXT.';
+
+const serversOf = (routes: readonly Connection[]): string =>
+  [...new Set(routes.map(({ link }) => link?.remoteName))].join(' and ');
 
 export class Handovers implements ClusterPart {
   private readonly cluster: ClusterView;
@@ -105,10 +108,10 @@ export class Handovers implements ClusterPart {
     return cluster.groups.inTurn(group, async () => {
       if (isOver()) return undefined;
       const account = asset === undefined ? this.systemAccount : accountOf(asset.assignment);
-      const { slow, hasResponse } = await awaitRoutes(cluster, [account], roundTripMsMax);
+      const trips = await this.holds?.probe(this.patienceFor([account], roundTripMsMax));
       // If no server responds in time, this one is the slow one, and had better go.
-      if (slow.length > 0 && hasResponse && !isOver())
-        return `${slow.join(' and ')} did not respond within ${roundTripMsMax / 1000} seconds; try again later`;
+      if (trips?.hasResponse && trips.slow.length > 0 && !isOver())
+        return `${serversOf(trips.slow)} did not respond within ${roundTripMsMax / 1000} seconds; try again later`;
       const successor = await awaitSuccessor(group, candidates, this.nowMs, isFit);
       if (isOver()) return undefined;
       if (successor === undefined && !group.isHandingOver)
@@ -163,18 +166,23 @@ export class Handovers implements ClusterPart {
 
   private async flush(account: string, heldMs: number): Promise<boolean> {
     const { cluster } = this;
-    const [isConnected, { slow }] = await Promise.all([
-      this.holds?.flush(),
-      awaitRoutes(cluster, [account], heldMs + slowServersMsMax - this.nowMs),
-    ]);
+    const patience = this.patienceFor([account], heldMs + slowServersMsMax - this.nowMs);
+    const { slow = [], isCutOff = true } = (await this.holds?.flush(patience)) ?? {};
     if (slow.length > 0 && this.nowMs >= this.warnAgainMs) {
       this.warnAgainMs = this.nowMs + slowServersMsMax;
       cluster.js.host.logger.warn(
-        `JetStream changes leaders although ${slow.join(' and ')} has not responded in time, so messages from there may be lost. Check its load and its network`,
+        `JetStream changes leaders although ${serversOf(slow)} has not responded in time, so messages from there may be lost. Check its load and its network`,
       );
     }
     await cluster.api.dispatch.pace.whenBegun();
-    return isConnected === true;
+    return !isCutOff;
+  }
+
+  /** For the routes that carry the messages and API requests of these accounts. */
+  private patienceFor(accounts: Iterable<string>, ms: number): Patience {
+    const names = [...accounts, this.systemAccount];
+    const routes = new Set(names.flatMap((name) => [...this.cluster.host.routesOf(name)]));
+    return { routes: [...routes], ms };
   }
 
   /** Lets the other replicas take over the direct gets of these streams, and responds to those that are on their way. */
@@ -193,7 +201,7 @@ export class Handovers implements ClusterPart {
   async handOverAll(which: 'all' | 'replicated'): Promise<void> {
     const { groups, js } = this.cluster;
     // A hold is shorter if it is known which servers are slow (cluster/holds/round-trips.ts).
-    if (this.served.size > 0) await awaitRoutes(this.cluster, [], slowServersMsMax);
+    if (this.served.size > 0) await this.holds?.probe(this.patienceFor([], slowServersMsMax));
     await groups.transferLeadership(which, Number(js.host.options.lameDuckDurationNs) / 1e6);
   }
 
@@ -207,7 +215,7 @@ export class Handovers implements ClusterPart {
     const replicas = [...assets.all()].filter((one) => one.replica && !one.consumer);
     await this.endReads(replicas.map(({ stream }) => stream));
     // A connection that is closed with unread data can lose the last responses.
-    if (hasLed) await awaitRoutes(this.cluster, js.accounts.keys(), roundTripMsMax);
+    if (hasLed) await this.holds?.probe(this.patienceFor(js.accounts.keys(), roundTripMsMax));
   }
 
   // ---- crashes ----

@@ -62,8 +62,8 @@ export interface Patience {
 }
 
 export interface TripOutcome {
-  /** The routes of `Patience` whose servers are still sending, and have not responded. */
-  readonly slow: readonly Connection[];
+  /** The routes of `Patience` whose servers are still sending, and have not responded. Each has the round trip that is still open. */
+  readonly slow: ReadonlyMap<Connection, Promise<unknown>>;
   readonly hasResponse: boolean;
 }
 
@@ -84,6 +84,8 @@ export interface Holds {
   flush(patience?: Patience): Promise<TripOutcome & { readonly isCutOff: boolean }>;
   /** The same for these routes alone. It does not wait for silent servers. */
   probe(patience: Patience): Promise<TripOutcome>;
+  /** Counts as dropped what still arrives for the stream on these routes while `isStored` returns false. */
+  countLate(order: HoldOrder, slow: TripOutcome['slow'], isStored: () => boolean): void;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
   /** Resolves when no message waits here, or after the time limit of a hold. */

@@ -15,6 +15,7 @@ import type { ClusterHost } from '../cluster-host.ts';
 import { Brakes } from './brakes.ts';
 import { holdLimits } from './hold.ts';
 import { HoldTable } from './hold-table.ts';
+import { countLateMessages } from './late-messages.ts';
 import { LeafBorder } from './leaf-border.ts';
 import { OrderChannel, type Sender } from './order-channel.ts';
 import { confirmedMsMax, type Orders, type ServerConnections } from './orders.ts';
@@ -166,6 +167,10 @@ export class HoldExchange implements Holds {
 
   probe(patience: Patience): Promise<TripOutcome> {
     return roundTrips(this.host, [], patience);
+  }
+
+  countLate(order: HoldOrder, slow: TripOutcome['slow'], isStored: () => boolean): void {
+    void countLateMessages(this.host, this.counts, order, slow, isStored);
   }
 
   // ---- the end ----

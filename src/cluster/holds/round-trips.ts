@@ -42,10 +42,11 @@ export async function roundTrips(
     for (const one of usual) if (open.has(one)) overdue.add(one);
   }
   for (;;) {
-    const slow = stillSending(routes).filter((one) => open.has(one));
+    const sending = stillSending(routes);
+    const slow = new Map([...open].filter(([one]) => sending.includes(one)));
     const leftMs = Math.min(endMs - clock.monotonicMs(), checkEveryMs);
-    if (slow.length === 0 || leftMs <= 0) return { slow, hasResponse: open.size < asked.size };
-    await waitFor(slow, leftMs);
+    if (slow.size === 0 || leftMs <= 0) return { slow, hasResponse: open.size < asked.size };
+    await waitFor(sending, leftMs);
   }
 }
 

@@ -4,8 +4,13 @@
  */
 
 import { nameHash } from '../../base/name-hash.ts';
-import type { Connection } from '../../connection/connection.ts';
-import { type HoldOrder, type Holds, holdKey, type Patience } from '../../deliver/holds.ts';
+import {
+  type HoldOrder,
+  type Holds,
+  holdKey,
+  type Patience,
+  type TripOutcome,
+} from '../../deliver/holds.ts';
 import type { PeerId } from '../../raft/words.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { RequestPace } from '../api/request-pace.ts';
@@ -40,8 +45,8 @@ const roundTripMsMax = 1500;
 const slowServersMsMax = 3500;
 const pullPrefix = '$JS.API.CONSUMER.MSG.NEXT.';
 
-const serversOf = (routes: readonly Connection[]): string =>
-  [...new Set(routes.map(({ link }) => link?.remoteName))].join(' and ');
+const serversOf = ({ slow }: TripOutcome): string =>
+  [...new Set([...slow.keys()].map(({ link }) => link?.remoteName))].join(' and ');
 
 export class Handovers implements ClusterPart {
   private readonly cluster: ClusterView;
@@ -110,8 +115,8 @@ export class Handovers implements ClusterPart {
       const account = asset === undefined ? this.systemAccount : accountOf(asset.assignment);
       const trips = await this.holds?.probe(this.patienceFor([account], roundTripMsMax));
       // If no server responds in time, this one is the slow one, and had better go.
-      if (trips?.hasResponse && trips.slow.length > 0 && !isOver())
-        return `${serversOf(trips.slow)} did not respond within ${roundTripMsMax / 1000} seconds; try again later`;
+      if (trips?.hasResponse && trips.slow.size > 0 && !isOver())
+        return `${serversOf(trips)} did not respond within ${roundTripMsMax / 1000} seconds; try again later`;
       const successor = await awaitSuccessor(group, candidates, this.nowMs, isFit);
       if (isOver()) return undefined;
       if (successor === undefined && !group.isHandingOver)
@@ -131,7 +136,7 @@ export class Handovers implements ClusterPart {
         heldMs = this.nowMs;
         return this.hold(order, members);
       },
-      flush: () => this.flush(accountOf(asset.assignment), heldMs),
+      flush: () => this.flush(heldMs, asset),
       passOn: async () => {
         const key = keyOf(this.cluster.js.domain, asset.assignment);
         await this.holds?.whenOwnPassed(key, heldMs + slowServersMsMax - this.nowMs);
@@ -145,7 +150,7 @@ export class Handovers implements ClusterPart {
     const { peers } = meta.group.core.members;
     const heldMs = this.nowMs;
     if (!(await this.hold(metaOrder(js.domain, this.isWide(peers)), peers))) return;
-    await this.flush(this.systemAccount, heldMs);
+    await this.flush(heldMs);
     await meta.group.changes.until(() => !meta.leads || meta.inFlight === 0, metaCommitMsMax);
   }
 
@@ -164,18 +169,27 @@ export class Handovers implements ClusterPart {
     return true;
   }
 
-  private async flush(account: string, heldMs: number): Promise<boolean> {
-    const { cluster } = this;
-    const patience = this.patienceFor([account], heldMs + slowServersMsMax - this.nowMs);
-    const { slow = [], isCutOff = true } = (await this.holds?.flush(patience)) ?? {};
-    if (slow.length > 0 && this.nowMs >= this.warnAgainMs) {
-      this.warnAgainMs = this.nowMs + slowServersMsMax;
-      cluster.js.host.logger.warn(
-        `JetStream changes leaders although ${serversOf(slow)} has not responded in time, so messages from there may be lost. Check its load and its network`,
-      );
+  /** Without `asset` it is about the meta group. */
+  private async flush(heldMs: number, asset?: LocalAsset): Promise<boolean> {
+    const accounts = asset === undefined ? [] : [accountOf(asset.assignment)];
+    const patience = this.patienceFor(accounts, heldMs + slowServersMsMax - this.nowMs);
+    const trips = await this.holds?.flush(patience);
+    if (trips !== undefined && trips.slow.size > 0) this.goOnWithout(trips, asset);
+    await this.cluster.api.dispatch.pace.whenBegun();
+    return trips?.isCutOff === false;
+  }
+
+  private goOnWithout(trips: TripOutcome, asset: LocalAsset | undefined): void {
+    const { domain, host } = this.cluster.js;
+    if (asset !== undefined) {
+      const order = orderFor(domain, asset.assignment, false);
+      this.holds?.countLate(order, trips.slow, () => asset.stream.leads);
     }
-    await cluster.api.dispatch.pace.whenBegun();
-    return !isCutOff;
+    if (this.nowMs < this.warnAgainMs) return;
+    this.warnAgainMs = this.nowMs + slowServersMsMax;
+    host.logger.warn(
+      `JetStream changes leaders although ${serversOf(trips)} has not responded in time, so messages from there may be lost. Check its load and its network`,
+    );
   }
 
   /** For the routes that carry the messages and API requests of these accounts. */

@@ -104,6 +104,29 @@ test('a server that stops waits for the messages of a slow one', async () => {
   await check();
 });
 
+test('a server that cannot wait for a very slow one counts the messages that come too late', async () => {
+  const cluster = await SimJsCluster.start({
+    servers: 4,
+    own: (at) => (at === 1 ? '' : 'server_tags: [near]'),
+  });
+  const leader = cluster.node('n3');
+  await create(cluster.client(), 'S', { placement: { tags: ['near'] } });
+  await lead(cluster, 'S', leader);
+  const far = await cluster.connect(cluster.node('n2'));
+  const { counts } = leader.program!.server.deliverer.holds!;
+  slowDown(cluster, cluster.node('n2'), 2000);
+  let sent = 0;
+  const timer = cluster.platform.time.every(50, () => far.publish('S.a', `${sent++}`));
+  await cluster.sleep(3000);
+  await leader.stop();
+  timer.clear();
+  await cluster.sleep(15_000);
+  const kept = await stored(cluster.client(cluster.node('n1')), 'S');
+  assert.ok(counts.dropped > 0);
+  assert.equal(kept.length + counts.dropped, sent);
+  assert.match(leader.log.join('\n'), new RegExp(`> S' dropped ${counts.dropped} messages`));
+});
+
 test('republished messages keep their order when both streams change their leaders', async () => {
   const cluster = await SimJsCluster.start();
   cluster.platform.network.link.jitterMs = 2;

@@ -20,6 +20,7 @@
  * 9. Leaf nodes and hubs share no STATSZ. `tnatsd_holds` in their handshake says that they tell each other of handovers
  *    (cluster/holds/README.md). A subscription to `$JSC.TNATSD.LEAFHOLD.<cluster>` says that a server of a hub holds messages.
  *    `tnatsd_brakes` in that handshake asks the dialled server to pause its publishers for a slow stream, and in its INFO says that it does.
+ *    `tnatsd_orders` there says that the server reads orders in the form that they have on routes.
  */
 
 /** The cluster features that this version has beyond those of nats-server. */

@@ -4,7 +4,7 @@
  * peer sends is not trusted: members of a wrong type make the whole INFO invalid, unknown ones are ignored.
  */
 
-import { isTexts, parseObject } from '../base/foreign-json.ts';
+import { isObject, isTexts, parseObject } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
 import type { ServerInfo } from './info.ts';
 
@@ -41,21 +41,23 @@ export interface PeerInfo extends ServerInfo {
   tnatsd_relogin?: true | undefined;
   // Leaf nodes
   leafnode_urls?: string[] | undefined;
-  /** The key and the subjects of an order to pause publishers (cluster/holds/leaf-lines.ts). Other servers ignore them. */
-  tnatsd_brake?: string | undefined;
-  tnatsd_brake_subjects?: string[] | undefined;
-  tnatsd_brake_urgent?: true | undefined;
-  /** The server that was dialled follows such orders too. */
+  /** Orders for publishers (cluster/holds/README.md). In a handshake it is empty, and says that the server reads this field. */
+  tnatsd_orders?: object | undefined;
+  /** The server that was dialled follows orders to pause publishers too. */
   tnatsd_brakes?: true | undefined;
-  /** cluster/holds/README.md says what these mean. */
+  /** The server knows holds. */
   tnatsd_holds?: true | undefined;
+  // See cluster/holds/former-leaf-fields.ts
+  tnatsd_brake?: string | undefined;
+  tnatsd_brake_subjects?: readonly string[] | undefined;
+  tnatsd_brake_urgent?: true | undefined;
   tnatsd_hold?: string | undefined;
-  tnatsd_hold_subjects?: string[] | undefined;
+  tnatsd_hold_subjects?: readonly string[] | undefined;
   tnatsd_held?: string | undefined;
-  tnatsd_serves?: string[] | undefined;
+  tnatsd_serves?: readonly string[] | undefined;
 }
 
-type Kind = 'text' | 'number' | 'flag' | 'texts' | 'rule';
+type Kind = 'text' | 'number' | 'flag' | 'texts' | 'rule' | 'object';
 
 /** In wire order. The members up to max_payload are always there. */
 const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
@@ -120,6 +122,7 @@ const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['tnatsd_hold_subjects', 'texts'],
   ['tnatsd_held', 'text'],
   ['tnatsd_serves', 'texts'],
+  ['tnatsd_orders', 'object'],
 ];
 
 /** A line that is too long would close the connection. So this splits the texts, and leaves out one that does not fit by itself. */
@@ -139,7 +142,14 @@ export function textsInParts(texts: readonly string[], bytesMax: number): string
   return parts;
 }
 
-const zero = { text: '', number: 0, flag: false, texts: [], rule: undefined } as const;
+const zero = {
+  text: '',
+  number: 0,
+  flag: false,
+  texts: [],
+  rule: undefined,
+  object: undefined,
+} as const;
 
 function isEmpty(value: unknown): boolean {
   return !value || (Array.isArray(value) && value.length === 0);
@@ -162,8 +172,9 @@ const checks: Record<Kind, (value: unknown) => boolean> = {
   number: (value) => Number.isSafeInteger(value),
   flag: (value) => typeof value === 'boolean',
   texts: isTexts,
+  object: isObject,
   rule: (value) => {
-    if (typeof value !== 'object' || Array.isArray(value)) return false;
+    if (!isObject(value)) return false;
     const { allow, deny } = value as SubjectRule;
     return (allow == null || isTexts(allow)) && (deny == null || isTexts(deny));
   },

@@ -5,15 +5,15 @@
  */
 import { nameHash } from '../../base/name-hash.ts';
 import type { Connection } from '../../connection/connection.ts';
-import type { HoldOrder } from '../../deliver/holds.ts';
+import type { BrakeOrder, HoldOrder } from '../../deliver/holds.ts';
 import { isSubsetMatch } from '../../subject/match.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { Brakes } from './brakes.ts';
 import type { HoldTable } from './hold-table.ts';
-import { type LeafOrders, sendToLeaf } from './leaf-lines.ts';
+import { sendToLeaf } from './leaf-lines.ts';
 import type { OrderChannel } from './order-channel.ts';
-import { confirmedMsMax, isValidLine, type Orders, subjectBytesOf } from './orders.ts';
+import { confirmedMsMax, type Orders, subjectBytesOf } from './orders.ts';
 import { isOverdue, roundTrips } from './round-trips.ts';
 
 interface Exchange {
@@ -55,20 +55,20 @@ export class LeafBorder {
     return link!.spoke || this.host.options.leafNode.allowBackPressure !== false;
   }
 
-  process(from: Connection, { brake, hold, confirms, serves }: LeafOrders): void {
+  process(from: Connection, { brake, hold, id, confirms, serves }: Orders): void {
     const { channel, table } = this.exchange;
     const { spoke, remoteCluster } = from.link!;
     if (brake !== undefined && this.followsBrakes(from)) this.brakeFor(from, brake);
     if (confirms !== undefined) channel.onConfirmed(`${from.id} ${confirms}`);
     if (spoke) return;
     if (hold !== undefined) this.noteSubjects(from, hold.stored);
-    if (hold?.key)
-      void this.holdFor(from, hold.key).then(() => sendToLeaf(from, { confirms: hold.key }));
+    if (hold !== undefined && id !== undefined)
+      void this.holdFor(from, hold.key).then(() => sendToLeaf(from, { confirms: id }));
     if (serves !== undefined && table.subjectBytesFor(remoteCluster) > 0)
       void this.exchange.orderHub({ serves: serves.map((key) => keyOf(from, remoteCluster, key)) });
   }
 
-  private brakeFor(from: Connection, order: NonNullable<LeafOrders['brake']>): void {
+  private brakeFor(from: Connection, order: BrakeOrder): void {
     const { brakes, channel } = this.exchange;
     const { spoke, remoteId } = from.link!;
     const brake = {
@@ -140,7 +140,7 @@ export class LeafBorder {
     const ask = async (hub: Connection): Promise<void> => {
       const stored = this.subjectsAt(hub, order);
       if (stored.length === 0 || isOverdue(hub)) return;
-      sendToLeaf(hub, { hold: { key: order.key, stored } });
+      sendToLeaf(hub, { hold: { key: order.key, stored }, id: order.key });
       const held = this.exchange.channel.whenConfirmed(`${hub.id} ${order.key}`, 1, confirmedMsMax);
       await Promise.all([held, roundTrips(this.host, [hub])]);
     };
@@ -177,7 +177,6 @@ function keyOf({ account }: Connection, owner: string, key: string): string {
 }
 
 function receives(other: Connection, line: string): boolean {
-  if (!isValidLine(line)) return false;
   const [subject = '', queue = ''] = line.split(' ');
   const { remotes, groups } = other.account.sublist.matchString(subject);
   const subs = queue === '' ? remotes : groups.find(({ name }) => name === queue)?.remotes;

@@ -1,52 +1,50 @@
-/** Carries orders over a leaf node connection. It may have no system account, so they are fields of INFO lines, which nats-server ignores. */
+/**
+ * Carries orders over a leaf node connection. It may have no system account, so their JSON is the field `tnatsd_orders` of INFO lines,
+ * which nats-server ignores. The connection says which account they are for, and all subjects of a hold are in `stored`.
+ */
 import type { Connection } from '../../connection/connection.ts';
-import type { BrakeOrder } from '../../deliver/holds.ts';
 import { encodePeerInfo, type PeerInfo, textsInParts } from '../../wire/peer-info.ts';
-import type { Orders } from './orders.ts';
-
-/** The connection says which account they are for. All subjects of a hold are in one list. */
-export interface LeafOrders extends Pick<Orders, 'confirms' | 'serves'> {
-  readonly brake?: Omit<BrakeOrder, 'account'> | undefined;
-  readonly hold?: { readonly key: string; readonly stored: readonly string[] } | undefined;
-}
+import { formerFieldsOf, ordersInFormerFields } from './former-leaf-fields.ts';
+import { decodeOrders, type LeafOrders, type Orders } from './orders.ts';
 
 /** A brake may go to a nats-server, and has to fit into its default `max_control_line`. A hub accepts four times the other limit. */
 const lineBytesMax = { brake: 2000, other: 16_000 } as const;
 
+/** The connections whose other end has had `tnatsd_orders` in its handshake. */
+export const readsOrders = new WeakSet<Connection>();
+
 /** A nats-server takes each INFO for a whole one, so `info` gives the other fields. */
 export function sendToLeaf(to: Connection, orders: LeafOrders, info: Partial<PeerInfo> = {}): void {
   if (to.closed) return;
-  for (const line of linesOf(orders)) to.sendUtf8(encodePeerInfo({ ...info, ...line }));
+  for (const part of partsOf(orders)) {
+    const fields = readsOrders.has(to) ? { tnatsd_orders: part } : formerFieldsOf(part);
+    to.sendUtf8(encodePeerInfo({ ...info, ...fields }));
+  }
 }
 
-function* linesOf({ brake, hold, confirms, serves = [] }: LeafOrders): Iterable<Partial<PeerInfo>> {
+/** Each part fits into a line. */
+function* partsOf({ brake, hold, id, confirms, serves = [] }: LeafOrders): Iterable<LeafOrders> {
   if (brake !== undefined) {
-    // The lines after the first have keys of their own, and end when their time is up.
+    // The parts after the first have keys of their own, and end when their time is up.
+    const { key, isUrgent = false } = brake;
     const [first = [], ...rest] = textsInParts(brake.subjects, lineBytesMax.brake);
-    yield* [first, ...rest].map((part, i) => ({
-      tnatsd_brake: i === 0 ? brake.key : `${brake.key}_${i}`,
-      tnatsd_brake_subjects: part,
-      tnatsd_brake_urgent: brake.isUrgent || undefined,
-    }));
+    yield { brake: { key, subjects: first, isUrgent } };
+    yield* rest.map((subjects, i) => ({ brake: { key: `${key}_${i + 1}`, subjects, isUrgent } }));
   }
   if (hold !== undefined) {
-    // The key is in the last line.
+    // The hub collects the subjects until a part asks for a confirmation.
     const parts = textsInParts(hold.stored, lineBytesMax.other);
-    const last = parts.pop();
-    for (const part of parts) yield { tnatsd_hold_subjects: part };
-    yield { tnatsd_hold: hold.key, tnatsd_hold_subjects: last };
+    const last = parts.pop() ?? [];
+    for (const stored of parts) yield { hold: { key: hold.key, stored } };
+    yield { hold: { key: hold.key, stored: last }, id };
   }
-  if (confirms !== undefined) yield { tnatsd_held: confirms };
-  for (const part of textsInParts(serves, lineBytesMax.other)) yield { tnatsd_serves: part };
+  if (confirms !== undefined) yield { confirms };
+  for (const part of textsInParts(serves, lineBytesMax.other)) yield { serves: part };
 }
 
-/** Returns undefined if the line has no order. A hold has an empty key in all its lines but the last. */
-export function ordersIn(info: Partial<PeerInfo>): LeafOrders | undefined {
-  const { tnatsd_brake: key, tnatsd_brake_subjects: subjects = [] } = info;
-  const { tnatsd_hold, tnatsd_hold_subjects: stored } = info;
-  if (key !== undefined)
-    return { brake: { key, subjects, isUrgent: info.tnatsd_brake_urgent === true } };
-  if (tnatsd_hold ?? stored) return { hold: { key: tnatsd_hold ?? '', stored: stored ?? [] } };
-  if (info.tnatsd_held !== undefined) return { confirms: info.tnatsd_held };
-  return info.tnatsd_serves && { serves: info.tnatsd_serves };
+/** Returns undefined if the line has no orders. */
+export function ordersIn(info: Partial<PeerInfo>): Orders | undefined {
+  // In the handshake, the field is only an offer.
+  const json = info.connect_info ? undefined : (info.tnatsd_orders ?? ordersInFormerFields(info));
+  return json && decodeOrders({ ...json });
 }

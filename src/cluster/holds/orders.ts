@@ -28,6 +28,12 @@ export interface Orders {
   readonly needs?: readonly string[] | undefined;
 }
 
+/** What a server has to say of them at a leaf node connection. */
+export interface LeafOrders extends Pick<Orders, 'id' | 'confirms' | 'serves'> {
+  readonly brake?: Omit<BrakeOrder, 'account'> | undefined;
+  readonly hold?: Pick<HoldOrder, 'key' | 'stored'> | undefined;
+}
+
 export interface ServerConnections {
   routeConnections(): Iterable<Connection>;
   outboundGateways(): Iterable<Connection>;
@@ -72,7 +78,7 @@ function decodeBrake({ key, account, subjects, isUrgent }: Json): BrakeOrder | u
 }
 
 function decodeHold(json: Json): HoldOrder | undefined {
-  const { stored, requests, api, system = [] } = json;
+  const { stored, requests = [], api = [], system = [] } = json;
   const [key, label, account] = [textOf(json.key), textOf(json.label), textOf(json.account)];
   if (!keyForm.test(key) || !areLines(stored) || !areLines(requests)) return undefined;
   if (!areLines(api) || !areLines(system)) return undefined;

@@ -28,7 +28,7 @@ import { ConnectError, decodeConnect } from '../wire/connect.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
 
 /** What may arrive while a password is compared before the stream is paused, in bytes. */
-const heldWhileAsking = 1024;
+const bufferedWhileAsking = 1024;
 const pingBytes = 'PING\r\n'.length;
 /** A script ends its side right behind its input. A client that gives up has waited longer than this. */
 const givingUpMs = 250;
@@ -216,7 +216,7 @@ export class Login {
 
   /** Stops reading when much has arrived while the answer is awaited. */
   pauseIfMuchWaits(): void {
-    if (this.paused || this.client.bufferedBytes <= heldWhileAsking) return;
+    if (this.paused || this.client.bufferedBytes <= bufferedWhileAsking) return;
     this.paused = true;
     this.client.connection.pause();
   }

@@ -54,11 +54,11 @@ export class HostedLayer {
       });
       this.stream.allowHalfOpen();
     }
-    this.holdInput();
+    this.deferInput();
   }
 
   /** A paused socket can still fail, or hand over the rest of a read. That belongs after the returned bytes. */
-  private holdInput(): void {
+  private deferInput(): void {
     const { buffer, headroom } = this.area;
     this.below.handler = {
       onBytes: (count) => this.late.push(Buffer.from(buffer.subarray(headroom, headroom + count))),

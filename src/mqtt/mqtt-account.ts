@@ -7,7 +7,7 @@ import type { MqttHost } from './mqtt-host.ts';
 import type { OtherServers } from './other-servers.ts';
 import { BrokerTopics } from './outbound/broker-topics.ts';
 import { ParkedMessages } from './outbound/parked-messages.ts';
-import { SharedHolds } from './outbound/shared-holds.ts';
+import { SharedInProgress } from './outbound/shared-in-progress.ts';
 import { QueueLimit } from './session/queue-limit.ts';
 import { rebuildQueues } from './session/rebuild-queues.ts';
 import { Recall } from './session/recall.ts';
@@ -29,7 +29,7 @@ export class MqttAccount {
   readonly sessions: Sessions;
   readonly parked = new ParkedMessages();
   readonly recall: Recall;
-  readonly holds: SharedHolds;
+  readonly sharedInProgress: SharedInProgress;
   readonly queueLimit: QueueLimit;
   /** Messages above `max_payload`. */
   readonly oversized = new DropCount();
@@ -54,7 +54,7 @@ export class MqttAccount {
     });
     this.sessions = new Sessions(new SessionStore(js, this.router, new StateSharers(js, others)));
     this.recall = new Recall(this.sessions, this.parked);
-    this.holds = new SharedHolds(js, this.sessions.store.shares);
+    this.sharedInProgress = new SharedInProgress(js, this.sessions.store.shares);
     this.queueLimit = new QueueLimit(this.sessions);
     const facts = {
       connections: () => [...this.sessions.tenants.values()].map(({ connection }) => connection),
@@ -95,13 +95,13 @@ export class MqttAccount {
   }
 
   close(): void {
-    const { js, sessions, holds, queueLimit, expiries, brokerTopics, growth } = this;
+    const { js, sessions, sharedInProgress, queueLimit, expiries, brokerTopics, growth } = this;
     const { sweeper, store } = sessions;
     for (const part of [
       js,
       sweeper,
       store.wills,
-      holds,
+      sharedInProgress,
       queueLimit,
       expiries,
       brokerTopics,

@@ -21,7 +21,7 @@ export interface KeptMessages {
   read(sequence: number, into: StoredMsg): ReadResult;
   warm(sequence: number): Promise<void>;
   /** A snapshot begins to need it, or needs it no longer. */
-  hold(): void;
+  retain(): void;
   release(): void;
 }
 
@@ -129,7 +129,7 @@ export class Snapshot implements StoreSnapshot {
     const span = this.places.get(place);
     if (span === undefined) {
       this.places.set(place, { first, last });
-      place.hold();
+      place.retain();
       return;
     }
     span.first = Math.min(span.first, first);

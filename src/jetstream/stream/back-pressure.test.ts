@@ -48,7 +48,7 @@ test('a publisher is paused while many messages wait behind another one', async 
   await f.openStream(plainConfig());
   let pauses = 0;
   const publisher = { pause: () => pauses++, resume: () => pauses-- } as unknown as Connection;
-  const goOn = f.stream.ingest.hold();
+  const goOn = f.stream.ingest.deferAll();
   for (let i = 0; i < 4; i++)
     f.stream.ingest['take'](publisher, buildMsg('s.x', '', Buffer.alloc(70_000), undefined));
   assert.equal(pauses, 1);

@@ -89,7 +89,7 @@ export class DeferredMsgs {
   }
 
   /** Nothing is judged until the function returned is called. */
-  hold(): () => void {
+  deferAll(): () => void {
     let open = (): void => {};
     this.gate = new Promise((resolve) => (open = resolve));
     return () => {

@@ -183,8 +183,8 @@ export class StreamIngest implements StreamPart, IngestContext {
   }
 
   /** Messages wait until the function returned is called. */
-  hold(): () => void {
-    return this.deferred.hold();
+  deferAll(): () => void {
+    return this.deferred.deferAll();
   }
 
   /** Resolves when all messages that have arrived are staged or refused. */

@@ -121,8 +121,8 @@ export class PublishResponses {
     this.askFlush();
   }
 
-  /** Holds back all responses from this sequence on until the promise is settled, or the store lags. */
-  holdFor(sequence: number, rollup: Promise<unknown>): void {
+  /** Defers all responses from this sequence on until the promise is settled, or the store lags. */
+  deferFrom(sequence: number, rollup: Promise<unknown>): void {
     this.gates.push(sequence);
     const open = (): void => {
       this.gates.splice(this.gates.indexOf(sequence), 1);

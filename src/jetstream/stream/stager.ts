@@ -145,7 +145,7 @@ export class Stager {
     msg.batch = c.batch;
     const emptied = this.rollsUp && c.rollup === 'all' ? this.purgeAll() : undefined;
     const sequence = store.stage(msg);
-    if (emptied !== undefined) ingest.responses.holdFor(sequence, emptied);
+    if (emptied !== undefined) ingest.responses.deferFrom(sequence, emptied);
     if (rules.allowCounter || rules.allowSchedules) {
       this.staged.set(c.subject, { sequence, header: c.header, payload: c.payload });
     }
@@ -192,7 +192,7 @@ export class Stager {
     if (this.rolledUp.subjects.has(subject)) return;
     this.rolledUp.subjects.add(subject);
     const notified = applied.then(() => stream.afterPurge({ filter: subject, below: 0, keep }));
-    responses.holdFor(sequence, notified);
+    responses.deferFrom(sequence, notified);
   }
 
   /** Before the message is staged: a store that is to be empty need not look at its messages. */
@@ -202,7 +202,7 @@ export class Stager {
 
   private purge(filter: string, sequence: number, keep: number): void {
     const { stream, responses } = this.ingest;
-    responses.holdFor(sequence, stream.purge({ filter, below: 0, keep, isRollup: true }));
+    responses.deferFrom(sequence, stream.purge({ filter, below: 0, keep, isRollup: true }));
   }
 
   // ---- republish ----

@@ -240,7 +240,7 @@ export class Publisher {
     else if (!isKept) this.respondAtOnce(qos, packetId, reasons.success);
     else if (!mayPublish(connection, message))
       this.respondAtOnce(qos, packetId, reasons.notAuthorized);
-    else if (qos === 2) this.unreleased.hold(message, lines, packetId);
+    else if (qos === 2) this.unreleased.keep(message, lines, packetId);
     else if (qos === 0 && !isRetained(message)) {
       this.account.router.deliver(connection, message, false);
       this.imported = undefined;

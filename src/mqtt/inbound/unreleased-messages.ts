@@ -1,10 +1,10 @@
 /**
  * QoS 2 from a client. The message is stored in `$MQTT_qos2in` before PUBREC, and published at PUBREL. That stream
  * refuses a second message under the same packet identifier, and the `Nats-Msg-Id` of the published copy follows from the
- * held one alone. So whatever the client repeats, also after a crash, sessions get the message once.
+ * kept one alone. So whatever the client repeats, also after a crash, sessions get the message once.
  *
  * The streams of another JetStream behind a leaf node connection store the published copy too, so its id must not be one of
- * theirs. With a domain (stored/other-domains.ts) both copies name it. Without one, the held copy carries a unique id.
+ * theirs. With a domain (stored/other-domains.ts) both copies name it. Without one, the kept copy carries a unique id.
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
@@ -77,7 +77,7 @@ export class UnreleasedMessages {
     return this.open.size === 0 && !this.mayHaveMore;
   }
 
-  hold(message: Message, lines: string, packetId: number): void {
+  keep(message: Message, lines: string, packetId: number): void {
     const isNew = !this.open.has(packetId);
     if (isNew && this.channel.v5 && this.open.size >= openMax) {
       throw new Refusal(

@@ -10,7 +10,7 @@ import type { Shares } from '../session/shares.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { tolerateLimit } from '../stored/js-error.ts';
 import type { InFlightMessage } from './in-flight-messages.ts';
-import { inProgress } from './shared-holds.ts';
+import { inProgress } from './shared-in-progress.ts';
 
 const underWayBytesMax = 4 * 1024 * 1024;
 

@@ -22,7 +22,7 @@ export class MqttSubscription {
   readonly part: FilterPart;
   consumer: ConsumerSubscriptions | undefined = undefined;
   /** What has come before SUBACK and the retained messages are out. */
-  held: InFlightMessage[] | null = null;
+  deferred: InFlightMessage[] | null = null;
   closed = false;
   private denied: SubscriptionFilter | undefined;
   /** A filter that begins with a wildcard matches no topic that begins with `$`. */

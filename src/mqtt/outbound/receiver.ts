@@ -74,7 +74,7 @@ export class Receiver {
   /** With QoS 0. False: the client does not get it. */
   deliverPlain(subscription: MqttSubscription, message: Message, retain: boolean): boolean {
     const { window } = this;
-    if (subscription.held === null && window.unpassable === 0)
+    if (subscription.deferred === null && window.unpassable === 0)
       return window.writer.write(message, retain ? 1 : 0, 0, subscription.filter.subscriptionId);
     this.deferPlain(subscription, message, retain);
     return true;
@@ -82,10 +82,10 @@ export class Receiver {
 
   private deferPlain(subscription: MqttSubscription, message: Message, retain: boolean): void {
     const { window } = this;
-    const { held } = subscription;
+    const { deferred } = subscription;
     const inFlight = Object.assign(new InFlightMessage(), { subscription, retain });
-    if (held === null) window.offer(inFlight, message);
-    else window.holdBack(held, inFlight, message);
+    if (deferred === null) window.offer(inFlight, message);
+    else window.defer(deferred, inFlight, message);
   }
 
   /** What the last connection did not acknowledge, and no consumer repeats. */
@@ -138,7 +138,7 @@ export class Receiver {
     readInbound(msg, current);
     // The stored copy of an imported message is in the other account.
     if (current.qos > 0 && needsConsumer(filter) && imported === null) {
-      if (subscription.held !== null && this.subscribing !== undefined)
+      if (subscription.deferred !== null && this.subscribing !== undefined)
         this.router.subscribing = this.subscribing;
       return filter.group !== '';
     }

@@ -64,7 +64,7 @@ function begin(
   inFlight: InFlightMessage,
   receivers: readonly MqttSubscription[],
 ): void {
-  const { holds } = window.parts;
+  const { sharedInProgress } = window.parts;
   const first = receivers[0];
   const wasSent = inFlight.state === 'absent';
   if (first === undefined || current.qos === 0) window.drop(inFlight);
@@ -73,9 +73,9 @@ function begin(
     offer(window, first, inFlight);
     if (receivers.length > 1 && !wasSent)
       offerCopies(window, receivers.slice(1), inFlight.isRepeat);
-  } else if (holds.has(inFlight.consumer, inFlight.sequence)) window.end(inFlight);
+  } else if (sharedInProgress.has(inFlight.consumer, inFlight.sequence)) window.end(inFlight);
   else {
-    holds.add(inFlight);
+    sharedInProgress.add(inFlight);
     if (inFlight.deliveries > 1 && current.qos === 2) offerUnlessTaken(window, first, inFlight);
     else offer(window, first, inFlight);
   }
@@ -89,7 +89,7 @@ function offerUnlessTaken(
 ): void {
   const { handovers, channel } = window.parts;
   assign(subscription, inFlight);
-  window.holdBack([], inFlight, current);
+  window.defer([], inFlight, current);
   handovers
     .isTaken(inFlight)
     .then((isTaken) => {
@@ -119,9 +119,9 @@ function assign(subscription: MqttSubscription, inFlight: InFlightMessage): void
 
 function offer(window: Window, subscription: MqttSubscription, inFlight: InFlightMessage): void {
   const consumer = subscription.consumer!;
-  if (!consumer.holder?.held) consumer.holder = subscription;
-  const { held } = consumer.holder;
+  if (!consumer.holder?.deferred) consumer.holder = subscription;
+  const { deferred } = consumer.holder;
   assign(subscription, inFlight);
-  if (held === null) window.offer(inFlight, current);
-  else window.holdBack(held, inFlight, current);
+  if (deferred === null) window.offer(inFlight, current);
+  else window.defer(deferred, inFlight, current);
 }

@@ -22,7 +22,7 @@ import type { Handovers } from './handovers.ts';
 import { InFlightMessage, type InFlightMessages } from './in-flight-messages.ts';
 import type { MqttSubscription } from './mqtt-subscriptions.ts';
 import { PublishWriter } from './publish-writer.ts';
-import type { SharedHolds } from './shared-holds.ts';
+import type { SharedInProgress } from './shared-in-progress.ts';
 
 const keptBytesMax = 4 * 1024 * 1024;
 
@@ -31,7 +31,7 @@ export interface WindowParts {
   readonly js: JsClient;
   readonly inFlightMessages: InFlightMessages;
   readonly declines: Declines;
-  readonly holds: SharedHolds;
+  readonly sharedInProgress: SharedInProgress;
   readonly handovers: Handovers;
   /** The session outlives its connection. */
   readonly lasts: boolean;
@@ -96,16 +96,16 @@ export class Window {
   }
 
   /** Until `open`. */
-  holdBack(held: InFlightMessage[], inFlight: InFlightMessage, message: Message): void {
+  defer(deferred: InFlightMessage[], inFlight: InFlightMessage, message: Message): void {
     inFlight.state = 'waiting';
     this.keep(inFlight, message);
-    held.push(inFlight);
+    deferred.push(inFlight);
   }
 
-  /** What was held back for the subscription goes on. */
+  /** What was deferred for the subscription goes on. */
   open(subscription: MqttSubscription): void {
-    for (const inFlight of subscription.held ?? []) this.enqueue(inFlight);
-    subscription.held = null;
+    for (const inFlight of subscription.deferred ?? []) this.enqueue(inFlight);
+    subscription.deferred = null;
     this.advance();
   }
 
@@ -170,7 +170,7 @@ export class Window {
   end(inFlight: InFlightMessage): void {
     if (inFlight.state === 'done') return;
     if (inFlight.isOpen) this.openCount--;
-    if (inFlight.subscription?.part.group) this.parts.holds.remove(inFlight);
+    if (inFlight.subscription?.part.group) this.parts.sharedInProgress.remove(inFlight);
     this.forgetMessage(inFlight);
     this.parts.inFlightMessages.remove(inFlight);
   }

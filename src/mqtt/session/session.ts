@@ -56,7 +56,7 @@ export class Session implements SubscribeTarget {
     tenant: Tenant & { connect: Connect },
     resumed: number,
   ) {
-    const { js, parked, sessions, retained, holds, router } = account;
+    const { js, parked, sessions, retained, sharedInProgress, router } = account;
     const { record, connect } = tenant;
     const inFlightMessages = parked.take(record.hash, resumed);
     const { shares } = sessions.store;
@@ -71,7 +71,7 @@ export class Session implements SubscribeTarget {
     this.publisher = new Publisher(channel, account, record.id);
     this.publisher.unreleased.mayHaveMore = resumed > 0;
     this.receiver = new Receiver(
-      { channel, js, inFlightMessages, declines, holds, handovers, lasts },
+      { channel, js, inFlightMessages, declines, sharedInProgress, handovers, lasts },
       record.hash,
       router,
     );
@@ -116,7 +116,7 @@ export class Session implements SubscribeTarget {
     if (this.will === undefined) return;
     const storeAgain = async (): Promise<void> => {
       if (this.will === undefined || tenant.connection.closed) return;
-      const will = await sessions.store.wills.hold(tenant);
+      const will = await sessions.store.wills.keep(tenant);
       if (tenant.connection.closed || textOfWill(will) === textOfWill(record.liveWill)) return;
       record.liveWill = will;
       await sessions.saveWhenPossible(record);

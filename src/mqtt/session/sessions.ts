@@ -147,7 +147,7 @@ export class Sessions {
   private async openOnce(tenant: Tenant, cleanStart: boolean): Promise<number> {
     const { store } = this;
     const { id, hash, expirySeconds } = tenant.record;
-    const liveWill = tenant.hasWill ? await store.wills.hold(tenant) : undefined;
+    const liveWill = tenant.hasWill ? await store.wills.keep(tenant) : undefined;
     const found = await store.load(id, hash);
     const resumed = found?.sequence ?? 0;
     if (found !== undefined) store.wills.takeOver(found);

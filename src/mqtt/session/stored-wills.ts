@@ -50,7 +50,7 @@ export class StoredWills {
   }
 
   /** Resolves with the `liveWill` for the record of this connection. Rejects with a JsError. */
-  async hold(owner: WillOwner): Promise<LiveWill | undefined> {
+  async keep(owner: WillOwner): Promise<LiveWill | undefined> {
     const { lease } = this;
     const will = owner.storableWill();
     lease.holders.delete(owner);

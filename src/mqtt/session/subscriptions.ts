@@ -246,7 +246,7 @@ export class Subscriptions {
     const filter = this.record.filters.get(keyOf(name));
     if (filter !== undefined) {
       const subscriptions = this.listen(filter);
-      for (const subscription of subscriptions) subscription.held ??= [];
+      for (const subscription of subscriptions) subscription.deferred ??= [];
       this.listenToReleases();
       return subscriptions;
     }

@@ -59,7 +59,7 @@ class KeptBlock implements KeptMessages {
     return this.parts.loader.load(this.block, sequence);
   }
 
-  hold(): void {
+  retain(): void {
     this.block.readers++;
   }
 

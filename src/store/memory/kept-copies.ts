@@ -59,7 +59,7 @@ class CopyGroup implements KeptMessages {
 
   async warm(): Promise<void> {}
 
-  hold(): void {
+  retain(): void {
     this.readers++;
   }
 
@@ -78,7 +78,7 @@ export function keepLog(log: MessageLog, snapshots: Snapshots): void {
     },
     warm: () => Promise.resolve(),
     // It is garbage when no snapshot refers to it.
-    hold: () => {},
+    retain: () => {},
     release: () => {},
   };
   for (let first = log.next(0); first >= 0; ) {

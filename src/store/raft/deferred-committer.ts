@@ -132,7 +132,7 @@ export class DeferredCommitter implements Committer, CommitBatch {
       return;
     }
     const write = { file, position, bytes };
-    this.hold((batch) => batch.write(file, position, write.bytes));
+    this.addDeferred((batch) => batch.write(file, position, write.bytes));
     this.lastWrite = write;
     const starts = this.files.get(file) ?? new Map<number, number>();
     const number = this.handOvers + 1;
@@ -145,22 +145,22 @@ export class DeferredCommitter implements Committer, CommitBatch {
   }
 
   cut(file: CommitFile, end: number): void {
-    this.hold((batch) => batch.cut(file, end));
+    this.addDeferred((batch) => batch.cut(file, end));
   }
 
   replace(path: string, bytes: Buffer): void {
-    this.hold((batch) => batch.replace(path, bytes));
+    this.addDeferred((batch) => batch.replace(path, bytes));
   }
 
   note(key: string, bytes: Buffer): void {
-    this.hold((batch) => batch.note(key, bytes));
+    this.addDeferred((batch) => batch.note(key, bytes));
   }
 
   voidNotes(key: string): void {
-    this.hold((batch) => batch.voidNotes(key));
+    this.addDeferred((batch) => batch.voidNotes(key));
   }
 
-  private hold(write: StagedWrite): void {
+  private addDeferred(write: StagedWrite): void {
     if (this.state === 'discarding') return;
     this.deferred.push(write);
     this.lastWrite = undefined;

@@ -39,7 +39,7 @@ export class StagedWrites implements CommitParticipant {
   /** Callbacks whose writes are durable, and that have not been called yet. */
   private readonly stored: (() => void)[] = [];
   private isClosed = false;
-  private start: 'at once' | 'held' | 'held and due' = 'at once';
+  private start: 'at once' | 'deferred' | 'deferred and due' = 'at once';
   private retry: Timer | undefined;
 
   constructor(committer: Committer, timers: Timers, retryDelayMs = 500) {
@@ -59,12 +59,12 @@ export class StagedWrites implements CommitParticipant {
   }
 
   /** Until `release`, which follows in the same turn, nothing asks the committer for a batch. */
-  hold(): void {
-    if (this.start === 'at once') this.start = 'held';
+  defer(): void {
+    if (this.start === 'at once') this.start = 'deferred';
   }
 
   release(): void {
-    const isDue = this.start === 'held and due';
+    const isDue = this.start === 'deferred and due';
     this.start = 'at once';
     if (isDue) this.enlist();
   }
@@ -97,7 +97,7 @@ export class StagedWrites implements CommitParticipant {
   }
 
   private enlist(): void {
-    if (this.start !== 'at once') this.start = 'held and due';
+    if (this.start !== 'at once') this.start = 'deferred and due';
     else if (this.retry === undefined) this.committer.enlist(this);
   }
 

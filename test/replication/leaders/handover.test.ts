@@ -46,7 +46,7 @@ test('a server that has been silent for long delays the change by only half a se
 
 test('a message is acknowledged although it still waits for its check', async () => {
   const { cluster, leader, near } = await scene();
-  cluster.time.after(200, streamsOf(leader)[0]!.ingest.hold());
+  cluster.time.after(200, streamsOf(leader)[0]!.ingest.deferAll());
   const [sequence] = await Promise.all([near.store('S0', 'x', { timeoutMs }), stepDown(near)]);
   assert.equal(sequence, 12);
 });

@@ -27,7 +27,7 @@ async function appliedPerTurn(entryMs: number, done?: Promise<void>): Promise<nu
     { apply } as unknown as StateMachine,
   );
   for (let previousIndex = 0; previousIndex < 100; previousIndex++)
-    queue.hold({ previousIndex, entries: [{}] } as unknown as AppendEntry);
+    queue.keepIfPossible({ previousIndex, entries: [{}] } as unknown as AppendEntry);
   queue.applyThrough(100);
   const turns: number[] = [];
   for (;;) {

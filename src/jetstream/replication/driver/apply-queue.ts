@@ -26,7 +26,7 @@ export interface ApplyHost {
 }
 
 /** The memory limit for entries that are not applied yet. Entries beyond it are read again from the log. */
-const heldBytesMax = 16 << 20;
+const keptBytesMax = 16 << 20;
 /** The number of bytes that are read from the log at once. */
 const pieceBytes = 256 << 10;
 /** Ops that are applied before others have their turn. */
@@ -42,7 +42,7 @@ export class ApplyQueue {
   appliedBytes = 0;
   private readonly host: ApplyHost;
   private readonly machine: StateMachine;
-  private readonly held = new LazyMap<number, AppendEntry>();
+  private readonly kept = new LazyMap<number, AppendEntry>();
   private bufferedBytes = 0;
   private through = 0;
   /** A snapshot that replaces everything applied so far. */
@@ -65,15 +65,15 @@ export class ApplyQueue {
     return this.waiting !== undefined;
   }
 
-  hold(entry: AppendEntry): void {
+  keepIfPossible(entry: AppendEntry): void {
     const size = sizeOf(entry);
-    if (this.isStopped || this.bufferedBytes + size > heldBytesMax) return;
+    if (this.isStopped || this.bufferedBytes + size > keptBytesMax) return;
     // A state machine that keeps up frees the memory in a moment, however many others hang.
     if (!this.isWaiting || this.host.budget.hasCapacity(size)) this.keep(entry);
   }
 
   private keep(entry: AppendEntry): void {
-    this.held.set(entry.previousIndex + 1, entry);
+    this.kept.set(entry.previousIndex + 1, entry);
     this.count(sizeOf(entry));
   }
 
@@ -84,19 +84,19 @@ export class ApplyQueue {
 
   /** The log ends with `index`. */
   truncate(index: number): void {
-    for (const held of this.held.keys()) if (held > index) this.release(held);
+    for (const at of this.kept.keys()) if (at > index) this.release(at);
   }
 
   private release(index: number): AppendEntry | undefined {
-    const entry = this.held.get(index);
+    const entry = this.kept.get(index);
     if (entry !== undefined) this.count(-sizeOf(entry));
-    this.held.delete(index);
+    this.kept.delete(index);
     return entry;
   }
 
   /** Frees the table of entries while there are none. */
   rest(): void {
-    if (this.held.size === 0) this.held.clear();
+    if (this.kept.size === 0) this.kept.clear();
   }
 
   /** The log begins anew. Nothing is under way. */
@@ -219,7 +219,7 @@ export class ApplyQueue {
     if (this.newState !== undefined || this.isStopped) return;
     if (stored.length === 0) throw new Error(`entry ${from} of the log cannot be read`);
     stored.forEach((bytes, i) => {
-      if (!this.held.has(from + i)) this.keep(decodeAppendEntry(bytes));
+      if (!this.kept.has(from + i)) this.keep(decodeAppendEntry(bytes));
     });
   }
 

@@ -122,15 +122,15 @@ export class EffectWriter {
     if (receipt !== undefined) this.receipts ??= this.makeReceiptMember();
     const { writes } = this.host;
     // The sockets are then written before the journal, so the followers' syncs run beside the leader's.
-    const isHeld = atOnce.length > 0 && append.length > 0;
+    const isDeferred = atOnce.length > 0 && append.length > 0;
     let isWritten: boolean;
-    if (isHeld) writes.hold();
+    if (isDeferred) writes.defer();
     try {
       isWritten = this.write(request !== undefined, receipt === 'a receipt');
       effects.clear();
       this.sendAtOnce(link, atOnce);
     } finally {
-      if (isHeld) writes.release();
+      if (isDeferred) writes.release();
     }
     const isRepeated = onceStored.length === 1 && this.noteResponse(onceStored[0]!);
     if (isRepeated && asks === 'nothing' && !isWritten) return;
@@ -207,7 +207,7 @@ export class EffectWriter {
       files.log.append(entry.previousIndex + 1, bytes, isEarly || mayWait);
       this.receipts?.onAppend(bytes);
       if (isEarly) this.early!.add(files.seal(bytes));
-      queue.hold(entry);
+      queue.keepIfPossible(entry);
     }
     const appendedCount = this.host.writes.addedCount;
     if (this.hasNewMembers) files.savePeers(core.members);

@@ -151,7 +151,7 @@ export class RaftGroup implements Sleeper {
     });
     this.snapshots.index = found.snapshot?.index ?? 0;
     if (found.snapshot !== undefined) this.queue.install(found.snapshot);
-    for (const entry of found.log) this.queue.hold(entry);
+    for (const entry of found.log) this.queue.keepIfPossible(entry);
   }
 
   /** Starts receiving from its peers and calling its state machine. */
@@ -330,7 +330,7 @@ export class RaftGroup implements Sleeper {
     // An entry of a catch-up names the leader that wrote it, and not the one that sends it.
     if (message.kind === 'appendEntry' && inbox === 0) this.host.pulses?.onHeard(message.leader);
     else if (message.kind === 'appendEntryResponse') this.host.pulses?.onHeard(message.peer);
-    else if (this.host.votes.holds(this, heard)) return;
+    else if (this.host.votes.defers(this, heard)) return;
     this.process(heard);
   }
 

@@ -48,8 +48,8 @@ export class GuardedReads {
     };
   }
 
-  holdReads(isHeld: boolean): void {
-    if (!isHeld) {
+  deferReads(isDeferred: boolean): void {
+    if (!isDeferred) {
       this.closure?.end();
       this.closure = undefined;
     } else if (this.closure === undefined) {

@@ -166,7 +166,7 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     const logged = { term: group.core.term, position, json };
     group.propose(encodeLoggedConfig(logged), entryTypes.config);
     if (!this.differs(assigned)) return;
-    const release = stream.ingest.hold();
+    const release = stream.ingest.deferAll();
     let resolve = (): void => {};
     const done = new Promise<void>((resolved) => (resolve = resolved));
     this.change = { config, json, done, resolve, release };

@@ -30,7 +30,7 @@ export async function replayStreamLog(
   const replay = new StreamReplay(stream, { committer, source, groupName: log.name });
   const part = stream.add({ onConfig: () => replay.applier.onConfig() });
   // The log has the markers and scheduled messages that were due.
-  const release = ingest.hold();
+  const release = ingest.deferAll();
   committer.defer();
   stream.store = replay.store;
   try {

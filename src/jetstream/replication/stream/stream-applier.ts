@@ -240,7 +240,7 @@ export class StreamApplier {
     if (ended !== '') purges.push(this.rollUp(ended, sequence));
     if (purges.length === 0) return undefined;
     const done = Promise.all(purges).then(() => {});
-    host.stream.ingest.responses.holdFor(sequence, done);
+    host.stream.ingest.responses.deferFrom(sequence, done);
     return local.isLagging ? this.leaveRunning(done) : done;
   }
 

@@ -254,7 +254,7 @@ export class StreamReplica implements Replica {
     const { reads, leads } = this.rights;
     // The messages that were disputed are about to be replaced.
     if (this.state === 'outvoted') this.checks.member.dispute = undefined;
-    this.store.holdReads(reads === 'none');
+    this.store.deferReads(reads === 'none');
     void this.group.abstain('lacksMessages', !leads);
     this.census?.update();
     stream.consumers.onStoreChanged();
@@ -334,6 +334,6 @@ export class StreamReplica implements Replica {
     this.census?.close();
     this.store.expiry.markersDue.clear();
     this.store.local.listener = this.stream;
-    this.store.holdReads(false);
+    this.store.deferReads(false);
   }
 }

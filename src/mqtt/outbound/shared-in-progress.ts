@@ -14,11 +14,11 @@ const everyMs = { least: 10, most: 10_000 };
 
 const keyOf = (consumer: string, sequence: number): string => `${consumer} ${sequence}`;
 
-export class SharedHolds {
+export class SharedInProgress {
   private readonly js: JsClient;
   private readonly shares: Shares;
   /** As many as the consumers' `max_ack_pending` allow. */
-  private readonly held = new Map<string, InFlightMessage>();
+  private readonly messages = new Map<string, InFlightMessage>();
   private timer: Timer | undefined;
 
   constructor(js: JsClient, shares: Shares) {
@@ -27,16 +27,16 @@ export class SharedHolds {
   }
 
   has(consumer: string, sequence: number): boolean {
-    return this.held.has(keyOf(consumer, sequence));
+    return this.messages.has(keyOf(consumer, sequence));
   }
 
   add(inFlight: InFlightMessage): void {
-    this.held.set(keyOf(inFlight.consumer, inFlight.sequence), inFlight);
+    this.messages.set(keyOf(inFlight.consumer, inFlight.sequence), inFlight);
     this.arm();
   }
 
   remove({ consumer, sequence }: InFlightMessage): void {
-    this.held.delete(keyOf(consumer, sequence));
+    this.messages.delete(keyOf(consumer, sequence));
   }
 
   close(): void {
@@ -48,8 +48,8 @@ export class SharedHolds {
     const ms = Math.min(Math.max(this.shares.ackWaitMs / 3, everyMs.least), everyMs.most);
     this.timer = this.js.host.timers.after(ms, () => {
       this.timer = undefined;
-      for (const { ackSubject } of this.held.values()) this.js.tell(ackSubject, inProgress);
-      if (this.held.size > 0) this.arm();
+      for (const { ackSubject } of this.messages.values()) this.js.tell(ackSubject, inProgress);
+      if (this.messages.size > 0) this.arm();
     });
   }
 }

@@ -124,7 +124,8 @@ test('a server that cannot wait for a very slow one counts the messages that com
   const kept = await stored(cluster.client(cluster.node('n1')), 'S');
   assert.ok(counts.dropped > 0);
   assert.equal(kept.length + counts.dropped, sent);
-  assert.match(leader.log.join('\n'), new RegExp(`> S' dropped ${counts.dropped} messages`));
+  const [, logged] = /> S' dropped (?:at least )?(\d+) messages/.exec(leader.log.join('\n')) ?? [];
+  assert.equal(Number(logged), counts.dropped);
 });
 
 test('republished messages keep their order when both streams change their leaders', async () => {

@@ -1,10 +1,8 @@
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfMap } from '../../conf/node.ts';
-import { parseGoUrl, redactUrl, UrlError } from '../read/go-url.ts';
 import type { ParseContext } from '../read/parse-context.ts';
 import { expectMap, readDuration } from '../read/readers.ts';
-import type { OptionUrl, RemoteLeafOptions } from '../types.ts';
-import { invalidProxyUrl } from './leaf-remote-name.ts';
+import type { RemoteLeafOptions } from '../types.ts';
 import { asChildren, type OptionRow, readEntries } from './option-row.ts';
 import { factsOf, stringRow } from './row-makers.ts';
 import { readTls, tlsRows } from './tls-block.ts';
@@ -83,46 +81,3 @@ export const leafProxyRow: OptionRow<RemoteLeafOptions> = {
     readEntries(context, map, proxyRows, remote.proxy);
   },
 };
-
-/** What is wrong with the proxy of a remote as a whole, in nats-server's words. */
-export function leafProxyProblem(remote: RemoteLeafOptions): string | undefined {
-  const { proxy } = remote;
-  if (proxy.url !== '') return proxyUrlProblem(proxy) ?? proxyUseProblem(remote);
-  const otherSet = proxy.username !== '' || proxy.password !== '' || proxy.timeoutNs !== 0n;
-  if (!otherSet && proxy.tls === undefined) return undefined;
-  return 'proxy URL must be specified when other proxy options are set';
-}
-
-function proxyUrlProblem(proxy: Proxy): string | undefined {
-  let url: OptionUrl;
-  try {
-    url = parseGoUrl(proxy.url);
-  } catch (error) {
-    if (!(error instanceof UrlError)) throw error;
-    return invalidProxyUrl(proxy.url, error);
-  }
-  const scheme = url.scheme.toLowerCase();
-  if (scheme !== 'http' && scheme !== 'https') {
-    return `proxy URL scheme must be http or https, got: ${scheme}`;
-  }
-  if (url.host === '') return 'proxy URL must specify a host';
-  if (proxy.tls !== undefined && scheme !== 'https') {
-    return `proxy TLS configuration requires an https proxy URL, got: ${scheme}`;
-  }
-  return undefined;
-}
-
-function proxyUseProblem({ proxy, urls, tls }: RemoteLeafOptions): string | undefined {
-  if (proxy.timeoutNs < 0n) return 'proxy timeout must be >= 0';
-  if ((proxy.tls?.timeoutSeconds ?? 0) < 0) return 'proxy TLS timeout must be >= 0';
-  if ((proxy.username === '') !== (proxy.password === '')) {
-    return 'proxy username and password must both be specified or both be empty';
-  }
-  const secure = urls.find((url) => url.scheme.toLowerCase() === 'wss');
-  if (secure === undefined || tls !== undefined) return undefined;
-  return (
-    `proxy is configured but remote URL ${redactUrl(secure)} requires TLS and no TLS configuration is ` +
-    'provided. When using proxy with TLS endpoints, ensure TLS is properly configured for the ' +
-    'leafnode remote'
-  );
-}

@@ -7,7 +7,8 @@ import { goTypeName, goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext, TypeMismatch } from '../read/parse-context.ts';
 import { asString, expectItems, readDuration, readUrl, readUrls } from '../read/readers.ts';
 import type { RemoteLeafOptions } from '../types.ts';
-import { leafProxyProblem, leafProxyRow } from './leaf-proxy.ts';
+import { proxyProblem } from '../validate/validate-leafnode.ts';
+import { leafProxyRow } from './leaf-proxy.ts';
 import { remoteName } from './leaf-remote-name.ts';
 import { compressionRow, readBlockArray } from './listen-rows.ts';
 import type { OptionRow } from './option-row.ts';
@@ -225,7 +226,7 @@ function judgeRemote(
   names: Set<string>,
 ): boolean {
   const entries = isConfMap(item.value) ? item.value.entries : new Map<string, ConfNode>();
-  const problem = leafProxyProblem(remote);
+  const problem = proxyProblem(remote);
   if (problem !== undefined) {
     context.error(entries.get('proxy'), problem);
     return false;

@@ -137,7 +137,7 @@ function schemesProblem(remote: RemoteLeafOptions): string | undefined {
   return `remote leaf node configuration cannot have a mix of websocket and non-websocket urls: [${urls}]`;
 }
 
-/** What is wrong with the HTTP proxy of a remote. */
+/** What is wrong with the HTTP proxy of a remote, in nats-server's words. */
 export function proxyProblem({ proxy, urls, tls }: RemoteLeafOptions): string | undefined {
   const { username, password } = proxy;
   if (proxy.url === '') {

@@ -50,6 +50,16 @@ export function parseGoUrl(text: string): GoUrl {
   return build(text, scheme, userInfo, checkHost(authority.slice(at + 1)), decodeEscapes(path));
 }
 
+/** Like `parseGoUrl`, but returns the error. */
+export function tryGoUrl(text: string): GoUrl | UrlError {
+  try {
+    return parseGoUrl(text);
+  } catch (error) {
+    if (error instanceof UrlError) return error;
+    throw error;
+  }
+}
+
 function build(
   href: string,
   scheme: string,

@@ -1,6 +1,6 @@
 import { goQuote } from '../base/go-quote.ts';
 import { loginProblem, withoutLogin } from '../base/url-login.ts';
-import { parseGoUrl, UrlError } from '../options/read/go-url.ts';
+import { tryGoUrl, UrlError } from '../options/read/go-url.ts';
 import type { Options, OptionUrl } from '../options/types.ts';
 
 /** A command line that parses but asks for what cannot be. */
@@ -12,13 +12,10 @@ export class CommandLineError extends Error {
 }
 
 function parseUrl(text: string): OptionUrl {
-  try {
-    return parseGoUrl(text);
-  } catch (error) {
-    if (!(error instanceof UrlError)) throw error;
-    const reason = loginProblem(text) ?? error.message;
-    throw new CommandLineError(`parse ${goQuote(withoutLogin(text))}: ${reason}`);
-  }
+  const url = tryGoUrl(text);
+  if (!(url instanceof UrlError)) return url;
+  const reason = loginProblem(text) ?? url.message;
+  throw new CommandLineError(`parse ${goQuote(withoutLogin(text))}: ${reason}`);
 }
 
 /** Go's net.SplitHostPort with its error texts. */

@@ -1,6 +1,6 @@
 /** What an account exports, as its claims say it. */
 import { goQuote } from '../../base/go-quote.ts';
-import { parseGoUrl, UrlError } from '../../base/go-url.ts';
+import { tryGoUrl, UrlError } from '../../base/go-url.ts';
 import { hasWildcards, validateSubject } from './claim-subject.ts';
 import { ClaimSubjectSet } from './claim-subject-set.ts';
 import { subject } from './claims-data.ts';
@@ -202,11 +202,7 @@ export function validateInfo({ description, info_url: url }: ClaimInfo, issues: 
 }
 
 function infoUrlProblem(text: string): string | undefined {
-  try {
-    const { scheme, hostname } = parseGoUrl(text);
-    return scheme === '' || hostname === '' ? 'no hostname or scheme' : undefined;
-  } catch (error) {
-    if (error instanceof UrlError) return `parse ${goQuote(text)}: ${error.message}`;
-    throw error;
-  }
+  const url = tryGoUrl(text);
+  if (url instanceof UrlError) return `parse ${goQuote(text)}: ${url.message}`;
+  return url.scheme === '' || url.hostname === '' ? 'no hostname or scheme' : undefined;
 }

@@ -3,7 +3,7 @@
 import { nameHash } from '../../base/name-hash.ts';
 import { shuffled } from '../../base/shuffled.ts';
 import { wayHashLength } from '../../deliver/reply-way.ts';
-import { parseGoUrl, UrlError } from '../../options/read/go-url.ts';
+import { tryGoUrl, UrlError } from '../../options/read/go-url.ts';
 import type { OptionUrl, TlsOptions } from '../../options/types.ts';
 import type { Random } from '../../platform/clock.ts';
 import { isAddress } from '../../transport/addresses/is-address.ts';
@@ -59,11 +59,8 @@ export class RemoteCluster {
   /** Other servers of the cluster, as `host:port`. */
   addHosts(hosts: readonly string[]): void {
     for (const host of hosts) {
-      try {
-        this.add(parseGoUrl(`${this.tls === undefined ? 'nats' : 'tls'}://${host}`));
-      } catch (error) {
-        if (!(error instanceof UrlError)) throw error;
-      }
+      const url = tryGoUrl(`${this.tls === undefined ? 'nats' : 'tls'}://${host}`);
+      if (!(url instanceof UrlError)) this.add(url);
     }
   }
 

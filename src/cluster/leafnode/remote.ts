@@ -9,7 +9,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { shuffled } from '../../base/shuffled.ts';
 import { textFileBytes } from '../../base/text-file.ts';
 import { emptyTls } from '../../options/default-options.ts';
-import { joinHostPort, parseGoUrl, UrlError } from '../../options/read/go-url.ts';
+import { joinHostPort, tryGoUrl, UrlError } from '../../options/read/go-url.ts';
 import type { OptionUrl, RemoteLeafOptions } from '../../options/types.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { isAddress } from '../../transport/addresses/is-address.ts';
@@ -74,8 +74,8 @@ export class Remote {
   /** The HTTP proxy to go through. */
   get proxy(): ProxyTarget | undefined {
     const { url: text, username: user, password, tls } = this.options.proxy;
-    const url = text === '' ? undefined : parsed(text);
-    if (url === undefined) return undefined;
+    const url = text === '' ? undefined : tryGoUrl(text);
+    if (url === undefined || url instanceof UrlError) return undefined;
     const secure = url.scheme.toLowerCase() === 'https';
     return {
       host: url.hostname,
@@ -209,8 +209,8 @@ export class Remote {
     const { webSocket, options } = this;
     const scheme = webSocket ? (this.needsTls ? 'wss' : 'ws') : 'nats-leaf';
     const told = (webSocket ? webSocketUrls : urls).slice(0, toldUrlsMax).flatMap((text) => {
-      const url = parsed(`${scheme}://${text}`);
-      const known = url === undefined || options.urls.some(({ host }) => host === url.host);
+      const url = tryGoUrl(`${scheme}://${text}`);
+      const known = url instanceof UrlError || options.urls.some(({ host }) => host === url.host);
       return known ? [] : [url];
     });
     for (const url of told) this.noteName(url);
@@ -251,14 +251,5 @@ export class Remote {
 
   get infoTimeoutMs(): number {
     return ms(this.options.firstInfoTimeoutNs) || dialTimeoutDefaultMs;
-  }
-}
-
-function parsed(text: string): OptionUrl | undefined {
-  try {
-    return parseGoUrl(text);
-  } catch (error) {
-    if (!(error instanceof UrlError)) throw error;
-    return undefined;
   }
 }

@@ -1,18 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isBcrypt } from '../../auth/password.ts';
-import { parseGoUrl, UrlError } from '../../options/read/go-url.ts';
+import { tryGoUrl, UrlError } from '../../options/read/go-url.ts';
 import type { Options, OptionUrl } from '../../options/types.ts';
 import type { OwnLogin } from '../peer-claims.ts';
 
 /** Undefined for what leads nowhere. */
 export function readRouteUrl(text: string): OptionUrl | undefined {
-  try {
-    const url = parseGoUrl(text);
-    return url.hostname === '' || url.port === '' ? undefined : url;
-  } catch (error) {
-    if (error instanceof UrlError) return undefined;
-    throw error;
-  }
+  const url = tryGoUrl(text);
+  return url instanceof UrlError || url.hostname === '' || url.port === '' ? undefined : url;
 }
 
 const withoutPassword = (url: OptionUrl): OptionUrl => ({ ...url, href: '', password: '' });

@@ -9,7 +9,7 @@ import {
 } from '../../conf/node.ts';
 import { DurationError, parseDuration, second } from '../duration.ts';
 import type { OptionUrl, WriteTimeoutPolicy } from '../types.ts';
-import { parseGoUrl, splitHostPort, type UrlError } from './go-url.ts';
+import { splitHostPort, tryGoUrl, UrlError } from './go-url.ts';
 import { goFloatText, goTypeName, goValueText } from './go-values.ts';
 import { ConfigError, type ParseContext, TypeMismatch } from './parse-context.ts';
 
@@ -168,16 +168,9 @@ export function advertiseError(text: string): string | undefined {
 export function readUrl(node: ConfNode, text: string, kind: string): OptionUrl {
   const trimmed = text.trim();
   const message = `error parsing ${kind} url [${goQuote(withoutLogin(trimmed))}]`;
-  let url: OptionUrl;
-  try {
-    url = parseGoUrl(trimmed);
-  } catch (error) {
-    throw new ConfigError(
-      node,
-      message,
-      `: ${loginProblem(trimmed) ?? (error as UrlError).message}`,
-    );
-  }
+  const url = tryGoUrl(trimmed);
+  if (url instanceof UrlError)
+    throw new ConfigError(node, message, `: ${loginProblem(trimmed) ?? url.message}`);
   // With a `/` or `?` in the password its first part would be taken for the host.
   const split =
     url.user === undefined && trimmed.includes('@') && !/^(ws|http)s?$/.test(url.scheme);

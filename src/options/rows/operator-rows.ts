@@ -6,7 +6,7 @@ import { textFileBytes } from '../../base/text-file.ts';
 import { type ConfNode, isConfMap } from '../../conf/node.ts';
 import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { fileErrorText } from '../options-io.ts';
-import { parseGoUrl, UrlError } from '../read/go-url.ts';
+import { tryGoUrl, UrlError } from '../read/go-url.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { expectItems, readStrings } from '../read/readers.ts';
 import type { Options } from '../types.ts';
@@ -81,18 +81,8 @@ function operatorText(context: ParseContext, name: string): string {
 
 function adoptOperator({ nats }: OperatorClaims, options: Options): void {
   const url = nats.account_server_url;
-  if (options.resolver === undefined && isGoUrl(url)) {
+  if (options.resolver === undefined && !(tryGoUrl(url.trim()) instanceof UrlError)) {
     options.resolver = urlResolver(`${url}/accounts`);
-  }
-}
-
-function isGoUrl(text: string): boolean {
-  try {
-    parseGoUrl(text.trim());
-    return true;
-  } catch (error) {
-    if (error instanceof UrlError) return false;
-    throw error;
   }
 }
 

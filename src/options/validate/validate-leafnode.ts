@@ -2,7 +2,7 @@ import { isNkeyId } from '../../auth/nkeys.ts';
 import { errorText } from '../../base/error-text.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { withAccountHashes } from '../../subject/account-hash.ts';
-import { parseGoUrl, redactUrl, UrlError } from '../read/go-url.ts';
+import { redactUrl, tryGoUrl, UrlError } from '../read/go-url.ts';
 import { permissionSubjectsProblem } from '../read/permission-subjects.ts';
 import { invalidProxyUrl, remoteName } from '../rows/leaf-remote-name.ts';
 import { pinnedCertsProblem } from '../rows/pinned-certs.ts';
@@ -144,8 +144,8 @@ export function proxyProblem({ proxy, urls, tls }: RemoteLeafOptions): string | 
     const others = username !== '' || password !== '' || proxy.timeoutNs !== 0n || proxy.tls;
     return others ? 'proxy URL must be specified when other proxy options are set' : undefined;
   }
-  const url = proxyUrl(proxy.url);
-  if (typeof url === 'string') return url;
+  const url = tryGoUrl(proxy.url);
+  if (url instanceof UrlError) return invalidProxyUrl(proxy.url, url);
   if (url.scheme !== 'http' && url.scheme !== 'https') {
     return `proxy URL scheme must be http or https, got: ${url.scheme}`;
   }
@@ -164,15 +164,6 @@ export function proxyProblem({ proxy, urls, tls }: RemoteLeafOptions): string | 
     `proxy is configured but remote URL ${redactUrl(bare)} requires TLS and no TLS configuration is provided. ` +
     'When using proxy with TLS endpoints, ensure TLS is properly configured for the leafnode remote'
   );
-}
-
-function proxyUrl(text: string): { scheme: string; host: string } | string {
-  try {
-    return parseGoUrl(text);
-  } catch (error) {
-    if (!(error instanceof UrlError)) throw error;
-    return invalidProxyUrl(text, error);
-  }
 }
 
 function listenerProblem(options: Options): string | undefined {

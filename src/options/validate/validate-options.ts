@@ -12,7 +12,7 @@ import { goQuote } from '../../base/go-quote.ts';
 import { isValidSubject } from '../../subject/validate.ts';
 import { formatDuration } from '../duration.ts';
 import { OptionsError } from '../option-errors.ts';
-import { parseGoUrl, splitHostPort, UrlError } from '../read/go-url.ts';
+import { splitHostPort, tryGoUrl, UrlError } from '../read/go-url.ts';
 import { permissionProblem } from '../read/permission-subjects.ts';
 import { pinnedCertsProblem } from '../rows/pinned-certs.ts';
 import type { Options, UserOptions } from '../types.ts';
@@ -292,26 +292,22 @@ function headersProblem(names: readonly string[]): string | undefined {
 
 function originProblem(origin: string): string | undefined {
   const shown = goQuote(origin);
-  try {
-    const url = parseGoUrl(origin);
-    // Go's ParseRequestURI wants an absolute path where there is no scheme.
-    if (url.scheme === '' && !origin.startsWith('/')) {
-      return `: parse ${shown}: invalid URI for request`;
-    }
-    if (url.scheme !== 'http' && url.scheme !== 'https') {
-      return ` ${shown}: allowed origins must be absolute URLs with http or https scheme`;
-    }
-    if (url.host === '') return ` ${shown}: host is required`;
-    const hasPort = url.port !== '' || url.host.endsWith(':');
-    const plain = hasPort || url.host.startsWith('[') || !url.host.includes(':');
-    if (!plain && splitHostPort(url.host) === undefined) {
-      return `: address ${url.host}: too many colons in address`;
-    }
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof UrlError)) throw error;
-    return `: parse ${shown}: ${error.message}`;
+  const url = tryGoUrl(origin);
+  if (url instanceof UrlError) return `: parse ${shown}: ${url.message}`;
+  // Go's ParseRequestURI wants an absolute path where there is no scheme.
+  if (url.scheme === '' && !origin.startsWith('/')) {
+    return `: parse ${shown}: invalid URI for request`;
   }
+  if (url.scheme !== 'http' && url.scheme !== 'https') {
+    return ` ${shown}: allowed origins must be absolute URLs with http or https scheme`;
+  }
+  if (url.host === '') return ` ${shown}: host is required`;
+  const hasPort = url.port !== '' || url.host.endsWith(':');
+  const plain = hasPort || url.host.startsWith('[') || !url.host.includes(':');
+  if (!plain && splitHostPort(url.host) === undefined) {
+    return `: address ${url.host}: too many colons in address`;
+  }
+  return undefined;
 }
 
 function trustedKeysProblem(options: Options): string | undefined {

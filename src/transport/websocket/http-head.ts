@@ -4,7 +4,7 @@
  * bytes of one head are bounded.
  */
 import { percentEscape } from '../../base/escapes.ts';
-import { parseGoUrl, UrlError } from '../../base/go-url.ts';
+import { tryGoUrl, UrlError } from '../../base/go-url.ts';
 import { type HttpRefusal, plainRefusal, refusals } from './http-refusal.ts';
 
 /** Bytes of a request line and its headers. Go allows a megabyte; cookies need a few kilobytes. */
@@ -108,18 +108,11 @@ function parseTarget(method: string, target: string) {
   const query = text.slice(beforeQuery.length + 1);
   // A request has no fragment, and a path may begin with two slashes.
   const bare = beforeQuery.replaceAll('#', '%23');
-  try {
-    if (scheme === '') {
-      parseGoUrl(`http://h${bare}`);
-      return { path: escapePath(beforeQuery), query, host: '' };
-    }
-    const { host } = parseGoUrl(bare);
-    const path = /^[^:]*:(?:\/\/[^/]*)?(.*)$/.exec(beforeQuery)?.[1] ?? '';
-    return { path: path.startsWith('/') ? escapePath(path) : '', query, host };
-  } catch (error) {
-    if (error instanceof UrlError) return undefined;
-    throw error;
-  }
+  const url = tryGoUrl(scheme === '' ? `http://h${bare}` : bare);
+  if (url instanceof UrlError) return undefined;
+  if (scheme === '') return { path: escapePath(beforeQuery), query, host: '' };
+  const path = /^[^:]*:(?:\/\/[^/]*)?(.*)$/.exec(beforeQuery)?.[1] ?? '';
+  return { path: path.startsWith('/') ? escapePath(path) : '', query, host: url.host };
 }
 
 /** What Go escapes when it writes a path again. */

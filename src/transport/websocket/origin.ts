@@ -1,6 +1,6 @@
 /** Which web pages may connect: `same_origin` and `allowed_origins`, as nats-server judges them. */
 import { goQuote } from '../../base/go-quote.ts';
-import { parseGoUrl, splitHostPort, UrlError } from '../../base/go-url.ts';
+import { splitHostPort, tryGoUrl, UrlError } from '../../base/go-url.ts';
 
 export interface OriginRules {
   readonly sameOrigin: boolean;
@@ -48,14 +48,10 @@ function parseOrigin(text: string): (Place & { scheme: string }) | string {
   if (text !== '*' && !text.startsWith('/') && !/^[A-Za-z][A-Za-z0-9+.-]*:/.test(text)) {
     return problem('invalid URI for request');
   }
-  try {
-    const { scheme, host } = parseGoUrl(text);
-    const place = placeOf(host, scheme === 'https');
-    return typeof place === 'string' ? place : { ...place, scheme };
-  } catch (error) {
-    if (error instanceof UrlError) return problem(error.message);
-    throw error;
-  }
+  const url = tryGoUrl(text);
+  if (url instanceof UrlError) return problem(url.message);
+  const place = placeOf(url.host, url.scheme === 'https');
+  return typeof place === 'string' ? place : { ...place, scheme: url.scheme };
 }
 
 /** Host in lower case, and port, by default that of the scheme. */

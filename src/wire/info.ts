@@ -3,6 +3,7 @@
  * struct; clients decide about TLS, authentication and features from it.
  */
 import { goJson } from '../base/go-json.ts';
+import { infoMembers } from './peer-info.ts';
 
 /** Fields in wire order; undefined (or an empty list) is left out. */
 export interface ServerInfo {
@@ -39,45 +40,11 @@ export interface ServerInfo {
   xkey?: string | undefined;
 }
 
-const order: readonly (keyof ServerInfo)[] = [
-  'server_id',
-  'server_name',
-  'version',
-  'proto',
-  'git_commit',
-  'go',
-  'host',
-  'port',
-  'headers',
-  'auth_required',
-  'tls_required',
-  'tls_verify',
-  'tls_available',
-  'max_payload',
-  'jetstream',
-  'ip',
-  'client_id',
-  'client_ip',
-  'nonce',
-  'cluster',
-  'cluster_dynamic',
-  'domain',
-  'connect_urls',
-  'ws_connect_urls',
-  'ldm',
-  'compression',
-  'connect_info',
-  'remote_account',
-  'acc_is_sys',
-  'api_lvl',
-  'xkey',
-];
-
 /** `INFO {json} \r\n`: nats-server joins the parts with blanks, hence the one before CRLF. */
 export function encodeInfo(info: ServerInfo): string {
   const ordered: Record<string, unknown> = {};
-  for (const key of order) {
-    const value = info[key];
+  for (const [key] of infoMembers) {
+    const value = info[key as keyof ServerInfo];
     if (value === undefined || (Array.isArray(value) && value.length === 0)) continue;
     ordered[key] = value;
   }

@@ -60,7 +60,7 @@ export interface PeerInfo extends ServerInfo {
 type Kind = 'text' | 'number' | 'flag' | 'texts' | 'rule' | 'object';
 
 /** In wire order. The members up to max_payload are always there. */
-const members: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
+export const infoMembers: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[] = [
   ['server_id', 'text', 'always'],
   ['server_name', 'text', 'always'],
   ['version', 'text', 'always'],
@@ -158,7 +158,7 @@ function isEmpty(value: unknown): boolean {
 /** `INFO {json}` CRLF; `blank` puts one before the end, as nats-server does in its first INFO. */
 export function encodePeerInfo(info: Partial<PeerInfo>, blank = true): string {
   const ordered: Record<string, unknown> = {};
-  for (const [key, kind, always] of members) {
+  for (const [key, kind, always] of infoMembers) {
     const value = info[key];
     // An empty list of these takes back the earlier ones.
     if (key === 'leafnode_urls' ? value !== undefined : !isEmpty(value)) ordered[key] = value;
@@ -185,7 +185,7 @@ export function decodePeerInfo(json: string): PeerInfo | undefined {
   const parsed = parseObject(json);
   if (parsed === undefined) return undefined;
   const info: Record<string, unknown> = {};
-  for (const [key, kind, always] of members) {
+  for (const [key, kind, always] of infoMembers) {
     const value = Object.hasOwn(parsed, key) ? parsed[key] : undefined;
     if (value === undefined || value === null) {
       if (always !== undefined) info[key] = zero[kind];

@@ -1,11 +1,11 @@
 import { isPublicNkey } from '../../auth/nkeys.ts';
-import { goQuote } from '../../base/go-quote.ts';
 import type { ConfNode } from '../../conf/node.ts';
 import { emptyUser } from '../default-options.ts';
 import { goValueText } from '../read/go-values.ts';
 import { ConfigError, type ParseContext } from '../read/parse-context.ts';
 import { asMap, asString, expectItems, readSeconds, warnHighTimeout } from '../read/readers.ts';
 import type { LeafNodeOptions, Options, UserOptions } from '../types.ts';
+import { leafUsersProblem, minVersionProblem } from '../validate/validate-leafnode.ts';
 import { leafRemoteRows, readLeafRemotes } from './leaf-remote-block.ts';
 import {
   advertiseRow,
@@ -127,35 +127,16 @@ function readLeafAuthorization(context: ParseContext, node: ConfNode, options: O
   if (problem !== undefined) throw new ConfigError(node, problem);
 }
 
-/** Why a single user and several do not go together, in nats-server's words. */
-function leafUsersProblem({ users, username, nkey }: LeafNodeOptions): string | undefined {
-  if (users.length === 0) return undefined;
-  if (username !== '') return 'can not have a single user/pass and a users array';
-  if (nkey !== '') return 'can not have a single nkey and a users array';
-  const seen = new Set<string>();
-  for (const user of users) {
-    if (seen.has(user.username)) {
-      return `duplicate user ${goQuote(user.username)} detected in leafnode authorization`;
-    }
-    seen.add(user.username);
-  }
-  return undefined;
-}
-
 /** Semantic versions, as semver.org writes them. */
 const SEMVER =
   /^(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(?:-(?:0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*)(?:\.(?:0|[1-9]\d*|\d*[a-zA-Z-][0-9a-zA-Z-]*))*)?(?:\+[0-9a-zA-Z-]+(?:\.[0-9a-zA-Z-]+)*)?$/;
 
 function readMinVersion(node: ConfNode): string {
   const text = asString(node);
-  const parts = SEMVER.exec(text);
-  if (parts === null) {
+  if (!SEMVER.test(text))
     throw new ConfigError(node, "invalid leafnode's minimum version: invalid semver");
-  }
-  const [major = 0, minor = 0] = parts.slice(1).map(Number);
-  if (major < 2 || (major === 2 && minor < 8)) {
-    throw new ConfigError(node, 'the minimum version should be at least 2.8.0');
-  }
+  const problem = minVersionProblem(text);
+  if (problem !== undefined) throw new ConfigError(node, problem);
   return text;
 }
 

@@ -6,7 +6,7 @@ import { redactUrl, tryGoUrl, UrlError } from '../read/go-url.ts';
 import { permissionSubjectsProblem } from '../read/permission-subjects.ts';
 import { invalidProxyUrl, remoteName } from '../rows/leaf-remote-name.ts';
 import { pinnedCertsProblem } from '../rows/pinned-certs.ts';
-import type { Options, RemoteLeafOptions } from '../types.ts';
+import type { LeafNodeOptions, Options, RemoteLeafOptions } from '../types.ts';
 import { normalizeCompression } from './validate-cluster.ts';
 
 /*
@@ -31,7 +31,7 @@ export function leafNodeProblem(options: Options): string | undefined {
   const wrongDeny = options.leafNode.remotes.map(denyListProblem).find(Boolean);
   if (wrongDeny !== undefined) return wrongDeny;
   return (
-    usersProblem(options) ??
+    leafUsersProblem(options.leafNode) ??
     remotesProblem(options) ??
     accountsProblem(options) ??
     compressionProblem(options) ??
@@ -40,15 +40,19 @@ export function leafNodeProblem(options: Options): string | undefined {
   );
 }
 
-function usersProblem({ leafNode }: Options): string | undefined {
-  if (leafNode.users.length === 0) return undefined;
-  if (leafNode.username !== '') return 'can not have a single user/pass and a users array';
-  if (leafNode.nkey !== '') return 'can not have a single nkey and a users array';
-  const names = leafNode.users.map((user) => user.username);
-  const twice = names.find((name, index) => names.indexOf(name) !== index);
-  return twice === undefined
-    ? undefined
-    : `duplicate user ${goQuote(twice)} detected in leafnode authorization`;
+/** Why a single user and several do not go together, in nats-server's words. */
+export function leafUsersProblem({ users, username, nkey }: LeafNodeOptions): string | undefined {
+  if (users.length === 0) return undefined;
+  if (username !== '') return 'can not have a single user/pass and a users array';
+  if (nkey !== '') return 'can not have a single nkey and a users array';
+  const seen = new Set<string>();
+  for (const user of users) {
+    if (seen.has(user.username)) {
+      return `duplicate user ${goQuote(user.username)} detected in leafnode authorization`;
+    }
+    seen.add(user.username);
+  }
+  return undefined;
 }
 
 function remotesProblem({ leafNode }: Options): string | undefined {

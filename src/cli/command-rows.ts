@@ -104,8 +104,7 @@ const details: Record<CommandName, Omit<CommandRow, 'name' | 'synopsis' | 'doc'>
     ],
   },
   store: {
-    details:
-      'Without --context, only list and delete can be used while a server is running on the directory.',
+    details: 'Only list and delete can be used while a server is running on the directory.',
     flags: [
       flag(
         '-sd, --store_dir <dir>',
@@ -135,10 +134,6 @@ const details: Record<CommandName, Omit<CommandRow, 'name' | 'synopsis' | 'doc'>
         doc: 'moves a stream or consumer from quarantine back into the store. A restored stream is detached.',
         flags: [
           flag('--replace', 'Move an existing stream or consumer with the same name to quarantine'),
-          flag(
-            '--context <context>',
-            'Instead of -sd: bring a stream into a running server or cluster, as "restore --entry" does',
-          ),
         ],
       },
       {
@@ -315,10 +310,6 @@ const details: Record<CommandName, Omit<CommandRow, 'name' | 'synopsis' | 'doc'>
         synopsis: '-c <file> [options] <id>',
         doc: 'copies a stream from the bucket into the store of a stopped server. The copy gets objects of its own, and the old ones are only read. Repeat the command to continue an interrupted restore.',
         flags: [
-          flag(
-            '--context <context>',
-            'Restore into the running server or its cluster, as "restore --bucket" does',
-          ),
           flag('--account <name>', 'Restore into this account instead of the original one'),
           ...copyFlags,
           bucketTimeout,

@@ -1,4 +1,4 @@
-import { basename, dirname, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { errorText } from '../base/error-text.ts';
 import { friendlyBytes } from '../base/friendly-bytes.ts';
 import { defaultOptions } from '../options/default-options.ts';
@@ -27,11 +27,10 @@ const lines: Logger = {
 };
 
 /** Runs the command; resolves to the exit code. */
-export async function storeCommand(line: CommandLine, program: string): Promise<number> {
+export async function storeCommand(line: CommandLine): Promise<number> {
   const { verb, flags } = line;
   const [count, what] = wanted[verb] ?? [0];
   expectWords(line, count, what);
-  if (flags.has('context')) return restoreIntoRunning(line, program);
   const [directory = '', configFile = ''] = [flags.get('store_dir'), flags.get('config')];
   if (directory === '' && configFile === '')
     throw new UsageError('specify the store directory with -sd <dir>');
@@ -43,18 +42,6 @@ export async function storeCommand(line: CommandLine, program: string): Promise<
     print(2, `tnatsd store ${verb}: ${errorText(error)}\n`);
     return 1;
   }
-}
-
-async function restoreIntoRunning(line: CommandLine, program: string): Promise<number> {
-  if (line.flags.has('replace'))
-    throw new UsageError(
-      '--replace needs a stopped server: with --context, delete the stream first',
-    );
-  const [entry = ''] = line.words;
-  const flags = new Map([...line.flags, ['entry', entry]]);
-  flags.delete('store_dir');
-  const { restoreCommand } = await import('./restore/restore-command.ts');
-  return restoreCommand({ verb: '', flags, words: [basename(entry)] }, program);
 }
 
 async function manage(store: StoreFolder, { verb, flags, words }: CommandLine): Promise<void> {

@@ -109,11 +109,11 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
     assert.deepEqual(await payloadsAt(rig, 'S', 1, 2, count + 1), ['new', ...ends]);
   });
 
-  test('"offload restore --context" takes the same way after a delete', async (t) => {
+  test('a history is restored up to a sequence after a delete', async (t) => {
     const { rig, id } = await offloaded(t, 3);
     await rig.client.api('STREAM.DELETE.S');
     await rig.run(
-      `offload restore -c server.conf --until 9 --context ${rig.nodes[1]!.url} ${id}`,
+      `restore S --bucket -c server.conf --id ${id} --until 9 --context ${rig.nodes[1]!.url}`,
       /with 9 messages, 0 consumers and 3 replicas\.\nexit 0$/,
     );
   });

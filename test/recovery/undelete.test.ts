@@ -222,7 +222,7 @@ describe('a deleted stream', { concurrency: 3 }, () => {
     await rig.untilHealthy();
     await rig.client.api('STREAM.DELETE.S');
     const context = `--context ${rig.nodes[1]!.url}`;
-    await rig.run(`store restore ${context} strays/copy/A/streams/S`, restored(3, 3));
+    await rig.run(`restore S ${context} --entry strays/copy/A/streams/S`, restored(3, 3));
     await rig.assertDelivers(2, 3);
   });
 });

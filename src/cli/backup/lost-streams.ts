@@ -5,7 +5,7 @@ import { placeText } from '../client/login.ts';
 import { backupsIn } from './backup-folders.ts';
 import { readManifest, type StreamPlace, streamFolder } from './manifest.ts';
 import { Receipts } from './restore-receipts.ts';
-import { readCreated, readDescription } from './saved-contents.ts';
+import { readDescription } from './saved-contents.ts';
 
 export const labelOf = (saved: StreamPlace): string => `${placeText(saved)} > ${saved.stream}`;
 
@@ -17,9 +17,9 @@ export async function streamsLostBetween(earlier: string, later: string): Promis
     const successor = now.get(labelOf(saved));
     if (successor === undefined) continue;
     const { config, state: was } = await readDescription(streamFolder(earlier, saved));
-    const { state: is } = await readDescription(streamFolder(later, successor));
+    const { state: is, created } = await readDescription(streamFolder(later, successor));
     if (config.storage === 'memory' || countOf(was.messages) === 0) continue;
-    if (hasGoneBack(was, is) || (await isAnother(was, is, later, successor)))
+    if (hasGoneBack(was, is) || (await isAnother(was, is, created, later, successor)))
       lost.push(labelOf(saved));
   }
   return lost;
@@ -40,10 +40,10 @@ function hasGoneBack(was: Json, is: Json): boolean {
 async function isAnother(
   was: Json,
   is: Json,
+  created: string,
   later: string,
   successor: StreamPlace,
 ): Promise<boolean> {
-  const created = await readCreated(streamFolder(later, successor));
   const oldestMs = msOf(countOf(is.messages) > 0 ? is.first_ts : is.last_ts);
   const isNew = msOf(created) > msOf(was.last_ts);
   if (!isNew || (oldestMs > 0 && oldestMs < msOf(created))) return false;

@@ -53,20 +53,18 @@ export async function archiveIn(folder: string): Promise<string> {
   return join(folder, name);
 }
 
-/** The `config` and `state` that are saved beside the archive. */
-export async function readDescription(folder: string): Promise<{ config: Json; state: Json }> {
-  const json = parseObject(await readFile(join(folder, descriptionName), 'utf8'));
-  return { config: objectOf(json?.config), state: objectOf(json?.state) };
-}
-
-/** When the saved stream was created, in RFC 3339. It is empty unless `tnatsd backup` has recorded that. */
-export async function readCreated(folder: string): Promise<string> {
-  return textOf(parseObject(await readFile(join(folder, descriptionName), 'utf8'))?.tnatsd_created);
+/** What is saved beside the archive. `created` is the stream's time in RFC 3339, and is empty unless `tnatsd backup` has recorded it. */
+export async function readDescription(
+  folder: string,
+): Promise<{ config: Json; state: Json; created: string }> {
+  const json = parseObject(await readFile(join(folder, descriptionName), 'utf8')) ?? {};
+  const { config, state, tnatsd_created } = json;
+  return { config: objectOf(config), state: objectOf(state), created: textOf(tnatsd_created) };
 }
 
 /** By this, streams that copied the saved one know it. It is empty if the backup does not say when that was created. */
 export async function readIdentity(folder: string): Promise<string> {
-  const createdNs = parseRfc3339(await readCreated(folder));
+  const createdNs = parseRfc3339((await readDescription(folder)).created);
   return createdNs === undefined ? '' : streamIdentity({ createdNs });
 }
 

@@ -3,25 +3,19 @@
 import { errorText } from '../../base/error-text.ts';
 import type { OffloadOptions, Options } from '../../options/types.ts';
 import { readOptions } from '../check-config.ts';
-import { type CommandLine, configFlag, expectWords, UsageError } from '../command-line.ts';
+import { type CommandLine, configFlag, expectWords } from '../command-line.ts';
 import { printable } from '../doctor-verdict.ts';
 import { print } from '../print.ts';
-import { restoreCommand } from '../restore/restore-command.ts';
 import { BucketCheck } from './bucket-check.ts';
 import { type CommandHost, withCommandHost } from './command-host.ts';
 import { discardHistory } from './discard-history.ts';
 import { listStreams } from './list-streams.ts';
-import { streamOfHistory } from './restore/find-history.ts';
 import { bucketTimeoutFlag, checkedId, restoreRequestOf } from './restore/restore-flags.ts';
 import { restoreFromBucket } from './restore/restore-from-bucket.ts';
 import { SourceBucket } from './source-bucket.ts';
 
-/** Resolves with whether it has succeeded, or with the command line with which `tnatsd restore` goes on. */
-type Job = (
-  host: CommandHost,
-  settings: OffloadOptions,
-  options: Options,
-) => Promise<boolean | CommandLine>;
+/** Resolves with whether it has succeeded. */
+type Job = (host: CommandHost, settings: OffloadOptions, options: Options) => Promise<boolean>;
 
 const exitCodes = { works: 0, failed: 1, misused: 2 };
 
@@ -43,10 +37,7 @@ export async function offloadCommand(line: CommandLine, program: string): Promis
   if (settings === undefined)
     return fail(`${path} has no offload block inside jetstream`, exitCodes.misused);
   return withCommandHost(settings, (host) => job(host, settings, options)).then(
-    (result) => {
-      if (typeof result === 'object') return restoreCommand(result, program);
-      return result ? exitCodes.works : exitCodes.failed;
-    },
+    (hasSucceeded) => (hasSucceeded ? exitCodes.works : exitCodes.failed),
     (error: unknown) =>
       fail(errorText(error).split('\n').map(printable).join('\n'), exitCodes.failed),
   );
@@ -87,15 +78,6 @@ function discardJob(line: CommandLine): Job {
 
 function restoreJob(line: CommandLine): Job {
   const request = restoreRequestOf(line, checkedId(line.words[0]));
-  if (line.flags.has('context')) {
-    if (request.account !== undefined)
-      throw new UsageError('the context decides the account, so leave --account out');
-    const flags = new Map([...line.flags, ['bucket', ''], ['id', request.id]]);
-    return async (host, settings) => {
-      const bucket = new SourceBucket(settings, host, request.timeoutMs);
-      return { verb: '', flags, words: [await streamOfHistory(bucket, request.id)] };
-    };
-  }
   return async (host, settings, options) => {
     await restoreFromBucket({ host, settings, options, request });
     return true;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
-import { ailmentOf, untilHealthy } from '../replication/repair/healing-steps.ts';
+import { healthErrorOf, untilHealthy } from '../replication/repair/healing-steps.ts';
 import { addStream } from '../replication/steps/meta-steps.ts';
 import { Operator } from './operator.ts';
 
@@ -30,7 +30,7 @@ test('a stream that the meta leader does not know is restored after its server h
   await cluster.sleep(60_000);
   const { stream, server } = await operator.reads('stream_unknown', /"Two clusters have met"/);
 
-  const conflicts = (node: SimJsNode): boolean => /conflicts with/.test(ailmentOf(node) ?? '');
+  const conflicts = (node: SimJsNode): boolean => /conflicts with/.test(healthErrorOf(node) ?? '');
   for (const node of cluster.nodes.filter(conflicts)) {
     await node.stop();
     for (const path of node.disk.filesBelow('/data/jetstream/SYS/_js_/_meta_'))

@@ -10,7 +10,7 @@ import {
   tagged,
 } from '../replication/meta/reconcile-world.ts';
 import {
-  ailmentOf,
+  healthErrorOf,
   logged,
   streamOn,
   untilHealthy,
@@ -36,7 +36,7 @@ for (const [fault, operation, path, lastsMs] of faults) {
     n3.disk.fail(operation, 'EIO', { path, times: always });
     streamOn(n3).replica?.fault.raise(fault);
     await cluster.sleep(lastsMs);
-    assert.match(ailmentOf(n3) ?? '', /the repair fails: .*EIO/);
+    assert.match(healthErrorOf(n3) ?? '', /the repair fails: .*EIO/);
     await client.store('S.x', 'meanwhile');
     n3.disk.clearFaults();
     await untilHealthy(cluster, n3);

@@ -56,9 +56,9 @@ describe('all disks of a cluster are full', { skip }, () => {
       for (const verb of ['PURGE', 'DELETE']) {
         const load = publishers(rig);
         await load.untilRefused();
-        const ailments = await Promise.all(rig.nodes.map((node) => node.healthError()));
-        const full = ailments.filter((one) => one?.includes('no space left'));
-        assert.ok(full.length >= 2, `messages are refused, but the servers say: ${ailments}`);
+        const healthErrors = await Promise.all(rig.nodes.map((node) => node.healthError()));
+        const full = healthErrors.filter((one) => one?.includes('no space left'));
+        assert.ok(full.length >= 2, `messages are refused, but the servers say: ${healthErrors}`);
         assert.ok(
           load.state.last * payload.length > disksMiB[1]! * 0.6 * 2 ** 20,
           `only ${load.state.last} fit`,

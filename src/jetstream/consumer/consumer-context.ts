@@ -54,14 +54,14 @@ export interface ConsumerContext {
   readonly isAssigned: boolean;
   readonly isPaused: boolean;
   /** Counting anew, starting, resetting: nothing is delivered meanwhile. */
-  readonly isHeld: boolean;
+  readonly isHalted: boolean;
   readonly closed: boolean;
   /** The wall clock, which may jump: for times that are shown or stored. */
   readonly nowMs: number;
   /** For how long something waits, or is quiet. */
   readonly steadyMs: number;
-  /** Holds deliveries back until the function returned is called. */
-  hold(): () => void;
+  /** Halts deliveries until the function returned is called. */
+  halt(): () => void;
   /** The state is other than what is on disk. */
   changed(): void;
   /** What follows from a change that is durable already did not work out: counts and retention may be behind. */

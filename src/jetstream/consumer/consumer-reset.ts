@@ -19,7 +19,7 @@ export async function resetConsumer(
   if (consumer.closed) throw new Error('consumer closed');
   const log = leaderLog();
   if (log === undefined) throw new LeadershipLost();
-  const release = consumer.hold();
+  const release = consumer.halt();
   try {
     const start = sequence || BigInt(Math.max(1, consumer.state.resetFloor + 1));
     const first = Math.min(Number(start), Number.MAX_SAFE_INTEGER);

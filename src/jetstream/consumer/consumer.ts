@@ -87,7 +87,7 @@ export class Consumer implements ConsumerContext {
   private readonly consumers: ConsumerParts['consumers'];
   private readonly localLog: LocalCommitLog;
   private ownLeader: ConsumerLeader | undefined = undefined;
-  private holds = 0;
+  private halts = 0;
 
   constructor(parts: ConsumerParts) {
     this.host = parts.stream.host;
@@ -207,17 +207,17 @@ export class Consumer implements ConsumerContext {
     this.consumers.onUnused(this);
   }
 
-  get isHeld(): boolean {
-    return this.holds > 0;
+  get isHalted(): boolean {
+    return this.halts > 0;
   }
 
-  hold(): () => void {
-    this.holds++;
-    let holding = true;
+  halt(): () => void {
+    this.halts++;
+    let isHalting = true;
     return () => {
-      if (!holding) return;
-      holding = false;
-      this.holds--;
+      if (!isHalting) return;
+      isHalting = false;
+      this.halts--;
       this.ownLeader?.signal();
     };
   }

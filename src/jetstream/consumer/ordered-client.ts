@@ -115,7 +115,7 @@ export class OrderedClient {
     const isServedAlone = leader?.isServing === true && replica === undefined;
     if (!isServedAlone || state.deliveredConsumer <= this.deliveredBefore) return;
     if (leader.pull !== null) this.awaitNewPull(leader.pull.waiting);
-    const release = consumer.hold();
+    const release = consumer.halt();
     host.scheduler.endOfTurn(() => void this.reveal().finally(release));
   }
 
@@ -140,7 +140,7 @@ export class OrderedClient {
     if (consumer.closed) return;
     this.lossAtMs = consumer.steadyMs;
     this.resetFlowControl();
-    const release = consumer.hold();
+    const release = consumer.halt();
     const isRewound = await this.rewind().catch((error) => consumer.complain(error));
     if (consumer.count.reported > 0 && !consumer.closed)
       restartPace(consumer.host).add(consumer, isRewound === true);

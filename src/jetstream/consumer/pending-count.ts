@@ -9,7 +9,7 @@ import type { ConsumerContext } from './consumer-context.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'firstValues' | 'isAssigned' | 'hold'
+  'stream' | 'config' | 'settings' | 'state' | 'skipList' | 'firstValues' | 'isAssigned' | 'halt'
 >;
 
 /** What goes while it is counted may be counted or not: then it is counted once more, so often. */
@@ -123,7 +123,7 @@ export class PendingCount {
 
   private async count(basis?: KnownCount, onFewer?: (count: number) => void): Promise<void> {
     const { running } = this;
-    const run = { release: this.consumer.hold(), until: 0, later: 0 };
+    const run = { release: this.consumer.halt(), until: 0, later: 0 };
     this.basis = basis;
     running.push(run);
     try {

@@ -10,7 +10,7 @@ import type { ConsumerLeader } from './leader/consumer-leader.ts';
 
 export type PacedConsumer = Pick<
   ConsumerContext,
-  'stream' | 'keeper' | 'closed' | 'steadyMs' | 'hold'
+  'stream' | 'keeper' | 'closed' | 'steadyMs' | 'halt'
 > & { readonly leader: ConsumerLeader | undefined };
 
 const windowSize = 64;
@@ -35,7 +35,7 @@ export class RestartPace {
   add(consumer: PacedConsumer, isCertain: boolean): void {
     if (this.waiting.has(consumer)) return;
     const ms = isCertain ? placeMs.certain : placeMs.possible;
-    this.waiting.set(consumer, { release: consumer.hold(), ms });
+    this.waiting.set(consumer, { release: consumer.halt(), ms });
     this.timer ??= this.timers.every(stepMs, () => this.step());
   }
 

@@ -223,7 +223,7 @@ export class StreamConsumers implements StreamPart {
       consumers: this,
     });
     if (store !== undefined) store.encode = () => consumer.viewState();
-    const release = consumer.hold();
+    const release = consumer.halt();
     this.add(consumer);
     try {
       await this.prepare(consumer, options);

@@ -31,7 +31,7 @@ export interface StreamKeeper {
    */
   keep(path: string, label: string, copy?: DeletedCopy): Promise<void>;
   /** This folder of `strays` is not removed while `work` runs. */
-  hold(folder: string, work: () => Promise<void>): Promise<void>;
+  reserve(folder: string, work: () => Promise<void>): Promise<void>;
   /** Removes the entries that are due, and goes on doing so until none is left. */
   watch(): void;
   stop(): Promise<void>;

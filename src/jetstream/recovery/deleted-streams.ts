@@ -33,7 +33,7 @@ export class DeletedStreams implements StreamKeeper {
   private readonly quarantine: Quarantine;
   private readonly removing: Chore;
   /** The folders that are being filled or restored, and must stay meanwhile. */
-  private readonly held: string[] = [];
+  private readonly reserved: string[] = [];
   /** The folder whose removal has begun. */
   private leaving: string | undefined;
 
@@ -78,7 +78,7 @@ export class DeletedStreams implements StreamKeeper {
     const { disk, clock, logger } = this.js.host;
     const folder = `deleted-${folderTime(clock.nowNs())}`;
     const to = `${this.directory}/${folder}/${path}`;
-    await this.hold(folder, async () => {
+    await this.reserve(folder, async () => {
       if (!(await this.move(path, to, label))) return;
       // A restore works without these two files. The second is for an operator who moves the folder back by hand.
       if (copy !== undefined) await deletedNote.replace(disk, to, copy).catch(() => {});
@@ -96,13 +96,13 @@ export class DeletedStreams implements StreamKeeper {
     });
   }
 
-  async hold(folder: string, work: () => Promise<void>): Promise<void> {
+  async reserve(folder: string, work: () => Promise<void>): Promise<void> {
     if (folder === this.leaving) throw new Error('that copy has just expired');
-    this.held.push(folder);
+    this.reserved.push(folder);
     try {
       await work();
     } finally {
-      this.held.splice(this.held.indexOf(folder), 1);
+      this.reserved.splice(this.reserved.indexOf(folder), 1);
       this.watch();
     }
   }
@@ -137,7 +137,7 @@ export class DeletedStreams implements StreamKeeper {
     if (names.includes(leavingFolder)) await removeTree(disk, `${this.directory}/${leavingFolder}`);
     for (const name of names) {
       const sinceMs = deletedAtMs(name);
-      if (sinceMs === undefined || this.held.includes(name)) continue;
+      if (sinceMs === undefined || this.reserved.includes(name)) continue;
       const dueMs = sinceMs + this.keptMs;
       const hasExpired = certainMs(clock) >= dueMs;
       const isOptional = this.configuredMs > 0;

@@ -52,9 +52,9 @@ export async function withOpenCopy(
   const folder = `deleted-${folderTime(host.clock.nowNs())}`;
   const scratch = `${orphansFolder}/${folder}/.reading-${account.ids.next()}`;
   const original = partsOf(account, name, entry);
-  await js.deletedStreams?.hold(folder, async () => {
+  await js.deletedStreams?.reserve(folder, async () => {
     try {
-      await js.deletedStreams?.hold(folderOf(entry), () =>
+      await js.deletedStreams?.reserve(folderOf(entry), () =>
         copyTree(disk, original.directory, `${root}/${scratch}/${duplicatePath}`),
       );
       await openDuplicate(account, original, `${root}/${scratch}`, work);

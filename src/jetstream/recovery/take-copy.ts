@@ -76,7 +76,7 @@ export function takeCopy(taking: Taking): Promise<void> {
       throw apiError('JSStreamNameExistRestoreFailed');
     restoring.add(name);
     try {
-      await js.deletedStreams?.hold(folderOf(entry), () => take(taking));
+      await js.deletedStreams?.reserve(folderOf(entry), () => take(taking));
     } finally {
       restoring.delete(name);
       cluster?.revisit(account.name, name);

@@ -19,7 +19,7 @@ import { streamsOf } from '../../sim/replication/replicas.ts';
 import { allSleep, groupsOf } from '../../sim/replication/sleep-simulation.ts';
 import { SimJsCluster, type SimJsClusterOptions } from '../harness/sim-js-cluster.ts';
 import { type SimJsNode, simStoreDir } from '../harness/sim-js-node.ts';
-import { ailmentOf, untilHealthy } from '../repair/healing-steps.ts';
+import { healthErrorOf, untilHealthy } from '../repair/healing-steps.ts';
 import { addConsumer } from '../steps/meta-steps.ts';
 
 async function scene(t: TestContext, count: number, pulls = {}, options: SimJsClusterOptions = {}) {
@@ -256,7 +256,7 @@ for (const need of ['a pull', 'a message', 'an info']) {
     else await client.api(`CONSUMER.INFO.S0.D${device}`);
     const waiting = groupsOf(cluster.nodes[0]!).filter(({ isCurrent }) => !isCurrent);
     assert.ok(waiting.length > 10, `${waiting.length} others wait`);
-    assert.match(ailmentOf(cluster.nodes[0]!)!, /unhealthy/);
+    assert.match(healthErrorOf(cluster.nodes[0]!)!, /unhealthy/);
     await untilHealthy(cluster, cluster.nodes[0]!);
   });
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../harness/sim-js-node.ts';
-import { ailmentOf, logged, untilHealthy, withStream } from '../repair/healing-steps.ts';
+import { healthErrorOf, logged, untilHealthy, withStream } from '../repair/healing-steps.ts';
 import { metaOf } from './reconcile-world.ts';
 
 async function raiseTerm(
@@ -66,7 +66,7 @@ test('a majority of the servers with streams keeps them against a pair with a hi
   for (const node of old) {
     assert.ok(metaOf(node).applied.stream('A', 'S'));
     assert.equal(
-      ailmentOf(node),
+      healthErrorOf(node),
       hasWon ? undefined : 'JetStream meta layer conflicts with the log of the meta leader',
     );
   }
@@ -76,7 +76,10 @@ test('servers with streams do not follow a leader that has none of their log, an
   const { old } = await withPair({ old: 0, pair: 8 }, { isAlone: true });
   for (const node of old.filter(({ isUp }) => isUp)) {
     assert.ok(metaOf(node).applied.stream('A', 'S'));
-    assert.equal(ailmentOf(node), 'JetStream meta layer conflicts with the log of the meta leader');
+    assert.equal(
+      healthErrorOf(node),
+      'JetStream meta layer conflicts with the log of the meta leader',
+    );
     assert.equal(logged(node, /\[ERR\] Raft group _meta_ cannot follow its leader/).length, 1);
   }
 });

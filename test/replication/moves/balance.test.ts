@@ -70,7 +70,7 @@ test('a small load on idle threads causes neither a finding nor a move', async (
   await endLoad();
 });
 
-const ailments: Record<string, (cluster: SimJsCluster, node: SimJsNode) => unknown> = {
+const healthErrors: Record<string, (cluster: SimJsCluster, node: SimJsNode) => unknown> = {
   'is down': (_, node) => node.kill(),
   'is behind': (_, node) => node.disk.fail('write', 'EIO', { times: Infinity }),
   'is in lame duck mode': async (cluster, node) => {
@@ -79,7 +79,7 @@ const ailments: Record<string, (cluster: SimJsCluster, node: SimJsNode) => unkno
   },
 };
 
-for (const [reason, cause] of Object.entries(ailments)) {
+for (const [reason, cause] of Object.entries(healthErrors)) {
   test(`the balancer pauses while a server ${reason}`, async () => {
     const { cluster, names } = await busyCluster(plainStreams(4), {
       jetstream: 'balance: auto',

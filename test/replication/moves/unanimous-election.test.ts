@@ -5,7 +5,7 @@ import { firstSeed as seed } from '../../../src/base/test-support/seeds.ts';
 import { RaftCore } from '../../../src/raft/raft-core.ts';
 import { streamReplicaOf } from '../harness/replica-of.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
-import { ailmentOf, patchesOf, streamOn } from '../repair/healing-steps.ts';
+import { healthErrorOf, patchesOf, streamOn } from '../repair/healing-steps.ts';
 import { assertWhole, filled, settled, tagged } from '../steps/peers-world.ts';
 
 const odd = ['n1', 'n3', 'n5', 'n7', 'n9'];
@@ -100,7 +100,7 @@ test('a memory stream that restarts during a move goes on without its target', a
   await source.stop();
   await source.start();
   await cluster.sleep(30_000);
-  assert.equal(ailmentOf(source), undefined);
+  assert.equal(healthErrorOf(source), undefined);
   assert.equal(await client.store('S'), 1);
 
   await cluster.client(cluster.node('n1'), 'SYS').api('SERVER.REMOVE', { peer: 'n3' });

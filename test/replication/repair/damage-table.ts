@@ -18,14 +18,14 @@ import {
   filesOfKind,
   unknownFilesOf,
 } from '../../sim/replication/damage.ts';
-import { ailmentOf as ailmentOfCluster } from '../../sim/replication/health.ts';
+import { healthErrorOf as healthErrorOfCluster } from '../../sim/replication/health.ts';
 import { Patches } from '../../sim/replication/patches.ts';
 import { copiesOf, differenceOf, messagesOf } from '../../sim/replication/replicas.ts';
 import type { JsClient, Json } from '../harness/js-client.ts';
 import type { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import { lead } from '../steps/stream-works.ts';
 import { plant, type Scene, scenes } from './damage-scenes.ts';
-import { ailmentOf, streamOn, withStream } from './healing-steps.ts';
+import { healthErrorOf, streamOn, withStream } from './healing-steps.ts';
 
 /**
  * `whole`: both other servers have everything, and run.
@@ -128,7 +128,7 @@ async function playScene(cell: Cell, scene: Scene, patches: Patches): Promise<vo
   await n1.stop();
   let older = copyStore(n1);
   await n1.start();
-  await cluster.until('all are current', () => ailmentOfCluster(cluster) === undefined);
+  await cluster.until('all are current', () => healthErrorOfCluster(cluster) === undefined);
   if (kind === 'journal' || kind === 'witness') older = copyStore(n1);
   await scene.prepare?.(stage(), 1);
   const again = await lead(cluster, 'S', n1);
@@ -166,14 +166,15 @@ async function playScene(cell: Cell, scene: Scene, patches: Patches): Promise<vo
   }
   const isServed = await promised.publish(cluster.client(n1));
   if (others === 'whole') assert.ok(isServed, 'two whole members serve');
-  if (!isServed) assert.match(ailmentOf(n1) ?? 'healthy', /is waiting for a leader among n2, n3/);
+  if (!isServed)
+    assert.match(healthErrorOf(n1) ?? 'healthy', /is waiting for a leader among n2, n3/);
 
   await cluster.startAll();
-  await cluster.until('the cluster heals', () => ailmentOfCluster(cluster) === undefined);
+  await cluster.until('the cluster heals', () => healthErrorOfCluster(cluster) === undefined);
   await scene.finish?.(stage());
   // Long enough for the replicas to compare themselves, and to act on it.
   await cluster.sleep(45_000);
-  assert.equal(ailmentOfCluster(cluster), undefined);
+  assert.equal(healthErrorOfCluster(cluster), undefined);
   assert.ok(await promised.publish(await lead(cluster, 'S', n1)));
   await cluster.sleep(1500);
   assert.ok(streamOn(n1).leads);

@@ -29,7 +29,7 @@ export const logged = ({ log }: SimJsNode, pattern: RegExp): string[] =>
   log.filter((line) => pattern.test(line));
 
 /** What /healthz holds against it. */
-export function ailmentOf({ jetstream }: SimJsNode): string | undefined {
+export function healthErrorOf({ jetstream }: SimJsNode): string | undefined {
   const { peers, meta, self } = clusterOf(jetstream)!;
   const own = [...meta.applied.all()].filter(({ group }) => group.peers.includes(self));
   return peers.status.metaError?.text ?? own.map((one) => peers.status.errorOf(one)).find(Boolean);
@@ -40,5 +40,5 @@ export async function untilHealthy(
   node: SimJsNode,
   limitMs?: number,
 ): Promise<void> {
-  await cluster.until(`${node.name} is healthy`, () => ailmentOf(node) === undefined, limitMs);
+  await cluster.until(`${node.name} is healthy`, () => healthErrorOf(node) === undefined, limitMs);
 }

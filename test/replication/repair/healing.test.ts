@@ -12,7 +12,7 @@ import { streamReplicaOf } from '../harness/replica-of.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import { rollRestarts } from '../steps/rolling-restart.ts';
 import { create, lead, sameEverywhere } from '../steps/stream-works.ts';
-import { ailmentOf, logged, patchesOf, untilHealthy, withStream } from './healing-steps.ts';
+import { healthErrorOf, logged, patchesOf, untilHealthy, withStream } from './healing-steps.ts';
 
 test('a catch-up reads the log in large pieces, and goes on though each read takes longer than the follower waits', async (t) => {
   const { cluster, client, n1, n3 } = await withStream();
@@ -110,7 +110,7 @@ test('a follower that gets nothing of the log says so once a minute, and is not 
     logged(n3, /Raft group S-.* is behind its leader .* has received nothing/).length,
     2,
   );
-  assert.equal(ailmentOf(n3), 'group node unhealthy');
+  assert.equal(healthErrorOf(n3), 'group node unhealthy');
   patches.undo();
   await untilHealthy(cluster, n3);
 });
@@ -142,7 +142,7 @@ test('ten rolling restarts that wait only for health keep no acknowledgement wai
     rounds: 10,
     publishers: 2,
     restMs: 20,
-    isHealthy: (node: (typeof cluster.nodes)[0]) => !ailmentOf(node),
+    isHealthy: (node: (typeof cluster.nodes)[0]) => !healthErrorOf(node),
   };
   const { acknowledged, longestWaitMs } = await rollRestarts(cluster, options);
   assert.ok(longestWaitMs < 2000, `${longestWaitMs} ms`);
@@ -179,7 +179,7 @@ test('a broken assertion stops its group on that server, and nothing else', asyn
       .length,
     1,
   );
-  assert.match(ailmentOf(n1)!, /assertion failed/);
+  assert.match(healthErrorOf(n1)!, /assertion failed/);
   await cluster.sleep(20_000);
   assert.equal(await client.store('OTHER.x'), 1);
   assert.equal(await client.store('S.x'), 1);

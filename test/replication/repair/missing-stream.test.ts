@@ -5,7 +5,7 @@ import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { StreamSteps } from '../../../src/jetstream/meta/reconcile/stream-steps.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import { addConsumer, addStream } from '../steps/meta-steps.ts';
-import { ailmentOf, logged, patchesOf, untilHealthy } from './healing-steps.ts';
+import { healthErrorOf, logged, patchesOf, untilHealthy } from './healing-steps.ts';
 import { lossesOf, lossFindings, removeFolder, repair, unmount } from './loss-steps.ts';
 
 const onN3 = { num_replicas: 1, placement: { tags: ['n3'] } };
@@ -38,7 +38,7 @@ test('a stream stays offline while its volume is not mounted, and goes on when t
   for (const end of ['kill', 'stop'] as const) {
     await owner.start();
     await assertOffline(cluster);
-    assert.match(ailmentOf(owner)!, /only replica are missing/);
+    assert.match(healthErrorOf(owner)!, /only replica are missing/);
     // Applications create their streams at every start.
     await assert.rejects(addStream(client, 'S', { ...onN3, subjects: ['S'] }), /are missing/);
     await owner[end]();

@@ -15,7 +15,7 @@ import type { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../harness/sim-js-node.ts';
 import { quarantined } from '../meta/reconcile-world.ts';
 import { lead } from '../steps/stream-works.ts';
-import { ailmentOf, logged, patchesOf, streamOn, withStream } from './healing-steps.ts';
+import { healthErrorOf, logged, patchesOf, streamOn, withStream } from './healing-steps.ts';
 
 const fill = (client: JsClient): Promise<unknown> =>
   Promise.all(Array.from({ length: 20 }, () => client.store('S.x', 'old')));
@@ -48,7 +48,7 @@ async function assertAllHave(cluster: SimJsCluster, count: number): Promise<void
   await cluster.sleep(120_000);
   assert.deepEqual(cluster.nodes.map(countOn), [count, count, count]);
   assert.equal(await cluster.time.drive(differenceOf(copiesOf(cluster, 'S'))), undefined);
-  assert.deepEqual(cluster.nodes.map(ailmentOf), [undefined, undefined, undefined]);
+  assert.deepEqual(cluster.nodes.map(healthErrorOf), [undefined, undefined, undefined]);
   assert.deepEqual(cluster.nodes.map(hasSources), [false, false, false]);
 }
 

@@ -17,7 +17,7 @@ import type { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import { type SimJsNode, simStoreDir } from '../harness/sim-js-node.ts';
 import { quarantined } from '../meta/reconcile-world.ts';
 import {
-  ailmentOf,
+  healthErrorOf,
   logged,
   patchesOf,
   streamOn,
@@ -132,7 +132,7 @@ test('a replica that differs is unhealthy and does not lead, also after a restar
   await n3.kill();
   await n3.start();
   await cluster.sleep(5000);
-  assert.equal(ailmentOf(n3), 'stream differs from its other replicas');
+  assert.equal(healthErrorOf(n3), 'stream differs from its other replicas');
   await client.api('STREAM.LEADER.STEPDOWN.S', { placement: { preferred: 'n3' } });
   await cluster.sleep(20_000);
   assert.equal(streamOn(n3).leads, false);
@@ -154,7 +154,7 @@ test('two replicas that differ both say so, and neither is overwritten', async (
   await cluster.sleep(120_000);
   for (const node of nodes) {
     assert.equal(logged(node, /no majority has the same/).length, 1);
-    assert.equal(ailmentOf(node), 'stream differs from its other replicas');
+    assert.equal(healthErrorOf(node), 'stream differs from its other replicas');
     assert.deepEqual(logged(node, / was repaired /), []);
   }
   assert.equal(await client.store('S.x'), 4);

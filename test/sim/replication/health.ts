@@ -26,7 +26,7 @@ export function leaderlessOf(cluster: SimJsCluster): string | undefined {
   return without && `${labelOf(without)} has no leader`;
 }
 
-function* ailmentsOfAsset(members: Members, assignment: Assignment): Generator<string> {
+function* healthErrorsOfAsset(members: Members, assignment: Assignment): Generator<string> {
   const { peers, desired } = assignment.group;
   const label = labelOf(assignment);
   if (desired !== undefined) yield `${label} still moves: ${JSON.stringify(assignment.group)}`;
@@ -43,9 +43,9 @@ function* ailmentsOfAsset(members: Members, assignment: Assignment): Generator<s
   }
 }
 
-function* ailments(members: Members): Generator<string, undefined> {
+function* healthErrors(members: Members): Generator<string, undefined> {
   const assignments = assignmentsOf(members);
-  for (const assignment of assignments) yield* ailmentsOfAsset(members, assignment);
+  for (const assignment of assignments) yield* healthErrorsOfAsset(members, assignment);
   for (const { name, js } of members) {
     for (const group of js.groups.all.values()) {
       const isAssigned =
@@ -61,8 +61,8 @@ function* ailments(members: Members): Generator<string, undefined> {
   }
 }
 
-export function ailmentOf(cluster: SimJsCluster): string | undefined {
-  return leaderlessOf(cluster) ?? ailments(membersOf(cluster)).next().value;
+export function healthErrorOf(cluster: SimJsCluster): string | undefined {
+  return leaderlessOf(cluster) ?? healthErrors(membersOf(cluster)).next().value;
 }
 
 /** Under load: what keeps this server from being healthy. */

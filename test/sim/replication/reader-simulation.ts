@@ -7,7 +7,7 @@ import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
 import { OrderedReader } from '../../replication/reads/ordered-reader.ts';
-import { ailmentOf } from '../../replication/repair/healing-steps.ts';
+import { healthErrorOf } from '../../replication/repair/healing-steps.ts';
 import { addStream } from '../../replication/steps/meta-steps.ts';
 import { electedMs, type Fault, faults as ofServers } from './sleep-simulation.ts';
 
@@ -137,7 +137,7 @@ class Scene {
     cluster.heal();
     await cluster.startAll();
     await this.pass(10_000, nodes);
-    await cluster.until('health', () => !nodes.some(ailmentOf));
+    await cluster.until('health', () => !nodes.some(healthErrorOf));
     await this.expectAll(nodes, recoveredMs, random.chance(0.5));
     await this.expectAll(nodes, recoveredMs, false);
     this.check(nodes);

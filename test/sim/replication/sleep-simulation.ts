@@ -7,7 +7,7 @@ import { SimRandom } from '../../../src/platform/sim/sim-random.ts';
 import type { JsClient } from '../../replication/harness/js-client.ts';
 import { SimJsCluster } from '../../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../../replication/harness/sim-js-node.ts';
-import { ailmentOf } from '../../replication/repair/healing-steps.ts';
+import { healthErrorOf } from '../../replication/repair/healing-steps.ts';
 import { addConsumer, addStream } from '../../replication/steps/meta-steps.ts';
 import { actAsThousands } from './eager-sleep.ts';
 import { Findings } from './findings.ts';
@@ -89,7 +89,7 @@ async function play(seed: number, story: string[]): Promise<void> {
     cluster.heal();
     await cluster.startAll();
     await cluster.sleep(5000);
-    await cluster.until('health and sleep', () => !nodes.some(ailmentOf) && allSleep(nodes));
+    await cluster.until('health and sleep', () => !nodes.some(healthErrorOf) && allSleep(nodes));
     await probe(cluster, cluster.client(victim), random.below(devices));
   }
 }

@@ -18,7 +18,7 @@ import { damagedNodes } from './damage.ts';
 import { DeliveryWatch } from './delivery-watch.ts';
 import { actAsThousands } from './eager-sleep.ts';
 import { type Checker, Findings } from './findings.ts';
-import { ailmentOf, describeGroups, leaderlessOf } from './health.ts';
+import { describeGroups, healthErrorOf, leaderlessOf } from './health.ts';
 import { offloadAilmentOf } from './offloading.ts';
 import { Patches } from './patches.ts';
 import { RaftWatch } from './raft-watch.ts';
@@ -150,7 +150,7 @@ export class Trial {
   private async begin(setup: TrialSetup): Promise<void> {
     await this.cluster.form();
     for (const name of setup.workloads) this.loads.push(await workloads[name](this.users));
-    await this.reach('heals', () => ailmentOf(this.cluster));
+    await this.reach('heals', () => healthErrorOf(this.cluster));
   }
 
   /** Servers mend by themselves what the other checkers look for. That they had to is a finding. */
@@ -231,7 +231,7 @@ export class Trial {
     await Promise.all(this.underWay.splice(0));
     if (!(await this.reach('heals', () => leaderlessOf(cluster), leadersMsMax))) return;
     if (!(await this.reach('assets', () => this.missingStream()))) return;
-    if (!(await this.reach('heals', () => ailmentOf(cluster)))) return;
+    if (!(await this.reach('heals', () => healthErrorOf(cluster)))) return;
     if (this.bucket !== undefined) await this.reach('offload', () => offloadAilmentOf(this));
     for (const one of users.consumers) await this.reach('consumers', () => users.drain(one));
     for (const { awaits } of this.loads)
@@ -241,7 +241,7 @@ export class Trial {
     }
     for (const load of this.loads) await load.check?.();
     for (const consumer of users.consumers) consumer.check();
-    await this.reach('heals', () => ailmentOf(cluster));
+    await this.reach('heals', () => healthErrorOf(cluster));
   }
 
   /** Long enough for the servers to compare all their replicas, and to believe a difference. */

@@ -16,7 +16,7 @@ type ConsumerView = Pick<
   | 'closed'
   | 'nowMs'
   | 'changed'
-  | 'hold'
+  | 'halt'
   | 'complain'
 >;
 type LeaderView = Pick<LeaderContext, 'isServing' | 'features' | 'signal' | 'signalIfCapacity'>;
@@ -148,7 +148,7 @@ export class AckWait implements ExpiryRules {
     if (consumer.state.pending.count === 0) return;
     const queueing = inTurns(turnsOfAccount(consumer.stream.account), this.queueAll());
     if (queueing === undefined) return;
-    void queueing.catch((error: unknown) => consumer.complain(error)).finally(consumer.hold());
+    void queueing.catch((error: unknown) => consumer.complain(error)).finally(consumer.halt());
   }
 
   private *queueAll(): Pieces<void> {

@@ -216,7 +216,7 @@ export class ConsumerLeader implements LeaderContext, Target, TurnTaker {
 
   takeTurn(messages: number): boolean {
     if (!this.isServing || this.consumer.stream.closed) return false;
-    const hasMore = !this.consumer.isHeld && this.deliverSome(messages);
+    const hasMore = !this.consumer.isHalted && this.deliverSome(messages);
     if (!hasMore) this.log.onIdle();
     return hasMore;
   }

@@ -10,7 +10,7 @@ import type { JetStreamHost } from '../../context/jetstream-host.ts';
 /** Messages that a consumer delivers before the next one has its turn. */
 export const messagesPerTurn = 64;
 /** How long consumers may block the event loop. */
-const holdMs = turnBudgetsMs.deliveries;
+const turnMs = turnBudgetsMs.deliveries;
 
 export interface TurnTaker {
   /** Whether it is in the queue. Only the queue changes this. */
@@ -51,7 +51,7 @@ export class DeliveryTurns {
     if (this.running || this.isResting || this.ready.length === 0) return;
     this.running = true;
     const { clock, scheduler } = this.host;
-    const until = clock.monotonicMs() + holdMs;
+    const until = clock.monotonicMs() + turnMs;
     try {
       this.runUntil(until);
     } finally {

@@ -22,7 +22,7 @@ type ConsumerView = Pick<
   | 'firstValues'
   | 'count'
   | 'events'
-  | 'hold'
+  | 'halt'
   | 'changed'
   | 'closed'
   | 'steadyMs'
@@ -209,7 +209,7 @@ export class MessageFinder {
   /** Holds the consumer until the message is loaded, and then searches again. */
   private warm(warming: Promise<void>): Found {
     const { consumer } = this;
-    const release = consumer.hold();
+    const release = consumer.halt();
     this.unread ??= 'loading';
     const onLoaded = (): void => {
       this.unread = 'loading';

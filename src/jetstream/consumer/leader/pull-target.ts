@@ -55,7 +55,7 @@ type ConsumerView = Pick<
   | 'count'
   | 'events'
   | 'closed'
-  | 'isHeld'
+  | 'isHalted'
   | 'steadyMs'
 >;
 type LeaderView = Pick<
@@ -330,8 +330,8 @@ export class PullTarget {
   // ---- expiry and heartbeats ----
 
   /** A turn is over; `atEnd`: not because too much awaits acknowledgement. */
-  onIdle(atEnd: boolean, held: boolean): void {
-    const isDue = held && this.waiting.size > 0 && this.consumer.steadyMs - this.sweptMs >= 1;
+  onIdle(atEnd: boolean, isHalted: boolean): void {
+    const isDue = isHalted && this.waiting.size > 0 && this.consumer.steadyMs - this.sweptMs >= 1;
     if (isDue || (atEnd && this.waiting.impatient > 0)) this.sweep(atEnd);
   }
 
@@ -396,9 +396,9 @@ export class PullTarget {
     ) {
       if (!isUnreadable && this.awaitsReplica(request)) return false;
       // So nats-server ends a request whose messages wait for a quorum.
-      const isHeld =
+      const awaitsQuorum =
         request.delivered > 0 && this.leader.log.outlet !== this.consumer.account.delivery;
-      if (isHeld || isUnreadable || request.replica === 'unknown')
+      if (awaitsQuorum || isUnreadable || request.replica === 'unknown')
         this.sendPendingStatus(request, 408, 'Request Timeout');
       else this.status(request.reply, 404, 'No Messages');
       this.lastActivityMs = Math.max(this.lastActivityMs, nowMs);
@@ -439,7 +439,7 @@ export class PullTarget {
 
   private readonly onTimer = (): void => {
     this.timer = null;
-    if (!this.consumer.closed) this.sweep(!this.consumer.isHeld);
+    if (!this.consumer.closed) this.sweep(!this.consumer.isHalted);
   };
 }
 

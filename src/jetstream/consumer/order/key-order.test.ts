@@ -31,15 +31,15 @@ async function opened({
   });
   const state = new DeliveryState('explicit');
   state.deliver(1, 1, world.time.nowMs());
-  const deliveries = { isHeld: false };
-  const hold = (): (() => void) => {
-    deliveries.isHeld = true;
-    return () => void (deliveries.isHeld = false);
+  const deliveries = { isHalted: false };
+  const halt = (): (() => void) => {
+    deliveries.isHalted = true;
+    return () => void (deliveries.isHalted = false);
   };
   const replica = hasMemberWithout && ({ hasMemberWithout } as GroupMembership);
   const log = { settled, onNumbered() {} } as unknown as CommitLog;
   const order = new KeyOrder(
-    { host, stream, label, config, settings, state, replica, hold, changed() {} },
+    { host, stream, label, config, settings, state, replica, halt, changed() {} },
     { log, signal() {} },
   );
   order.open();
@@ -54,7 +54,7 @@ test('a new leader delivers nothing until it has read the keys and its earlier c
     new Promise((resolve, reject) => commits.push({ resolve, reject }));
   const { world, order, deliveries } = await opened({ settled });
   const assertLoading = (): void =>
-    assert.deepEqual([deliveries.isHeld, order.sentSequences()], [true, undefined]);
+    assert.deepEqual([deliveries.isHalted, order.sentSequences()], [true, undefined]);
   assertLoading();
   await world.settle(readAgainMs);
   assertLoading();
@@ -63,7 +63,7 @@ test('a new leader delivers nothing until it has read the keys and its earlier c
   assertLoading();
   commits[1]!.resolve();
   await world.settle();
-  assert.deepEqual([deliveries.isHeld, order.sentSequences()], [false, Float64Array.of(1)]);
+  assert.deepEqual([deliveries.isHalted, order.sentSequences()], [false, Float64Array.of(1)]);
 });
 
 test('no message is held while a member of the group lacks the feature', async () => {

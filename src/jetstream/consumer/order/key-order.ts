@@ -28,7 +28,7 @@ import { heldMax, StallWarning } from './stall-warning.ts';
 
 type ConsumerView = Pick<
   ConsumerContext,
-  'host' | 'stream' | 'label' | 'config' | 'settings' | 'state' | 'replica' | 'hold' | 'changed'
+  'host' | 'stream' | 'label' | 'config' | 'settings' | 'state' | 'replica' | 'halt' | 'changed'
 >;
 type LeaderView = Pick<LeaderContext, 'log' | 'signal'>;
 
@@ -83,7 +83,7 @@ export class KeyOrder implements OrderGate, PendingReader {
   // ---- beginning and end ----
 
   open(): void {
-    if (this.consumer.state.deliveredConsumer > 0) void this.load().finally(this.consumer.hold());
+    if (this.consumer.state.deliveredConsumer > 0) void this.load().finally(this.consumer.halt());
     else this.isLoaded = true;
   }
 

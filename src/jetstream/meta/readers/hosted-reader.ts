@@ -69,7 +69,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   private isPrivate = false;
   private pulls: readonly Pull[];
   private phase: Phase = 'running';
-  private releaseHold: (() => void) | undefined;
+  private endHalt: (() => void) | undefined;
   private isMoved = false;
 
   private constructor(parts: HostParts, from: Position | undefined) {
@@ -128,8 +128,8 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   }
 
   /** It delivers nothing, because it is being given up or taken over. */
-  get isHeld(): boolean {
-    return this.releaseHold !== undefined;
+  get isHalted(): boolean {
+    return this.endHalt !== undefined;
   }
 
   /** After a crash, its client may be creating another reader, or has done so and left this one behind. */
@@ -194,7 +194,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
       return list.continueIn(consumer);
     }
     const { state, ordered } = consumer;
-    this.releaseHold = consumer.hold();
+    this.endHalt = consumer.halt();
     consumer.startAt({ sequence: from.nextSequence, skipList: null, resume: 0 });
     state.deliveredStream = state.floorStream = from.deliveredStream;
     state.deliveredConsumer = state.floorConsumer = from.deliveredConsumer;
@@ -242,8 +242,8 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     return inboxesOf(this.consumer.config, this.pulls).some((inbox) => subjects.has(inbox));
   }
 
-  hold(): void {
-    this.releaseHold ??= this.consumer.hold();
+  halt(): void {
+    this.endHalt ??= this.consumer.halt();
   }
 
   /** Call it after `hold`, when the last deliveries have arrived. */
@@ -268,8 +268,8 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   }
 
   private release(): void {
-    this.releaseHold?.();
-    this.releaseHold = undefined;
+    this.endHalt?.();
+    this.endHalt = undefined;
   }
 
   private endPull(reply: string, messages: number, bytes: number): void {

@@ -189,7 +189,7 @@ export class ReaderRequests {
   private runningHere(asked: Asked): HostedReader | undefined {
     const entry = this.entryOf(asked);
     const reader = entry && this.cluster.readers.hosted.get(entry);
-    return reader?.isHeld === false ? reader : undefined;
+    return reader?.isHalted === false ? reader : undefined;
   }
 
   private mayHost({ stream, creation }: Asked): boolean {
@@ -276,7 +276,7 @@ export class ReaderRequests {
       const entry = this.entryOf(asked);
       if (entry === undefined) return true;
       const reader = readers.hosted.get(entry);
-      if (reader !== undefined) return !reader.isHeld || entry.position.phase === 'held';
+      if (reader !== undefined) return !reader.isHalted || entry.position.phase === 'held';
       return (
         entry.position.phase !== 'closed' &&
         !readers.directory.channel.isGone(entry.host, entry.run)

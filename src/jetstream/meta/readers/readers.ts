@@ -108,7 +108,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     const own = [...scopes.values()].flatMap((entries) =>
       [...entries.values()].filter(({ host }) => host === this.cluster.self),
     );
-    for (const reader of this.hosted.values()) reader.hold();
+    for (const reader of this.hosted.values()) reader.halt();
     return this.saved.close(own.map((entry) => this.hosted.get(entry)?.savedEntry() ?? entry));
   }
 
@@ -283,7 +283,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
       for (const entry of entries.values()) {
         const reader = hosted.get(entry);
         if (isUnhosted(entry)) unhosted.push(entry);
-        else if (reader?.isHeld === false) own.push(reader);
+        else if (reader?.isHalted === false) own.push(reader);
       }
       this.endDisplaced(stream, own, isSlow);
       if (own.length > 0 && takeovers.mustGiveUp(stream)) void takeovers.giveUp(stream, own);

@@ -135,7 +135,7 @@ export class Takeovers {
     const mayWait = this.awaitsLists && !this.lags(assignment);
     const readers = mayWait ? all.filter((reader) => !reader.isListing) : all;
     if (readers.length === 0) return;
-    for (const reader of readers) reader.hold();
+    for (const reader of readers) reader.halt();
     // The successor's first deliveries must not overtake the last ones of this server.
     await this.roundTrip(assignment);
     for (const reader of readers) reader.giveUp();

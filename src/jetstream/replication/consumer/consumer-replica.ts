@@ -302,7 +302,7 @@ export class ConsumerReplica implements Replica, StateMachine {
       group.hurry();
       return group.changes.until(isIdle, withinMs);
     };
-    this.resumeDeliveries = consumer.hold();
+    this.resumeDeliveries = consumer.halt();
     succession.onLeaving();
     const isHeld = !consumer.closed && (await handover.hold());
     const stepMs = isHeld ? handoverMsMax : drainMsMax;
@@ -377,7 +377,7 @@ export class ConsumerReplica implements Replica, StateMachine {
   private async drain(onIdle?: () => void): Promise<void> {
     const { consumer, log } = this;
     if (log === undefined) return;
-    const release = consumer.hold();
+    const release = consumer.halt();
     log.onIdle();
     this.group.hurry();
     await this.group.changes.until(() => log.isIdle || this.log !== log, drainMsMax);
@@ -419,7 +419,7 @@ export class ConsumerReplica implements Replica, StateMachine {
     const isAlone = consumer.isLeader && this.isOnlyMember;
     const flushed = isAlone ? recordLog(consumer, undefined) : consumer.store?.flush();
     await Promise.all([group.queue.stop(), group.abstain('leaving'), flushed]);
-    if (consumer.isLeader) log?.held.release(Number.POSITIVE_INFINITY);
+    if (consumer.isLeader) log?.deferred.release(Number.POSITIVE_INFINITY);
     await group.end();
     consumer.replica = undefined;
     if (!consumer.isLeader && !consumer.closed) {

@@ -44,7 +44,7 @@ interface Waiter {
 export class RaftCommitLog implements CommitLog, Proposer {
   readonly state: DeliveryState;
   readonly outlet: Outlet;
-  readonly held: UncommittedDeliveries;
+  readonly deferred: UncommittedDeliveries;
   readonly pulls: PullReports;
   proposed = 0;
   private applied = 0;
@@ -72,11 +72,11 @@ export class RaftCommitLog implements CommitLog, Proposer {
     this.settings = settings;
     this.consumer = consumer;
     this.group = group;
-    this.held = new UncommittedDeliveries(consumer, this);
+    this.deferred = new UncommittedDeliveries(consumer, this);
     this.state = new ProposingState(consumer.committed, this);
     // Nothing waits for a quorum where nothing is delivered again, or the receiver looks for gaps itself.
-    const holds = this.state.policy !== 'none' && !consumer.settings.flowControl;
-    this.outlet = holds ? this.held : consumer.account.delivery;
+    const defers = this.state.policy !== 'none' && !consumer.settings.flowControl;
+    this.outlet = defers ? this.deferred : consumer.account.delivery;
     this.pulls = new PullReports(inherited, (op, type) => this.proposeUnawaited(op, type));
   }
 
@@ -85,7 +85,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
   }
 
   get isFull(): boolean {
-    return this.isOverrun || this.held.isFull;
+    return this.isOverrun || this.deferred.isFull;
   }
 
   awaitsTurn(): boolean {
@@ -177,7 +177,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
 
   /** All ops have left, in entries up to this index. */
   onSent(index: number): void {
-    if (this.held.hasMessages && !this.awaitsCommit())
+    if (this.deferred.hasMessages && !this.awaitsCommit())
       this.sent.push({ index, ops: this.proposed });
   }
 
@@ -189,7 +189,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     while (sent.length > 0 && sent[0]!.index <= receivedIndex) this.received = sent.shift()!.ops;
     if (this.received === received) return;
     const { isFull } = this;
-    this.held.release(this.applied, this.received);
+    this.deferred.release(this.applied, this.received);
     if (isFull) this.consumer.leader?.signal();
   }
 
@@ -197,7 +197,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
   onApplied(count: number): void {
     const { waiters, isFull } = this;
     this.applied += count;
-    this.held.release(this.applied);
+    this.deferred.release(this.applied);
     while (waiters.length > 0 && waiters[0]!.after <= this.applied) waiters.shift()!.resolve();
     if (isFull) this.consumer.leader?.signal();
   }
@@ -215,14 +215,14 @@ export class RaftCommitLog implements CommitLog, Proposer {
 
   onNumbered(): void {}
 
-  /** A delivery that is held back leaves behind all ops before its own. */
+  /** A delivery that is deferred leaves behind all ops before its own. */
   commitFinished(_sequences: readonly number[], done: (error?: Error) => void): void {
-    if (this.outlet === this.held) done();
+    if (this.outlet === this.deferred) done();
     else this.settled().then(() => done(), done);
   }
 
   sendStatus(to: string, header: Buffer): void {
-    this.held.sendStatus(to, header);
+    this.deferred.sendStatus(to, header);
   }
 
   ack(sequence: number, reply: string): void {
@@ -252,9 +252,9 @@ export class RaftCommitLog implements CommitLog, Proposer {
     // Members remove by acknowledgements, also where clients send none.
     if (state.policy === 'none') this.proposeAcked(state.deliveredConsumer, sequence);
     if (reply === '') return;
-    this.held.respond(reply);
+    this.deferred.respond(reply);
     this.group.hurry();
-    if (this.isIdle) account.host.deliverer.afterwards(() => this.held.release(this.applied));
+    if (this.isIdle) account.host.deliverer.afterwards(() => this.deferred.release(this.applied));
   }
 
   onRequest(request: WaitingRequest): void {
@@ -275,6 +275,6 @@ export class RaftCommitLog implements CommitLog, Proposer {
     this.latestTimer?.clear();
     for (const waiter of this.waiters.splice(0)) waiter.reject(new LeadershipLost());
     if (this.consumer.settings.push) return new Set();
-    return new Set([...this.held.receivers(), ...this.pulls.requests.keys()]);
+    return new Set([...this.deferred.receivers(), ...this.pulls.requests.keys()]);
   }
 }

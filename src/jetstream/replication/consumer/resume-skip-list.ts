@@ -12,7 +12,7 @@ import { sequenceFromTime } from '../../consumer/state/start-position.ts';
 export async function resumeSkipList(consumer: Consumer, through: number): Promise<void> {
   const { stream, state, createdNs } = consumer;
   if (through < state.nextSequence) return;
-  const release = consumer.hold();
+  const release = consumer.halt();
   try {
     const firstNew = await sequenceFromTime(stream.store, rfc3339(createdNs));
     if (consumer.state === state) await rebuildSkipList(consumer, Math.min(through, firstNew - 1));

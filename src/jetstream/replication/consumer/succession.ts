@@ -121,7 +121,7 @@ export class Succession {
       return;
     }
     // Requests have been charged for these messages, which their clients will not get.
-    if (log.held.hasMessages) return;
+    if (log.deferred.hasMessages) return;
     log.pulls.makeExact();
     log.onIdle();
     if (isHeld) proposeNotes(group, takeMemory(consumer, leader));

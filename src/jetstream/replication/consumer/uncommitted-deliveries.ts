@@ -33,7 +33,7 @@ interface Chunk {
   used: number;
 }
 
-interface Held {
+interface Deferred {
   /** Leaves when so many ops are received or applied. */
   readonly after: number;
   readonly to: string;
@@ -49,28 +49,28 @@ interface Held {
   readonly payloadStart: number;
   readonly end: number;
   readonly shown: Shown | undefined;
-  next: Held | undefined;
+  next: Deferred | undefined;
 }
 
 class Line {
-  first: Held | undefined;
-  private last: Held | undefined;
+  first: Deferred | undefined;
+  private last: Deferred | undefined;
 
-  add(held: Held): void {
-    if (this.last === undefined) this.first = held;
-    else this.last.next = held;
-    this.last = held;
+  add(deferred: Deferred): void {
+    if (this.last === undefined) this.first = deferred;
+    else this.last.next = deferred;
+    this.last = deferred;
   }
 
   /** Removes the first one if it waits for no more ops than these. */
-  take(ops: number): Held | undefined {
-    const held = this.first;
-    if (held === undefined || held.after > ops) return undefined;
-    this.first = held.next;
+  take(ops: number): Deferred | undefined {
+    const deferred = this.first;
+    if (deferred === undefined || deferred.after > ops) return undefined;
+    this.first = deferred.next;
     // One that has grown old in the heap would keep all its successors from the young collector.
-    held.next = undefined;
+    deferred.next = undefined;
     if (this.first === undefined) this.last = undefined;
-    return held;
+    return deferred;
   }
 }
 
@@ -191,7 +191,7 @@ export class UncommittedDeliveries implements Outlet {
   }
 
   /** Where both lines may go on, the one with the earlier op comes first. */
-  private takeNext(applied: number, received: number): Held | undefined {
+  private takeNext(applied: number, received: number): Deferred | undefined {
     const { deliveries, responses } = this;
     const responseAfter = responses.first?.after ?? Number.POSITIVE_INFINITY;
     if (responseAfter > applied) return deliveries.take(Math.max(applied, received));
@@ -201,12 +201,12 @@ export class UncommittedDeliveries implements Outlet {
   /** Sends what waited for so many ops to be applied, and the messages that waited for so many to be received. */
   release(applied: number, received = 0): void {
     for (;;) {
-      const held = this.takeNext(applied, received);
-      if (held === undefined) break;
-      if (held.chunk !== undefined) this.send(held, held.chunk, held.reply!);
+      const deferred = this.takeNext(applied, received);
+      if (deferred === undefined) break;
+      if (deferred.chunk !== undefined) this.send(deferred, deferred.chunk, deferred.reply!);
       else {
         this.statuses--;
-        this.account.publish(held.to, noPayload, held.shown?.header);
+        this.account.publish(deferred.to, noPayload, deferred.shown?.header);
       }
     }
     this.msg.buffer = noPayload;
@@ -215,31 +215,32 @@ export class UncommittedDeliveries implements Outlet {
     this.heard.to = '';
   }
 
-  private send(held: Held, chunk: Chunk, reply: NumberedReply): void {
+  private send(deferred: Deferred, chunk: Chunk, reply: NumberedReply): void {
     const { msg } = this;
     const { delivery } = this.account;
     this.messages--;
-    this.bytes -= held.end - held.start;
-    reply.size = held.subjectStart - held.start;
-    copyShort(reply.view, 0, chunk.view, held.start, reply.size);
+    this.bytes -= deferred.end - deferred.start;
+    reply.size = deferred.subjectStart - deferred.start;
+    copyShort(reply.view, 0, chunk.view, deferred.start, reply.size);
     msg.buffer = chunk.buffer;
-    msg.subjectStart = held.subjectStart;
-    msg.subjectEnd = held.subjectEnd;
-    msg.headerStart = held.headerStart;
-    msg.headerEnd = held.payloadStart;
-    msg.payloadStart = held.payloadStart;
-    msg.payloadEnd = held.end;
-    delivery.deliver(held.to, msg, reply, held.shown);
-    if (delivery.hasBackPressure) this.backPressureTo = held.to;
-    if (held.end < chunk.used) return;
+    msg.subjectStart = deferred.subjectStart;
+    msg.subjectEnd = deferred.subjectEnd;
+    msg.headerStart = deferred.headerStart;
+    msg.headerEnd = deferred.payloadStart;
+    msg.payloadStart = deferred.payloadStart;
+    msg.payloadEnd = deferred.end;
+    delivery.deliver(deferred.to, msg, reply, deferred.shown);
+    if (delivery.hasBackPressure) this.backPressureTo = deferred.to;
+    if (deferred.end < chunk.used) return;
     if (this.chunk === chunk) this.chunk = undefined;
     giveBackMemory(chunk.buffer);
   }
 
-  /** Those that a message or a status is held back from. */
+  /** Those for whom a message or a status waits. */
   receivers(): Set<string> {
     const all = new Set<string>();
-    for (let held = this.deliveries.first; held !== undefined; held = held.next) all.add(held.to);
+    for (let deferred = this.deliveries.first; deferred !== undefined; deferred = deferred.next)
+      all.add(deferred.to);
     return all;
   }
 }

@@ -5,6 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { zeroTimeText } from '../../base/rfc3339.ts';
 import { keptMessages, type LiveStream, limitOf, removesMessages } from './missing-messages.ts';
 import type { SavedConsumer, SavedContents } from './saved-contents.ts';
 
@@ -102,10 +103,13 @@ function* compareConsumer(
   }
 }
 
+/** A consumer whose pause was ended has Go's zero time. */
+const unlessEmpty = (value: unknown): unknown => (value && value !== zeroTimeText ? value : null);
+
 /** Servers of different versions leave out different empty values. */
 export function* compareConfigs(label: string, saved: Json, live: Json): Generator<Difference> {
   for (const key of new Set([...Object.keys(saved), ...essential])) {
-    const [was, is] = [saved[key] || null, live[key] || null];
+    const [was, is] = [unlessEmpty(saved[key]), unlessEmpty(live[key])];
     if (ignored.includes(key) || isDeepStrictEqual(was ?? {}, is ?? {})) continue;
     const hasAll = Array.isArray(was) && was.every((one) => listOf(is).includes(one));
     const isHarmless = hasAll && (key === 'subjects' || was.length === listOf(is).length);

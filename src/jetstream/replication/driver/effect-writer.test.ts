@@ -15,7 +15,7 @@ test('an entry that is cut off before it is stored is not confirmed', () => {
   const files = { log: { append: nothing, truncate: nothing }, saveMarks: nothing };
   const member = {
     core: { effects, lastIndex: 0 },
-    queue: { hold: nothing, truncate: nothing },
+    queue: { keepIfPossible: nothing, truncate: nothing },
     standing: { has: () => false, mayVote: true },
     send: ({ message }: { message: { index: number } }) => sent.push(message.index),
   };

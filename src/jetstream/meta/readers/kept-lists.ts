@@ -95,14 +95,15 @@ export class KeptLists {
     return (this.entryOf(list)?.position.valuesThrough ?? 0) > 0;
   }
 
-  private listOf({ scope, inbox }: ReaderDefinition): KeptList | undefined {
-    const [any] = this.scopes.get(scope) ?? [];
-    const list = any && this.inboxes.get(any.stream.account.account, inbox);
+  /** The reader's inbox is decoded only if its stream has a list. */
+  private listOf(reader: ReaderDefinition): KeptList | undefined {
+    const [any] = this.scopes.get(reader.scope) ?? [];
+    const list = any && this.inboxes.get(any.stream.account.account, reader.inbox);
     return list?.stream === any?.stream ? list : undefined;
   }
 
   onEntry({ definition, epoch, position }: ReaderEntry): void {
-    const list = this.scopes.has(definition.scope) ? this.listOf(definition) : undefined;
+    const list = this.listOf(definition);
     if (list === undefined) return;
     if (list.reader === undefined && position.valuesThrough === 0) {
       list.end();
@@ -149,7 +150,7 @@ export class KeptLists {
 
   /** The list that a reader continues: its own after a move, or that of the reader which it replaces. */
   find(definition: ReaderDefinition, former?: ReaderEntry): KeptList | undefined {
-    const list = this.scopes.has(definition.scope) ? this.listOf(definition) : undefined;
+    const list = this.listOf(definition);
     if (list?.reader === undefined) return undefined;
     const { config } = definition;
     const continues =

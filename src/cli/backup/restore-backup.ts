@@ -18,10 +18,10 @@ import { say, withProgress } from '../terminal.ts';
 import { chooseBackup, doubtsAbout } from './choose-backup.ts';
 import { mirrorAgain, warnOfNewOrigins } from './copies-of-new-origins.ts';
 import { holdsSavedMessage, type Relation } from './existing-stream.ts';
-import { holdingConversion, releaseConsumers } from './held-consumers.ts';
 import { damageOf, type OffloadedStream, readManifest } from './manifest.ts';
 import { bucketCommand, completeOffloaded } from './offloaded-streams.ts';
 import type { Logins } from './open-logins.ts';
+import { pausingConversion, resumeConsumers } from './paused-consumers.ts';
 import {
   obstacles,
   type Placed,
@@ -127,7 +127,7 @@ async function restoreStreams(
   const restored = present.filter(
     (step) => outcomes.get(step) === 'restored' || step.relation === 'same',
   );
-  await forEach(restored, 'may still have paused consumers', errors, releaseConsumers);
+  await forEach(restored, 'may still have paused consumers', errors, resumeConsumers);
   await checkResult(present, outcomes, errors);
   const others = steps.filter((step) => step.relation === 'other' && !outcomes.has(step));
   for (const step of others.length + appended.length > 0 ? restored : [])
@@ -240,7 +240,7 @@ async function restore(
     return restoreMqttStream(step, { replicas, mayRepeat: ifUsed === 'append', hasOtherSequences });
   const mayMirror = relation !== 'other' || ifUsed === 'append';
   if (mayMirror && (await mirrorAgain(step, appended, replicas))) return 'appended';
-  const source = archiveSource(folder, isLast ? conversion : await holdingConversion(step));
+  const source = archiveSource(folder, isLast ? conversion : await pausingConversion(step));
   if (relation !== 'other' && (await bringStream({ login, stream, replicas }, source)))
     return 'restored';
   if (ifUsed !== 'append') return undefined;

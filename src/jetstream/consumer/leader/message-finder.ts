@@ -206,7 +206,7 @@ export class MessageFinder {
     return undefined;
   }
 
-  /** Holds the consumer until the message is loaded, and then searches again. */
+  /** Halts the consumer until the message is loaded, and then searches again. */
   private warm(warming: Promise<void>): Found {
     const { consumer } = this;
     const release = consumer.halt();

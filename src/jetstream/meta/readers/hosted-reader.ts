@@ -246,7 +246,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     this.endHalt ??= this.consumer.halt();
   }
 
-  /** Call it after `hold`, when the last deliveries have arrived. */
+  /** Call it after `halt`, when the last deliveries have arrived. */
   giveUp(): void {
     this.phase = 'held';
     this.announcePosition();

@@ -9,11 +9,11 @@ import { type Conversion, readHead } from '../restore/converted-archive.ts';
 import type { Target } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
 
-const heldUntil = '2222-02-22T22:22:22Z';
+const pausedUntil = '2222-02-22T22:22:22Z';
 const requestsAtOnce = 32;
 
 /** Undefined: no consumer has to wait, or the archive has the older format, which cannot be changed. */
-export async function holdingConversion({ folder }: Target): Promise<Conversion | undefined> {
+export async function pausingConversion({ folder }: Target): Promise<Conversion | undefined> {
   const { state } = await readDescription(folder);
   if (countOf(state.messages) === 0) return undefined;
   const mustWait = (consumer: Json): boolean => hasWork(consumer, countOf(state.last_seq));
@@ -23,7 +23,7 @@ export async function holdingConversion({ folder }: Target): Promise<Conversion 
     keepsConsumer: () => true,
     consumer: (saved) =>
       mustWait(saved)
-        ? { ...saved, config: { ...objectOf(saved.config), pause_until: heldUntil } }
+        ? { ...saved, config: { ...objectOf(saved.config), pause_until: pausedUntil } }
         : undefined,
     message: (saved) => saved,
   };
@@ -34,7 +34,7 @@ function hasWork({ config, state }: Json, lastSequence: number): boolean {
   const { durable_name, direct, sourcing, ack_policy, pause_until } = objectOf(config);
   if (!durable_name || direct || sourcing || ack_policy === 'flow_control') return false;
   // The backup was taken during another restore.
-  if (pause_until === heldUntil) return true;
+  if (pause_until === pausedUntil) return true;
   if (Date.parse(textOf(pause_until)) > Date.now()) return false;
   const { delivered, pending } = objectOf(state);
   return (
@@ -43,12 +43,12 @@ function hasWork({ config, state }: Json, lastSequence: number): boolean {
   );
 }
 
-export async function releaseConsumers(target: Target): Promise<void> {
-  if ((await holdingConversion(target)) === undefined) return;
+export async function resumeConsumers(target: Target): Promise<void> {
+  if ((await pausingConversion(target)) === undefined) return;
   const { login, stream } = target;
   const infos = await login.whenAvailable(() => login.consumerInfos(stream));
-  const held = infos.filter(({ config }) => objectOf(config).pause_until === heldUntil);
-  await mapConcurrently(held, requestsAtOnce, ({ name }) =>
+  const paused = infos.filter(({ config }) => objectOf(config).pause_until === pausedUntil);
+  await mapConcurrently(paused, requestsAtOnce, ({ name }) =>
     login.insist(`CONSUMER.PAUSE.${stream}.${textOf(name)}`),
   );
 }

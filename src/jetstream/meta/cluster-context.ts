@@ -130,4 +130,6 @@ export interface PeerDirectory {
   /** Only the meta leader knows enough to plan. */
   readonly planner: Planner;
   clusterInfo(assignment: Assignment): ClusterInfo;
+  /** Whether the group's peers are changing, and this one is not known to have the stream's messages. Only the leader knows. */
+  isBeingFilled(asset: LocalAsset, peer: PeerId): boolean;
 }

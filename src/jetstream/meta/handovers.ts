@@ -109,7 +109,9 @@ export class Handovers implements ClusterPart {
     const { term } = group.core;
     const isOver = (): boolean => !group.leads || group.core.term !== term;
     const isFit = (peer: PeerId): boolean =>
-      !cluster.peers.table.isLeaving(peer) && isReadyToLead(group, peer, this.nowMs, asset?.stream);
+      !cluster.peers.table.isLeaving(peer) &&
+      !(asset !== undefined && cluster.peers.isBeingFilled(asset, peer)) &&
+      isReadyToLead(group, peer, this.nowMs, asset?.stream);
     return cluster.groups.inTurn(group, async () => {
       if (isOver()) return undefined;
       const account = asset === undefined ? this.systemAccount : accountOf(asset.assignment);

@@ -54,6 +54,26 @@ for (const [from, to] of [
   });
 }
 
+test('a step-down does not pick a new replica that has still to fetch the messages', async () => {
+  const cluster = await SimJsCluster.start();
+  const client = cluster.client();
+  await create(client, 'S', { num_replicas: 1 });
+  for (const _ of numbers(10)) await client.store('S.old', 'x'.repeat(200_000));
+  for (const node of cluster.nodes) node.disk.latencyMs = 30;
+  for (const stream of cluster.platform.network.streams)
+    stream.link = { ...stream.link, bytesPerMs: 500, latencyMs: 20 };
+  const acks: Promise<Json>[] = [];
+  const timer = cluster.platform.time.every(100, () => {
+    acks.push(client.ask('S.a', '', { timeoutMs: 20_000 }));
+  });
+  await update(client, { num_replicas: 3 });
+  await cluster.sleep(100);
+  assert.ok(await client.tryApi(stepDown, undefined, patiently));
+  await settled(cluster, 'S', 3);
+  timer.clear();
+  assert.equal((await cluster.time.drive(Promise.all(acks))).filter((ack) => !ack?.seq).length, 0);
+});
+
 test('a step-down is refused while no other replica can lead, and the leader stays', async () => {
   const cluster = await SimJsCluster.start();
   await create(cluster.client(), 'S');

@@ -1,9 +1,11 @@
 /** Which servers there are, and which of them run what: placement, its changes, and what is told of it. */
 
+import type { PeerId } from '../../../raft/words.ts';
 import type { ApiHandler } from '../../api/api-handler.ts';
 import { BalanceMember } from '../balance/balance-member.ts';
 import { Balancer } from '../balance/balancer.ts';
 import type { ClusterContext, PeerDirectory } from '../cluster-context.ts';
+import type { LocalAsset } from '../cluster-part.ts';
 import type { Assignment } from '../group/assignment.ts';
 import { PeerTable } from '../place/peer-table.ts';
 import { ClusterAdvisories } from '../status/cluster-advisories.ts';
@@ -72,6 +74,10 @@ export class ClusterPeers implements PeerDirectory {
       },
       stop: () => table.close(),
     });
+  }
+
+  isBeingFilled(asset: LocalAsset, peer: PeerId): boolean {
+    return this.migrations.isBeingFilled(asset, peer);
   }
 
   clusterInfo(assignment: Assignment): ClusterInfo {

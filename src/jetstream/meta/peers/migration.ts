@@ -41,6 +41,8 @@ export class Migration {
   private readonly table: PeerTable;
   private readonly asset: LocalAsset;
   private readonly copies: StreamCopies;
+  /** The members that had all of the stream's messages when it last looked. */
+  private complete: Peers = [];
   private timer: Timer | undefined;
   private pauseMs: number = pauseMs.max;
   private hasSnapshot: boolean;
@@ -59,6 +61,10 @@ export class Migration {
 
   reconcileSoon(): void {
     if (this.pauseMs > pauseMs.min) this.lookAfter(pauseMs.min);
+  }
+
+  isBeingFilled(peer: PeerId): boolean {
+    return isChanging(this.asset.assignment, this.raft) && !this.complete.includes(peer);
   }
 
   stop(): void {
@@ -85,7 +91,9 @@ export class Migration {
       return;
     // The successor has to stay a member.
     if (!isChanging(assignment, raft) || raft.isHandingOver) return;
-    const step = nextStep(this.standing(assignment, stream));
+    const standing = this.standing(assignment, stream);
+    const step = nextStep(standing);
+    this.complete = standing.complete;
     this.status = { description: step.description, type: step.type };
     this.take(step, assignment);
   }

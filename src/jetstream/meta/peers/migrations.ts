@@ -1,4 +1,5 @@
 /** Keeps a `Migration` for each group that this server leads and whose peers change. */
+import type { PeerId } from '../../../raft/words.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import type { PeerTable } from '../place/peer-table.ts';
@@ -22,6 +23,10 @@ export class Migrations implements ClusterPart {
 
   statusOf(asset: LocalAsset | undefined): ChangeStatus | undefined {
     return asset && this.running.get(asset)?.status;
+  }
+
+  isBeingFilled(asset: LocalAsset, peer: PeerId): boolean {
+    return this.running.get(asset)?.isBeingFilled(peer) === true;
   }
 
   onAssetChange(asset: LocalAsset): void {

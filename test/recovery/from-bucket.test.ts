@@ -5,6 +5,7 @@ import { describe, type TestContext, test } from 'node:test';
 import { MockS3 } from '../offload/mock-s3.ts';
 import { blockOf } from '../offload/offload-processes.ts';
 import { sumOfMetric } from '../offload/offload-server.ts';
+import { patienceMs } from '../patience.ts';
 import { payloadOf, Rig } from './recovery-rig.ts';
 
 const metadata = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1MB' };
@@ -72,7 +73,8 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
 
     test(`keeps its objects for keep_deleted, and for good after an undelete: ${servers}`, async (t) => {
       const { rig } = await offloaded(t, servers, 'keep_deleted: 12s', '1s');
-      await rig.client.api('STREAM.DELETE.S');
+      // Each replica first applies its log of 20 MB to the copy that it keeps.
+      await rig.client.api('STREAM.DELETE.S', '', { timeoutMs: patienceMs });
       await rig.cluster.sleep(3000);
       await rig.run('restore S', restored);
       await rig.cluster.sleep(12_000);

@@ -17,6 +17,9 @@ export interface RigOptions extends JsClusterOptions {
 
 export const payloadOf = (n: number, bytes = 0): string => `message ${n}.`.padEnd(bytes, 'x');
 
+/** A command prints one every 15 seconds, so their number depends on the machine. */
+const progressLines = /^[A-Z]\w+ing .* \(\d+ seconds?\)\n/gm;
+
 export class Rig {
   readonly cluster: ProcessJsCluster;
   readonly folder: string;
@@ -68,7 +71,7 @@ export class Rig {
   }
 
   async run(words: string, expected: RegExp, env?: object): Promise<string> {
-    const output = await this.spawn(words, env).output;
+    const output = (await this.spawn(words, env).output).replace(progressLines, '');
     assert.match(output, expected, `${words}\n${output}\n${this.cluster.lastLines}`);
     return output;
   }

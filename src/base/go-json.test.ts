@@ -39,6 +39,20 @@ test('indents as JSON.stringify does', () => {
   assert.equal(goJson(value, 2), JSON.stringify(value, null, 2));
 });
 
+test('an ordinary value is printed as the same one with 64-bit integers, at any depth', () => {
+  const widened = (value) =>
+    JSON.parse(JSON.stringify(value), (_key, one) =>
+      Number.isSafeInteger(one) ? BigInt(one) : one,
+    );
+  const texts = fc.string({ unit: fc.constantFrom(...'a<&\n"\\ud8\u2028é', '\udc80') });
+  const values = fc.array(fc.tuple(fc.integer(), fc.dictionary(texts, fc.oneof(texts, fc.nat()))));
+  fc.assert(
+    fc.property(values, fc.constantFrom(0, 2), (value, indent) => {
+      assert.equal(goJson([1n, { value }], indent), goJson(widened([1, { value }]), indent));
+    }),
+  );
+});
+
 test('bytes that are no UTF-8 print as one U+FFFD each', () => {
   assert.equal(goJson(utf8FromLatin1('a\xff\xc3\xa9\xe2\x82')), '"a\ufffdé\ufffd\ufffd"');
   assert.equal(goJson(utf8FromLatin1('\xef\xbf\xbd')), '"\ufffd"');

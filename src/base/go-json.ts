@@ -48,6 +48,7 @@ export function encodeJson(value: unknown, newline: string, step: string): strin
       return String(value);
     case 'object':
       if (value === null) return 'null';
+      if (isOrdinary(value)) return encodeOrdinary(value, newline, step);
       if (Array.isArray(value)) return encodeArray(value, newline, step);
       if (value instanceof JsonText) return value.text;
       if (value instanceof JsonList) return encodeArray(value.items(), newline, step);
@@ -56,6 +57,22 @@ export function encodeJson(value: unknown, newline: string, step: string): strin
     default:
       return undefined;
   }
+}
+
+/** Whether JSON.stringify prints all of it as Go does, apart from the escapes. It is several times as fast, most of all in a new process. */
+function isOrdinary(value: unknown): boolean {
+  if (typeof value !== 'object')
+    return typeof value !== 'bigint' && typeof value !== 'function' && value !== maxInt64;
+  if (value === null) return true;
+  if (Array.isArray(value)) return value.every(isOrdinary);
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  for (const key in value) if (!isOrdinary((value as Record<string, unknown>)[key])) return false;
+  return true;
+}
+
+function encodeOrdinary(value: object, newline: string, step: string): string {
+  const json = withGoEscapes(JSON.stringify(value, undefined, step || undefined));
+  return newline.length > 1 ? json.replaceAll('\n', newline) : json;
 }
 
 function encodeArray(values: unknown[], newline: string, step: string): string {
@@ -101,8 +118,10 @@ function withMember(text: string, key: string, value: string | undefined, inner:
 }
 
 export function encodeString(text: string): string {
-  if (!notPlain.test(text)) return `"${text}"`;
-  const json = JSON.stringify(text);
+  return notPlain.test(text) ? withGoEscapes(JSON.stringify(text)) : `"${text}"`;
+}
+
+function withGoEscapes(json: string): string {
   return needsEscape.test(json) ? json.replace(escapes, escapeMatch) : json;
 }
 

@@ -1,13 +1,15 @@
 /** The shortest declaration that creates a stream or consumer with a given configuration of the API. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { formatDuration, hour } from '../base/duration.ts';
 import { isObject, type Json, listOf, objectOf, textOf } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
+import { zeroTimeText } from '../base/rfc3339.ts';
 import { revisionOf } from '../jetstream/declared/revision.ts';
 import { consumerFields } from '../options/rows/consumer-fields.ts';
 import { bucketFields, objectStoreFields } from '../options/rows/declared-rows.ts';
 import { asChildren, type OptionRow, rowOf } from '../options/rows/option-row.ts';
-import { isServersKey, zeroTime } from '../options/rows/pasted-info.ts';
+import { isServersKey } from '../options/rows/pasted-info.ts';
 import { streamFields } from '../options/rows/stream-fields.ts';
 
 type Rows = readonly OptionRow<never>[];
@@ -39,7 +41,7 @@ const consumerDefaults: Json = {
   replay_policy: 'instant',
   max_waiting: 512,
   priority_policy: 'none',
-  pause_until: zeroTime,
+  pause_until: zeroTimeText,
 };
 const duplicatesDefaultNs = 120e9;
 

@@ -3,10 +3,12 @@
  * the responder's server knows how long the service itself took, and reports it on `$SYS.LATENCY.M2.<hash>`. Reply
  * subjects of measured requests contain the hash: `_R_.<account>.<request>.<hash>.T`.
  */
+
 import { countOf, isObject, isText, objectOf, parseObject } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
 import { timeText } from '../base/go-time.ts';
 import { RecentMap } from '../base/recent-map.ts';
+import { zeroTimeText } from '../base/rfc3339.ts';
 import type { ClientInfo } from '../connection/client-info.ts';
 import { checkedClientInfo, clientInfoOf } from '../connection/client-info.ts';
 import type { Connection } from '../connection/connection.ts';
@@ -54,7 +56,7 @@ export function halfOf(
   const m2 = {
     type: '',
     id: '',
-    timestamp: noTime,
+    timestamp: zeroTimeText,
     status: 200,
     responder: info,
     start: timeText(sinceMs),
@@ -66,8 +68,6 @@ export function halfOf(
   const hash = reply.split('.').at(-2);
   return { subject: `$SYS.LATENCY.M2.${hash}`, payload: Buffer.from(payload, 'utf8') };
 }
-
-const noTime = '0001-01-01T00:00:00Z';
 
 /** Undefined for what makes no sense. */
 export function decodeHalf(payload: Buffer): ServiceHalf | undefined {

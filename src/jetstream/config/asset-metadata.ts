@@ -2,7 +2,9 @@
  * What a server writes into the metadata of streams and consumers: the API level that the configuration needs
  * is stored (`_nats.req.level`); its own version and level, and the features that it has switched on, are only told.
  */
+
 import type { Feature } from '../../base/features.ts';
+import { zeroTimeText } from '../../base/rfc3339.ts';
 import { apiLevel, natsVersion } from '../../base/version.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { featuresOf, isOffloaded } from './feature-keys.ts';
@@ -61,12 +63,10 @@ export function withOffloadId(config: StreamConfig, id: string | undefined): Str
   return { ...config, metadata };
 }
 
-const zeroTime = '0001-01-01T00:00:00Z';
-
 export function requiredConsumerLevel(config: ConsumerConfig): number {
   if (config.ack_policy === 'flow_control') return 4;
   const { pause_until, priority_policy, priority_timeout, priority_groups } = config;
-  const paused = pause_until !== undefined && pause_until !== zeroTime;
+  const paused = pause_until !== undefined && pause_until !== zeroTimeText;
   const grouped =
     (priority_policy ?? 'none') !== 'none' ||
     (priority_timeout ?? 0n) !== 0n ||

@@ -4,7 +4,7 @@
  */
 
 import { omitEmpty } from '../../base/omit-empty.ts';
-import { rfc3339 } from '../../base/rfc3339.ts';
+import { rfc3339, zeroTimeText } from '../../base/rfc3339.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { ConsumerContext } from './consumer-context.ts';
 
@@ -42,7 +42,7 @@ export class ConsumerEvents {
     this.notify('PAUSE', 'consumer_pause', () => ({
       ...this.names(),
       paused,
-      pause_until: until ?? '0001-01-01T00:00:00Z',
+      pause_until: until ?? zeroTimeText,
     }));
   }
 

@@ -1,7 +1,7 @@
 /** What CONSUMER.INFO tells, with nats-server's keys in nats-server's order. */
 
 import { omitEmpty } from '../../base/omit-empty.ts';
-import { rfc3339 } from '../../base/rfc3339.ts';
+import { rfc3339, zeroTimeText } from '../../base/rfc3339.ts';
 import { MemoryConsumerStore } from '../../store/consumer/memory-consumer-store.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import type { ConsumerContext } from './consumer-context.ts';
@@ -126,7 +126,7 @@ function groupsOf(
     {
       group,
       pinned_client_id: omitEmpty(pin?.id ?? ''),
-      pinned_ts: pinned ? rfc3339(pin.sinceNs) : '0001-01-01T00:00:00Z',
+      pinned_ts: pinned ? rfc3339(pin.sinceNs) : zeroTimeText,
     },
   ];
 }

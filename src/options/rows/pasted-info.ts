@@ -1,4 +1,5 @@
 /** Makes a declaration of what `nats stream info --json` or `nats consumer info --json` prints, or of its `config`. */
+import { zeroTimeText } from '../../base/rfc3339.ts';
 import { type ConfMap, type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
 import { placeOf } from '../../conf/replacement.ts';
 import { plainNumberOf } from '../read/free-readers.ts';
@@ -17,8 +18,6 @@ const reportKeys = new Set([
   ...['num_ack_pending', 'num_redelivered', 'num_waiting', 'num_pending'],
   ...['paused', 'pause_remaining'],
 ]);
-
-export const zeroTime = '0001-01-01T00:00:00Z';
 
 /** Metadata that servers write. */
 export const isServersKey = (key: string): boolean => /^_(nats|tnatsd)\./.test(key);
@@ -67,7 +66,7 @@ function dropStates(context: ParseContext, entries: Entries): void {
     );
   }
   if (typeof sealed?.value === 'boolean') entries.delete('sealed');
-  if (entries.get('pause_until')?.value === zeroTime) entries.delete('pause_until');
+  if (entries.get('pause_until')?.value === zeroTimeText) entries.delete('pause_until');
 }
 
 /** Here a number for a duration is certain to be nanoseconds. */

@@ -1,11 +1,13 @@
 /** Whether an OCSP answer counts at a time, for peers and for our own staple. */
+
 import { timeText } from '../../base/go-time.ts';
+import { zeroTimeText } from '../../base/rfc3339.ts';
 import { formatDuration } from '../../options/duration.ts';
 import type { OcspResponse } from './response.ts';
 
 /** As Go prints it; no time at all is Go's zero time. */
 export function optionalTimeText(ms: number | undefined): string {
-  return ms === undefined ? '0001-01-01T00:00:00Z' : timeText(ms);
+  return ms === undefined ? zeroTimeText : timeText(ms);
 }
 
 export interface CurrencyRules {

@@ -3,6 +3,7 @@
 import { formatDuration } from '../../../base/duration.ts';
 import { fileErrorText } from '../../../base/error-text.ts';
 import { omitEmpty } from '../../../base/omit-empty.ts';
+import { zeroTimeText } from '../../../base/rfc3339.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import { type Assignment, accountOf, isReplicated } from '../group/assignment.ts';
@@ -16,8 +17,6 @@ type ClusterView = Pick<
   'js' | 'name' | 'self' | 'system' | 'groups' | 'meta' | 'assets' | 'unknownStreams'
 >;
 
-/** Go's zero time. */
-const never = '0001-01-01T00:00:00Z';
 /** What was assigned a moment ago need not run yet. */
 const startingMs = 5000;
 
@@ -60,7 +59,7 @@ export class ClusterStatus {
       snapshot: {
         pending_entries: core.lastIndex - core.baseIndex,
         pending_size: core.logBytes,
-        last_time: never,
+        last_time: zeroTimeText,
       },
     };
   }
@@ -179,9 +178,9 @@ export class ClusterStatus {
         messages: core.lastIndex - core.baseIndex,
         bytes: core.logBytes,
         first_seq: core.lastIndex === 0 ? 0 : core.baseIndex + 1,
-        first_ts: never,
+        first_ts: zeroTimeText,
         last_seq: core.lastIndex,
-        last_ts: never,
+        last_ts: zeroTimeText,
         consumer_count: 0,
       },
       peers: this.raftzPeers(raft),

@@ -88,6 +88,8 @@ export interface Holds {
   countLate(order: HoldOrder, slow: TripOutcome['slow'], isStored: () => boolean): void;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
+  /** A hold for this stream lasts no longer than a request may wait. */
+  onStreamDeleted(key: string): void;
   /** Resolves when no message waits here, or after the time limit of a hold. */
   whenEmpty(): Promise<void>;
   /** Resolves when no message that this server has published itself waits here for another stream than that of `key`. */

@@ -187,6 +187,10 @@ export class HoldExchange implements Holds {
     });
   }
 
+  onStreamDeleted(key: string): void {
+    this.table.holds.get(key)?.onStreamDeleted();
+  }
+
   /** Other clusters learn of this server's subscriptions through the servers of its own. */
   private async announce(keys: readonly string[], isWide: boolean): Promise<void> {
     const served = (): string[] => keys.filter((key) => this.host.servesAsset(key));

@@ -42,6 +42,7 @@ export class Hold {
   dropped = 0;
   /** Its time is up. It now keeps only published messages without a reply subject. */
   isInOvertime = false;
+  private mayHaveOvertime = false;
   private firstMessageMs: number | undefined;
   private readonly host: HostView;
   private clients: InternalClient[] = [];
@@ -59,6 +60,8 @@ export class Hold {
     const before = this.clients;
     this.order = order;
     this.isInOvertime = false;
+    // A leaf node cannot make its hub wait any longer.
+    this.mayHaveOvertime = order.stored.length > 0 && order.leafCluster === undefined;
     this.subjectBytes = subjectBytesOf(order.stored);
     this.endMs = (this.firstMessageMs ?? clock.monotonicMs()) + holdLimits.ms;
     this.clients = [this.subscribe(systemAccount, 'api'), this.subscribe(systemAccount, 'system')];
@@ -73,11 +76,15 @@ export class Hold {
       this.endMs = (this.firstMessageMs ?? nowMs) + holdLimits.ms;
   }
 
-  /** Returns false if it has to end instead. A leaf node cannot make its hub wait any longer. */
+  /** No leader will come, and publishers must not stay paused for it. */
+  onStreamDeleted(): void {
+    this.mayHaveOvertime = false;
+    if (this.isInOvertime) this.endMs = 0;
+  }
+
+  /** Returns false if it has to end instead. An empty hold goes on too, because its first message may still come. */
   beginOvertime(): boolean {
-    const { isInOvertime, order, messages } = this;
-    if (isInOvertime || order.leafCluster !== undefined || !messages.some(isUnanswered))
-      return false;
+    if (this.isInOvertime || !this.mayHaveOvertime) return false;
     this.isInOvertime = true;
     this.endMs += holdLimits.overtimeMs - holdLimits.ms;
     for (const client of this.clients)

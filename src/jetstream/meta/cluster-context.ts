@@ -78,6 +78,7 @@ export interface ClusterContext {
     of(asset: LocalAsset): Handover;
     handOver(group: RaftGroup, candidates: Peers, asset?: LocalAsset): Promise<string | undefined>;
     endReads(streams: readonly Stream[]): Promise<void>;
+    onStreamDeleted(assignment: Assignment): void;
   };
   readonly isStopped: boolean;
   /** Registers a part, which is notified of events from now on. */

@@ -82,6 +82,10 @@ export class Handovers implements ClusterPart {
     this.onAssetLeader(asset, false);
   }
 
+  onStreamDeleted(assignment: Assignment): void {
+    this.holds?.onStreamDeleted(keyOf(this.cluster.js.domain, assignment));
+  }
+
   onMetaLeader(leads: boolean): void {
     this.setServed(holdKey(this.cluster.js.domain), leads);
   }

@@ -64,6 +64,32 @@ test('after four seconds requests are refused, and a message without a reply sub
   assert.deepEqual(await stored(), ['first', 'second', 'later']);
 });
 
+test('a message without a reply subject also waits if it is the first, and comes after four seconds', async () => {
+  const { cluster, client, stall, stored } = await scene();
+  const resume = await stall();
+  await cluster.sleep(5000);
+  assert.match((await client.request('S.a', 'refused', { timeoutMs: 50 }))!.header, /503/);
+  client.publish('S.a', 'late');
+  await cluster.sleep(1000);
+  await resume();
+  assert.deepEqual(await stored(), ['late']);
+});
+
+test('a publisher that waits for a stream without a leader goes on when the stream is deleted', async () => {
+  const { cluster, leader } = await scene({}, { servers: 5 });
+  const members = cluster.nodes.filter((node) => streamsOf(node).length > 0);
+  const outside = cluster.others(...members)[0]!;
+  const [admin, publisher] = [cluster.client(outside), cluster.client(outside)];
+  await leader.kill();
+  await members.find((node) => node !== leader)!.kill();
+  for (let i = 0; i < 6; i++) publisher.publish('S.a', Buffer.alloc(1e6));
+  await cluster.sleep(12_000);
+  const isRead = async () => Boolean(await publisher.request('nothing', '', { timeoutMs: 1000 }));
+  assert.equal(await isRead(), false);
+  await admin.api('STREAM.DELETE.S');
+  assert.equal(await isRead(), true);
+});
+
 test('after a minute without a leader, a dropped message is counted and logged', async () => {
   const { cluster, leader, home, client } = await scene();
   await leader.kill();

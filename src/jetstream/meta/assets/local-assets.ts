@@ -187,6 +187,7 @@ export class LocalAssets implements AssetDirectory, AssignmentFollower {
       const reconciler = this.reconcilers.get(keyOf(accountOf(assignment), assignment.stream));
       for (const { responses, running } of reconciler?.records() ?? [])
         responses.onRemoved(assignment, running);
+      cluster.handovers.onStreamDeleted(assignment);
     }
     if (op.op === 'remove' && assignment.kind === 'consumer')
       this.of(assignment)?.stream.consumers.retention.sweeps.onConsumerUnassigned();

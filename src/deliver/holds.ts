@@ -67,6 +67,13 @@ export interface TripOutcome {
   readonly hasResponse: boolean;
 }
 
+export interface FlushOutcome extends TripOutcome {
+  /** The routes that have missed their time for a round trip, now or earlier, and have not responded since. */
+  readonly overdue: readonly Connection[];
+  /** All routes are overdue. */
+  readonly isCutOff: boolean;
+}
+
 export interface Holds {
   readonly isActive: boolean;
   readonly counts: Readonly<HoldCounts>;
@@ -81,11 +88,11 @@ export interface Holds {
   withdrawInterest(orders: readonly HoldOrder[], withdraw: () => void): Promise<void>;
   brakeElsewhere(order: BrakeOrder): void;
   /** Resolves when the other servers have what this one has sent over its routes, and it has what they had sent until then. */
-  flush(patience?: Patience): Promise<TripOutcome & { readonly isCutOff: boolean }>;
+  flush(patience?: Patience): Promise<FlushOutcome>;
   /** The same for these routes alone. It does not wait for silent servers. */
   probe(patience: Patience): Promise<TripOutcome>;
-  /** Counts as dropped what still arrives for the stream on these routes while `isStored` returns false. */
-  countLate(order: HoldOrder, slow: TripOutcome['slow'], isStored: () => boolean): void;
+  /** Counts as dropped what still arrives for the stream on the slow and overdue routes while `isStored` returns false. */
+  countLate(order: HoldOrder, outcome: FlushOutcome, isStored: () => boolean): void;
   /** This server has begun to serve what the key names. */
   onServing(key: string): void;
   /** A hold for this stream lasts no longer than a request may wait. */

@@ -4,6 +4,7 @@ import type { Connection } from '../../connection/connection.ts';
 import type { Passage } from '../../deliver/forward.ts';
 import type {
   BrakeOrder,
+  FlushOutcome,
   HoldCounts,
   HoldOrder,
   Holds,
@@ -158,19 +159,20 @@ export class HoldExchange implements Holds {
     border.announce(orders.map(({ key }) => key));
   }
 
-  async flush(patience?: Patience): Promise<TripOutcome & { isCutOff: boolean }> {
+  async flush(patience?: Patience): Promise<FlushOutcome> {
     const routes = [...this.links.routeConnections()];
     const all = [...routes, ...this.border.holdingHubs()];
     const { slow, hasResponse } = await roundTrips(this.host, all, patience);
-    return { slow, hasResponse, isCutOff: routes.every(isOverdue) };
+    const overdue = routes.filter(isOverdue);
+    return { slow, hasResponse, overdue, isCutOff: overdue.length === routes.length };
   }
 
   probe(patience: Patience): Promise<TripOutcome> {
     return roundTrips(this.host, [], patience);
   }
 
-  countLate(order: HoldOrder, slow: TripOutcome['slow'], isStored: () => boolean): void {
-    void countLateMessages(this.host, this.counts, order, slow, isStored);
+  countLate(order: HoldOrder, outcome: FlushOutcome, isStored: () => boolean): void {
+    void countLateMessages(this.host, this.counts, order, outcome, isStored);
   }
 
   // ---- the end ----

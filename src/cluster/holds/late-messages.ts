@@ -1,13 +1,13 @@
 /**
- * A leader that has to go cannot wait for a slow server for longer than a hold lasts. What that server had sent before it began to
- * hold then arrives too late. It is not passed on, because the successor may have got it too, and may have stored later messages.
+ * A leader cannot wait for a slow server for longer than a hold lasts, and does not wait for a silent one. What such a server sends
+ * before it begins to hold arrives too late. It is not passed on, because the successor may have got it too, and may have stored later messages.
  */
 import {
+  type FlushOutcome,
   type HoldCounts,
   type HoldOrder,
   heldMark,
   mayBeMarked,
-  type TripOutcome,
 } from '../../deliver/holds.ts';
 import { type InboundSink, InternalClient } from '../../deliver/internal-client.ts';
 import { scopes } from '../../subject/subscription.ts';
@@ -18,13 +18,15 @@ export async function countLateMessages(
   host: Pick<ClusterHost, 'accounts' | 'deliverer' | 'logger'>,
   counts: HoldCounts,
   { key, label, account: name, stored }: HoldOrder,
-  slow: TripOutcome['slow'],
+  { slow, overdue, isCutOff }: FlushOutcome,
   isStored: () => boolean,
 ): Promise<void> {
   const account = host.accounts.get(name);
-  if (account === undefined || stored.length === 0) return;
+  // While this server is cut off, the others elect a leader, and send each message to both.
+  const routes = [...slow.keys(), ...(isCutOff ? [] : overdue)];
+  if (account === undefined || stored.length === 0 || routes.length === 0) return;
   const client = new InternalClient(host.deliverer, account, true);
-  const behind = new Set(slow.keys());
+  const behind = new Set(routes);
   let count = 0;
   const sink: InboundSink = (from, msg) => {
     if (from === null || !behind.has(from) || msg.hasReply || isStored()) return false;
@@ -34,10 +36,15 @@ export async function countLateMessages(
     return false;
   };
   for (const subject of stored) client.subscribeSink(subject, sink, '', () => false, scopes.here);
-  await Promise.all([...slow].map(([route, trip]) => trip.then(() => behind.delete(route))));
+  await Promise.all(
+    [...behind].map(async (route) => {
+      await (slow.get(route) ?? route.pings.roundTrip());
+      behind.delete(route);
+    }),
+  );
   client.close();
   if (count === 0) return;
-  const isCutShort = [...slow.keys()].some(({ closed }) => closed);
+  const isCutShort = routes.some(({ closed }) => closed);
   host.logger.warn(
     `JetStream ${label} dropped ${isCutShort ? 'at least ' : ''}${count} messages without a reply subject, because a slow server's messages arrived after the leader had changed`,
   );

@@ -180,20 +180,19 @@ export class Handovers implements ClusterPart {
     const accounts = asset === undefined ? [] : [accountOf(asset.assignment)];
     const patience = this.patienceFor(accounts, heldMs + slowServersMsMax - this.nowMs);
     const trips = await this.holds?.flush(patience);
-    if (trips !== undefined && trips.slow.size > 0) this.goOnWithout(trips, asset);
+    if (trips !== undefined && asset?.assignment.kind === 'stream') {
+      const order = orderFor(this.cluster.js.domain, asset.assignment, false);
+      this.holds?.countLate(order, trips, () => asset.stream.leads);
+    }
+    if (trips !== undefined && trips.slow.size > 0) this.warnOfSlow(trips);
     await this.cluster.api.dispatch.pace.whenBegun();
     return trips?.isCutOff === false;
   }
 
-  private goOnWithout(trips: TripOutcome, asset: LocalAsset | undefined): void {
-    const { domain, host } = this.cluster.js;
-    if (asset !== undefined) {
-      const order = orderFor(domain, asset.assignment, false);
-      this.holds?.countLate(order, trips.slow, () => asset.stream.leads);
-    }
+  private warnOfSlow(trips: TripOutcome): void {
     if (this.nowMs < this.warnAgainMs) return;
     this.warnAgainMs = this.nowMs + slowServersMsMax;
-    host.logger.warn(
+    this.cluster.js.host.logger.warn(
       `JetStream changes leaders although ${serversOf(trips)} has not responded in time, so messages from there may be lost. Check its load and its network`,
     );
   }

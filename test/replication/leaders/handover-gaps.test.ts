@@ -148,6 +148,24 @@ test('a server that cannot wait for a very slow one counts the messages that com
   assert.equal(Number(logged), counts.dropped);
 });
 
+test('the old leader counts the messages that a frozen server still sends to it', async () => {
+  const cluster = await SimJsCluster.start();
+  const [frozen, leader] = [cluster.node('n2'), cluster.node('n3')];
+  await create(cluster.client(), 'S');
+  const operator = await lead(cluster, 'S', leader);
+  const client = await cluster.connect(frozen);
+  frozen.pause();
+  for (const at of numbers(10)) client.publish('S.a', `${at}`);
+  await cluster.sleep(2000);
+  await operator.api(stepDown, { placement: { preferred: 'n1' } }, patiently);
+  await cluster.sleep(500);
+  frozen.resume();
+  await cluster.sleep(3000);
+  const { dropped } = leader.program!.server.deliverer.holds!.counts;
+  assert.deepEqual([await stored(operator, 'S'), dropped], [[], 10]);
+  assert.match(leader.log.join('\n'), /> S' dropped 10 messages/);
+});
+
 test('republished messages keep their order when both streams change their leaders', async () => {
   const cluster = await SimJsCluster.start();
   cluster.platform.network.link.jitterMs = 2;

@@ -5,6 +5,7 @@
 
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
+import { eventually } from '../../patience.ts';
 import { maskDocument } from '../masks.ts';
 import { type Action, SessionRun } from '../session.ts';
 import type { Target, TargetConfig } from '../target.ts';
@@ -87,6 +88,19 @@ function clientIds(run: SessionRun): Map<string, string> {
   return ids;
 }
 
+/** What a client sends ends with a PING, or makes the server close the connection. */
+async function actUntilProcessed(run: SessionRun, action: Action): Promise<void> {
+  const [name, text] = action;
+  const pongs = (): number => run.peers.get(name)?.received.match(/PONG\r\n/g)?.length ?? 0;
+  const before = pongs();
+  await run.act(action);
+  if (name.startsWith('!') || text === '') return;
+  await eventually(
+    `the response to ${name}`,
+    () => pongs() > before || run.peers.get(name)!.closed,
+  );
+}
+
 /** Connects the scenario's clients and asks every request, in order. */
 export async function askAll(
   target: Target,
@@ -98,7 +112,7 @@ export async function askAll(
   const answers: Record<RequestLine, Answer> = {};
   try {
     for (const action of scenario.clients) {
-      await run.act(action);
+      await actUntilProcessed(run, action);
       while (Date.now() - run.lastActivity < 60) await new Promise((r) => setTimeout(r, 10));
     }
     const ids = clientIds(run);

@@ -642,6 +642,33 @@ async function handoversBelowHub(cluster: SimJsCluster): Promise<void> {
   }
 }
 
+/** A watch runs without an assignment, and its stream changes leaders while another server is frozen. */
+async function watchers(cluster: SimJsCluster, answers: string[]): Promise<void> {
+  const [frozen, node] = [cluster.node('n2'), cluster.node('n1')];
+  const v = new Visitor(cluster, answers, 'A', node);
+  await v.stream('o', origin);
+  await v.api('STREAM.LEADER.STEPDOWN.o', { placement: { preferred: 'n3' } });
+  await cluster.sleep(1000);
+  v.client.collect('_INBOX.watch');
+  const config = {
+    ack_policy: 'none',
+    deliver_subject: '_INBOX.watch',
+    num_replicas: 1,
+    mem_storage: true,
+    flow_control: true,
+    idle_heartbeat: 5e9,
+    max_deliver: 1,
+  };
+  await v.api('CONSUMER.CREATE.o', { stream_name: 'o', config });
+  await v.ask('o.a', 'x');
+  frozen.pause();
+  await cluster.sleep(2000);
+  await v.api('STREAM.LEADER.STEPDOWN.o', { placement: { preferred: 'n1' } });
+  await cluster.sleep(3000);
+  frozen.resume();
+  await cluster.sleep(3000);
+}
+
 export const tours = {
   server: { accounts: ['A', 'SYS'], oneIn: 3, start: alone(accounts), play: jetStream },
   cluster: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: jetStream },
@@ -682,6 +709,7 @@ export const tours = {
     start: startBelowHub,
     play: handoversBelowHub,
   },
+  watchers: { accounts: ['A', 'SYS'], oneIn: 3, start: three, play: watchers },
   origins: { accounts: [], oneIn: 1, start: alone(`${accounts}\n${leafListener}`), play: origins },
   features: { accounts: ['A'], oneIn: 2, start: alone(accounts), play: features },
   replicatedFeatures: { accounts: ['A'], oneIn: 3, start: three, play: features },

@@ -71,6 +71,7 @@ test('each pattern finds its own row, also behind the way to another cluster', (
 const isChosen = (file: string, subject: string): boolean =>
   file === 'src/jetstream/stream/ingest.ts' ||
   file === 'src/cluster/holds/brakes.ts' ||
+  file === 'src/cluster/holds/late-messages.ts' ||
   // An ordinary inbox, whose responses the server only passes on.
   (file === 'src/rights/questions.ts' && subject.startsWith('_INBOX.')) ||
   (file === 'src/cluster/holds/hold.ts' && !subject.startsWith('$')) ||
@@ -90,6 +91,13 @@ function filesThatSubscribe(): string[] {
     .filter((path) => /\.subscribe(?:Sink)?\(/.test(read(path)));
 }
 
+/** The file that subscribes, behind those whose own `subscribe` only passes the call on. */
+function callersIn(stack: string): string[] {
+  const frames = [...stack.matchAll(/at (.*)\/(src\/[\w/-]+\.ts):/g)];
+  const last = frames.findIndex(([, name]) => !/\.subscribe /.test(name!));
+  return frames.slice(0, last + 1).map(([, , file]) => file!);
+}
+
 test('every subscription of a server has a row', async (t) => {
   const script = pathToFileURL(join(__PROJECT_ROOT__, 'scripts/source-positions.mjs'));
   const { withSourcePositions } = await import(script.href);
@@ -99,11 +107,12 @@ test('every subscription of a server has a row', async (t) => {
   const withoutRow = new Set<string>();
   for (const method of ['subscribe', 'subscribeSink']) {
     patches.around(InternalClient, method, ({ account }, subscribe, subject: string) => {
-      const file = /\/(src\/[\w/-]+\.ts):/.exec(withSourcePositions(new Error().stack))![1]!;
+      const callers = callersIn(withSourcePositions(new Error().stack));
+      const file = callers.at(-1)!;
       const senders = internalRowOf(subject)?.senders;
       const hasRow =
         senders !== undefined && (senders !== 'operators' || !['A', 'B'].includes(account.name));
-      files.add(file);
+      for (const one of callers) files.add(one);
       if (!hasRow && !isChosen(file, subject)) withoutRow.add(`${file}: ${subject}`);
       return subscribe();
     });
@@ -116,6 +125,7 @@ test('every subscription of a server has a row', async (t) => {
     'resolvers',
     'offloading',
     'hub',
+    'watchers',
     'rights',
   ] as const)
     await tours[name].play(await tours[name].start(1), []);

@@ -61,6 +61,7 @@ export class MqttAccount {
       retainedCount: () => this.retained.index.subjects.size,
       droppedCount: () => this.queueLimit.drops.count,
       expiredCount: () => this.sessions.expiredCount(),
+      unstoredCount: () => this.sessions.unstoredCount(),
       sharedCount: () => this.sessions.sharedCount(),
     };
     this.brokerTopics = new BrokerTopics(js, facts, startMs);

@@ -57,6 +57,9 @@ export function unreleasedLines(message: Message, published: string): string {
 export class UnreleasedMessages {
   /** The stream may have messages of this client that `open` does not name. */
   mayHaveMore = false;
+  /** Set if the session began without a stored record. */
+  whenRecorded: (() => Promise<void>) | undefined;
+  private recording: Promise<void> | undefined;
   private readonly channel: Channel;
   private readonly js: JsClient;
   private readonly clientId: string;
@@ -116,6 +119,7 @@ export class UnreleasedMessages {
     const all = unreleased.id === undefined ? lines : lines + line(idName, unreleased.id);
     this.open.set(packetId, unreleased);
     try {
+      if (this.whenRecorded !== undefined) await (this.recording ??= this.whenRecorded());
       // The identifier was used again before its PUBCOMP.
       if (this.releasing.has(packetId)) await this.releasing.get(packetId);
       unreleased.sequence = await this.storeOnce(

@@ -26,6 +26,8 @@ export interface BrokerFacts {
   retainedCount(): number;
   droppedCount(): number;
   expiredCount(): number;
+  /** Connected sessions that have no record yet. */
+  unstoredCount(): number;
   /** One for each shared filter of each connected client. */
   sharedCount(): number;
 }
@@ -124,7 +126,7 @@ export class BrokerTopics {
     const [inMsgs = 0, outMsgs = 0, inBytes = 0, outBytes = 0] = trafficFields.map(
       (field) => this.past[field] + sum((connection) => connection[field]),
     );
-    const total = Math.max(countOf(sessions.total), this.connectedCount);
+    const total = Math.max(countOf(sessions.total) + facts.unstoredCount(), this.connectedCount);
     const values = {
       version: `tnatsd version ${tnatsdVersion}`,
       uptime: `${Math.floor((js.host.clock.monotonicMs() - this.startMs) / 1000)} seconds`,

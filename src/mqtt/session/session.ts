@@ -70,6 +70,8 @@ export class Session implements SubscribeTarget {
     this.expirySeconds = record.expirySeconds;
     this.publisher = new Publisher(channel, account, record.id);
     this.publisher.unreleased.mayHaveMore = resumed > 0;
+    if (record.sequence === 0)
+      this.publisher.unreleased.whenRecorded = () => sessions.whenRecorded(tenant);
     this.receiver = new Receiver(
       { channel, js, inFlightMessages, declines, sharedInProgress, handovers, lasts },
       record.hash,

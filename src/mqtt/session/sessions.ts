@@ -68,6 +68,12 @@ export class Sessions {
     return this.sweeper.expiredCount + this.expiredAtOpenCount;
   }
 
+  unstoredCount(): number {
+    return [...this.tenants.values()].filter(
+      ({ record }) => record.isUnsaved && record.sequence === 0,
+    ).length;
+  }
+
   /** The shared filters of the connected clients. */
   sharedCount(): number {
     let count = 0;
@@ -117,7 +123,10 @@ export class Sessions {
   async leave(record: SessionRecord, mayHold: boolean): Promise<void> {
     const { store, sweeper } = this;
     if (record.will !== undefined) store.wills.owed.add(record.hash);
-    else if (record.expirySeconds === 0) return await store.discard(record, mayHold);
+    else if (record.expirySeconds === 0) {
+      if (record.sequence === 0) sweeper.forget(record.hash);
+      return await store.discard(record, mayHold);
+    }
     record.leftMs = Math.floor(store.js.host.expiryClock.nowMs());
     const isSaved = await this.saveWhenPossible(record).catch(tolerate(...conflicts));
     if (isSaved) sweeper.watch(record);
@@ -136,6 +145,15 @@ export class Sessions {
       this.sweeper.saveLater(record);
       return false;
     }
+  }
+
+  /** Call it before a QoS 2 message is stored. After a crash, only the record leads to the messages that a clean session has left. */
+  async whenRecorded({ record, connection }: Tenant): Promise<void> {
+    // The end of the session is in its queue already, and waits for that message.
+    if (connection.closed) return;
+    await this.store.inOrder(record.hash, async () => {
+      if (record.sequence === 0) await this.saveWhenPossible(record);
+    });
   }
 
   /** Closes the connection of a session that another server asks for. */
@@ -175,7 +193,8 @@ export class Sessions {
       isAlone(store.js.host.options) &&
       Object.entries(now).every(([name, value]) => Reflect.get(record, name) === value);
     Object.assign(record, now);
-    const isSaved = isStored || (await this.saveWhenPossible(record));
+    const canWait = this.sweeper.saveSoonIfOnlyShown(record);
+    const isSaved = isStored || (!canWait && (await this.saveWhenPossible(record)));
     if (isSaved) this.sweeper.forget(hash);
     else if (!resumes && sequence > 0) {
       await store.js.remove(streams.sessions, sequence);

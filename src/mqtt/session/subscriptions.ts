@@ -288,11 +288,10 @@ export class Subscriptions {
   }
 
   private needsSaving(changed: Filter[]): boolean {
-    const { expirySeconds, filters } = this.record;
-    return (
-      changed.length > 0 &&
-      (expirySeconds > 0 || filters.size <= fewFilters || changed.some(needsConsumer))
-    );
+    const { record } = this;
+    if (changed.length === 0) return false;
+    if (record.expirySeconds > 0 || changed.some(needsConsumer)) return true;
+    return record.filters.size <= fewFilters && !this.sessions.sweeper.saveSoonIfOnlyShown(record);
   }
 }
 

@@ -2,7 +2,7 @@
  * Handles what is due for sessions without a connection: delayed wills, the wills of a server that is gone, expiry, and sessions
  * that a crash of this server has left marked as connected. Every server reads the stored records at its start, and later those
  * that other servers write. A server that finds something due writes the record first, so only one of them acts. It also writes
- * the records of connected sessions that a full store has refused.
+ * the records of connected sessions that a full store has refused, or that can wait.
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
@@ -15,6 +15,7 @@ import type { SessionStore } from './session-store.ts';
 /** The server that wrote a record has this long to act before others do. */
 const graceMs = 2000;
 const againMs = 5000;
+const shownAfterMs = 250;
 /** After a restart, subscribers have this long to reconnect before the wills of the crash are published. */
 const restartMs = 3000;
 /** Node's timers cannot wait longer than 24 days. */
@@ -123,6 +124,19 @@ export class Sweeper {
   saveLater(record: SessionRecord): void {
     record.isUnsaved = true;
     this.lookAfter(againMs, record.id, record.hash);
+  }
+
+  /**
+   * On a server that is alone, the record of a clean session is only shown to operators, until the session has something else in the
+   * store. So its client need not wait for the disk, and a short connection leaves no record. False: it has to be saved now.
+   */
+  saveSoonIfOnlyShown(record: SessionRecord): boolean {
+    const { id, hash, expirySeconds, liveWill, sequence } = record;
+    if (expirySeconds > 0 || liveWill !== undefined || sequence > 0) return false;
+    if (!isAlone(this.store.js.host.options)) return false;
+    if (!record.isUnsaved) this.lookAfter(shownAfterMs, id, hash);
+    record.isUnsaved = true;
+    return true;
   }
 
   /** Checks the record of this session after the delay. */

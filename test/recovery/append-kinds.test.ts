@@ -91,6 +91,29 @@ describe('--append', { concurrency: 2 }, () => {
     for (const stream of ['S', 'SUM']) await untilTotal(rig, stream, 105);
   });
 
+  for (const servers of [1, 3]) {
+    test(`adds messages whose ids were used again after the duplicate window: ${servers}`, async (t) => {
+      const rig = await Rig.start(t, { servers });
+      const config = { name: 'S', num_replicas: servers };
+      const store = (text: string, id: string) =>
+        rig.client.store('S', text, { headers: { 'Nats-Msg-Id': id } });
+      await rig.client.api('STREAM.CREATE.S', { ...config, duplicate_window: 1e8 });
+      await store('monday', 'a');
+      await rig.cluster.sleep(300);
+      await store('tuesday', 'a');
+      await store('other', 'b');
+      await rig.run('backup create b', /exit 0$/);
+      await rig.client.api('STREAM.DELETE.S');
+      await rig.client.api('STREAM.CREATE.S', config);
+      await store('new', 'b');
+      await rig.run(append, finished);
+      await store('new', 'b');
+      assert.deepEqual(await messagesOf(rig), ['S new', 'S monday', 'S tuesday', 'S other']);
+      const { message } = await rig.client.api('STREAM.MSG.GET.S', { seq: 3 });
+      assert.match(atob(message.hdrs), /Nats-Msg-Id: a\r/);
+    });
+  }
+
   const sourcing = { subjects: ['in.*'], sources: [{ name: 'O' }] };
 
   test('adds the own messages of a stream with a source, which goes on', async (t) => {

@@ -6,12 +6,14 @@
  * Checks see everything that is stored and staged. If that needs a message from disk, they throw ColdRead: the caller
  * waits for it and begins again. Nothing but the candidate has changed by then.
  */
+import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { parseMessageTtl } from '../../store/message-ttl.ts';
 import { nextSchedule } from '../../store/schedule-time.ts';
 import { findZone, type Zone } from '../../store/time-zone.ts';
 import { subjectsCollide } from '../../subject/match.ts';
 import { isValidPublishSubject } from '../../subject/validate.ts';
+import { isCarrierOf } from '../config/carriers.ts';
 import { isOwnReply } from '../context/own-writes.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import type { Candidate } from './candidate.ts';
@@ -297,6 +299,14 @@ function findDuplicate(c: Candidate, rules: IngestRules, tail: Tail): undefined 
   c.msgId = c.scan.text(headers.msgId);
   if (c.msgId !== '' && !rules.mirror && (rules.hasWindow || isOwnReply(c.reply)))
     c.duplicateOf = tail.duplicateOf(c.msgId);
+  if (c.duplicateOf > 0 && isAppended(c, rules)) c.duplicateOf = 0;
+}
+
+/** A restore brings within seconds what was published over days, so equal ids do not mean that a message was sent twice. */
+function isAppended({ sourced, scan }: Candidate, { name }: IngestRules): boolean {
+  if (!sourced) return false;
+  const [origin = ''] = scan.text(headers.streamSource).split(' ', 1);
+  return isCarrierOf(name, utf8FromLatin1(origin));
 }
 
 function checkLastMsgId(c: Candidate, { lastMsgId }: Tail): ApiError | undefined {

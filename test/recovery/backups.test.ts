@@ -59,7 +59,7 @@ describe('backups', { concurrency: 3 }, () => {
     for (const name of ['S', 'M']) await rig.info(name);
     await rig.run(
       'backup restore b app',
-      /^Server: .*\n(Restored A > ., in place of .*\n){2}.*finished\.\nexit 0$/,
+      /^Server: .*\nNote: .*paused.*\n(Restored A > ., in place of .*\n){2}.*finished\.\nexit 0$/,
     );
     await rig.assertDelivers(2, 30, 100_000);
     assert.match(

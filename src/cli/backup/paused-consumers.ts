@@ -12,6 +12,9 @@ import { readDescription } from './saved-contents.ts';
 const pausedUntil = '2222-02-22T22:22:22Z';
 const requestsAtOnce = 32;
 
+export const pauseNote =
+  'Note: restored consumers that have work stay paused until this command ends. If it is interrupted, repeat it.';
+
 /** Undefined: no consumer has to wait, or the archive has the older format, which cannot be changed. */
 export async function pausingConversion({ folder }: Target): Promise<Conversion | undefined> {
   const { state } = await readDescription(folder);
@@ -43,9 +46,8 @@ function hasWork({ config, state }: Json, lastSequence: number): boolean {
   );
 }
 
-export async function resumeConsumers(target: Target): Promise<void> {
-  if ((await pausingConversion(target)) === undefined) return;
-  const { login, stream } = target;
+/** It goes by the date alone, because the pause may come from another command or another backup. */
+export async function resumeConsumers({ login, stream }: Target): Promise<void> {
   const infos = await login.whenAvailable(() => login.consumerInfos(stream));
   const paused = infos.filter(({ config }) => objectOf(config).pause_until === pausedUntil);
   await mapConcurrently(paused, requestsAtOnce, ({ name }) =>

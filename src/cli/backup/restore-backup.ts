@@ -21,7 +21,7 @@ import { holdsSavedMessage, type Relation } from './existing-stream.ts';
 import { damageOf, type OffloadedStream, readManifest } from './manifest.ts';
 import { bucketCommand, completeOffloaded } from './offloaded-streams.ts';
 import type { Logins } from './open-logins.ts';
-import { pausingConversion, resumeConsumers } from './paused-consumers.ts';
+import { pauseNote, pausingConversion, resumeConsumers } from './paused-consumers.ts';
 import {
   obstacles,
   type Placed,
@@ -110,9 +110,14 @@ async function restoreStreams(
   const outcomes: Outcomes = new Map();
   const appended = steps.filter(({ relation }) => relation === 'appended');
   const last = ready.findLast(({ relation }) => mayChange.includes(relation));
+  let hasPaused = false;
+  const onPause = (): void => {
+    if (!hasPaused) say(pauseNote);
+    hasPaused = true;
+  };
   const present = await forEach(ready, 'was not restored', errors, async (step) => {
     const hasOtherSequences = lacksSavedSequences(step, steps, outcomes);
-    const progress = { appended, hasOtherSequences, isLast: step === last };
+    const progress = { appended, hasOtherSequences, isLast: step === last, onPause };
     const outcome = await restore(step, options, progress).catch(async (error: unknown) => {
       if (error instanceof QueuesRefusedError) await receipts.add(step, 'refused');
       throw error;
@@ -124,11 +129,12 @@ async function restoreStreams(
     }
     await finish(step, outcome, options.replicas);
   });
+  const mayBePaused = present.filter(({ stream }) => !isMqttStream(stream));
+  await forEach(mayBePaused, 'may still have paused consumers', errors, resumeConsumers);
+  await checkResult(present, outcomes, errors);
   const restored = present.filter(
     (step) => outcomes.get(step) === 'restored' || step.relation === 'same',
   );
-  await forEach(restored, 'may still have paused consumers', errors, resumeConsumers);
-  await checkResult(present, outcomes, errors);
   const others = steps.filter((step) => step.relation === 'other' && !outcomes.has(step));
   for (const step of others.length + appended.length > 0 ? restored : [])
     await warnOfNewOrigins(step, others, appended);
@@ -226,13 +232,15 @@ interface Progress {
   readonly hasOtherSequences: boolean;
   /** No other stream remains to be restored. */
   readonly isLast: boolean;
+  /** It is called before a stream is sent with paused consumers. */
+  onPause(): void;
 }
 
 /** Resolves with undefined if the stream that exists was left as it is. */
 async function restore(
   step: Step,
   { replicas, ifUsed }: RestoreOptions,
-  { appended, hasOtherSequences, isLast }: Progress,
+  { appended, hasOtherSequences, isLast, onPause }: Progress,
 ): Promise<Outcome | undefined> {
   const { login, stream, folder, relation, conversion } = step;
   if (!mayChange.includes(relation)) return undefined;
@@ -240,7 +248,9 @@ async function restore(
     return restoreMqttStream(step, { replicas, mayRepeat: ifUsed === 'append', hasOtherSequences });
   const mayMirror = relation !== 'other' || ifUsed === 'append';
   if (mayMirror && (await mirrorAgain(step, appended, replicas))) return 'appended';
-  const source = archiveSource(folder, isLast ? conversion : await pausingConversion(step));
+  const pausing = isLast || relation === 'other' ? undefined : await pausingConversion(step);
+  if (pausing !== undefined) onPause();
+  const source = archiveSource(folder, pausing ?? conversion);
   if (relation !== 'other' && (await bringStream({ login, stream, replicas }, source)))
     return 'restored';
   if (ifUsed !== 'append') return undefined;

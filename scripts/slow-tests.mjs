@@ -36,6 +36,7 @@ export const slowTests = [
   'recovery/beside-applications.test.ts',
   'recovery/beside-devices.test.ts',
   'recovery/append-kinds.test.ts',
+  'recovery/second-restores.test.ts',
   'recovery/consistent-backups.test.ts',
   'recovery/scheduled-backups.test.ts',
   'recovery/disk-faults.test.ts',

@@ -1,12 +1,14 @@
 /** Scales the consumers of a restored stream, and fetches what is needed to compare it with its backup. */
 
-import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
+import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import { shellWord } from '../../base/shell-word.ts';
+import { ResponseError } from '../client/client-errors.ts';
 import type { Login } from '../client/login.ts';
 import type { Conversion } from '../restore/converted-archive.ts';
 import { compareStream, type Difference } from './compare-stream.ts';
 import { removesMessages } from './missing-messages.ts';
-import { readContents, type SavedContents } from './saved-contents.ts';
+import { readContents, readDescription, type SavedContents } from './saved-contents.ts';
 
 export interface Target {
   readonly login: Login;
@@ -61,7 +63,39 @@ export async function differencesOf(target: Target): Promise<Difference[]> {
     const detailed = await login.api(`STREAM.INFO.${stream}`, { deleted_details: true });
     state.deleted = objectOf(detailed.state).deleted;
   }
-  return [...compareStream(saved, live)];
+  const differences = [...compareStream(saved, live)];
+  if (!saved.listsMessages || differences.some(({ isError }) => isError)) return differences;
+  const sequence = await reusedSequence(target, state);
+  if (sequence === undefined) return differences;
+  const text = `its message ${sequence} is not the one that was saved, so it lacks the saved messages from there on`;
+  return [...differences, { isError: true, text }];
+}
+
+/**
+ * A stream from an older backup begins like the saved one, and has given the later sequences to new messages. These are younger than
+ * all saved ones. `state` is that of the stream.
+ */
+async function reusedSequence(
+  { login, stream, folder }: Target,
+  state: Json,
+): Promise<number | undefined> {
+  const { state: saved } = await readDescription(folder);
+  const lastNs = parseRfc3339(textOf(saved.last_ts)) ?? 0n;
+  const overlaps =
+    countOf(saved.messages) > 0 && countOf(state.first_seq) <= countOf(saved.last_seq);
+  if (!overlaps || lastNs <= 0n || state.last_ts === saved.last_ts) return undefined;
+  const request = { start_time: rfc3339(lastNs + 1n) };
+  const response = await login.insist(`STREAM.MSG.GET.${stream}`, request).catch((error) => {
+    // There is no such message, or the server or the user cannot get one by its time.
+    if (!(error instanceof ResponseError)) throw error;
+    return undefined;
+  });
+  const { seq, time } = objectOf(response?.message);
+  const sequence = countOf(seq);
+  if (sequence === 0 || sequence > countOf(saved.last_seq)) return undefined;
+  // The clock may have gone back before the last saved message.
+  const { sampleTimeMs } = await readContents(folder, sequence);
+  return sampleTimeMs === Date.parse(textOf(time)) ? undefined : sequence;
 }
 
 function converted(saved: SavedContents, how: Conversion | undefined): SavedContents {

@@ -465,6 +465,23 @@ for (const mode of ['push', 'pull'] as const) {
     });
   }
 
+  test(`a ${mode} reader goes on from a file whose positions lack their last field`, async () => {
+    const { cluster, follower } = await start();
+    const one = await OrderedReader.start(cluster, follower, options);
+    const path = savedPath(follower);
+    await Promise.all(cluster.nodes.map((node) => node.stop()));
+    const { readers } = JSON.parse(String(await cluster.time.drive(follower.disk.readFile(path))));
+    assert.equal(readers[0].at(-1).length, 7);
+    readers[0].at(-1).pop();
+    await cluster.time.drive(follower.disk.writeFile(path, JSON.stringify({ readers })));
+    await cluster.form();
+    await cluster.leaderOf('S');
+    await one.reconnect(follower);
+    await cluster.client().store('S.a');
+    await cluster.sleep(3000);
+    assert.deepEqual(one.sequences, upTo(4));
+  });
+
   for (const jetstream of ['', 'key: "a secret of the store"']) {
     test(`a ${mode} reader goes on after all servers lose power${jetstream && ', in an encrypted store'}`, async () => {
       const { cluster, client, follower } = await start({}, { jetstream });

@@ -7,10 +7,10 @@
 import { createHash } from 'node:crypto';
 import { appendFile, readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { type Json, listOf, parseObject } from '../../base/foreign-json.ts';
+import { type Json, parseObject } from '../../base/foreign-json.ts';
 import type { RecoveryServer } from '../../jetstream/recovery/recovery-protocol.ts';
 import { SilenceError } from '../client/client-errors.ts';
-import { labelOf, serversOf, surveyServers } from '../client/named-stream.ts';
+import { labelOf, receiptsIn, serversOf, surveyServers } from '../client/named-stream.ts';
 import { say } from '../terminal.ts';
 import type { Target } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
@@ -87,7 +87,7 @@ export async function findOnServers(target: Target, info: Json): Promise<Receipt
   const servers = await keepersOf(target);
   const { responses, failures } = await surveyServers(target, servers, 'copies');
   if (responses.length === 0 && failures.length > 0) throw new Error(failures.join('\n'));
-  const kept = responses.flatMap(({ json }) => listOf(json.receipts));
+  const kept = receiptsIn(responses);
   for (const outcome of outcomes)
     if (kept.includes(await receiptOf(target, info, outcome))) return outcome;
   return undefined;

@@ -1,7 +1,7 @@
 /** The stream that a command is about, and the requests that it sends to single servers about it. */
 
 import { errorText } from '../../base/error-text.ts';
-import { type Json, listOf } from '../../base/foreign-json.ts';
+import { type Json, listOf, textOf } from '../../base/foreign-json.ts';
 import { isAssetName } from '../../jetstream/config/asset-names.ts';
 import {
   decodeServer,
@@ -98,3 +98,7 @@ export async function surveyServers(
     failures: results.filter((one) => typeof one === 'string'),
   };
 }
+
+/** The receipts of restores in the responses to `copies`. */
+export const receiptsIn = (responses: Survey['responses']): string[] =>
+  responses.flatMap(({ json }) => listOf(json.receipts).map(textOf));

@@ -3,7 +3,7 @@
 import { listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { type CopyReport, copyReport } from '../../jetstream/replication/check/copy-report.ts';
 import { digits } from '../../monitor/findings/wording.ts';
-import { type NamedStream, serversOf, surveyServers } from '../client/named-stream.ts';
+import { type NamedStream, receiptsIn, serversOf, surveyServers } from '../client/named-stream.ts';
 import { timeText } from '../offload/list-streams.ts';
 import { bucketStreamsOf, meantStream } from '../stream-names.ts';
 import { tableLines } from '../table-lines.ts';
@@ -30,7 +30,7 @@ export async function findCopies(named: NamedStream): Promise<FoundCopies> {
     ),
     arrivingOn: responses.find(({ json }) => json.isArriving === true)?.server,
     restoredFrom: responses.map(({ json }) => textOf(json.restoredFrom)).find(Boolean),
-    receipts: responses.flatMap(({ json }) => listOf(json.receipts).map(textOf)),
+    receipts: receiptsIn(responses),
     failures,
   };
 }

@@ -4,6 +4,7 @@
  * empty message: with status 204, with an error, or with nothing when there never was a full chunk.
  */
 import { Buffer } from 'node:buffer';
+import { errorText } from '../../base/error-text.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import type { JsAccount } from '../local/js-account.ts';
@@ -64,8 +65,23 @@ export class ChunkSender {
     this.interest = account.interest.watch(this.deliverSubject, this.onInterest);
   }
 
+  /** Opens, lets `work` send, and closes. Resolves with undefined, or with the error, which the receiver was sent too. */
+  async transfer(work: () => Promise<void>): Promise<string | undefined> {
+    try {
+      await this.open();
+      await work();
+      this.close();
+      return undefined;
+    } catch (error) {
+      // It goes into a status line.
+      const text = errorText(error).replace(/\s+/g, ' ');
+      this.close(error instanceof ChunkError ? error : new ChunkError(`500 ${text}`, text));
+      return text;
+    }
+  }
+
   /** Whoever asked may subscribe a moment later. */
-  async open(): Promise<void> {
+  private async open(): Promise<void> {
     if (!this.interest) await this.wait(interestWaitMs);
   }
 

@@ -56,15 +56,11 @@ export async function sendSnapshot(
   });
   stream.backups++;
   try {
-    await sender.open();
-    const consumers = request.consumers ? await consumerEntries(stream, source.state.last_seq) : [];
-    await sendEntries(stream, consumers, source, sender);
-    sender.close();
-    return undefined;
-  } catch (error) {
-    const { message } = error as Error;
-    sender.close(error instanceof ChunkError ? error : new ChunkError(`500 ${message}`, message));
-    return message;
+    return await sender.transfer(async () => {
+      const { last_seq } = source.state;
+      const consumers = request.consumers ? await consumerEntries(stream, last_seq) : [];
+      await sendEntries(stream, consumers, source, sender);
+    });
   } finally {
     stream.backups--;
     stream.remove(part);

@@ -2,11 +2,10 @@
  * Sends a stream of the quarantine as a backup, and leaves it where it is. `tnatsd restore` then adds its messages to the stream that has
  * its name now, or restores it under another one. The response has the configuration, and the archive has the state.
  */
-import { errorText } from '../../base/error-text.ts';
 import { everything } from '../../store/stream-store.ts';
 import type { ApiCall, ApiResponse } from '../api/api-call.ts';
 import { checkSnapshotCount, snapshotRequestOf } from '../api/stream-snapshot.ts';
-import { ChunkError, ChunkSender } from '../backup/chunk-sender.ts';
+import { ChunkSender } from '../backup/chunk-sender.ts';
 import { consumerEntry, sendEntries } from '../backup/send-snapshot.ts';
 import { withOffloadId } from '../config/asset-metadata.ts';
 import type { JsAccount } from '../local/js-account.ts';
@@ -38,15 +37,13 @@ export async function sendCopy(
       account.publish(rules.deliverSubject, Buffer.alloc(0), heartbeat),
     );
     try {
-      await sender.open();
-      sender.checkOpen();
-      await withOpenCopy(account, name, entry, (copy) => send(account, copy, sender));
-      sender.close();
-      host.logger.notice(`Sent the stream ${label} from ${entry} in quarantine`);
-    } catch (error) {
-      const text = errorText(error).replace(/\s+/g, ' ');
-      sender.close(error instanceof ChunkError ? error : new ChunkError(`500 ${text}`, text));
-      host.logger.warn(`Sending the stream ${label} from ${entry} has failed: ${text}`);
+      const error = await sender.transfer(() => {
+        sender.checkOpen();
+        return withOpenCopy(account, name, entry, (copy) => send(account, copy, sender));
+      });
+      if (error === undefined)
+        host.logger.notice(`Sent the stream ${label} from ${entry} in quarantine`);
+      else host.logger.warn(`Sending the stream ${label} from ${entry} has failed: ${error}`);
     } finally {
       beating.clear();
       account.snapshots--;

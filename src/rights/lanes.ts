@@ -12,7 +12,8 @@ import type { Policy } from './policy.ts';
 import { hasPrefix, type SubjectSet } from './subject-set.ts';
 
 export interface Lane {
-  readonly kind: 'ack' | 'pull' | 'get' | 'put' | 'sequence';
+  /** `any ack`: the rest of the subject does not matter, because a user without rights may acknowledge for every consumer. */
+  readonly kind: 'ack' | 'any ack' | 'pull' | 'get' | 'put' | 'sequence';
   readonly prefix: Buffer;
   /** For a get or a put of a user with rights. */
   readonly subjects: SubjectSet | undefined;
@@ -51,7 +52,9 @@ export class Lanes {
     else if (row.pattern.startsWith('CONSUMER.MSG.NEXT.')) add('pull', subject);
     else if (row.pattern.startsWith('$JS.ACK.')) {
       const tokens = subject.split('.');
-      if (tokens.length <= 11) add('ack', `${tokens.slice(0, -5).join('.')}.`);
+      // With another rest, `$JS.ACK.API.…` could be a request to a domain named ACK.
+      const kind = scope === undefined && tokens[2] !== 'API' ? 'any ack' : 'ack';
+      if (tokens.length <= 11) add(kind, `${tokens.slice(0, -5).join('.')}.`);
     } else if (row.pattern === '$KV.>' || row.pattern === '$O.>') {
       if (before === row.pattern.slice(0, -1))
         add('put', `${before}${place.rest.split('.', 1)[0]}.`, scope?.writes);
@@ -91,10 +94,12 @@ export class Lanes {
       const isInbox = hasPrefix(buffer, msg.replyStart, msg.replyEnd, anyInboxPrefix);
       return rest === subjectEnd && (isInbox || !this.policy.limitsWrites);
     }
-    const tokens = countPlainTokens(buffer, rest, subjectEnd);
     const payloadStart = msg.payloadStart + Math.max(0, msg.headerSize);
-    if (kind === 'ack') return tokens === 5 && !hasPrefix(buffer, payloadStart, msg.end, nextVerb);
-    if (tokens === 0) return false;
+    if (kind === 'ack' || kind === 'any ack') {
+      if (hasPrefix(buffer, payloadStart, msg.end, nextVerb)) return false;
+      return kind === 'any ack' || countPlainTokens(buffer, rest, subjectEnd) === 5;
+    }
+    if (countPlainTokens(buffer, rest, subjectEnd) === 0) return false;
     if (kind === 'put') return subjects?.matchesBytes(buffer, subjectStart, subjectEnd) !== false;
     if (payloadStart < msg.end - 2 || this.policy.hidden.matchesBytes(buffer, rest, subjectEnd))
       return false;

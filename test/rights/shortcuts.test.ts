@@ -72,7 +72,7 @@ test('a lane passes only what the table allows', () => {
     ),
     fc.tuple(
       fc.constantFrom('$JS.ACK.KV_b.c.', '$JS.ACK.KV_b.own.', '$JS.ACK.KV_b.c.S.other.'),
-      fc.constant('1.1.1.1.1'),
+      fc.constantFrom('1.1.1.1.1', '1.1.1.1.1', '1', '1..>'),
     ),
   );
   const request = fc
@@ -109,6 +109,15 @@ test('a lane passes only what the table allows', () => {
     ),
   );
   assert.ok(passed > 100, `${passed}`);
+});
+
+test('no lane for acknowledgements passes a request to a domain named ACK', () => {
+  const lanes = new Lanes(policyWith({}, ['$KV.b.x.>']));
+  const ack = requestTo('$JS.ACK.API.DIRECT.1.1.1.1.1');
+  lanes.open(ack.subject, locate(ack), 1);
+  const find = (subject: string) => lanes.find(buildMsg(subject, inbox, ack.payload, undefined), 0);
+  assert.ok(find(ack.subject));
+  assert.equal(find('$JS.ACK.API.DIRECT.GET.KV_b'), undefined);
 });
 
 test('the sequence of a get is the one that JetStream reads', () => {

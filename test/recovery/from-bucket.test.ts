@@ -100,6 +100,20 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
     assert.deepEqual(await payloadsAt(rig, 'OLD', 1, count), ends);
   });
 
+  test('the copy that --as has left is not taken for a later history', async (t) => {
+    const { rig } = await offloaded(t, 1);
+    const command = 'restore S --bucket -c server.conf';
+    await rig.restart('wipe');
+    await rig.run(`${command} --as OLD`, /Restored A > OLD.*exit 0$/s);
+    await rig.run(`${command} --as OLD`, /an earlier attempt has copied.*exit 0$/s);
+    await rig.fill(2, { metadata });
+    await rig.client.api('STREAM.DELETE.OLD');
+    // A backup uploads the messages.
+    await rig.run(`backup create b ${rig.nodes[0]!.url}`, /exit 0$/);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run(command, /3 histories of A > S.*--id\nexit 1$/s);
+  });
+
   test('is added from the quarantine to its successor, with the messages that only the bucket has', async (t) => {
     const { rig } = await offloaded(t, 1, 'keep_deleted: 1h');
     await rig.client.api('STREAM.DELETE.S');

@@ -5,7 +5,11 @@ import type { CopyReport } from '../../jetstream/replication/check/copy-report.t
 import { orphansFolder } from '../../jetstream/replication/quarantine.ts';
 import { readOptions } from '../check-config.ts';
 import { withCommandHost } from '../offload/command-host.ts';
-import { findHistory, streamOfHistory } from '../offload/restore/find-history.ts';
+import {
+  checkNoOtherHistory,
+  findHistory,
+  streamOfHistory,
+} from '../offload/restore/find-history.ts';
 import type { RestoreContext, RestoreRequest } from '../offload/restore/restore-context.ts';
 import { restoreFromBucket } from '../offload/restore/restore-from-bucket.ts';
 import { SourceBucket } from '../offload/source-bucket.ts';
@@ -45,6 +49,9 @@ function fromBucket(to: Destination, configFile: string, given: RestoreRequest):
   const provide = async (copies: readonly CopyReport[]): Promise<CopyReport> => {
     const earlier = copies.find(isCopied);
     if (earlier !== undefined) {
+      const wasCopied = (id: string): boolean => earlier.entry.includes(bucketFolderPrefix + id);
+      if (given.id === '')
+        await withBucket(to, configFile, given, (one) => checkNoOtherHistory(one, wasCopied));
       say(`Using ${earlier.entry} on ${earlier.server}, which an earlier attempt has copied.`);
       return earlier;
     }

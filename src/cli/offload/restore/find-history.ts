@@ -13,10 +13,8 @@ import { storeOf } from './target-store.ts';
 const readTogether = 8;
 const triesMax = 5;
 
-/** Rejects unless exactly one history with messages has the name, or the restore of one was begun here. */
-export async function findHistory(
-  context: RestoreContext,
-): Promise<{ id: string; stream: string }> {
+/** The ids of the histories with messages that have the name. */
+async function historiesOf(context: RestoreContext): Promise<{ ids: string[]; stream: string }> {
   const { host, settings, request } = context;
   const { account, liveStream = '' } = request;
   const bucket = new SourceBucket(settings, host, request.timeoutMs);
@@ -30,14 +28,37 @@ export async function findHistory(
     return found instanceof Fault || found.account !== account ? '' : found.config.name;
   });
   const stream = meantStream(liveStream, names);
-  const ids = all.filter((_, at) => names[at] === stream);
-  const workFolders = await namesIn(host.disk, `${storeOf(context)}.restore`);
+  return { ids: all.filter((_, at) => names[at] === stream), stream };
+}
+
+/** Rejects unless exactly one history with messages has the name, or the restore of one was begun here. */
+export async function findHistory(
+  context: RestoreContext,
+): Promise<{ id: string; stream: string }> {
+  const { ids, stream } = await historiesOf(context);
+  const workFolders = await namesIn(context.host.disk, `${storeOf(context)}.restore`);
   const begun = ids.filter((id) => workFolders.includes(id));
   const [id, ...others] = begun.length > 0 ? begun : ids;
   if (id !== undefined && others.length === 0) return { id, stream };
-  const what = id === undefined ? 'no readable history' : `${ids.length} histories`;
-  throw new Error(
-    `the bucket has ${what} of ${account} > ${stream}: run "tnatsd offload list", and pass the right one with --id`,
+  throw choiceError(context, stream, ids.length);
+}
+
+/**
+ * A copy stays in the quarantine after --append and --as, so it may be from an earlier loss. Rejects if the bucket has more histories than
+ * the one that was copied and that of the copy itself.
+ */
+export async function checkNoOtherHistory(
+  context: RestoreContext,
+  wasCopied: (id: string) => boolean,
+): Promise<void> {
+  const { ids, stream } = await historiesOf(context);
+  if (ids.filter((id) => !wasCopied(id)).length > 1) throw choiceError(context, stream, ids.length);
+}
+
+function choiceError({ request }: RestoreContext, stream: string, count: number): Error {
+  const what = count === 0 ? 'no readable history' : `${count} histories`;
+  return new Error(
+    `the bucket has ${what} of ${request.account} > ${stream}: run "tnatsd offload list", and pass the right one with --id`,
   );
 }
 

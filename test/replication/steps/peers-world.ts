@@ -65,8 +65,13 @@ export async function assertWhole(
 }
 
 /** Publishes until the function is called, which checks that all that was acknowledged is there. */
-export function underLoad(cluster: JsCluster, stream: string, apartMs = 40): () => Promise<void> {
-  const client = cluster.client();
+export function underLoad(
+  cluster: JsCluster,
+  stream: string,
+  apartMs = 40,
+  node?: JsNode,
+): () => Promise<void> {
+  const client = cluster.client(node);
   const acknowledged = new Map<string, number>();
   let goesOn = true;
   const publishing = (async () => {

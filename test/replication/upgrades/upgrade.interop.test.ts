@@ -11,6 +11,7 @@ import {
   releaseWithoutWitnesses,
 } from '../../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from '../harness/process-js-cluster.ts';
+import { underLoad } from '../steps/peers-world.ts';
 import { create, lead, sameEverywhere, update } from '../steps/stream-works.ts';
 
 async function untilHealthy(cluster: ProcessJsCluster): Promise<void> {
@@ -80,12 +81,18 @@ test(`a cluster of ${previousRelease} is upgraded server by server, whoever lead
   const asRelease = buildRelease(t);
   for (const node of cluster.nodes) node.under = asRelease;
   await prepare(cluster);
+  await cluster.client().api('STREAM.CREATE.LOAD', { name: 'LOAD', num_replicas: 3 });
   let stored = await workUnder(cluster, cluster.nodes[0]!, 0);
   for (const [i, node] of cluster.nodes.entries()) {
+    await lead(cluster, 'LOAD', node);
+    const checkLoad = underLoad(cluster, 'LOAD', 10, cluster.others(node)[0]);
+    await cluster.sleep(300);
     await (i === 1 ? node.kill() : node.stop());
     node.under = [];
     await node.start();
     await untilHealthy(cluster);
+    await cluster.leaderOf('LOAD');
+    await checkLoad();
     for (const leader of cluster.nodes) stored = await workUnder(cluster, leader, stored);
   }
   await assertEqual(cluster, stored);

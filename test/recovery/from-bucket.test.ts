@@ -116,6 +116,18 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
     await rig.run(command, /3 histories of A > S.*--id\nexit 1$/s);
   });
 
+  test('an earlier copy is not taken for one that ends at another sequence', async (t) => {
+    const { rig, id } = await offloaded(t, 1);
+    const command = `restore S --bucket -c server.conf --id ${id}`;
+    await rig.restart('wipe');
+    await rig.run(`${command} --as OLD --until 5`, /Restored A > OLD.*exit 0$/s);
+    const refusal = await rig.run(command, /does not end at sequence 200.*exit 1$/s);
+    const [, entry] = /store delete -sd <dir> '(.*)'/.exec(refusal)!;
+    await rig.run(`store delete -sd ${rig.nodes[0]!.storeDir} ${entry}`, /exit 0$/);
+    await rig.run(command, /exit 0$/);
+    assert.deepEqual(await payloadsAt(rig, 'S', 1, count), ends);
+  });
+
   test('is added from the quarantine to its successor, with the messages that only the bucket has', async (t) => {
     const { rig } = await offloaded(t, 1, 'keep_deleted: 1h');
     await rig.client.api('STREAM.DELETE.S');

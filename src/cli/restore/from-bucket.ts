@@ -12,6 +12,8 @@ import {
 } from '../offload/restore/find-history.ts';
 import type { RestoreContext, RestoreRequest } from '../offload/restore/restore-context.ts';
 import { restoreFromBucket } from '../offload/restore/restore-from-bucket.ts';
+import { planRestore } from '../offload/restore/restore-plan.ts';
+import { entryOfCopy } from '../offload/restore/target-store.ts';
 import { SourceBucket } from '../offload/source-bucket.ts';
 import { meantStream } from '../stream-names.ts';
 import { say } from '../terminal.ts';
@@ -49,9 +51,7 @@ function fromBucket(to: Destination, configFile: string, given: RestoreRequest):
   const provide = async (copies: readonly CopyReport[]): Promise<CopyReport> => {
     const earlier = copies.find(isCopied);
     if (earlier !== undefined) {
-      const wasCopied = (id: string): boolean => earlier.entry.includes(bucketFolderPrefix + id);
-      if (given.id === '')
-        await withBucket(to, configFile, given, (one) => checkNoOtherHistory(one, wasCopied));
+      await withBucket(to, configFile, given, (context) => checkEarlierCopy(context, earlier));
       say(`Using ${earlier.entry} on ${earlier.server}, which an earlier attempt has copied.`);
       return earlier;
     }
@@ -68,6 +68,22 @@ function fromBucket(to: Destination, configFile: string, given: RestoreRequest):
   const flagsOf = async (): Promise<string> =>
     `--id ${(await withBucket(to, configFile, given, identify)).id}`;
   return { provide, flagsOf, offers };
+}
+
+/** A copy stays in the quarantine after --append and --as. Rejects unless it is what this command would copy now. */
+async function checkEarlierCopy(
+  context: RestoreContext,
+  { entry, server }: CopyReport,
+): Promise<void> {
+  const { host, settings, request } = context;
+  const [id = ''] = entry.slice(`${orphansFolder}/${bucketFolderPrefix}`.length).split(/[-/]/);
+  if (request.id === '') await checkNoOtherHistory(context, id);
+  const bucket = new SourceBucket(settings, host, request.timeoutMs);
+  const { last } = await planRestore({ ...context, request: { ...request, id } }, bucket);
+  if (!entry.startsWith(`${entryOfCopy(id, last)}/`))
+    throw new Error(
+      `an earlier command has left a copy on ${server} that does not end at sequence ${last}: remove it with "tnatsd store delete -sd <dir> '${entry}'", and repeat this command with --id ${id}`,
+    );
 }
 
 function withBucket<Result>(

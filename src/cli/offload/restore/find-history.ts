@@ -43,16 +43,14 @@ export async function findHistory(
   throw choiceError(context, stream, ids.length);
 }
 
-/**
- * A copy stays in the quarantine after --append and --as, so it may be from an earlier loss. Rejects if the bucket has more histories than
- * the one that was copied and that of the copy itself.
- */
+/** A copy may be from an earlier loss. Rejects if the bucket has more histories than the one that was copied and that of the copy itself. */
 export async function checkNoOtherHistory(
   context: RestoreContext,
-  wasCopied: (id: string) => boolean,
+  copiedId: string,
 ): Promise<void> {
   const { ids, stream } = await historiesOf(context);
-  if (ids.filter((id) => !wasCopied(id)).length > 1) throw choiceError(context, stream, ids.length);
+  if (ids.filter((id) => id !== copiedId).length > 1)
+    throw choiceError(context, stream, ids.length);
 }
 
 function choiceError({ request }: RestoreContext, stream: string, count: number): Error {

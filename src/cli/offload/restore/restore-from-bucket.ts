@@ -61,7 +61,7 @@ async function restoreInto(context: RestoreContext, target: TargetStore): Promis
   const label = `'${account} > ${config.name}'`;
   const folder = new WorkFolder(context, target);
   target.checkAccount(account);
-  if (await target.hasStream(account, config, (await folder.readState())?.id)) {
+  if (await target.hasStream(account, plan, (await folder.readState())?.id)) {
     await folder.remove();
     return host.say(
       `An earlier attempt has already ${target.isLive ? 'copied' : 'restored'} ${label}.`,

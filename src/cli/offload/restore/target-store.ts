@@ -6,7 +6,6 @@ import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { isTexts, objectOf, parseObject } from '../../../base/foreign-json.ts';
 import { offloadIdKey } from '../../../jetstream/config/offload-keys.ts';
-import type { StreamConfig } from '../../../jetstream/config/stream-config.ts';
 import { configuredKeys } from '../../../jetstream/local/configured-keys.ts';
 import { bucketFolderPrefix } from '../../../jetstream/recovery/recovery-protocol.ts';
 import { moveTree } from '../../../jetstream/replication/move-tree.ts';
@@ -24,6 +23,7 @@ import { storeNames, streamFolders } from '../../../store/format/meta-files.ts';
 import { isStoreLocked } from '../../../store/keys/check-keys.ts';
 import { anyCollide } from '../../../subject/any-collide.ts';
 import type { RestoreContext } from './restore-context.ts';
+import type { RestorePlan } from './restore-plan.ts';
 import type { RestoreState } from './restore-state.ts';
 
 export class TargetStore {
@@ -91,9 +91,10 @@ export class TargetStore {
   }
 
   /** Resolves with whether the store has the stream already, with `ownId`. Rejects if another stream has its name or its subjects. */
-  async hasStream(account: string, config: StreamConfig, ownId?: string): Promise<boolean> {
+  async hasStream(account: string, plan: RestorePlan, ownId?: string): Promise<boolean> {
+    const { config } = plan.description;
     const { disk, directory, context } = this;
-    if (this.isLive) return this.isInQuarantine(account, config.name);
+    if (this.isLive) return this.isInQuarantine(account, config.name, plan.last);
     const parts = { disk, random: context.host.random, encryption: this.encryptionOf(account) };
     for (const folder of streamFolders) {
       for (const { name, definition } of await findStreams(
@@ -113,15 +114,15 @@ export class TargetStore {
     return false;
   }
 
-  private async isInQuarantine(account: string, stream: string): Promise<boolean> {
+  private async isInQuarantine(account: string, stream: string, last: number): Promise<boolean> {
     const { id, liveStream } = this.context.request;
     if (stream !== liveStream)
       throw new Error(`${id} is a history of the stream ${stream}: check the name and the id`);
-    return (await this.disk.stat(this.placeOf(account, stream))) !== undefined;
+    return (await this.disk.stat(this.placeOf(account, stream, last))) !== undefined;
   }
 
-  private placeOf(account: string, stream: string): string {
-    const entry = `.quarantine/${orphansFolder}/${bucketFolderPrefix}${this.context.request.id}`;
+  private placeOf(account: string, stream: string, last: number): string {
+    const entry = `.quarantine/${entryOfCopy(this.context.request.id, last)}`;
     return `${this.directory}${this.isLive ? entry : ''}/${streamPath(account, stream)}`;
   }
 
@@ -144,8 +145,8 @@ export class TargetStore {
   }
 
   /** The stream appears whole or not at all. */
-  moveIn(from: string, { account, stream }: RestoreState): Promise<void> {
-    return moveTree(this.disk, from, this.placeOf(account, stream));
+  moveIn(from: string, { account, stream, through }: RestoreState): Promise<void> {
+    return moveTree(this.disk, from, this.placeOf(account, stream, through));
   }
 
   async isOfCluster(): Promise<boolean> {
@@ -158,6 +159,10 @@ export class TargetStore {
     return false;
   }
 }
+
+/** Where in the quarantine a history is copied to. The name has its last sequence, so that a repeated command knows whether it still fits. */
+export const entryOfCopy = (id: string, last: number): string =>
+  `${orphansFolder}/${bucketFolderPrefix}${id}-${last}`;
 
 export const streamPath = (account: string, stream: string): string =>
   `${account}/${storeNames.offloaded}/${stream}`;

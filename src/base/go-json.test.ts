@@ -40,7 +40,7 @@ test('indents as JSON.stringify does', () => {
 });
 
 test('an ordinary value is printed as the same one with 64-bit integers, at any depth', () => {
-  const widened = (value) =>
+  const widened = (value: unknown): unknown =>
     JSON.parse(JSON.stringify(value), (_key, one) =>
       Number.isSafeInteger(one) ? BigInt(one) : one,
     );

@@ -33,7 +33,7 @@ test('a crash right after the connect leaves no consumer and no message of QoS 2
   const subscriber = await devices.connect(node, { clientId: 'subscriber' });
   const publisher = await devices.connect(node, { clientId: 'publisher' });
   await devices.hears(subscriber.subscribe('a', 1), 'suback');
-  publisher.send({ cmd: 'publish', topic: 'b', payload: 'x', qos: 2, messageId: 1 });
+  publisher.publish('b', 'x', 2);
   await devices.hears(publisher, 'pubrec');
   await node.kill();
   await node.start();

@@ -233,7 +233,7 @@ interface Progress {
   /** No other stream remains to be restored. */
   readonly isLast: boolean;
   /** It is called before a stream is sent with paused consumers. */
-  onPause(): void;
+  readonly onPause: () => void;
 }
 
 /** Resolves with undefined if the stream that exists was left as it is. */

@@ -93,6 +93,7 @@ const runs: Record<keyof typeof tours, { seeds: number; reaches: readonly string
   },
   offloading: { seeds: 4, reaches: ['$JSC.TNATSD.OFFLOAD.*', '$JSC.TNATSD.HOLD.ALL'] },
   hub: { seeds: 4, reaches: ['$JSC.TNATSD.LEAFHOLD.*'] },
+  watchers: { seeds: 4, reaches: ['$JSC.R.*'] },
   origins: { seeds: 4, reaches: ['$JSC.R.*', '$JS.M.*', '$JS.S.*'] },
   features: { seeds: 10, reaches: ofFeatures },
   replicatedFeatures: { seeds: 3, reaches: [...ofFeatures, ...ofLetters] },

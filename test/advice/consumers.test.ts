@@ -1,6 +1,8 @@
 /** The advice about consumers, followed on a simulated server. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { restorePausesUntil } from '../../src/jetstream/recovery/recovery-protocol.ts';
 import { addConsumer } from '../replication/steps/meta-steps.ts';
 import { messages, Operator } from './operator.ts';
 
@@ -37,6 +39,12 @@ test('a paused consumer is resumed, or its pause is marked as intended', async (
   await operator.client.api('CONSUMER.PAUSE.S.c', {});
   await operator.seesNoFinding();
   assert.deepEqual(done, messages(5));
+});
+
+test('the pause of an interrupted restore is not taken for that of an operator', async () => {
+  const operator = await withConsumer();
+  await operator.client.api('CONSUMER.PAUSE.S.c', { pause_until: restorePausesUntil });
+  await operator.reads('consumer_paused', /^If the restore is no longer running, repeat it/);
 });
 
 const blockages = [

@@ -5,11 +5,11 @@
  */
 import { mapConcurrently } from '../../base/concurrently.ts';
 import { countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
+import { restorePausesUntil } from '../../jetstream/recovery/recovery-protocol.ts';
 import { type Conversion, readHead } from '../restore/converted-archive.ts';
 import type { Target } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
 
-const pausedUntil = '2222-02-22T22:22:22Z';
 const requestsAtOnce = 32;
 
 export const pauseNote =
@@ -26,7 +26,7 @@ export async function pausingConversion({ folder }: Target): Promise<Conversion 
     keepsConsumer: () => true,
     consumer: (saved) =>
       mustWait(saved)
-        ? { ...saved, config: { ...objectOf(saved.config), pause_until: pausedUntil } }
+        ? { ...saved, config: { ...objectOf(saved.config), pause_until: restorePausesUntil } }
         : undefined,
     message: (saved) => saved,
   };
@@ -37,7 +37,7 @@ function hasWork({ config, state }: Json, lastSequence: number): boolean {
   const { durable_name, direct, sourcing, ack_policy, pause_until } = objectOf(config);
   if (!durable_name || direct || sourcing || ack_policy === 'flow_control') return false;
   // The backup was taken during another restore.
-  if (pause_until === pausedUntil) return true;
+  if (pause_until === restorePausesUntil) return true;
   if (Date.parse(textOf(pause_until)) > Date.now()) return false;
   const { delivered, pending } = objectOf(state);
   return (
@@ -49,7 +49,7 @@ function hasWork({ config, state }: Json, lastSequence: number): boolean {
 /** It goes by the date alone, because the pause may come from another command or another backup. */
 export async function resumeConsumers({ login, stream }: Target): Promise<void> {
   const infos = await login.whenAvailable(() => login.consumerInfos(stream));
-  const paused = infos.filter(({ config }) => objectOf(config).pause_until === pausedUntil);
+  const paused = infos.filter(({ config }) => objectOf(config).pause_until === restorePausesUntil);
   await mapConcurrently(paused, requestsAtOnce, ({ name }) =>
     login.insist(`CONSUMER.PAUSE.${stream}.${textOf(name)}`),
   );

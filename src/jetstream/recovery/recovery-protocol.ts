@@ -12,6 +12,10 @@ export const recoveryMember = 'tnatsd_recovery';
 export const wantedReplicasKey = '_tnatsd.restore_replicas';
 /** The folder in `strays` of a copy that was made from the bucket begins with this. */
 export const bucketFolderPrefix = 'bucket-';
+
+/** A restore pauses its consumers until this date, which tells that pause from an operator's. */
+export const restorePausesUntil = '2222-02-22T22:22:22Z';
+
 /** The `code` of the error "stream is offline" when the server of its only replica has no files of it. It is 500 for other reasons. */
 export const missingDataCode = 410;
 /** A user of the system account asks all servers there to forget the possible losses that they report. */

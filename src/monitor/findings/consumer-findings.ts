@@ -3,6 +3,7 @@
  * `stalled_after`, and nothing was acknowledged or newly delivered meanwhile. Of several causes the one is named that has to
  * be fixed first.
  */
+import { restorePausesUntil } from '../../jetstream/recovery/recovery-protocol.ts';
 import type { ConsumerFacts } from '../survey/facts.ts';
 import { type Finding, type FindingKind, finding } from './finding.ts';
 import type { Lasting } from './lasting.ts';
@@ -125,9 +126,16 @@ function deadLettersWait(one: ConsumerCase): Diagnosis | undefined {
 }
 
 function paused({ facts, nowMs }: ConsumerCase): Diagnosis {
+  const waiting = `with ${counted((facts.lag ?? 0) + facts.unacked, 'message')} waiting`;
+  if (facts.pausedUntilMs === Date.parse(restorePausesUntil))
+    return [
+      'consumer_paused',
+      `was paused by a restore that has not finished, ${waiting}`,
+      'If the restore is no longer running, repeat it. It resumes the consumer when all streams are back.',
+    ];
   return [
     'consumer_paused',
-    `is paused for another ${spanText(facts.pausedUntilMs - nowMs)}, with ${counted((facts.lag ?? 0) + facts.unacked, 'message')} waiting`,
+    `is paused for another ${spanText(facts.pausedUntilMs - nowMs)}, ${waiting}`,
     'Resume the consumer, or set its metadata tnatsd.stalled_after to "never" if the pause is intended.',
   ];
 }

@@ -47,7 +47,7 @@ class BackupSite extends Site {
   }
 }
 
-const finished = /^(Server: .*\n)+(Restored .*\n)+.*is finished\.\nexit 0/;
+const finished = /^(Server: .*\n)+(Note: .*paused.*\n)?(Restored .*\n)+.*is finished\.\nexit 0/;
 const complete = /is complete\.\nexit 0/;
 
 async function clientOf(t: TestContext, machine: Machine) {

@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 
 export const referenceVersion = 'v2.15.4';
 /** The reference needs it. An older `go` fetches it like a module. */
-export const goToolchain = 'go1.27.3';
+export const goToolchain = 'go1.27.5';
 const referenceModule = 'github.com/nats-io/nats-server/v2';
 const exe = process.platform === 'win32' ? '.exe' : '';
 
@@ -19,7 +19,7 @@ function go(args, options = {}) {
   if (result.error?.code === 'ENOENT') {
     throw new SetupError(
       'Go is missing. The bench compares with nats-server, which is written in Go, and its load\n' +
-        'generator uses the official Go client. Install Go 1.26 or newer (https://go.dev/dl/) so\n' +
+        'generator uses the official Go client. Install Go 1.27 or newer (https://go.dev/dl/) so\n' +
         'that `go version` works, and run this again; everything else is set up by itself.',
     );
   }

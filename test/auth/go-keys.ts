@@ -6,7 +6,7 @@ import { join } from 'node:path';
 const binary = join(__PROJECT_ROOT__, '.cache/go-keys');
 execFileSync('go', ['build', '-o', binary, '.'], {
   cwd: join(__PROJECT_ROOT__, 'test/auth/go-keys'),
-  env: { ...process.env, GOTOOLCHAIN: 'go1.27.3' },
+  env: { ...process.env, GOTOOLCHAIN: 'go1.27.5' },
 });
 
 export interface Pair {

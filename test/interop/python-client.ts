@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-const version = 'nats-py==2.16.0';
+const version = 'nats-py==2.17.0';
 const packages = join(__PROJECT_ROOT__, '.cache/python', version);
 
 function python(args: string[], env: NodeJS.ProcessEnv = {}): string | undefined {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 export const sources = join(__PROJECT_ROOT__, 'test/mqtt/clients');
-const paho = 'paho-mqtt==2.1.0';
+const paho = 'paho-mqtt==2.2.0';
 const packages = join(__PROJECT_ROOT__, '.cache/python', paho);
 export const goClient = join(__PROJECT_ROOT__, '.cache/interop-mqtt-go');
 export const env = { ...process.env, PYTHONPATH: packages };

@@ -24,7 +24,7 @@ export async function slowWebServer(t: TestContext): Promise<{ port: number; wak
   const [line] = (await once(child.stdout, 'data')) as [Buffer];
   const port = Number(line);
   stopProcess(child);
-  for (let connected = true; connected; ) {
+  for (let connected = true; connected;) {
     const socket = net.connect(port, '127.0.0.1').on('error', () => {});
     waiting.push(socket);
     connected = await Promise.race([

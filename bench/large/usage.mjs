@@ -41,7 +41,7 @@ export function evictFiles(directory) {
 
 /** Waits until the process is idle, so that work which it does after a response counts too. */
 export async function rest(pid) {
-  for (const endMs = performance.now() + restPatienceMs; performance.now() < endMs; ) {
+  for (const endMs = performance.now() + restPatienceMs; performance.now() < endMs;) {
     const beforeMs = cpuMsOf(pid);
     await sleep(quietMs);
     if (cpuMsOf(pid) - beforeMs <= clockTickMs) return;

@@ -143,12 +143,7 @@ export interface TlsDescription {
  * because an authorization service has not responded.
  */
 export type AuthFailure =
-  | 'authorization'
-  | 'proxyRequired'
-  | 'proxyNotTrusted'
-  | 'busy'
-  | 'unavailable'
-  | 'unanswered';
+  'authorization' | 'proxyRequired' | 'proxyNotTrusted' | 'busy' | 'unavailable' | 'unanswered';
 
 /** Fields of CONNECT that the connection counts as having sent from now on. */
 export type Adopted = Partial<Pick<Credentials, 'user' | 'pass' | 'token' | 'nkey' | 'jwt'>>;

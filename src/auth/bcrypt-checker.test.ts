@@ -24,7 +24,9 @@ function fakeWorkers() {
       state.handler = handler;
       return {
         post: (message) => void asked.push(message as (typeof asked)[0]),
-        terminate: () => void state.terminated++,
+        terminate: () => {
+          state.terminated++;
+        },
       };
     },
   };

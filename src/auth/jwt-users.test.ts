@@ -233,7 +233,9 @@ test('only pinned accounts may have users, and others are counted', () => {
   let fails = 0;
   const pinned = (pinnedAccounts: string[]) => ({
     pinnedAccounts,
-    onPinnedAccountFail: () => void fails++,
+    onPinnedAccountFail: () => {
+      fails++;
+    },
   });
   assert.equal(verdict({ parts: pinned([account.publicKey]) }), 'ok');
   assert.match(verdict({ parts: pinned([]) }), /not listed as operator pinned account/);

@@ -13,7 +13,7 @@ export function firstAtLeast(numbers: ArrayLike<number>, value: number): number 
 /** The place of the first item that passes, or the length if there is none. All later items must pass too. */
 export function firstWhere<Item>(items: ArrayLike<Item>, passes: (item: Item) => boolean): number {
   let low = 0;
-  for (let high = items.length; low < high; ) {
+  for (let high = items.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (passes(items[middle]!)) high = middle;
     else low = middle + 1;

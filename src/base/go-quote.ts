@@ -17,7 +17,7 @@ const short: Record<number, string> = {
 export function goQuote(text: Uint8Array | string): string {
   const bytes = typeof text === 'string' ? Buffer.from(text, 'utf8') : text;
   let out = '"';
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const byte = bytes[i]!;
     if (byte < 0x80) {
       out +=

@@ -108,7 +108,7 @@ export function decodeRequest(payload: Buffer, shape: GoShape, strict: boolean):
 export function decodeStrictly(payload: Buffer, shape: GoShape): GoStructValue {
   const value: GoStructValue = {};
   const bytes = payload.latin1Slice();
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const scanned = scanGoJsonValue(bytes, at);
     if (scanned === undefined) return value;
     if (typeof scanned === 'string') throw new GoDecodeError(scanned);

@@ -77,7 +77,7 @@ export function hash64(key: HighwayKey, ...parts: readonly Uint8Array[]): Buffer
   let filled = 0;
   let begin = flags.begin;
   for (const part of parts) {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       if (filled === inputBytesMax) {
         instance.hash(inputAt, filled, begin);
         begin = 0;
@@ -113,7 +113,7 @@ export class RunningHash {
       this.rest.push(part);
       return;
     }
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const kept = this.rest[0]?.copy(memory, inputAt) ?? 0;
       const taken = part.copy(memory, inputAt + kept, at, at + inputBytesMax - kept);
       const whole = kept + taken - ((kept + taken) % packetBytes);

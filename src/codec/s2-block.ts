@@ -199,7 +199,7 @@ export class BlockEncoder {
     const { view } = this;
     seen.fill(0);
     let skip = 32;
-    for (let at = 1; at < limit; ) {
+    for (let at = 1; at < limit;) {
       const word = view.getUint32(at, true);
       const slot = Math.imul(word, 0x9e3779b1) >>> (32 - tableBits);
       const candidate = (seen[slot] as number) - 1;

@@ -45,7 +45,7 @@ export class ThoroughEncoder extends BlockEncoder {
   }
 
   protected override matches(limit: number): void {
-    for (let at = 0; at < limit; ) {
+    for (let at = 0; at < limit;) {
       let match = this.find(at);
       if (match.gain < 2) {
         at += 1 + ((at - this.written) >> 7);

@@ -156,7 +156,7 @@ test('a Snappy stream is read by a reader that knows no S2', () => {
       if (bytes.length === 0) return assert.equal(stream.length, 0);
       assert.equal(stream.latin1Slice(0, 10), '\xff\x06\x00\x00sNaPpY');
       const parts: Buffer[] = [];
-      for (let at = 10; at < stream.length; ) {
+      for (let at = 10; at < stream.length;) {
         const end = at + 4 + stream.readUIntLE(at + 1, 3);
         const body = stream.subarray(at + 8, end);
         const part = stream[at] === 1 ? body : decodeSnappyBlock(body);

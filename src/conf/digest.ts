@@ -98,7 +98,7 @@ function stringJson(text: string): string {
 function bytesJson(bytes: string | undefined): string | undefined {
   if (bytes === undefined) return undefined;
   let json = '';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const packed = decodeRune(bytes, at);
     const width = packed % 8;
     const broken = packed === BROKEN_RUNE;

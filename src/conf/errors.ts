@@ -1,11 +1,6 @@
 /** Stable codes of the errors of the configuration language. */
 export type ConfErrorCode =
-  | 'CONF_SYNTAX'
-  | 'CONF_VALUE'
-  | 'CONF_VARIABLE'
-  | 'CONF_INCLUDE'
-  | 'CONF_FILE'
-  | 'CONF_LIMIT';
+  'CONF_SYNTAX' | 'CONF_VALUE' | 'CONF_VARIABLE' | 'CONF_INCLUDE' | 'CONF_FILE' | 'CONF_LIMIT';
 
 /**
  * A configuration that could not be read. `message` is what nats-server prints for the same file

@@ -66,7 +66,7 @@ export function textOf(bytes: string): string {
   const text = Buffer.from(bytes, 'latin1').toString('utf8');
   if (!text.includes('\ufffd') || !isBroken(bytes)) return text;
   let exact = '';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const packed = decodeRune(bytes, at);
     exact += String.fromCodePoint(packed >> 3);
     at += packed % 8;
@@ -76,7 +76,7 @@ export function textOf(bytes: string): string {
 
 /** True when some byte is not part of a UTF-8 sequence. */
 export function isBroken(bytes: string): boolean {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const packed = decodeRune(bytes, at);
     if (packed === BROKEN_RUNE) return true;
     at += packed % 8;

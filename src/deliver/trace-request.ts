@@ -44,7 +44,7 @@ export function readTraceHeaders(block: string): TraceHeaders | undefined {
   const header = new Map<string, string[]>();
   let asked = false;
   let sampled = false;
-  for (let at = start.length; at < block.length; ) {
+  for (let at = start.length; at < block.length;) {
     const colon = block.indexOf(':', at);
     const end = colon < 0 ? -1 : block.indexOf('\r\n', colon + 1);
     if (end < 0) break;

@@ -7,7 +7,11 @@ import { hopsOf, TracedHops } from './traced-hops.ts';
 function traced() {
   const hops = new TracedHops();
   let ended = 0;
-  const owner = { remove: () => void ended++ };
+  const owner = {
+    remove: () => {
+      ended++;
+    },
+  };
   hops.addWay({ owner } as unknown as ServiceResponse);
   hops.expectOne();
   hops.expectOne();

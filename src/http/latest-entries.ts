@@ -37,7 +37,7 @@ async function readAll(call: Call, reader: StreamReader, listing: Listing): Prom
   const deadlineMs = clock.monotonicMs() + timeoutMs.max;
   const entries = new Map<string, string>();
   let bytes = 0;
-  for (let left = reader.pendingAtStart; left > 0; ) {
+  for (let left = reader.pendingAtStart; left > 0;) {
     if (clock.monotonicMs() > deadlineMs) throw new HttpError(504, 'the list took too long');
     const batch = Math.min(left, batchMax);
     // If nothing comes, the remaining entries have been removed meanwhile.

@@ -44,7 +44,7 @@ export async function pull(
   if (request.isOwn === true) call.client.publishToOwnConsumer(subject, inbox.subject, body);
   else call.client.publishMessage(subject, inbox.subject, body);
   const deadlineMs = clock.monotonicMs() + expiresMs + graceMs;
-  for (let count = 0; count < batch; ) {
+  for (let count = 0; count < batch;) {
     const message = await inbox.next(deadlineMs - clock.monotonicMs());
     // No notice comes when the messages have used up `bytesMax` exactly.
     if (message === undefined && count > 0) return;

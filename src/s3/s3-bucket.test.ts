@@ -150,7 +150,11 @@ test('a body of 32 MiB is hashed in pieces, and once for all attempts', async ()
   const large = Buffer.alloc(32 * 1024 * 1024 + 1, 'abcdefg');
   const { bucket, host, requests } = scriptedBucket([reply(500), reply(200)]);
   let turns = 0;
-  host.turns = { next: () => Promise.resolve(void turns++) };
+  host.turns = {
+    next: async () => {
+      turns++;
+    },
+  };
   await bucket.put('k', large);
   assert.ok(hashPieceBytes <= 512 * 1024);
   assert.equal(turns, (large.length - 1) / hashPieceBytes);

@@ -11,7 +11,7 @@ export async function expireAll(
   lo: number,
   expiry: Pick<StreamStore, 'expire'> = store,
 ): Promise<void> {
-  for (let futile = 0; futile < futileMax; ) {
+  for (let futile = 0; futile < futileMax;) {
     const { msgs } = store.state();
     const hasMore = expiry.expire(hi, lo);
     const loaded = store.loadedForExpiry?.();

@@ -95,7 +95,7 @@ export class RangeSet {
   /** The parts of these ranges that are not in the set. */
   *missingOf(ranges: Iterable<SequenceRange>): Generator<SequenceRange, undefined> {
     for (const { first, last } of ranges) {
-      for (let from = first; from <= last; ) {
+      for (let from = first; from <= last;) {
         const own = this.next(from) ?? { first: last + 1, last };
         if (own.first > from) yield { first: from, last: Math.min(last, own.first - 1) };
         from = own.last + 1;

@@ -102,14 +102,7 @@ export type StoreRefusal = 'maxMsgs' | 'maxBytes' | 'maxMsgsPerSubject' | 'tooLa
 export type ReadResult = 'ok' | 'none' | 'cold' | 'damaged';
 
 export type RemovalReason =
-  | 'limit'
-  | 'age'
-  | 'ttl'
-  | 'delete'
-  | 'ack'
-  | 'purge'
-  | 'rollup'
-  | 'schedule';
+  'limit' | 'age' | 'ttl' | 'delete' | 'ack' | 'purge' | 'rollup' | 'schedule';
 
 /** Notifies the owner of a store while mutations are applied. Calls come in order, and never from inside `stage…`. */
 export interface StoreListener {

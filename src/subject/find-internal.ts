@@ -60,7 +60,7 @@ function addPattern(pattern: string, row: InternalSubject): void {
 function behindWays(buffer: Uint8Array, start: number, end: number): number {
   let from = start;
   let step: Step | undefined = root;
-  for (let at = from; step !== undefined && at < end; ) {
+  for (let at = from; step !== undefined && at < end;) {
     step = next(step, buffer[at++]!);
     if (step === undefined || step.wayLength === 0) continue;
     from += step.wayLength;
@@ -84,7 +84,7 @@ function walk(
 ): InternalSubject | undefined {
   let step = from;
   let widest: InternalSubject | undefined;
-  for (let at = start; ; ) {
+  for (let at = start; ;) {
     widest = step.restRow ?? widest;
     if (at === end && step.row !== undefined) return step.row;
     const { afterAnyByte, afterToken } = step;

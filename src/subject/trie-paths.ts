@@ -12,7 +12,7 @@ type HashOf = (token: string) => number;
 /** The node of a valid subject, made if it is missing. */
 export function makePath(root: TrieNode, subject: string, hashOf: HashOf): TrieNode {
   let node = root;
-  for (let at = 0; at < subject.length; ) {
+  for (let at = 0; at < subject.length;) {
     const token = tokenFrom(subject, at);
     const hash = hashOfToken(token, hashOf);
     at += token.length + 1;

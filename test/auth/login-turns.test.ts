@@ -29,7 +29,7 @@ const fixtures = 'test/fixtures/tls';
 /** The most by which `count` grows in one turn, until it has reached the size of the crowd. */
 async function mostInOneTurn(count: () => number): Promise<number> {
   let most = 0;
-  for (let before = 0; before < crowdSize; ) {
+  for (let before = 0; before < crowdSize;) {
     await new Promise((resolve) => setImmediate(resolve));
     most = Math.max(most, count() - before);
     before = count();

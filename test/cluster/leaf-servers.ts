@@ -69,7 +69,9 @@ async function startReal(text: string): Promise<Node> {
     port: target.clientPort,
     log: () => target.log(),
     connect: (user) => clientOf(target.clientPort, user),
-    reload: async (next) => void (await target.reload(next)),
+    reload: async (next) => {
+      await target.reload(next);
+    },
     lameDuck: () => target.signal('SIGUSR2'),
     stop: () => target.stop(),
   };

@@ -55,7 +55,7 @@ export interface SeenMessage {
 export function messagesIn(text: string): SeenMessage[] {
   const found: SeenMessage[] = [];
   const line = /(H?)MSG ([^\r]+)\r\n/y;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     line.lastIndex = at;
     const match = line.exec(text);
     if (match === null) {

@@ -212,7 +212,10 @@ export class SessionRun {
   /** The bytes of the next step could overtake a signal, so this waits until a server that keeps running has handled it. */
   private async signal(name: NodeJS.Signals): Promise<void> {
     const { target } = this;
-    if (name === 'SIGHUP') return void (await target.reload());
+    if (name === 'SIGHUP') {
+      await target.reload();
+      return;
+    }
     target.signal(name);
     if (name === 'SIGUSR2')
       await eventually('lame duck mode', () => target.log().includes('Entering lame duck mode'));

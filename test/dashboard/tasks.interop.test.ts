@@ -173,7 +173,11 @@ test('find what is wrong', async (t) => {
   const limits = { ack_policy: 'explicit', max_ack_pending: 2 } as const;
   await shop.jsm.consumers.add('JOBS', { durable_name: 'mailer', ...limits });
   const consumer = await shop.jsm.jetstream().consumers.get('JOBS', 'mailer');
-  const messages = await consumer.consume({ callback: (msg) => void (msg.seq < 7 && msg.ack()) });
+  const messages = await consumer.consume({
+    callback: (msg) => {
+      msg.seq < 7 && msg.ack();
+    },
+  });
   t.after(() => messages.stop());
   const tab = await shop.open(t, 'data');
 

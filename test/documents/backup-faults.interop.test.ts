@@ -68,7 +68,11 @@ async function clientOf(t: TestContext, machine: Machine) {
   };
   /** Serves the API under the prefix `mock`, where the last chunk of a restore gets no response. */
   const takeChunksOnly = (): (() => void) => {
-    nc.subscribe('chunks', { callback: (_, msg) => void (msg.data.length > 0 && msg.respond()) });
+    nc.subscribe('chunks', {
+      callback: (_, msg) => {
+        msg.data.length > 0 && msg.respond();
+      },
+    });
     const mock = nc.subscribe('mock.>', {
       callback(_, msg) {
         if (msg.subject.includes('RESTORE')) msg.respond('{"deliver_subject":"chunks"}');

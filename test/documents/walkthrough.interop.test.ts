@@ -35,7 +35,9 @@ test('the walk-through: three servers, a killed leader, its return, and Ctrl-C',
   const { args, client, http } = await demoArguments();
   let demo: SpawnedServer | undefined;
   // Before the hook that kills it, which would leave its servers running.
-  t.after(async () => void (await Promise.all([demo?.signal('SIGTERM'), demo?.exit])));
+  t.after(async () => {
+    await Promise.all([demo?.signal('SIGTERM'), demo?.exit]);
+  });
   demo = SpawnedServer.start(t, args);
   await eventually('the cluster', () => demo.stdout.includes('Ctrl-C'), waitMs);
   const pids = () => [...demo.stdout.matchAll(/process (\d+)/g)].map(([, pid]) => Number(pid));

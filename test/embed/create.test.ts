@@ -63,7 +63,11 @@ test('several servers in one process know nothing of each other', async (t) => {
   const [a1, a2] = [await connect({ servers: a.url }), await connect({ servers: a.url })];
   const b1 = await connect({ servers: b.url });
   let strayed = 0;
-  b1.subscribe('>', { callback: () => void strayed++ });
+  b1.subscribe('>', {
+    callback: () => {
+      strayed++;
+    },
+  });
   await b1.flush();
   assert.equal(await exchange(a1, a2), 'hello');
   await b1.flush();

@@ -4,13 +4,7 @@ import { connect as connectTls } from 'node:tls';
 import type { Below } from '../conformance/chunking.ts';
 
 export type Lane =
-  | 'clear'
-  | 'greeted'
-  | 'proxy'
-  | 'upgrade'
-  | 'proxy and upgrade'
-  | 'handshake'
-  | 'hello';
+  'clear' | 'greeted' | 'proxy' | 'upgrade' | 'proxy and upgrade' | 'handshake' | 'hello';
 
 export interface Opened {
   readonly socket: Socket;

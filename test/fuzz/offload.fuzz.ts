@@ -67,7 +67,7 @@ async function replay(server: OffloadServer, first: number, last: number): Promi
     },
   });
   const consumer = await js.consumers.get('S', name);
-  for (let next = first; next <= last; ) {
+  for (let next = first; next <= last;) {
     const end = Math.min(next + 500, last + 1);
     for await (const { seq, data } of await consumer.fetch({
       max_messages: end - next,

@@ -34,7 +34,7 @@ export function webSocketStream(client: Buffer[], below: Below): WebSocketStream
 /** The stream in frames of any size, fragments and compressed messages among them, pings between. */
 function frameUp(bytes: Buffer, below: Below): Buffer {
   const frames: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = 1 + below(below(4) === 0 ? 70_000 : 200);
     frames.push(...messageOf(bytes.subarray(at, at + size), below));
     at += size;

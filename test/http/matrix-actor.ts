@@ -20,7 +20,7 @@ export class HttpActor implements Performer {
   }
 
   private async perform(bytes: string): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       operation.lastIndex = at;
       const [line, , subject, reply, headerSize = 0, size, filter, queue, sid, unsubscribed] =
         operation.exec(bytes)!;

@@ -138,7 +138,7 @@ async function live(targets: readonly Target[]): Promise<void> {
 /** All answers to a request, or all events: whatever comes until it is quiet. */
 async function gather(client: LineClient, request = ''): Promise<[string, unknown][]> {
   let text = '';
-  for (let quiet = 0; quiet < 3; ) {
+  for (let quiet = 0; quiet < 3;) {
     client.send(`${quiet === 0 && text === '' ? request : ''}PING\r\n`);
     const seen = (await client.until(/PONG\r\n/, 30_000)).replace(/PONG\r\n$/, '');
     quiet = seen === '' ? quiet + 1 : 1;

@@ -38,7 +38,7 @@ export function forge(files: StreamFiles, stream: string, below: Below): string 
 /** Some record of a plain block, or two. */
 function forgeRecord(block: Buffer, key: HighwayKey, below: Below): Buffer {
   const records: Buffer[] = [];
-  for (let at = 0; at + 4 <= block.length; ) {
+  for (let at = 0; at + 4 <= block.length;) {
     const length = (block.readUInt32LE(at) & ~withHeader) >>> 0;
     records.push(block.subarray(at, at + length));
     at += Math.max(length, 1);

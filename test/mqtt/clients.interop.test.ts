@@ -47,20 +47,12 @@ for (const [kind, version] of [
     };
     const libraries = Object.entries(urls).flatMap(([way, url]) => [
       t.test(`MQTT.js, ${way}`, { timeout: 60_000 }, (t) => useMqttJs(t, url, version, `js${way}`)),
-      t.test(
-        `Paho for Python, ${way}`,
-        async () =>
-          void (await run('python3', [
-            join(sources, 'paho_client.py'),
-            url,
-            `${version}`,
-            `py${way}`,
-          ])),
-      ),
-      t.test(
-        `Paho for Go, ${way}`,
-        async () => void (await run(goClient, [url, `${version}`, `go${way}`])),
-      ),
+      t.test(`Paho for Python, ${way}`, async () => {
+        await run('python3', [join(sources, 'paho_client.py'), url, `${version}`, `py${way}`]);
+      }),
+      t.test(`Paho for Go, ${way}`, async () => {
+        await run(goClient, [url, `${version}`, `go${way}`]);
+      }),
     ]);
     await Promise.all([
       ...libraries,

@@ -25,7 +25,7 @@ async function successorOf(
 
 async function messagesOf(rig: Rig, stream = 'S'): Promise<string[]> {
   const messages: string[] = [];
-  for (let seq = 1; ; ) {
+  for (let seq = 1; ;) {
     const request = { seq, next_by_subj: '>' };
     const { message } = await rig.client.tryApi(`STREAM.MSG.GET.${stream}`, request);
     if (message === undefined) return messages;

@@ -214,7 +214,9 @@ test('questions for accounts that are answered at a time are bounded', async () 
   const trust = await makeTrust();
   const world = await openWorld(resolverOptions(trust, 'full'));
   let answers = 0;
-  world.client.subscribe('answers', () => void answers++);
+  world.client.subscribe('answers', () => {
+    answers++;
+  });
   const subject = `$SYS.REQ.ACCOUNT.${keyOf(1)}.CLAIMS.LOOKUP`;
   for (let i = 0; i <= lookupAnswersMax; i++) {
     world.client.publish(subject, Buffer.alloc(0), { reply: 'answers' });

@@ -116,7 +116,7 @@ export async function lookAt(client: StoreClient): Promise<Look> {
 
 async function readMessages(client: StoreClient, stream: string, look: Look): Promise<number> {
   let found = 0;
-  for (let next = 1; ; ) {
+  for (let next = 1; ;) {
     const body = JSON.stringify({ seq: next, batch });
     const got = await client.gather(`$JS.API.DIRECT.GET.${stream}`, body, isStatus);
     for (const { header, payload } of got) {
@@ -147,7 +147,7 @@ async function readOneByOne(
     look.set(`message ${stream} ${seq}`, digest);
     found++;
   };
-  for (let at = state.first_seq; at <= state.last_seq; ) {
+  for (let at = state.first_seq; at <= state.last_seq;) {
     const some: Promise<void>[] = [];
     for (; some.length < batch && at <= state.last_seq; at++)
       if (!gone.has(at)) some.push(read(at));

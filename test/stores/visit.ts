@@ -33,7 +33,7 @@ export async function payloadsOf(
   filter = '>',
 ): Promise<string[]> {
   const payloads: string[] = [];
-  for (let seq = 1; ; ) {
+  for (let seq = 1; ;) {
     const found = await client.api(`STREAM.MSG.GET.${stream}`, { seq, next_by_subj: filter });
     const message = found.message as { seq: number; data: string } | undefined;
     if (message === undefined) return payloads;

@@ -137,7 +137,11 @@ test('one jump expires and redelivers more than one piece of work holds', async 
   for (let i = 1; i < total; i++) nc.publish('s');
   await js.publish('s');
   let count = 0;
-  nc.subscribe('to', { callback: () => void count++ });
+  nc.subscribe('to', {
+    callback: () => {
+      count++;
+    },
+  });
   const ack = { ack_policy: AckPolicy.Explicit, ack_wait: nanos(hourMs / 2), max_ack_pending: -1 };
   await jsm.consumers.add('S', { durable_name: 'c', deliver_subject: 'to', ...ack });
   await nats.clock.advance('31m', patient);
@@ -167,7 +171,11 @@ test('drained waits for a mirror that has not connected yet', async (t) => {
 test('a client that never stops publishing does not hold the clock', async (t) => {
   const nats = await serverFor(t);
   const { nc } = await clientFor(t, nats.url);
-  nc.subscribe('again', { callback: () => void (nc.isClosed() || nc.publish('again')) });
+  nc.subscribe('again', {
+    callback: () => {
+      nc.isClosed() || nc.publish('again');
+    },
+  });
   nc.publish('again');
   await nats.clock.advance('1s', patient);
 });
@@ -176,7 +184,11 @@ test('a delayed will and the expiry of an MQTT session follow the clock', async 
   const nats = await serverFor(t, { jetstream: true, serverName: 's', mqtt: { port: -1 } });
   const { nc } = await clientFor(t, nats.url);
   let wills = 0;
-  nc.subscribe('gone', { callback: () => void wills++ });
+  nc.subscribe('gone', {
+    callback: () => {
+      wills++;
+    },
+  });
   const session = {
     clientId: 'd',
     protocolVersion: 5,

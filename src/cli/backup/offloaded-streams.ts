@@ -70,7 +70,7 @@ async function uploadThrough(
   stream: string,
   through: number,
 ): Promise<string | undefined> {
-  for (let endMs = Number.POSITIVE_INFINITY; ; ) {
+  for (let endMs = Number.POSITIVE_INFINITY; ;) {
     try {
       const response = await login.api(`STREAM.SNAPSHOT.${stream}`, {
         tnatsd_upload_through: through,

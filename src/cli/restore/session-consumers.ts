@@ -39,7 +39,7 @@ export async function readSessionConsumers({
   if (subject === undefined) return recorded;
   const next_by_subj = textOf(subject).replace(/>$/, '*');
   try {
-    for (let seq = 1; ; ) {
+    for (let seq = 1; ;) {
       const response = await login.insist(`STREAM.MSG.GET.${streams.sessions}`, {
         seq,
         next_by_subj,

@@ -186,7 +186,7 @@ export async function* messagesFrom(
   const fitting = Math.floor(ahead.bytesMax / (connected().info?.max_payload ?? ahead.bytesMax));
   const widthMax = Math.max(1, Math.min(ahead.countMax, fitting));
   const ask = (seq: number) => getMessage(stream, { seq, next_by_subj: filter }, bytesMax);
-  for (let [next, width] = [first, 1]; ; ) {
+  for (let [next, width] = [first, 1]; ;) {
     let found = 0;
     for (const message of await Promise.all(
       Array.from({ length: width }, (_, i) => ask(next + i)),

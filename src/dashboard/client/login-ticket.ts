@@ -59,7 +59,7 @@ export class LoginTicket {
 
   end(): void {
     if (this.candidates.length > 0)
-      void new WebSocket(ownAddress(), [...outcomes, ...this.protocols('end')]);
+      new WebSocket(ownAddress(), [...outcomes, ...this.protocols('end')]);
   }
 
   private protocols(use: TicketUse): string[] {

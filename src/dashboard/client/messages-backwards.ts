@@ -12,7 +12,7 @@ export async function* messagesBackwards(
   last: number,
   filter: string,
 ): AsyncGenerator<Message> {
-  for (let [end, width] = [last, matchesMax]; end >= first; ) {
+  for (let [end, width] = [last, matchesMax]; end >= first;) {
     const start = Math.max(first, end - width + 1);
     const matches = await matchesBetween(stream, start, end, filter);
     if (matches.length > matchesMax) {

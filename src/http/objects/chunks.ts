@@ -57,7 +57,7 @@ export class ChunkWriter {
     const { exchange } = this.call;
     let filled = 0;
     for await (const piece of exchange.bodyPieces()) {
-      for (let at = 0; at < piece.length; ) {
+      for (let at = 0; at < piece.length;) {
         const count = piece.copy(chunk, filled, at);
         at += count;
         filled = (filled + count) % chunk.length;

@@ -42,7 +42,7 @@ export async function collectState(
   ask: (question: Buffer) => Promise<Json | undefined>,
 ): Promise<ConsumerState | undefined> {
   let whole: ConsumerState | undefined;
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const info = await ask(Buffer.from(JSON.stringify({ backup: true, from })));
     if (info === undefined) return undefined;
     const { ack_floor, delivered, num_ack_pending } = info;

@@ -2,12 +2,7 @@
 import type { GoInt } from '../../base/go-struct-decode.ts';
 
 export type DeliverPolicy =
-  | 'all'
-  | 'last'
-  | 'new'
-  | 'by_start_sequence'
-  | 'by_start_time'
-  | 'last_per_subject';
+  'all' | 'last' | 'new' | 'by_start_sequence' | 'by_start_time' | 'last_per_subject';
 export type AckPolicy = 'none' | 'all' | 'explicit' | 'flow_control';
 export type ReplayPolicy = 'instant' | 'original';
 export type PriorityPolicy = 'none' | 'overflow' | 'pinned_client' | 'prioritized';

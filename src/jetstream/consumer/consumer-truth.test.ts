@@ -47,7 +47,9 @@ test('a consumer that is resumed delivers at once to who waits', () =>
     await world.publish('s.a', 'x');
     await consumer(world, { pause_until: '2090-01-01T00:00:00Z' });
     let came = 0;
-    world.client.subscribe('in', () => void came++);
+    world.client.subscribe('in', () => {
+      came++;
+    });
     const body = Buffer.from('{"expires":30000000000}');
     world.client.publish('$JS.API.CONSUMER.MSG.NEXT.S.C', body, { reply: 'in' });
     await world.sleep(10);

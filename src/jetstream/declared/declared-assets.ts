@@ -91,7 +91,7 @@ export class DeclaredAssets implements DeclaredStatus {
   /** For a single server. Afterwards `missing` says what has failed. */
   async tryAlone(): Promise<void> {
     // An update may free a subject or capacity for another declaration.
-    for (let before = Number.POSITIVE_INFINITY; this.unsettled.size < before; ) {
+    for (let before = Number.POSITIVE_INFINITY; this.unsettled.size < before;) {
       before = this.unsettled.size;
       await this.tryOnce();
     }

@@ -52,7 +52,7 @@ async function deletedJson(stream: Stream): Promise<JsonText | undefined> {
   const turns = turnsOfAccount(stream.account);
   const pieces: string[] = [];
   let next = 1;
-  for (let count = 0; count < deletedMax; ) {
+  for (let count = 0; count < deletedMax;) {
     const piece: number[] = [];
     const max = Math.min(turns.share, deletedMax - count);
     stream.store.deletedRanges((first, last) => {

@@ -22,7 +22,7 @@ const timestampTag = 0x08;
 export function withTimestamp(payload: Span, nowMs: number): Span {
   const text = payload.text();
   const stamp = encodeVarint(timestampTag) + encodeVarint(Math.floor(nowMs));
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const tag = varintAt(text, at);
     const end = valueEnd(text, tag.end, tag.value % 8);
     if (end > text.length || tag.value < 8) return payload;

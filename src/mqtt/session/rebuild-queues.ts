@@ -23,7 +23,7 @@ export async function rebuildQueues(js: JsClient, name: string, config: Json): P
   if ((await ask()) === undefined) await sleep(js.host.timers, restoreWaitMs);
   const requests = new ConsumerRequests(js);
   const recorded = new RecordedConsumers(name, (...names) => requests.newConfig(...names));
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const next = await js.loadNext(streams.sessions, sessionSubject(js.domain, '*'), from);
     if (next === undefined) break;
     recorded.add(next.payload);

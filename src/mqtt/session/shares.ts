@@ -87,7 +87,7 @@ export class Shares {
     const { js } = this;
     const { clock, options } = js.host;
     const endMs = clock.monotonicMs() + noticeTimeouts * apiTimeoutMs(options);
-    for (let pauseMs = 0; clock.monotonicMs() < endMs; ) {
+    for (let pauseMs = 0; clock.monotonicMs() < endMs;) {
       pauseMs = nextBackoffMs(looksMs, pauseMs);
       await sleep(js.host.timers, pauseMs);
       if ((await js.loadLast(streams.sessions, subject)) === undefined) return;
@@ -171,7 +171,7 @@ export class Shares {
   }
 
   private async *stored(filter: string): AsyncGenerator<Loaded> {
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const next = await this.js.loadNext(streams.sessions, filter, from);
       if (next === undefined) return;
       yield next;

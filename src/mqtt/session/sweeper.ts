@@ -96,7 +96,7 @@ export class Sweeper {
     const { js } = this.store;
     this.scanned = Math.min(this.scanned, this.againFrom - 1);
     this.againFrom = Number.POSITIVE_INFINITY;
-    for (const through = this.written; this.scanned < through; ) {
+    for (const through = this.written; this.scanned < through;) {
       const next = await js.loadNext(
         streams.sessions,
         sessionSubject(js.domain, '*'),

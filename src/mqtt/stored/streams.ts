@@ -142,7 +142,7 @@ async function convertRetained(js: JsClient, config: Json): Promise<void> {
   const subjects = [`${prefixes.retained}>`];
   if (config.max_msgs_per_subject === 1 && listOf(config.subjects).includes(subjects[0])) return;
   await js.api('STREAM.UPDATE', streams.retained, { ...config, subjects });
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const old = await js.loadNext(streams.retained, '$MQTT.rmsgs', from);
     if (old === undefined) break;
     const subject = wireSubject(textOf(parseObject(old.payload.toString())?.subject));

@@ -6,14 +6,7 @@ import { encodeByte, encodeField, encodeUint16, encodeUint32, encodeVarint } fro
 
 /** Where a client may send properties. */
 type Place =
-  | 'connect'
-  | 'will'
-  | 'publish'
-  | 'ack'
-  | 'subscribe'
-  | 'unsubscribe'
-  | 'disconnect'
-  | 'auth';
+  'connect' | 'will' | 'publish' | 'ack' | 'subscribe' | 'unsubscribe' | 'disconnect' | 'auth';
 type NumberForm = 'flag' | 'uint16' | 'uint32' | 'varint';
 type Form = NumberForm | 'string' | 'binary';
 

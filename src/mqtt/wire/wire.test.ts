@@ -77,7 +77,7 @@ test('packets do not depend on how the bytes arrive, nor on pauses', () => {
           generate({ cmd: 'publish', topic: 't', payload, qos: 0, dup: false, retain: false }),
         ),
       );
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const [size, resumes] = steps.next().value;
         framer.parse(area, bytes.copy(area.buffer, 64, at, (at += size)));
         area.buffer.fill(0xff);

@@ -19,13 +19,7 @@ import { boolRow, type Facts, factsOf } from './row-makers.ts';
 const clockSkewMsMax = 3_600_000;
 
 type TextField =
-  | 'issuer'
-  | 'jwksUrl'
-  | 'jwksFile'
-  | 'caFile'
-  | 'tokenFile'
-  | 'userClaim'
-  | 'audienceClaim';
+  'issuer' | 'jwksUrl' | 'jwksFile' | 'caFile' | 'tokenFile' | 'userClaim' | 'audienceClaim';
 
 /** `check` returns what is wrong with the value, as the end of a sentence that begins with the key. */
 function textRow(

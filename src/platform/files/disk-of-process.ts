@@ -26,7 +26,9 @@ function closeNow(handle: FileHandle & { closeNow?: () => void }): void {
 export function diskOfProcess(disk: Disk, admit: () => boolean = () => true): ProcessDisk {
   let alive = true;
   const operations = { started: 0, open: 0 };
-  const onEnded = (): void => void operations.open--;
+  const onEnded = (): void => {
+    operations.open--;
+  };
   const held: LockedFile[] = [];
   const opened = new Set<FileHandle>();
   const open = (handle: FileHandle): FileHandle => {

@@ -51,8 +51,7 @@ export type FileTasks = typeof fileTasks;
 export type FileTask = readonly [name: keyof FileTasks, ...args: unknown[]];
 /** Of an error the fields that Node gives it; a message to another thread would lose them. */
 export type TaskOutcome =
-  | { readonly value: unknown }
-  | { readonly error: { readonly message: string } };
+  { readonly value: unknown } | { readonly error: { readonly message: string } };
 
 export function runFileTask([name, ...args]: FileTask): TaskOutcome {
   try {

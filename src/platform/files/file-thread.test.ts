@@ -28,7 +28,9 @@ function rig() {
         world.handler = handler;
         return {
           post: (tasks) => void world.posted.push(tasks as unknown[]),
-          terminate: () => void world.ended++,
+          terminate: () => {
+            world.ended++;
+          },
         };
       },
     },

@@ -23,7 +23,7 @@ function processWith(limit: number) {
     },
   });
   const run = (ms: number, garbagePerCheck = 0): void => {
-    for (const endMs = state.nowMs + ms; state.nowMs < endMs; ) {
+    for (const endMs = state.nowMs + ms; state.nowMs < endMs;) {
       state.garbage += garbagePerCheck;
       const waitMs = keeper.check();
       state.nowMs += waitMs;

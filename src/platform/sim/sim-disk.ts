@@ -20,15 +20,7 @@ import type { SimTime } from './sim-time.ts';
 export { diskError } from './sim-file-handle.ts';
 
 export type DiskOperation =
-  | 'open'
-  | 'read'
-  | 'write'
-  | 'sync'
-  | 'truncate'
-  | 'rename'
-  | 'unlink'
-  | 'mkdir'
-  | 'syncDirectory';
+  'open' | 'read' | 'write' | 'sync' | 'truncate' | 'rename' | 'unlink' | 'mkdir' | 'syncDirectory';
 
 interface Fault {
   readonly operation: DiskOperation;

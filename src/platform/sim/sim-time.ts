@@ -253,7 +253,7 @@ export class SimTime implements Clock, Timers, Scheduler {
     promise.then(finish, finish);
     const until = this.elapsedMs + limitMs;
     await this.settle();
-    for (let idle = 0; !done; ) {
+    for (let idle = 0; !done;) {
       // A long chain of microtasks may still be under way when no turn is left.
       idle = this.turn(until) ? 0 : idle + 1;
       if (idle > idleRoundsMax) throw new Error(`nothing settles the promise in ${limitMs} ms`);

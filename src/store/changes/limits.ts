@@ -148,7 +148,7 @@ export class Limits {
     // The index has only the subjects of applied messages.
     if (stream.queue.length > 0) yield stream.act();
     const unlisted: string[] = [];
-    for (let row = 0; row < index.rows; ) {
+    for (let row = 0; row < index.rows;) {
       if (row > 0) yield host.turns.next();
       const listed: string[] = [];
       row = index.visitAll(row, host.turns.share, (entry) => {

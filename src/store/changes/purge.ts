@@ -111,7 +111,7 @@ export class Purge {
     const { host, set } = this;
     const { stream } = host;
     const { end } = this.scope;
-    for (let at = from; this.left > 0; ) {
+    for (let at = from; this.left > 0;) {
       const result =
         subject === undefined ? stream.next(at, end, set) : stream.nextOfSubject(at, end, subject);
       if (result === 'none') return;

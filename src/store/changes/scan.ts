@@ -17,7 +17,7 @@ export type Scan = (
 
 export function scanOf(stream: StagedStream, all: FilterSet, turns: Turns): Scan {
   return function* (from, bound, visit) {
-    for (let at = from, visited = 0; at < bound.end; ) {
+    for (let at = from, visited = 0; at < bound.end;) {
       const result = stream.next(at, bound.end, all);
       if (result === 'none') return;
       at = stream.found.sequence;

@@ -93,7 +93,7 @@ export class StagedQueue<Place = unknown> {
   /** The number of the first message whose sequence is not below the given one, or of a change before it. */
   numberFrom(sequence: number): number {
     let low = this.head;
-    for (let high = this.tail; low < high; ) {
+    for (let high = this.tail; low < high;) {
       const middle = low + ((high - low) >>> 1);
       if (this.newest[middle & this.mask]! < sequence) low = middle + 1;
       else high = middle;

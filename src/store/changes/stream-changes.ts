@@ -205,7 +205,7 @@ export class StreamChanges {
 
   private *findOldest(subject: string): Steps {
     const { stream } = this;
-    for (let at = 0; stream.nextOfSubject(at, never, subject) === 'cold'; ) {
+    for (let at = 0; stream.nextOfSubject(at, never, subject) === 'cold';) {
       at = stream.found.sequence;
       yield stream.applied.load();
     }

@@ -134,7 +134,7 @@ function lastOf(batches: readonly JournalBatch[]) {
 
 function batchesOf(bytes: Buffer, ids: ReadonlySet<string>): JournalBatch[] {
   const batches: JournalBatch[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const batch = decodeBatch(bytes, at);
     if (batch === undefined || (ids.size > 0 && !ids.has(batch.id.toString('hex')))) {
       at += batchAlignment;

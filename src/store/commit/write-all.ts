@@ -34,7 +34,7 @@ export async function writeParts(
     return;
   }
   const pieces: Promise<void>[] = [];
-  for (let at = position, left = parts; left.length > 0; ) {
+  for (let at = position, left = parts; left.length > 0;) {
     const piece = firstOf(left);
     pieces.push(writePiece(handle, piece, at));
     for (const { length: bytes } of piece) at += bytes;
@@ -51,7 +51,7 @@ async function writePiece(
   position: number,
 ): Promise<void> {
   let at = position;
-  for (let left = parts; left.length > 0; ) {
+  for (let left = parts; left.length > 0;) {
     const count = await handle.writev(left, at);
     if (count === 0) throw new NoProgressError('no bytes could be written to the disk');
     at += count;

@@ -79,7 +79,7 @@ export class BlockLife {
   /** The last sequence must be recorded elsewhere before the block with its record is deleted. */
   private async insistOnPosition(): Promise<void> {
     const { core } = this.parts;
-    for (let isKept = false; !isKept && !core.closed; ) {
+    for (let isKept = false; !isKept && !core.closed;) {
       isKept = await this.keepPosition().then(
         () => true,
         () => false,

@@ -408,7 +408,7 @@ export class Compaction {
     const fresh = this.core.blockPath(block, '.new');
     const handle = await disk.open(fresh, 'w', filePermissions);
     try {
-      for (let done = 0; done < bytes.length; ) {
+      for (let done = 0; done < bytes.length;) {
         done += await handle.write(bytes, done, bytes.length - done, done);
       }
       await handle.sync();

@@ -218,7 +218,7 @@ function reach(blocks: readonly Block[], goal: FrontGoal): { through: number; ms
 /** The sequence of a block's live message, counted from 1. */
 function sequenceOfNth(block: Block, n: number): number {
   let low = block.firstSequence;
-  for (let high = block.lastSequence; low < high; ) {
+  for (let high = block.lastSequence; low < high;) {
     const middle = low + Math.floor((high - low) / 2);
     if (block.msgs - block.countFrom(middle + 1) < n) low = middle + 1;
     else high = middle;

@@ -76,7 +76,7 @@ export class GoneMessages {
   static async read(parts: FileStoreParts): Promise<GoneMessages> {
     const gone = await GoneMessages.readFile(parts);
     for (const note of parts.committer.takeNotes(goneNotesKey(parts.path))) {
-      for (const from = new ByteReader(note, goneName); from.left > 0; ) {
+      for (const from = new ByteReader(note, goneName); from.left > 0;) {
         const first = from.uvarint();
         gone.noted.addRange(first, first + from.uvarint() - 1);
       }

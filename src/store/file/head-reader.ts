@@ -49,7 +49,7 @@ export class HeadReader {
 
   private async read(ahead: number): Promise<void> {
     const { core } = this;
-    for (let at = this.firstCold(0, ahead); at > 0 && !core.isClosing; ) {
+    for (let at = this.firstCold(0, ahead); at > 0 && !core.isClosing;) {
       await this.loader.load(core.blockOf(at)!, at);
       at = this.firstCold(at + 1, ahead);
     }
@@ -60,7 +60,7 @@ export class HeadReader {
     const { core } = this;
     const end = core.firstSequence + (ahead * core.msgs) / Math.max(1, core.bytes);
     for (const block of core.blocks) {
-      for (let at = block.nextLive(from); at > 0; ) {
+      for (let at = block.nextLive(from); at > 0;) {
         if (at > end) return 0;
         const segment = core.resident(block, at);
         if (segment === undefined) return at;

@@ -41,7 +41,7 @@ async function filled(
     onMatch?: (sequence: number) => Promise<void> | undefined,
   ) => {
     const found: number[] = [];
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const result = store.readNext(from, filters, into);
       if (result === 'cold') await store.warmNext(from, filters);
       else if (result !== 'ok') return found;

@@ -205,7 +205,7 @@ export class Loader {
 
   /** How many bytes from `start` on are no record. */
   private async holeAt(block: Block, start: number): Promise<number> {
-    for (let at = start + 1; at < block.size; ) {
+    for (let at = start + 1; at < block.size;) {
       const length = Math.min(block.size - at, 2 * storeSizes.segmentBytes);
       const bytes = await this.readRecords(block, at, length);
       const found = findRecord(bytes, block.key);

@@ -54,7 +54,7 @@ export class LostSubjects {
   /** If the block is rewritten meanwhile, it goes on in the new file. */
   private async count(block: Block, tally: SubjectTally): Promise<void> {
     const { core } = this;
-    for (let generation = -1; generation !== block.generation; ) {
+    for (let generation = -1; generation !== block.generation;) {
       if (block.removed || block.msgs === 0) return;
       generation = block.generation;
       await this.messages.visitLive(block, (bytes, start, end, sequence) => {

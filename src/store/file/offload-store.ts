@@ -233,7 +233,7 @@ export class OffloadStore {
 function liveOf(block: Block, range: SequenceRange | undefined): Float64Array {
   const end = Math.min(block.lastSequence, range?.last ?? block.lastSequence);
   const bounds: number[] = [];
-  for (let first = block.nextLive(range?.first ?? 1); first > 0 && first <= end; ) {
+  for (let first = block.nextLive(range?.first ?? 1); first > 0 && first <= end;) {
     const missing = block.deleted?.next(first) ?? 0;
     const last = missing > 0 ? Math.min(end, missing - 1) : end;
     bounds.push(first, last);

@@ -186,7 +186,7 @@ export class Queries {
   private async countBetween(first: number, last: number, set: FilterSet): Promise<number> {
     const { core } = this;
     let count = 0;
-    for (let at = first; at <= last && !core.closed; ) {
+    for (let at = first; at <= last && !core.closed;) {
       const block = core.blocks[core.blockFrom(at)];
       if (block === undefined) break;
       const through = Math.min(last, block.lastSequence);

@@ -141,7 +141,7 @@ export class Reader implements LastMatchesHost {
     const { lastSequence } = this.core;
     this.passesLeft = storeSizes.passesPerPiece;
     let result: Search = 'none';
-    for (let at = Math.max(filter.skip(from), 1); result === 'none' && at <= lastSequence; ) {
+    for (let at = Math.max(filter.skip(from), 1); result === 'none' && at <= lastSequence;) {
       const plan = this.indexes.plans.choose(filter, at);
       result =
         plan.sequences === undefined

@@ -264,7 +264,7 @@ export class Rebuild {
   /** The messages of a saved block that have a tombstone or are gone by now. It skips those that do not. */
   private removedFrom(before: Block): number[] {
     const removed: number[] = [];
-    for (let at = before.firstSequence; at > 0; ) {
+    for (let at = before.firstSequence; at > 0;) {
       if (this.tombstones.has(at) || this.gone.has(at)) removed.push(at);
       const tombstone = this.tombstones.next(at + 1);
       const gone = this.gone.liveUntil(at + 1);

@@ -141,7 +141,7 @@ export class Searches {
     const { subjects } = this.core;
     const last = (await this.lastOf(subject)) ?? 0;
     if (last <= upTo) return last;
-    for (let at = upTo; ; ) {
+    for (let at = upTo; ;) {
       const entry = subjects.find(subject);
       const result = entry < 0 ? 'none' : reader.lastOfUpTo(entry, subject, at);
       if (!isMiss(result)) return result === 'ok' ? reader.sequence : 0;

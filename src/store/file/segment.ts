@@ -173,7 +173,7 @@ export class Segment implements CacheEntry {
   /** Visits the good records of any kind. */
   eachRecord(visit: (at: number) => void): void {
     let bad = 0;
-    for (let at = 0; at < this.used; ) {
+    for (let at = 0; at < this.used;) {
       const skip = this.bad?.[bad];
       if (skip !== undefined && skip.start === at) {
         bad++;

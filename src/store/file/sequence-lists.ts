@@ -79,7 +79,7 @@ export class SequenceLists {
   }
 
   drop(list: number): void {
-    for (let left = list; left !== 0; ) left = this.dropFirst(left);
+    for (let left = list; left !== 0;) left = this.dropFirst(left);
   }
 
   /** Fills `sequences` and `sizes`; `before` as above. */

@@ -88,7 +88,7 @@ async function play(world: ChurnWorld, { config, begin }: Workload): Promise<voi
   const payloadMax = random.pick([60, 400, 1500]);
   let [written, mostLive] = [0, 0];
   while (written < writtenBytes) {
-    for (const end = written + batchBytes; written < end; ) {
+    for (const end = written + batchBytes; written < end;) {
       const bytes = random.below(payloadMax);
       step(bytes);
       written += bytes + 70;

@@ -305,7 +305,7 @@ export class SubjectTable {
       ? this.messages(entry).sequences
       : [index.firstSequence(entry), index.lastSequence(entry)];
     const lost = [...new Set(named)].filter((sequence) => sequence > 0 && !isLive(sequence));
-    for (let left = index.total(entry); left > total; )
+    for (let left = index.total(entry); left > total;)
       left = this.removeLost(entry, lost.pop() ?? unnamed);
   }
 

@@ -66,7 +66,7 @@ function openBlock(at: string, stream: string, number: number): void {
   cipher.apply(bytes, 0);
   if (bytes.latin1Slice(0, 3) === 'cmp') return;
   const key = HighwayKey.from(`${stream}-${number}`);
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const length = bytes.readUInt32LE(from) & 0x7fffffff;
     assert.ok(checkRecord(key, bytes, from, length), `${at} ${from}`);
     from += length;

@@ -79,7 +79,7 @@ export class SequenceSet {
 
   /** Adds all from `first` to `last`, both included. */
   addRange(first: number, last: number): void {
-    for (let sequence = first; sequence <= last; ) {
+    for (let sequence = first; sequence <= last;) {
       const offset = sequence % nodeSequences;
       if (offset % 32 === 0 && last - sequence >= 31) this.addWord(sequence, offset);
       else this.add(sequence);
@@ -205,7 +205,7 @@ export class SequenceSet {
 
   /** Runs of members in order, both ends included; `visit` returns false to stop, and must not change the set. */
   ranges(visit: (first: number, last: number) => boolean | undefined, from = 0): void {
-    for (let at = this.next(from); at >= 0; ) {
+    for (let at = this.next(from); at >= 0;) {
       const end = this.nextMissing(at);
       if (visit(at, end - 1) === false) return;
       at = this.next(end);

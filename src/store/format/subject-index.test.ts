@@ -85,7 +85,7 @@ test('a subject index does what a Map does, in the order of bytes', () => {
         assert.deepEqual(inOrder(all), inOrder(model.keys()));
         const compiled = new SubjectFilter(filter);
         const found: string[] = [];
-        for (let at = 0; at < index.rows; ) {
+        for (let at = 0; at < index.rows;) {
           at = index.visit(at, 7, compiled, (entry) => void found.push(index.subject(entry)));
         }
         const expected = inOrder(model.keys()).filter((subject) => matches(filter, subject));

@@ -99,7 +99,7 @@ export class TarReader {
 
   /** Records `<length> <key>=<value>\n`, the length counting all of it. */
   private readPax(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const space = bytes.indexOf(0x20, at);
       const length = Number(bytes.latin1Slice(at, Math.max(at, space)));
       const end = at + length;

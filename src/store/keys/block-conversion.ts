@@ -153,7 +153,7 @@ async function copyEncrypted(
   const ciphers = [old?.blockCipher(), next.blockCipher()];
   const size = await from.size();
   const buffer = Buffer.allocUnsafeSlow(Math.min(pieceBytes, size));
-  for (let position = 0; position < size; ) {
+  for (let position = 0; position < size;) {
     const piece = buffer.subarray(0, await from.read(buffer, 0, buffer.length, position));
     if (piece.length === 0) throw new Error('a block ends before its size');
     for (const cipher of ciphers) cipher?.apply(piece, position);

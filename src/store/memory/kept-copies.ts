@@ -81,7 +81,7 @@ export function keepLog(log: MessageLog, snapshots: Snapshots): void {
     retain: () => {},
     release: () => {},
   };
-  for (let first = log.next(0); first >= 0; ) {
+  for (let first = log.next(0); first >= 0;) {
     const end = log.nextMissing(first);
     snapshots.onRemoved(first, end - 1, place);
     first = log.next(end);

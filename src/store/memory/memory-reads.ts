@@ -58,7 +58,7 @@ export class MemoryReads implements LastMatchesHost {
   async search(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {
     const set = this.sets.of(filters);
     let at = Math.max(set.skip(set.searchedTo(from)), this.state.first);
-    for (let found: number | undefined; found === undefined && isWanted?.() !== false; ) {
+    for (let found: number | undefined; found === undefined && isWanted?.() !== false;) {
       await this.questions.turns.next();
       found = this.nextMatch(at, set);
       at = found === undefined ? this.searched : found < 0 ? this.state.last + 1 : found;
@@ -272,7 +272,7 @@ export function deletedRanges(
 ): void {
   const { log, last } = state;
   if (state.msgs === last - state.first + 1) return;
-  for (let at = Math.max(from, state.first); at <= last; ) {
+  for (let at = Math.max(from, state.first); at <= last;) {
     const missing = log.nextMissing(at);
     if (missing > last) return;
     const next = state.next(missing);

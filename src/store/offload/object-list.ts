@@ -197,7 +197,7 @@ export function firstUncovered(
   block: { nextLive(from: number): number },
   cover: (sequence: number) => SequenceRange | undefined,
 ): number {
-  for (let sequence = block.nextLive(1); sequence > 0; ) {
+  for (let sequence = block.nextLive(1); sequence > 0;) {
     const range = cover(sequence);
     if (range === undefined) return sequence;
     sequence = block.nextLive(range.last + 1);

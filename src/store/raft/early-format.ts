@@ -140,7 +140,7 @@ function beforeGap(frames: readonly Buffer[], isSameBoot: boolean): readonly Buf
 }
 
 function readRecords(frame: Buffer, entries: Map<number, Buffer[]>): void {
-  for (let at = hasPlace(frame) ? entriesAt : lengthBytes; at < frame.length; ) {
+  for (let at = hasPlace(frame) ? entriesAt : lengthBytes; at < frame.length;) {
     const era = frame.readUInt32LE(at);
     const from = at + recordHeadBytes;
     at = from + frame.readUInt32LE(at + 4);
@@ -151,7 +151,7 @@ function readRecords(frame: Buffer, entries: Map<number, Buffer[]>): void {
 
 /** Returns whether the file ends with the empty frame. */
 function readFrames(key: HighwayKey, file: Buffer, frames: Buffer[]): boolean {
-  for (let start = 0; start + endBytes <= file.length; ) {
+  for (let start = 0; start + endBytes <= file.length;) {
     const end = start + file.readUInt32LE(start) + endBytes;
     const frame = end <= file.length ? hashedContent(key, file.subarray(start, end)) : undefined;
     if (frame === undefined) return false;

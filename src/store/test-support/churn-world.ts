@@ -80,7 +80,7 @@ export class ChurnWorld extends StoreWorld {
   /** Reads all messages. */
   async sequences(): Promise<number[]> {
     const found: number[] = [];
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const result = this.store.readNext(from, [], into);
       if (result === 'none') return found;
       if (result === 'ok') {

@@ -157,7 +157,7 @@ export class CommitWorld {
     const absolute = `${storeDirectory}/${path}`;
     const handle = await disk.open(`${absolute}.new`, 'w');
     const bytes = Buffer.from(text, 'latin1');
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       done += await handle.write(bytes, done, bytes.length - done, done);
     }
     await handle.sync();

@@ -126,7 +126,7 @@ export class World {
 
   async read(...filters: string[]): Promise<number[]> {
     const found: number[] = [];
-    for (let from = 1; ; ) {
+    for (let from = 1; ;) {
       const result = this.store.readNext(from, filters, into);
       if (result === 'none') return found;
       if (result === 'cold') await this.store.warmNext(from, filters);

@@ -42,7 +42,7 @@ export interface ReadFrame {
  */
 export function decodeFrames(bytes: Buffer, cut: 'throw' | 'leave' = 'throw'): ReadFrame[] {
   const frames: ReadFrame[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const head = headAt(bytes, at);
     const end = head === undefined ? Number.POSITIVE_INFINITY : head.start + head.length;
     if (head === undefined || end > bytes.length) {

@@ -92,7 +92,7 @@ class ChainSearch {
   constructor(question: ChainQuestion) {
     this.question = question;
     let open = question.intermediates.filter(({ rules }) => rules.authority);
-    for (let before = -1; before !== this.anchored.length; ) {
+    for (let before = -1; before !== this.anchored.length;) {
       before = this.anchored.length;
       open = open.filter((certificate) => {
         const parents = [...question.authorities.named(certificate.issuer), ...this.anchored];

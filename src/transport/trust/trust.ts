@@ -34,7 +34,7 @@ export class Trust {
 
   /** Loads the authorities in advance, so that the first peer, and all others with it, need not wait. */
   load(): void {
-    void this.authorities;
+    if (this.own === undefined) systemAuthorities();
   }
 
   get authorities(): Authorities {

@@ -19,8 +19,7 @@ const flushMarkLength = 4;
 export const compressionThreshold = 64;
 
 export type Inflated =
-  | { readonly ok: true; readonly bytes: Buffer }
-  | { readonly ok: false; readonly tooBig: boolean };
+  { readonly ok: true; readonly bytes: Buffer } | { readonly ok: false; readonly tooBig: boolean };
 
 /** Inflates a message that stands in `buffer` up to `length`; behind it is room for the tail. */
 export function inflateMessage(buffer: Buffer, length: number, inflatedMax: number): Inflated {

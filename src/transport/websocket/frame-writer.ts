@@ -110,7 +110,7 @@ export function framePackets(
   compression: boolean,
 ): Buffer {
   const pieces: Buffer[] = [];
-  for (let at = 0; at < packets.length; ) {
+  for (let at = 0; at < packets.length;) {
     const packet = packets.subarray(at, packetEnd(packets, at));
     const isCompressed = compression && packet.length > compressionThreshold;
     const payload = isCompressed ? deflateMessage(packet) : packet;

@@ -18,7 +18,7 @@ export function mask(text: string): string {
 
 /** `text` ends where a line ends. `onError` hears what else a server says. */
 export function* messagesIn(text: string, onError: (line: string) => void): Generator<Message> {
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const end = text.indexOf('\r\n', at);
     const line = text.slice(at, end);
     at = end + 2;

@@ -109,7 +109,7 @@ export class World {
   /** What came until nothing comes any more. */
   private async gather(seen: Seen): Promise<[number, Message][]> {
     const all: [number, Message][] = [];
-    for (let quiet = 0; quiet < 3; ) {
+    for (let quiet = 0; quiet < 3;) {
       await pause(30);
       const texts = await Promise.all(this.clients.map(readOn));
       quiet = texts.every((text) => text === '') ? quiet + 1 : 0;

@@ -30,7 +30,7 @@ async function handle(message) {
 
 async function work(url) {
   const js = await open(url);
-  for (let consumer; ; ) {
+  for (let consumer; ;) {
     try {
       consumer ??= await js.consumers.get('JOBS', 'work');
       note('pull', name);

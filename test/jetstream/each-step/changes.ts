@@ -51,7 +51,9 @@ const pull: Step = async (world) => {
 
 /** Responds to the third of them. */
 function ack(verb: string): Step {
-  return async (world) => void (await world.request('$JS.ACK.S.C.1.3.3.1.0', Buffer.from(verb)));
+  return async (world) => {
+    await world.request('$JS.ACK.S.C.1.3.3.1.0', Buffer.from(verb));
+  };
 }
 
 const atomicBatch: Step = (world) => {

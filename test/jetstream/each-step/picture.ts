@@ -37,7 +37,7 @@ export async function pictureOf(world: ApiWorld): Promise<string> {
 async function messagesOf({ store }: Stream): Promise<string[]> {
   const msg = new StoredMsg();
   const found: string[] = [];
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const read = store.readNext(from, everything, msg);
     if (read === 'cold') await store.warmNext(from, everything);
     else if (read !== 'ok') return found;

@@ -133,7 +133,7 @@ export class CrossedModel {
   async drain(): Promise<void> {
     const open = (): number[] =>
       this.messages.flatMap(({ state, sequence }) => (state === 'open' ? sequence : []));
-    for (let idle = 0; open().length > 0; ) {
+    for (let idle = 0; open().length > 0;) {
       await this.answer();
       idle = (await this.fetch()) > 0 ? 0 : idle + 1;
       assert.ok(idle < 100, `never delivered: ${open().join()}`);
@@ -156,7 +156,7 @@ export class CrossedModel {
   /** The sequences that the stored letters are about. */
   private async letters(): Promise<number[]> {
     const sequences: number[] = [];
-    for (let seq = 1; ; ) {
+    for (let seq = 1; ;) {
       const request = { seq, next_by_subj: `_DLQ.${this.stream}.>` };
       const { message } = await this.admin.tryApi('STREAM.MSG.GET.DLQ', request);
       if (message === undefined) return sequences;

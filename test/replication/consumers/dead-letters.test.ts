@@ -41,7 +41,7 @@ interface Letter {
 async function lettersOf(jobs: Jobs, afterMs = 300): Promise<Letter[]> {
   await jobs.cluster.sleep(afterMs);
   const letters: Letter[] = [];
-  for (let seq = 1; ; ) {
+  for (let seq = 1; ;) {
     const { message } = await jobs.client.tryApi('STREAM.MSG.GET.DLQ', {
       seq,
       next_by_subj: '_DLQ.JOBS.>',

@@ -159,7 +159,9 @@ export class ProcessJsCluster extends JsCluster<ProcessJsNode> {
   ): Promise<ProcessJsCluster> {
     const cluster = new ProcessJsCluster();
     const { nodes } = cluster;
-    t.after(async () => void (await Promise.all(nodes.map((node) => node.kill()))));
+    t.after(async () => {
+      await Promise.all(nodes.map((node) => node.kill()));
+    });
     const folder = temporaryFolder(t);
     for (const [index, kind] of kinds.entries()) {
       const name = `n${index + 1}`;

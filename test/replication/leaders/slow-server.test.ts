@@ -25,7 +25,7 @@ async function start() {
   const client = cluster.client(cluster.others(slow)[0]);
   /** Publishes to each stream a few times a second. */
   const work = async (ms: number): Promise<void> => {
-    for (const endMs = cluster.time.nowMs() + ms; cluster.time.nowMs() < endMs; ) {
+    for (const endMs = cluster.time.nowMs() + ms; cluster.time.nowMs() < endMs;) {
       for (const name of names) client.publish(`${name}.x`);
       await cluster.sleep(400);
     }

@@ -45,7 +45,14 @@ test('a leaf node is told of many subscriptions in pieces, also of those that ch
   });
   let text = '';
   const dial = dialPort(cluster, cluster.node('n1'), 7422);
-  void new RawLeaf((handler) => dial({ ...handler, onBytes: (bytes) => void (text += bytes) }));
+  new RawLeaf((handler) =>
+    dial({
+      ...handler,
+      onBytes: (bytes) => {
+        text += bytes;
+      },
+    }),
+  );
   await cluster.sleep(500);
   const told = new Set<string>();
   for (const [, sign, subject = ''] of text.matchAll(/^LS([+-]) (device\S+)/gm)) {

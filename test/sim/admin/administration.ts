@@ -109,7 +109,7 @@ export class Administration {
   /** Time goes by until something is wrong. */
   private async pass(ms: number): Promise<void> {
     const { ground } = this;
-    for (const until = ground.nowMs() + ms; ground.nowMs() < until && !this.isOver; ) {
+    for (const until = ground.nowMs() + ms; ground.nowMs() < until && !this.isOver;) {
       await ground.pass(Math.min(lookEveryMs, until - ground.nowMs()));
       this.dues.check();
       this.player.collectProblems();

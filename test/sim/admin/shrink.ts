@@ -13,7 +13,7 @@ export async function shrink(
   let pieceSize = Math.ceil(kept.length / 2);
   for (;;) {
     let smaller = false;
-    for (let at = 0; at < kept.length && !isOver(); ) {
+    for (let at = 0; at < kept.length && !isOver();) {
       const rest = [...kept.slice(0, at), ...kept.slice(at + pieceSize)];
       if (await fails(rest)) {
         kept = rest;

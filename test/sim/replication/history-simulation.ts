@@ -186,7 +186,7 @@ class HistoryRun {
   private async heldBy(node: SimJsNode, name: string): Promise<[number, string][]> {
     const [heads, msg] = [headsOf(streamOf(node, name)!.store), new StoredMsg()];
     const held: [number, string][] = [];
-    for (let next = 1; ; ) {
+    for (let next = 1; ;) {
       const found = heads.readNext(next, ['>'], msg);
       if (found === 'cold') await this.cluster.time.drive(heads.warmNext(next, ['>']));
       else if (found !== 'ok') return held;

@@ -30,7 +30,7 @@ export function copiesOf({ nodes }: SimJsCluster, name: string): Copy[] {
 export async function messagesOf({ store }: Stream): Promise<(Held & { whole: string })[]> {
   const messages = [];
   const msg = new StoredMsg();
-  for (let from = 1; ; ) {
+  for (let from = 1; ;) {
     const found = store.readNext(from, everything, msg);
     if (
       found === 'cold' &&

@@ -27,7 +27,7 @@ export async function visitHeads(
   betweenTurns: (visited: number) => Promise<void> | void,
 ): Promise<void> {
   const msg = new StoredMsg();
-  for (let next = 1, visited = 0; ; ) {
+  for (let next = 1, visited = 0; ;) {
     const result = heads.readNext(next, everything, msg);
     if (result === 'none') return;
     if (result === 'damaged') throw new BadCopyError(`its files are damaged at sequence ${next}`);

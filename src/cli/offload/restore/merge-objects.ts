@@ -35,7 +35,7 @@ export async function* mergeObjects(
 ): AsyncGenerator<MergedRange> {
   let cursors: ObjectCursor[] = [];
   let opened = 0;
-  for (let first = wanted.first; first <= wanted.last; ) {
+  for (let first = wanted.first; first <= wanted.last;) {
     for (; opened < objects.length && objects[opened]!.first <= first; opened++)
       cursors.push(new ObjectCursor(bucket, objects[opened]!));
     cursors = cursors.filter(({ object }) => object.last >= first);

@@ -48,7 +48,7 @@ export async function checkRoomPerSubject(target: Target, config: Json): Promise
 /** The number of messages of each subject. */
 export async function presentCounts({ login, stream }: Target): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const request = { subjects_filter: '>', offset };
     const { state, total } = await login.insist(`STREAM.INFO.${stream}`, request);
     const page = Object.entries(objectOf(objectOf(state).subjects));

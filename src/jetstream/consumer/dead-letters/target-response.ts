@@ -3,8 +3,7 @@ import { countOf, objectOf, parseObject, textOf } from '../../../base/foreign-js
 import { publishErrors } from '../../stream/publish-errors.ts';
 
 export type TargetResponse =
-  | { readonly kind: 'stored' }
-  | { readonly kind: 'refused' | 'tooLarge'; readonly error: string };
+  { readonly kind: 'stored' } | { readonly kind: 'refused' | 'tooLarge'; readonly error: string };
 
 const errorTextMax = 200;
 const sizeErrors = [publishErrors.tooLarge.errCode, publishErrors.headerTooLarge.errCode];

@@ -351,7 +351,7 @@ export class PullTarget {
     let wanted = 0;
     let dueAtMs = Number.POSITIVE_INFINITY;
     let before: WaitingRequest | null = null;
-    for (let request = waiting.head; request !== null; ) {
+    for (let request = waiting.head; request !== null;) {
       const { next } = request;
       if (this.ends(request, atEnd && !this.leader.isPacing, isUnreadable, nowMs))
         waiting.remove(before, request);

@@ -29,7 +29,7 @@ export async function readPending(consumer: ConsumerView, reader: PendingReader)
   const pause = (): Promise<void> => sleep(timers, readAgainMs);
   const sequences = livePending(consumer.state);
   const msg = new StoredMsg();
-  for (let at = 0; at < sequences.length && !reader.isClosed; ) {
+  for (let at = 0; at < sequences.length && !reader.isClosed;) {
     const sequence = sequences[at]!;
     const { state, stream } = consumer;
     const read =

@@ -106,7 +106,9 @@ export class GroupFolders {
     const path = `${this.parts.path}/${name}`;
     this.forget(name);
     this.sweeping = this.sweeping
-      .then(async () => void (await (isDeleted ? quarantine.discard(path) : quarantine.take(path))))
+      .then(async () => {
+        await (isDeleted ? quarantine.discard(path) : quarantine.take(path));
+      })
       .catch((error: unknown) =>
         logger.warn(`JetStream cluster could not remove Raft group ${name}: ${errorText(error)}`),
       );

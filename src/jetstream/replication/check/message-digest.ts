@@ -26,7 +26,7 @@ export async function readRange(
   const msg = new StoredMsg();
   let messages = 0;
   let bytes = 0;
-  for (let next = first; next <= last; ) {
+  for (let next = first; next <= last;) {
     if (messages >= rangeMax.messages || bytes >= rangeMax.bytes)
       return { last: next - 1, messages, bytes };
     const read = heads.readNext(next, everything, msg);

@@ -44,7 +44,9 @@ function play(rounds: readonly Round[]): { sure: string[]; errors: number } {
     digest: () => digests[0],
     onCheck() {},
     onWanted() {},
-    onVerdict: (verdict, _check, isSure) => void (isSure && outcome.sure.push(verdict)),
+    onVerdict: (verdict, _check, isSure) => {
+      isSure && outcome.sure.push(verdict);
+    },
   });
   for (const [at, round] of rounds.entries()) {
     const index = at + 1;

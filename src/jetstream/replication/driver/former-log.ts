@@ -51,7 +51,7 @@ export class FormerLog {
     const snapshot = await files.readSnapshotFile();
     if (snapshot !== undefined)
       await machine.restoreSnapshot(snapshot.data, snapshot.index, annexOf(snapshot.peerState));
-    for (let next = (snapshot?.index ?? 0) + 1; next <= lastIndex; ) {
+    for (let next = (snapshot?.index ?? 0) + 1; next <= lastIndex;) {
       const entries = await files.log.read(next, lastIndex, pieceBytes);
       if (entries.length === 0) throw new Error(`entry ${next} cannot be read`);
       for (const bytes of entries) await machine.apply(decodeAppendEntry(bytes));

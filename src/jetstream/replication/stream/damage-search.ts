@@ -29,7 +29,7 @@ async function search(store: StreamStore, wakeup: Waits, goesOn: () => boolean):
   const heads = headsOf(store);
   const msg = new StoredMsg();
   let bytes = 0;
-  for (let next = 1; next <= lastSequence && goesOn(); ) {
+  for (let next = 1; next <= lastSequence && goesOn();) {
     const read = heads.readNext(next, everything, msg);
     if (read === 'cold') await heads.warmNext(next, everything);
     else if (read !== 'ok') return;

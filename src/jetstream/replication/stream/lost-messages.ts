@@ -122,7 +122,7 @@ function presentIn(
   const lost: Range[] = [];
   let at = 0;
   const addGap = (gapFirst: number, last: number): boolean => {
-    for (let first = Math.max(gapFirst, theirs.first, 1); first <= last; ) {
+    for (let first = Math.max(gapFirst, theirs.first, 1); first <= last;) {
       while (at < deleted.length && deleted[at + 1]! < first) at += 2;
       const gone = deleted[at] ?? Number.POSITIVE_INFINITY;
       if (gone > first) lost.push([first, Math.min(last, gone - 1)]);

@@ -100,7 +100,7 @@ export class MissingIds {
   ): Promise<'complete' | 'partial' | Failure> {
     const { group, parts, stream } = this.host;
     const request = { group: group.name, peer: parts.groups.self, after, through, from: 0 };
-    for (let attempt = 1; ; ) {
+    for (let attempt = 1; ;) {
       const response = await this.ask(peer, request, attempt * responseMs);
       if (typeof response === 'string') {
         const isAlive = response === 'silent' && peer === group.core.leader && group.hearsLeader;

@@ -53,7 +53,7 @@ export class PackWriter {
 
 /** Gives `take` a view of each op until it returns false. False: it has, or the pack is cut off. */
 export function unpack(pack: Buffer, take: (op: Buffer) => boolean): boolean {
-  for (let at = 1; at < pack.length; ) {
+  for (let at = 1; at < pack.length;) {
     const start = at + lengthBytes;
     if (start > pack.length) return false;
     at = start + pack.readUInt32LE(at);

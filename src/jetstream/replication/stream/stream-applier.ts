@@ -126,7 +126,7 @@ export class StreamApplier {
 
   private applyFrom(entries: EntryList, from = entries.start): Waiting {
     const { committer, stream } = this.host;
-    for (let at = from; at < entries.end; ) {
+    for (let at = from; at < entries.end;) {
       const end = entries.endAt(at);
       const waiting = this.applyAt(entries, at, end);
       at = end;

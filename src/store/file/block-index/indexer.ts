@@ -216,7 +216,7 @@ export class Indexer {
 
   /** Resolves when no file is being written or removed. */
   async idle(): Promise<void> {
-    for (let line: unknown; line !== this.line; ) {
+    for (let line: unknown; line !== this.line;) {
       line = this.line;
       await line;
     }

@@ -52,9 +52,7 @@ export interface ObjectFault {
 
 /** Undefined: the block has changed, and there is nothing to say. */
 export type StubsResult =
-  | { readonly chunks: Uint8Array[] }
-  | { readonly fault: ObjectFault }
-  | undefined;
+  { readonly chunks: Uint8Array[] } | { readonly fault: ObjectFault } | undefined;
 
 /**
  * Resolves with the next block of a job, or with undefined if there is none. `again` asks for the same one by way of the store's own

@@ -205,7 +205,7 @@ export class Reads {
     const list = this.random.chance(0.6) ? ['>'] : this.anyFilters();
     const expected = visible.now(list);
     const snapshot = store.snapshot(list, store.state().lastSequence);
-    for (let from = 1; from < Number.POSITIVE_INFINITY; ) {
+    for (let from = 1; from < Number.POSITIVE_INFINITY;) {
       let next: ModelMsg | undefined;
       const find = () =>
         (next = expected.find((msg) => msg.sequence >= from && !this.isErased(msg)));

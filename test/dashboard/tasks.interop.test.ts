@@ -175,7 +175,7 @@ test('find what is wrong', async (t) => {
   const consumer = await shop.jsm.jetstream().consumers.get('JOBS', 'mailer');
   const messages = await consumer.consume({
     callback: (msg) => {
-      msg.seq < 7 && msg.ack();
+      if (msg.seq < 7) msg.ack();
     },
   });
   t.after(() => messages.stop());

@@ -70,7 +70,7 @@ async function clientOf(t: TestContext, machine: Machine) {
   const takeChunksOnly = (): (() => void) => {
     nc.subscribe('chunks', {
       callback: (_, msg) => {
-        msg.data.length > 0 && msg.respond();
+        if (msg.data.length > 0) msg.respond();
       },
     });
     const mock = nc.subscribe('mock.>', {

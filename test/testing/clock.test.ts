@@ -173,7 +173,7 @@ test('a client that never stops publishing does not hold the clock', async (t) =
   const { nc } = await clientFor(t, nats.url);
   nc.subscribe('again', {
     callback: () => {
-      nc.isClosed() || nc.publish('again');
+      if (!nc.isClosed()) nc.publish('again');
     },
   });
   nc.publish('again');

@@ -45,7 +45,7 @@ function play(rounds: readonly Round[]): { sure: string[]; errors: number } {
     onCheck() {},
     onWanted() {},
     onVerdict: (verdict, _check, isSure) => {
-      isSure && outcome.sure.push(verdict);
+      if (isSure) outcome.sure.push(verdict);
     },
   });
   for (const [at, round] of rounds.entries()) {

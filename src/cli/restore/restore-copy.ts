@@ -16,7 +16,7 @@ import { flagsOfCopy, restoreBeside } from './beside-stream.ts';
 import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
 import { doubtsAbout } from './copy-doubts.ts';
 import { type FoundCopies, findCopies, printCopies } from './find-copies.ts';
-import { isUnused, removeIfUnused } from './unused-stream.ts';
+import { isNameWanted, isUnused, removeIfUnused } from './unused-stream.ts';
 
 export interface Provider {
   /** Chooses or makes the copy to restore. It gets those that the quarantines have. */
@@ -142,6 +142,6 @@ function awaitArrival(to: Destination, server: string, onProgress: OnProgress): 
  */
 async function freeNameAgain({ login, stream }: Destination): Promise<void> {
   await removeIfUnused(login, stream).catch((error: unknown) => {
-    if (!isApiError(error, 'JSStreamOfflineReason')) throw error;
+    if (!isApiError(error, 'JSStreamOfflineReason') && !isNameWanted(error)) throw error;
   });
 }

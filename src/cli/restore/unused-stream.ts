@@ -2,18 +2,24 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { errorText } from '../../base/error-text.ts';
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
 import { isApiError } from '../client/client-errors.ts';
 import type { Login } from '../client/login.ts';
 import { wantedReplicasOf } from './add-replicas.ts';
 
 const appliedWithinMs = 1000;
+const askEveryMs = 250;
 const drainWait = { tries: 30, pauseMs: 100 } as const;
 
 /** It takes the info of a stream, or the description in its backup. */
 export function isUnused({ config, state }: Json): boolean {
   return countOf(objectOf(state).last_seq) < Math.max(1, countOf(objectOf(config).first_seq));
 }
+
+/** Whether the error is that of a server on which a restored copy waits for the name. */
+export const isNameWanted = (error: unknown): boolean =>
+  errorText(error).includes('the cluster already has a different stream');
 
 export interface RemovalRules {
   isSpare(info: Json): boolean;
@@ -82,10 +88,13 @@ async function setSubjects(login: Login, config: Json): Promise<Json> {
   try {
     await login.updateStream(config);
   } catch (error) {
-    await pause(appliedWithinMs);
-    const info = await infoNow();
-    if (!isDeepStrictEqual(objectOf(info.config).subjects, config.subjects)) throw error;
-    return info;
+    const endMs = performance.now() + (isNameWanted(error) ? login.timeoutMs : appliedWithinMs);
+    do {
+      await pause(askEveryMs);
+      const info = await infoNow();
+      if (isDeepStrictEqual(objectOf(info.config).subjects, config.subjects)) return info;
+    } while (performance.now() < endMs);
+    throw error;
   }
   return infoNow();
 }

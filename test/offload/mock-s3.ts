@@ -131,7 +131,8 @@ export class MockS3 {
       return s3Error(400, 'BadDigest');
     if (headers['x-amz-content-sha256'] !== sha256(body))
       return s3Error(400, 'XAmzContentSHA256Mismatch');
-    this.objects.set(key, body);
+    // Without a socket in between, this is the memory of the sender, who frees it.
+    this.objects.set(key, Buffer.from(body));
     return { status: 200 };
   }
 

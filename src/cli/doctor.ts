@@ -56,7 +56,8 @@ async function examine(client: NodeHttpClient, given: string): Promise<Checkup> 
 async function fetchCheckup(client: NodeHttpClient, url: string): Promise<Checkup> {
   const { host, pathname } = new URL(url);
   const { status, statusText, body } = await client.get(url, limits).catch((error: Error) => {
-    if (!error.message.includes('Parse Error')) throw error;
+    // Node 26 reports a hang-up if the greeting of a client port arrives before the request has left.
+    if (!/Parse Error|socket hang up/.test(error.message)) throw error;
     throw new Error(`${host} does not speak HTTP: use the monitoring port, such as 8222`);
   });
   const checkup = status === 200 ? decodeCheckup(body.toString()) : undefined;

@@ -9,9 +9,11 @@ import type { Device } from './harness/device.ts';
 import { scenarios } from './harness/scenarios.ts';
 import { World } from './harness/world.ts';
 
-const count = Number(process.env.DEVICES ?? 1000);
+const count = Number(process.env.DEVICES ?? 2000);
+/** While the first ones connect, the compiler of Node 26 takes about 30 MiB, which it does only once. */
+const warmUpCount = 1000;
 /** With few devices, the growth of the young heap is most of it. */
-const kibMax = count >= 10_000 ? 20 : 60;
+const kibMax = count >= 10_000 ? 20 : 50;
 
 test('an idle device costs little memory', { skip: process.platform !== 'linux' }, async (t) => {
   const w = new World(t, await Broker.start(t, 'tnatsd'));
@@ -26,9 +28,9 @@ test('an idle device costs little memory', { skip: process.platform !== 'linux' 
         ),
       )),
     );
-  await hundredMore();
+  while (devices.length < warmUpCount) await hundredMore();
   const before = residentKib();
-  while (devices.length < count + 100) await hundredMore();
+  while (devices.length < count + warmUpCount) await hundredMore();
   const each = await until(
     () => (residentKib() - before) / count,
     (kib) => kib < kibMax,

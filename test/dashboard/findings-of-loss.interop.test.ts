@@ -181,6 +181,7 @@ test('three servers that lose data or redundancy', async (t) => {
     await cluster.until('a read', () => a.tryApi('STREAM.MSG.GET.SINGLE', { seq: 1 }));
     await seesAll(tab, [
       /Unhealthy .* stream A > SINGLE on n2 has lost messages because of damaged files/,
+      /The server n2 fails its health check: JetStream stream 'A > SINGLE' is damaged/,
     ]);
     await a.api('STREAM.DELETE.SINGLE');
     await isWell(tab);

@@ -30,6 +30,8 @@ export class PublishResponses {
   skips = false;
   /** Sequences of messages whose rollup is under way, ascending. */
   private readonly gates: number[] = [];
+  /** Refusals for lack of disk space. The messages before them may be waiting for replicas that cannot store them until a purge. */
+  private overtaking: ReplyQueue | undefined;
   private flushAsked = false;
   private stopped = false;
 
@@ -101,6 +103,8 @@ export class PublishResponses {
     if (error === publishErrors.tooManyRequests) {
       const whole = Buffer.concat([tooManyHeader, body]);
       this.queue.message(replyKinds.error, 0, 0, reply, whole, tooManyHeader.length);
+    } else if (error === publishErrors.insufficient && this.stream.account.js.isClustered) {
+      (this.overtaking ??= new ReplyQueue()).message(replyKinds.error, 0, 0, reply, body);
     } else {
       this.queue.message(replyKinds.error, this.waitFor(), 0, reply, body);
     }
@@ -151,6 +155,7 @@ export class PublishResponses {
     const rollup = this.gates.length === 0 || store.isLagging ? undefined : this.gates[0];
     const gate = Math.min(rollup ?? Number.POSITIVE_INFINITY, store.unconfirmedFrom);
     this.queue.flush(gate > this.applied ? this.applied : gate - 1, this.writer);
+    this.overtaking?.flush(0, this.writer);
   }
 
   onStored(sequence: number): void {

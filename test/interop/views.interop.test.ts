@@ -128,7 +128,9 @@ async function live(targets: readonly Target[]): Promise<void> {
   }
   await sleep(300);
   for (const client of clients) await client.flush('PUB s.x 2\r\nhi\r\n');
-  clients[0]!.end();
+  // It goes on reading, because closing a socket with unread messages would reset the connection.
+  clients[0]!.socket.end();
+  await clients[0]!.untilClosed();
   const stranger = await LineClient.open(targets[1]!.clientPort);
   stranger.send('CONNECT {"user":"a","pass":"wrong"}\r\n');
   await stranger.untilClosed();

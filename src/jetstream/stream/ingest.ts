@@ -8,8 +8,9 @@
  * through atomic-batches.ts and fast-batches.ts, all in the order of arrival. stager.ts stages those that pass.
  *
  * What must stay true:
- * - Replies leave in the order in which their messages were checked, errors included, except for a cluster's full disks. If a message was refused because
- *   of another one that is not on disk yet, the error waits for that one, and changes if that one fails.
+ * - Replies leave in the order in which their messages were checked, errors included. If a message was refused because
+ *   of another one that is not on disk yet, the error waits for that one, and changes if that one fails. In a cluster, a
+ *   refusal for lack of disk space does not wait for earlier replies.
  * - If a check needs a message from disk (ColdRead), all messages behind it wait: deferred-msgs.ts keeps copies, with the
  *   same limits as for staged messages. Nothing is changed before all checks have passed.
  * - If many messages wait for the disk, the sockets of publishing clients are not read until the next commit. Above the limits

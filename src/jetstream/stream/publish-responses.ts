@@ -1,7 +1,7 @@
 /**
  * Sends a stream's output to its publishers in the order in which it was decided: acknowledgements, errors, republished
  * messages. An entry is sent when the sequence that it depends on is on disk, and the messages that it pushes out, by a limit
- * or as a rollup, are removed.
+ * or as a rollup, are removed. In a cluster, a refusal for lack of disk space waits for nothing.
  */
 
 import { goJson } from '../../base/go-json.ts';

@@ -150,7 +150,7 @@ test('a stream whose last copy is on a removed server waits for it', async () =>
   await filled(client, { name: 'S', ...on('n3') });
   assert.match(
     await errorOf(system, 'SERVER.REMOVE', { peer: 'n3' }),
-    /last copy of the data of stream 'A > S'/,
+    /stream 'A > S' still needs the server's copy of its data/,
   );
   await client.api('STREAM.UPDATE.S', { name: 'S' });
   await cluster.node('n3').stop();

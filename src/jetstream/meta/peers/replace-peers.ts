@@ -46,7 +46,9 @@ function isNeededBy(topology: Topology, { kind, group }: Assignment, peer: PeerI
   if (!isPresent(topology, peer))
     return others.length === 0 && kind === 'stream' && group.store === 'file';
   // What a majority has confirmed must be with one of those who stay, and are there.
-  return mayLackConfirmed(group, others.filter((id) => isPresent(topology, id)).length);
+  const present = others.filter((id) => isPresent(topology, id)).length;
+  // A crash erases a copy in memory, and one of them may have crashed too recently to be noticed.
+  return mayLackConfirmed(group, group.store === 'memory' ? present - 1 : present);
 }
 
 /** By the stream, or by one of its consumers. */

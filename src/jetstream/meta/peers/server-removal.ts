@@ -76,7 +76,7 @@ export class ServerRemoval implements ClusterPart {
         const label = labelOf(streams[0]!);
         throw apiError(
           'JSRaftGeneral',
-          `server has the last copy of the data of stream '${label}': try again when the stream has moved, or delete the stream`,
+          `stream '${label}' still needs the server's copy of its data: try again when the stream has moved, or delete the stream`,
         );
       }
       if (!(await this.cluster.delays.wait(moving.apartMs))) throw new LeadershipLost();

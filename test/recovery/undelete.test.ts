@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
+import { settled } from '../replication/steps/peers-world.ts';
 import { payloadOf, Rig } from './recovery-rig.ts';
 
 const jetstream = 'keep_deleted: 1h';
@@ -188,7 +189,8 @@ describe('a deleted stream', { concurrency: 3 }, () => {
       await rig.fill(3);
       await remove(rig);
       await rig.client.api('STREAM.CREATE.S', { name: 'S', num_replicas: replicas });
-      const { leader } = (await rig.info()).cluster;
+      // The other two replicas can only elect a leader if both have the start of the log.
+      const { leader } = (await settled(rig.cluster, 'S', replicas)).cluster;
       const node = rig.nodes.find(({ name }) => name === leader)!;
       const strays = `${node.storeDir}/jetstream.quarantine/strays`;
       const folder = `${node.storeDir}/jetstream/A/streams/S`;

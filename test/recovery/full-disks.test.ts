@@ -1,9 +1,10 @@
 /** Servers on small real file systems. Mounting them needs root on Linux. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, existsSync } from 'node:fs';
-import { describe, test } from 'node:test';
+import { appendFileSync, existsSync, statSync, truncateSync } from 'node:fs';
+import { describe, type TestContext, test } from 'node:test';
 import type { ProcessJsNode } from '../replication/harness/process-js-cluster.ts';
+import { settled } from '../replication/steps/peers-world.ts';
 import { Rig } from './recovery-rig.ts';
 
 const skip = spawnSync('unshare', ['--mount', 'true']).status !== 0;
@@ -43,6 +44,15 @@ function publishers(rig: Rig) {
 const diskOf = ({ target, storeDir }: ProcessJsNode): string =>
   `/proc/${target?.pid}/root${storeDir}`;
 
+const hasReserve = (node: ProcessJsNode): boolean =>
+  existsSync(`${diskOf(node)}/jetstream/reserve.2.tnatsd`);
+
+function fillDisk(node: ProcessJsNode): void {
+  assert.throws(() => {
+    for (;;) appendFileSync(`${diskOf(node)}/other`, payload);
+  }, /ENOSPC/);
+}
+
 describe('all disks of a cluster are full', { skip }, () => {
   for (const disksMiB of [
     [128, 128, 128],
@@ -77,20 +87,64 @@ describe('all disks of a cluster are full', { skip }, () => {
   test('a purge works after another program has filled the disks', async (t) => {
     const rig = await Rig.start(t, { jetstream, disksMiB: [128, 128, 128] });
     await rig.fill(600, {}, 100_000);
-    const hasReserve = (node: ProcessJsNode): boolean =>
-      existsSync(`${diskOf(node)}/jetstream/reserve.2.tnatsd`);
     await rig.cluster.until('the reserves', () => rig.nodes.every(hasReserve));
     const load = publishers(rig);
-    for (const node of rig.nodes) {
-      assert.throws(() => {
-        for (;;) appendFileSync(`${diskOf(node)}/other`, payload);
-      }, /ENOSPC/);
-    }
+    rig.nodes.forEach(fillDisk);
     await load.untilRefused();
     await load.stop();
     await rig.client.api('STREAM.PURGE.S');
     await rig.untilHealthy();
     assert.ok((await rig.client.store('S')) > load.state.last);
+  });
+});
+
+describe('a stream keeps a leader that refuses messages', { skip }, () => {
+  async function started(t: TestContext) {
+    const rig = await Rig.start(t, { jetstream, disksMiB: [64, 64, 64] });
+    await rig.fill(20, {}, 100_000);
+    await rig.cluster.until('the reserves', () => rig.nodes.every(hasReserve));
+    await settled(rig.cluster, 'S', 3);
+    const leader = await rig.cluster.leaderOf('S');
+    return { rig, leader, followers: rig.cluster.others(leader) };
+  }
+
+  /** Another program also takes most of the space that the server releases, so that its replicas take no more messages. */
+  async function exhaust(rig: Rig, node: ProcessJsNode): Promise<void> {
+    fillDisk(node);
+    await rig.cluster.until('the release of the reserve', () => !hasReserve(node));
+    fillDisk(node);
+    const other = `${diskOf(node)}/other`;
+    truncateSync(other, statSync(other).size - 1_500_000);
+  }
+
+  async function assertKeepsRefusing(rig: Rig, node: ProcessJsNode): Promise<void> {
+    const client = rig.cluster.client(node);
+    const codeOf = async (timeoutMs: number) =>
+      (await client.ask('S', 'refused', { timeoutMs }))?.error?.err_code;
+    await rig.cluster.until('a refusal', async () => (await codeOf(1000)) === 10023, 60_000);
+    for (let count = 0; count < 8; count++) {
+      await rig.cluster.sleep(500);
+      assert.equal(await codeOf(10_000), 10023);
+    }
+  }
+
+  test('while a message waits for replicas that cannot store it', async (t) => {
+    const { rig, leader, followers } = await started(t);
+    await exhaust(rig, followers[0]!);
+    followers[1]!.pause();
+    const client = rig.cluster.client(leader);
+    const isStored = async () => (await client.ask('S', 'waits', { timeoutMs: 500 }))?.seq > 0;
+    await rig.cluster.until('a message that waits', async () => !(await isStored()));
+    fillDisk(leader);
+    await assertKeepsRefusing(rig, leader);
+    followers[1]!.resume();
+  });
+
+  test('after its leader has crashed, and the other disks are full', async (t) => {
+    const { rig, leader, followers } = await started(t);
+    for (const node of followers) await exhaust(rig, node);
+    await leader.kill();
+    await assertKeepsRefusing(rig, followers[0]!);
   });
 });
 

@@ -8,6 +8,7 @@ import type { PeerId } from '../../../raft/words.ts';
 import type { RaftGroup } from '../../replication/driver/raft-group.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
+import { accountOf } from '../group/assignment.ts';
 import { isReadyToLead } from './step-down.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'assets' | 'meta' | 'self' | 'groups'>;
@@ -22,6 +23,15 @@ interface Watch {
   /** Looks without a leader since the group was last led steadily, and looks in a row with one. */
   leaderless: number;
   led: number;
+}
+
+/**
+ * A new leader serves only when all earlier entries are committed. If full disks prevent that, the old one has to stay, or nobody
+ * would refuse messages and take a purge.
+ */
+function commitsAll({ core, changes }: RaftGroup): Promise<boolean> {
+  const { lastIndex } = core;
+  return changes.until(() => core.commitIndex >= lastIndex, lookEveryMs / 2);
 }
 
 export class UnfitLeadership implements ClusterPart {
@@ -97,10 +107,19 @@ export class UnfitLeadership implements ClusterPart {
     else if (!this.waiting.has(group)) {
       this.waiting.add(group);
       void this.cluster.groups.inTurn(group, async () => {
-        if (this.waiting.delete(group) && this.abstains(group, asset))
+        const mayGo = !this.isRefusing(asset) || (await commitsAll(group));
+        if (this.waiting.delete(group) && mayGo && this.abstains(group, asset))
           await group.abstain(this.reason, true, this.successorOf(group, asset));
       });
     }
+  }
+
+  /** Whether it is a stream that refuses messages because disks are full. */
+  private isRefusing(asset: LocalAsset | undefined): boolean {
+    if (asset?.assignment.kind !== 'stream') return false;
+    return (
+      this.cluster.js.lacksDiskSpace?.(accountOf(asset.assignment), asset.stream.name) === true
+    );
   }
 
   /** Streams are spread over the better servers, and their consumers go with them. Empty: none of these is ready. */

@@ -5,7 +5,7 @@
 import { invariant } from '../../../base/invariant.ts';
 import { encodeAppendEntry } from '../../../raft/append-entry.ts';
 import type { Incoming, Outgoing, ReceiptRequest, ResponseRequest } from '../../../raft/effects.ts';
-import { EntryList } from '../../../raft/entry-list.ts';
+import { EntryList, entryTypes } from '../../../raft/entry-list.ts';
 import type { PeerState } from '../../../raft/peer-state.ts';
 import { lostEra } from '../../../store/raft/early-format.ts';
 import { EarlyMember } from './early-member.ts';
@@ -265,6 +265,13 @@ export class EffectWriter {
     this.early?.close();
     if (hadEra) this.saveMarks();
   }
+}
+
+/** Whether it is the small entry with which a leader begins its term. The leader cannot serve before a majority has it. */
+export function opensTerm({ message, inbox }: Incoming): boolean {
+  if (message.kind !== 'appendEntry' || inbox !== 0) return false;
+  const { entries } = message;
+  return entries.length === 1 && entries.typeAt(entries.start) === entryTypes.peerState;
 }
 
 /** For a member that cannot store: it still hears that there is a leader, and catches up later. */

@@ -20,7 +20,7 @@ import { CatchUps } from './catch-ups.ts';
 import { CommitPace } from './commit-pace.ts';
 import type { CopySources } from './copy-sources.ts';
 import type { DiskRetries } from './disk-retries.ts';
-import { EffectWriter, withoutEntries } from './effect-writer.ts';
+import { EffectWriter, opensTerm, withoutEntries } from './effect-writer.ts';
 import { campaignIfPreferred, campaignIfPreferredLeaves } from './first-campaign.ts';
 import { FormerLog } from './former-log.ts';
 import { GroupFaults } from './group-faults.ts';
@@ -335,7 +335,8 @@ export class RaftGroup implements Sleeper {
   }
 
   private process(heard: Incoming): void {
-    const cannotStore = this.host.writes.isOverrun || this.machine.lacksSpace?.() === true;
+    const lacksSpace = this.machine.lacksSpace?.() === true && !opensTerm(heard);
+    const cannotStore = this.host.writes.isOverrun || lacksSpace;
     const incoming = cannotStore ? withoutEntries(heard) : heard;
     if (incoming === undefined) return;
     const isEntry = incoming.message.kind === 'appendEntry';

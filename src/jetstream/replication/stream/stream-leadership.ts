@@ -132,6 +132,8 @@ export class StreamLeadership {
     const { clock, scheduler } = stream.host;
     const nowMs = clock.monotonicMs();
     if (!localRefusals.includes(errCode) || nowMs - this.transferredMs < transferEveryMs) return;
+    // meta/full-disks.ts knows whether another server has space.
+    if (stream.account.js.lacksDiskSpace?.(stream.account.name, stream.name)) return;
     this.transferredMs = nowMs;
     // The publisher is told first.
     scheduler.yieldThen(() => scheduler.endOfTurn(() => void group.stepDown()));

@@ -138,14 +138,17 @@ async function checkImports(from: Node, to: Node): Promise<void> {
   await importer.send('UNSUB 1\r\nUNSUB 2\r\n');
 }
 
-/** Three members on two servers: each message reaches one of them, and every member gets some. */
+/** Three members on two servers: each message reaches one of them, and every member gets about a third. */
 async function checkGroups(from: Node, to: Node): Promise<void> {
   const [sender, near] = [await from.connect('a'), await from.connect('a')];
   const far = [await to.connect('a'), await to.connect('a')];
   const members = [near, ...far];
   for (const member of members) await member.send('SUB work q 1\r\n');
-  await reach(sender, far[0]!, 'work');
-  const count = 90;
+  // When the later subscription has arrived, the sender's server knows that the other one has two members.
+  await far[1]!.send('SUB subscribed 2\r\n');
+  await reach(sender, far[1]!, 'subscribed');
+  await far[1]!.send('UNSUB 2\r\n');
+  const count = 900;
   const line = 'MSG work 1 1\r\nx\r\n';
   await sender.send('PUB work 1\r\nx\r\n'.repeat(count));
   const seen = await gather(members, count * line.length);
@@ -155,8 +158,9 @@ async function checkGroups(from: Node, to: Node): Promise<void> {
     count,
     `members got ${got.join()}`,
   );
+  // A fair choice falls below this less than once in 10^11 times.
   assert.ok(
-    got.every((n) => n >= 10),
+    got.every((n) => n >= 200),
     `members got ${got.join()}`,
   );
   for (const member of members) await member.send('UNSUB 1\r\n');

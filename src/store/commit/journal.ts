@@ -311,6 +311,7 @@ export class Journal {
   /** Goes on in the next segment. */
   private async turnSegment(): Promise<Segment> {
     const { current, spares } = this;
+    spares.hurry();
     // The next segment is not ready: this one grows, which costs the syncs a little.
     const mayGrow = spares.isEmpty && spares.refusal === undefined;
     if (current !== undefined && mayGrow && current.end < 2 * spares.segmentBytes) return current;

@@ -2,6 +2,9 @@
  * Segments of the journal that are not in use. One is created while another fills, and segments whose batches do not
  * count any more are used again. A segment is filled with zeros and synced before it is used (journal.ts says why).
  *
+ * **Pace.** A disk takes about 20 ms to sync a whole segment, and the syncs of batches wait behind that. So a segment that is made
+ * in advance is synced piece by piece, until the journal needs it.
+ *
  * **Full disks.** If the next segment cannot be created, `refusal` has the reason, and only small batches are accepted:
  * those that make room, and consumer acknowledgements. They get the rest of the current segment, and then a reserve.
  * A moment later, and until it works, a segment is looked for again: the refusal ends without any batch's help.
@@ -70,6 +73,8 @@ export class SpareSegments {
   private spares: Segment[] = [];
   private reserve: Segment | undefined;
   private preparing: Promise<void> | undefined;
+  /** The segment that is being prepared is not needed yet. */
+  private isInAdvance = false;
   private retry: Timer | undefined;
   private removing: Promise<unknown> = Promise.resolve();
   private closed = false;
@@ -88,6 +93,7 @@ export class SpareSegments {
 
   /** The next one; a small one is made when none is ready. */
   async next(): Promise<Segment> {
+    this.hurry();
     if (this.isEmpty && this.preparing !== undefined) await this.preparing;
     const spare = this.spares.shift();
     if (spare !== undefined) return spare;
@@ -123,10 +129,17 @@ export class SpareSegments {
   /** Makes sure of the next one. */
   prepare(): void {
     if (this.preparing !== undefined || this.retry !== undefined || !this.isEmpty) return;
+    this.isInAdvance = this.refusal === undefined;
     this.preparing = this.prepareNow().finally(() => {
       this.preparing = undefined;
+      this.isInAdvance = false;
       if (this.refusal !== undefined) this.later();
     });
+  }
+
+  /** The segment that is being prepared is needed now. */
+  hurry(): void {
+    this.isInAdvance = false;
   }
 
   private async prepareNow(): Promise<void> {
@@ -189,16 +202,18 @@ export class SpareSegments {
     const path = `${directory}/${segmentFileName(this.nextFile++)}`;
     const makeRoom = () => access.open.makeRoom();
     const handle = await openWithCapacity(disk, path, 'w+', makeRoom);
+    let durable: FileHandle | undefined;
     try {
+      durable = await openDurableWithCapacity(disk, path, makeRoom);
       for (let at = 0; at < bytes; at += zeros.length) {
-        await writeAll(handle, zeros.subarray(0, Math.min(zeros.length, bytes - at)), at);
+        const piece = zeros.subarray(0, Math.min(zeros.length, bytes - at));
+        await writeAll((this.isInAdvance && durable) || handle, piece, at);
       }
-      const durable = await openDurableWithCapacity(disk, path, makeRoom);
       const segment = newSegment(path, handle, durable, bytes);
       await finish(segment);
       return segment;
     } catch (error) {
-      await handle.close().catch(() => {});
+      await closeSegment({ handle, durable });
       await disk.unlink(path).catch(() => {});
       throw error;
     }
@@ -246,6 +261,7 @@ export class SpareSegments {
   /** No other is made. `remove`: none is left behind. Returns whether that is so. */
   async close(remove: boolean): Promise<boolean> {
     this.closed = true;
+    this.hurry();
     this.retry?.clear();
     await this.preparing;
     await this.removing;
@@ -278,7 +294,10 @@ function newSegment(
   };
 }
 
-export async function closeSegment({ handle, durable }: Segment): Promise<void> {
+export async function closeSegment({
+  handle,
+  durable,
+}: Pick<Segment, 'handle' | 'durable'>): Promise<void> {
   await handle.close().catch(() => {});
   await durable?.close().catch(() => {});
 }

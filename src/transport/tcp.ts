@@ -22,7 +22,6 @@ import { noteRead, ReadSize, timedBytesMin } from './read-turn.ts';
 const idle: StreamHandler = { onBytes() {}, onDrain() {}, onClose() {} };
 /** The system lowers it to its own limit. Beyond the backlog, connections of a fleet that reconnects are dropped. */
 const backlogMax = 65_535;
-const nothing = Buffer.alloc(0);
 /** No account can have this name. */
 const closingOwner = 'closing sockets';
 /** Larger writes gain nothing by going past Node's stream, and often meet a full socket, which throws. */
@@ -44,6 +43,8 @@ export class SocketStream implements Stream {
   onFault: ((error: unknown) => void) | undefined = undefined;
   protected readonly socket: net.Socket;
   private waitingForDrain = false;
+  /** Made when it is first needed, because most plain sockets never write through Node's stream. */
+  private onWritten: (() => void) | undefined = undefined;
   protected paused = false;
   /** The peer is gone, and what it has sent is read to the end. */
   protected isBroken = false;
@@ -83,25 +84,18 @@ export class SocketStream implements Stream {
 
   write(buffer: Buffer, start: number, end: number): boolean {
     const socket = this.socket;
-    socket.write(start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end));
+    const bytes = start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end);
+    socket.write(bytes, (this.onWritten ??= () => this.drainIfEmpty()));
     if (socket.writableLength === 0) return true;
-    if (!this.waitingForDrain) {
-      this.waitingForDrain = true;
-      this.awaitDrain();
-    }
+    this.waitingForDrain = true;
     return false;
   }
 
-  /** An empty write completes behind everything that is queued now. */
-  private awaitDrain(): void {
-    this.socket.write(nothing, () => {
-      if (this.socket.writableLength > 0 && !this.socket.destroyed) {
-        this.awaitDrain();
-        return;
-      }
-      this.waitingForDrain = false;
-      guardStream(this, () => this.handler.onDrain());
-    });
+  private drainIfEmpty(): void {
+    const { socket } = this;
+    if (!this.waitingForDrain || (socket.writableLength > 0 && !socket.destroyed)) return;
+    this.waitingForDrain = false;
+    guardStream(this, () => this.handler.onDrain());
   }
 
   /** Node would close the socket with all that is unread, which may be much while it is paused. */

@@ -18,16 +18,18 @@ function programFiles() {
 }
 
 /**
- * With these flags V8 uses its quick optimizer sooner, and its expensive one only for the hottest code. A server that gets load
- * right after its start then spends less time on compiling (docs/PERFORMANCE.md). They were measured only with Linux's Node.
+ * With these flags V8 optimizes sooner after it has seen a new type, and uses its expensive optimizer only for the hottest code. A server
+ * that gets load right after its start then spends less time on compiling (docs/PERFORMANCE.md).
+ * They were measured only with Linux's Node.
  */
 const v8Flags = {
   linux: [
-    '--invocation-count-for-maglev=100',
-    '--minimum-invocations-after-ic-update=100',
+    '--minimum-invocations-after-ic-update=200',
     '--invocation-count-for-turbofan=30000',
     // Otherwise V8 collects a small heap for every 8 MiB of new buffers, which is a fifth of the work in `bench -- spread`.
     '--heap-growing-percent=100',
+    // src/platform/memory/node-memory.ts says why. It would set this only after a burst has begun.
+    '--external-memory-accounted-in-global-limit',
   ],
 };
 

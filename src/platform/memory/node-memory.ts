@@ -8,6 +8,9 @@ type Collect = (options?: { type: 'minor' }) => void;
 let collect: Collect | undefined;
 let isYoungSpaceFull = false;
 let isHeapLarge = false;
+let areBuffersCounted = false;
+/** With more buffers than this, large payloads are passing through. */
+const manyBuffersBytes = 48 << 20;
 const largeHeap = { bytes: 384 << 20, growthPercent: 30 };
 let reservedBytes: number | undefined;
 
@@ -61,9 +64,12 @@ export function heapUse(): { used: number; max: number } {
 
 /**
  * By default, V8 marks the whole heap for every 64 MiB of new buffers, and until that is done, each further buffer costs milliseconds.
- * With a heap of gigabytes, a burst then stalls the server for seconds. A V8 that does not know the flag would print an error.
+ * That takes a quarter of the time of large payloads, and with a heap of gigabytes, a burst stalls the server for seconds. The flag is
+ * set only when it is needed, because it invalidates the code cache. A V8 that does not know it would print an error.
  */
 function countBuffersWithHeap(): void {
+  if (areBuffersCounted) return;
+  areBuffersCounted = true;
   if (/^(13|14)\./.test(process.versions.v8))
     v8().setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
@@ -78,7 +84,9 @@ export const nodeRuntime: KeptRuntime = {
   },
   // V8 lets a heap grow to several times its live size before it collects, which a large one cannot afford.
   limitHeapGrowth(): void {
-    if (isHeapLarge || v8().getHeapStatistics().used_heap_size < largeHeap.bytes) return;
+    const { used_heap_size, external_memory } = v8().getHeapStatistics();
+    if (external_memory - reserved() > manyBuffersBytes) countBuffersWithHeap();
+    if (isHeapLarge || used_heap_size < largeHeap.bytes) return;
     isHeapLarge = true;
     v8().setFlagsFromString(`--heap-growing-percent=${largeHeap.growthPercent}`);
     countBuffersWithHeap();

@@ -29,6 +29,15 @@ test('pieces together are the text of the whole document', () => {
   fc.assert(property, { numRuns: 30 });
 });
 
+test('items with and without lists may follow each other in any order', () => {
+  const property = fc.property(fc.array(fc.nat(2)), fc.constantFrom(0, 2), (kinds, indent) => {
+    const itemOf = (kind: number) => [undefined, { a: 1n }, { b: jsonList([1], String) }][kind];
+    const document = { list: jsonList([...kinds, ...kinds, 0], itemOf) };
+    assert.equal([...jsonPieces(document, indent)].join(''), goJson(document, indent));
+  });
+  fc.assert(property);
+});
+
 test('an item is made when its piece is asked for', () => {
   let made = 0;
   const body = jsonBody({ list: jsonList(new Array(1000).fill(0), () => ++made) });

@@ -89,19 +89,30 @@ function* writeList(
   out: Written,
 ): Generator<string> {
   const inner = newline === '' ? '' : newline + step;
+  // Most items have no list. Those in a row are printed together, as an array without its brackets.
+  const plain: unknown[] = [];
+  const writePlain = (): void => {
+    if (plain.length > 0)
+      out.text += encodeJson(plain.splice(0), newline, step)!.slice(1, -1 - newline.length);
+  };
   out.text += '[';
   for (let i = 0; i < entries.length; i++) {
-    out.text += i === 0 ? inner : `,${inner}`;
     const item = itemOf(entries[i]);
-    // Most items have no list, and need no generator.
-    if (isOrHasList(item)) yield* write(item, inner, step, out);
-    else out.text += encodeJson(item, inner, step) ?? 'null';
+    const isNested = isOrHasList(item);
+    if (isNested) writePlain();
+    if (i > 0 && plain.length === 0) out.text += ',';
+    if (isNested) {
+      out.text += inner;
+      yield* write(item, inner, step, out);
+    } else plain.push(item);
     if (++out.items < itemsPerPiece) continue;
+    writePlain();
     const { text } = out;
     out.text = '';
     out.items = 0;
     yield text;
   }
+  writePlain();
   out.text += entries.length === 0 ? ']' : `${newline}]`;
 }
 
@@ -129,7 +140,8 @@ function hasList(value: unknown): boolean {
   if (value instanceof JsonLater) return true;
   if (Array.isArray(value)) return value.some(isOrHasList);
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
-  return Object.values(value).some(isOrHasList);
+  for (const key in value) if (isOrHasList((value as Record<string, unknown>)[key])) return true;
+  return false;
 }
 
 function isOrHasList(value: unknown): boolean {

@@ -75,7 +75,7 @@ export class AnnouncedInterest {
     const { subject, queue } = sub;
     const leaf = this.byOrigin && sub.leaf;
     const origin = leaf ? sub.origin : '';
-    const key = `${leaf ? `L${origin} ` : ''}${subject} ${queue}`;
+    const key = leaf || queue !== '' ? `${leaf ? `L${origin} ` : ''}${subject} ${queue}` : subject;
     let entry = this.entries.get(key);
     if (entry === undefined) {
       if (change < 0) return;

@@ -3,15 +3,15 @@
  * connections, over which accounts are spread by a hash of their names, so that all servers agree; some accounts
  * have connections of their own. A server that knows no pool has one connection for everything.
  */
+import { wireSubject } from '../../subject/tokens.ts';
 import type { Route } from './route.ts';
 
 /** The place of an account in a pool of `size`: FNV-1a of its name. */
 export function poolIndexOf(accountName: string, size: number): number {
   if (size <= 1) return 0;
   let hash = 0x811c9dc5;
-  for (const byte of Buffer.from(accountName, 'utf8')) {
-    hash = Math.imul(hash ^ byte, 0x01000193);
-  }
+  const bytes = wireSubject(accountName);
+  for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes.charCodeAt(i), 0x01000193);
   return (hash >>> 0) % size;
 }
 

@@ -2,6 +2,7 @@
  * Errors of the JetStream API as they go over the wire: `code` as in HTTP, `err_code`, a text. The table
  * is error-table.ts.
  */
+import { ExpectedError } from '../../base/expected-error.ts';
 import { countOf, objectOf, textOf } from '../../base/foreign-json.ts';
 
 export interface ApiErrorBody {
@@ -10,7 +11,7 @@ export interface ApiErrorBody {
   description?: string | undefined;
 }
 
-export class ApiError extends Error {
+export class ApiError extends ExpectedError {
   readonly code: number;
   readonly errCode: number;
 

@@ -1,3 +1,5 @@
+import { ExpectedError } from '../../base/expected-error.ts';
+
 export const errorCodes = {
   unavailable: 10008,
   consumerNotFound: 10014,
@@ -31,7 +33,7 @@ export function tolerateLimit(error: unknown): undefined {
   return undefined;
 }
 
-export class JsError extends Error {
+export class JsError extends ExpectedError {
   /** JetStream's `err_code`; 0 when it did not answer. */
   readonly code: number;
 

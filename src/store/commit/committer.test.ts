@@ -20,6 +20,18 @@ test('what was committed is readable at once, and in the files later', async () 
   });
 });
 
+test('a gap before a pending write reads as zeros, whatever the buffer held', async () => {
+  await new CommitWorld(1).run(async (world) => {
+    const committer = await world.open('always');
+    const writer = world.writer(committer);
+    writer.write('a/1.blk', 3, 'end');
+    await writer.committed();
+    const buffer = Buffer.from('stale!');
+    assert.equal(await committer.file('a/1.blk').read(buffer, 0, 6, 0), 6);
+    assert.equal(buffer.toString(), '\0\0\0end');
+  });
+});
+
 test('a buffer is not given free while a slow read is still to copy from it', async () => {
   await new CommitWorld(1).run(async (world) => {
     const committer = await world.open('always');

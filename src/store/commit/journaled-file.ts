@@ -431,6 +431,8 @@ export class JournaledFile implements CommitFile {
       if (isOverlaid) this.overlaidReads--;
       this.openReads.splice(this.openReads.indexOf(read), 1);
     }
+    // A gap between the end of the file and a pending write reads as zeros, as it will on disk.
+    if (isOverlaid) buffer.fill(0, offset + count, offset + length);
     for (const piece of overlay.slice(Math.max(0, whole)))
       count = Math.max(count, copyOver(buffer.subarray(offset, offset + length), position, piece));
     // The disk may have returned a part of such a write, which would look like a damaged record.

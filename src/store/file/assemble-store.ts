@@ -175,7 +175,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
 
   const writing = { core, loader, keyFiles, tail, staging, markers, applier, gone, unfinished };
   const parts = { ...writing, indexer, life, maintenance, expiry, changes, ledger, lineage };
-  const commits: StoreCommits = new StoreCommits(parts);
+  const commits: StoreCommits = new StoreCommits({ ...parts, reader, searches });
   const reading = { reader, heads, whole, local, queries, pages };
   const offload = new OffloadStore({
     core,

@@ -184,3 +184,20 @@ test('the chunks of an object are stored in memory that is used again', async (t
   const large = made.mock.calls.filter((call) => call.arguments[0] >= storeSizes.segmentBytes);
   assert.ok(large.length < 15, `${large.length} buffers`);
 });
+
+test('a full stream removes its oldest messages by the indexes of their blocks', async (t) => {
+  const config = { maxMsgs: keys, discard: 'old' } as const;
+  const { store, until, loads } = await filled(t, { blockBytesMax: 1 << 20 }, config);
+  const batches = 10;
+  for (let n = 0; n < batches * 1000; n++) {
+    store.stage(msg(keyOf(n), storedValue(n)));
+    if (n % 1000 === 999) await until(store.settled());
+  }
+  assert.equal(store.state().firstSequence, batches * 1000 + 1);
+  assert.notEqual(store.state().firstTimeHi, 0);
+  const segments = loads.calls.filter(
+    (call) => (call.this as Segment).firstSequence <= batches * 1000 + 1,
+  );
+  // One for the time of the first message, after each batch.
+  assert.ok(segments.length <= batches + 2, `${segments.length} segments`);
+});

@@ -290,8 +290,7 @@ export class Loader {
   /** Like `read`, but if another program has truncated or deleted the file, the rest is zeros, which are not records. */
   private async readRecords(block: Block, position: number, length: number): Promise<Buffer> {
     const { generation } = block;
-    // The memory is reused, so a short read must not leave records of another stream in it.
-    const bytes = this.core.cache.allocate(length).fill(0);
+    const bytes = this.core.cache.allocate(length);
     const count = await fill(bytes, block, position).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
       return 0;
@@ -302,6 +301,7 @@ export class Loader {
     if (count === length) return bytes;
     if (this.core.closed) throw cutOff(block);
     this.host.onDamaged(block);
+    // The memory is reused, so a short read must not leave records of another stream in it.
     return bytes.fill(0, count);
   }
 }

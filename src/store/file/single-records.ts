@@ -51,7 +51,7 @@ export class SingleRecords {
     if (block.segments[index] !== undefined || length > storeSizes.segmentBytes) return false;
     if (this.isReadInOrder(block, index) || ++block.singleReads % storeSizes.singlesPerLoad === 0)
       return false;
-    const buffer = this.buffers.pop()?.fill(0) ?? Buffer.allocUnsafeSlow(storeSizes.segmentBytes);
+    const buffer = this.buffers.pop() ?? Buffer.allocUnsafeSlow(storeSizes.segmentBytes);
     const { generation } = block;
     this.reads++;
     const count = await block.file.read(buffer, 0, length, start).catch(() => 0);

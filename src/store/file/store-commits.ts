@@ -9,20 +9,16 @@ import type { Indexer } from './block-index/indexer.ts';
 import type { BlockLife, KeyFile } from './block-life.ts';
 import type { Expiry } from './expiry.ts';
 import type { GoneKeeper } from './gone-keeper.ts';
-import { HeadReader } from './head-reader.ts';
+import { HeadReader, type HeadReaderParts } from './head-reader.ts';
 import type { LineageFile } from './lineage-file.ts';
-import type { Loader } from './loader.ts';
 import type { Maintenance } from './maintenance.ts';
 import type { MarkerOffers } from './marker-offers.ts';
 import type { RemovalLedger } from './removal-ledger.ts';
 import type { Staging } from './staging.ts';
-import type { StoreCore } from './store-core.ts';
 import type { Tail } from './tail.ts';
 import type { UnfinishedNote } from './unfinished-note.ts';
 
-export interface StoreCommitsParts {
-  readonly core: StoreCore;
-  readonly loader: Loader;
+export interface StoreCommitsParts extends HeadReaderParts {
   /** The key files of new blocks. They are written before their blocks. */
   readonly keyFiles: KeyFile[];
   readonly tail: Tail;
@@ -47,7 +43,7 @@ export class StoreCommits implements CommitParticipant {
 
   constructor(parts: StoreCommitsParts) {
     this.parts = parts;
-    this.head = new HeadReader(parts.core, parts.loader);
+    this.head = new HeadReader(parts);
   }
 
   get waitingBytes(): number {

@@ -8,13 +8,14 @@
  *   another account, it counts as new there.
  * - Each connection gets a message once, with the names of the queue groups that it must serve.
  * - All members of a queue group in the cluster have the same chance. Members behind a leaf node get a message only if
- *   there are no others.
+ *   there are no others. The exception is a direct get, which a replica on the client's own server answers.
  */
 import type { Account } from '../account/account.ts';
 import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Random } from '../platform/clock.ts';
 import type { MatchResult, Members, QueueMatch } from '../subject/match-result.ts';
-import type { Subscription } from '../subject/subscription.ts';
+import { type Subscription, scopes } from '../subject/subscription.ts';
+import { systemQueue } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { marksAdmit } from './holds.ts';
 import type { ForeignReach } from './internal-gate.ts';
@@ -104,7 +105,10 @@ export class Forwarder {
     const { from, origin } = passage;
     const size = remotes.length + members.subs.length;
     let pick: Subscription | null = null;
-    const first = this.weightedStart(remotes, members.subs.length);
+    const isGet = group.name === systemQueue && from?.link === null;
+    const near = isGet ? members.subs.findIndex(isNearFirst) : -1;
+    const first =
+      near < 0 ? this.weightedStart(remotes, members.subs.length) : remotes.length + near;
     for (let i = 0; i < size; i++) {
       const at = (first + i) % size;
       if (at >= remotes.length) {
@@ -173,6 +177,8 @@ export class Forwarder {
 }
 
 const noQueues: readonly string[] = [];
+
+const isNearFirst = ({ scope }: Subscription): boolean => scope === scopes.nearFirst;
 
 /** Leaf nodes tell so where other clusters are beyond them. */
 function leadsBeyond({ owner, subject }: Subscription): boolean {

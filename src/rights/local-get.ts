@@ -60,4 +60,4 @@ const isOfClient = ({ role }: Subscription): boolean =>
   role === roles.client || role === roles.imported;
 
 const isServingReplica = ({ role, service, scope }: Subscription): boolean =>
-  role === roles.internal && service !== null && scope === scopes.everybody;
+  role === roles.internal && service !== null && scope !== scopes.here;

@@ -33,6 +33,8 @@ export const scopes = {
   others: 2,
   /** Only gateways, and leaf nodes that have dialled this server, learn of it. */
   entrance: 3,
+  /** As `everybody`, but in the system's queue group it gets all that the clients of this server send. */
+  nearFirst: 4,
 } as const;
 export type SubscriptionScope = (typeof scopes)[keyof typeof scopes];
 

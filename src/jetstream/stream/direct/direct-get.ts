@@ -6,7 +6,7 @@
  *
  * Answers are messages to the reply subject with `Nats-Stream`, `Nats-Subject`, `Nats-Sequence` and
  * `Nats-Time-Stamp` behind the stored header, or a status without payload. Replicas share the queue
- * group. A mirror with mirror_direct answers for its origin as well. Of a stream with strong reads only the
+ * group, and one on the client's own server is preferred. A mirror with mirror_direct answers for its origin as well. Of a stream with strong reads only the
  * leader answers (strong-reads.ts). A replica or mirror whose data may be too old does not (context/freshness.ts).
  *
  * Requests are answered in the turn they came when nothing must be read from the disk; else each goes
@@ -76,6 +76,8 @@ const none = Buffer.alloc(0);
 export class DirectGet implements StreamPart {
   readonly stream: StreamView;
   private readonly subs: Subscription[] = [];
+  /** Those for its own name, and not for the origin of a mirror. */
+  private ownSubs: readonly Subscription[] = [];
   private listening = '';
   private readonly msg = new StoredMsg();
   private waiting = 0;
@@ -109,7 +111,23 @@ export class DirectGet implements StreamPart {
     if (names.join(' ') === this.listening) return;
     for (const sub of this.subs.splice(0)) this.stream.account.client.unsubscribe(sub);
     this.listening = names.join(' ');
-    for (const name of names) this.listen(`$JS.API.DIRECT.GET.${wireSubject(name)}`);
+    this.ownSubs = [];
+    for (const name of names) {
+      const subs = this.listen(`$JS.API.DIRECT.GET.${wireSubject(name)}`);
+      this.subs.push(...subs);
+      if (name === this.stream.name) this.ownSubs = subs;
+    }
+  }
+
+  /**
+   * A replica gets all requests of its server's clients, but only its usual share while it is behind its leader. A mirror may
+   * always be behind, so it is not preferred to the replicas of its origin.
+   */
+  private updatePreference(): void {
+    const { replica, store } = this.stream;
+    if (replica === undefined || this.scope !== scopes.everybody) return;
+    const scope = replica.group.isCurrent && !store.isLagging ? scopes.nearFirst : this.scope;
+    for (const sub of this.ownSubs) sub.scope = scope;
   }
 
   stop(): void {
@@ -139,7 +157,7 @@ export class DirectGet implements StreamPart {
     if (this.waiting > 0) await this.finishing.wait(finishMsMax);
   }
 
-  private listen(subject: string): void {
+  private listen(subject: string): Subscription[] {
     const { client } = this.stream.account;
     const keyStart = subject.length + 1;
     const withBody = client.subscribe(
@@ -149,7 +167,7 @@ export class DirectGet implements StreamPart {
       this.scope,
     );
     withBody.service = this;
-    this.subs.push(
+    return [
       withBody,
       client.subscribe(
         `${subject}.>`,
@@ -158,7 +176,7 @@ export class DirectGet implements StreamPart {
         directGroup,
         this.scope,
       ),
-    );
+    ];
   }
 
   /** A get by sequence of a client of this server that may not read every message; see rights/local-get.ts. */
@@ -187,6 +205,7 @@ export class DirectGet implements StreamPart {
 
   private admit(request: DirectGetRequest, reply: string, check?: ReadCheck): void {
     const { strongReads, replica } = this.stream;
+    this.updatePreference();
     if (strongReads.isOn) {
       strongReads.pass((isCurrent) => {
         if (isCurrent && !this.stream.closed) this.read(request, reply, check);

@@ -1,4 +1,5 @@
 /** What may change of a consumer that is there; order and texts of nats-server. */
+
 import { parseRfc3339 } from '../../base/rfc3339.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -6,6 +7,7 @@ import { copyLevel } from './asset-metadata.ts';
 import { checkBackoff } from './check-consumer-config.ts';
 import { checkConsumerKeysUpdate } from './check-feature-keys.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
+import { reportedConfig } from './consumer-definition.ts';
 import { consumerConfigOf } from './decode-config.ts';
 
 /**
@@ -65,6 +67,17 @@ function checkDeliverSubject(now: string, next: string, hasInterest: boolean): v
 /** Equal in all but what servers write into the metadata; times as they were written. */
 export function sameConsumerConfig(a: ConsumerConfig, b: ConsumerConfig): boolean {
   return fingerprint(copyLevel(a, b)) === fingerprint(copyLevel(b, b));
+}
+
+/** Each change of a stream compares all its consumers again. Neither configuration is ever changed in place. */
+const lastFollowed = new WeakMap<ConsumerConfig, ConsumerConfig>();
+
+/** Whether a consumer that runs with this configuration has what is assigned to it. */
+export function followsAssigned(running: ConsumerConfig, assigned: ConsumerConfig): boolean {
+  if (lastFollowed.get(running) === assigned) return true;
+  if (!sameConsumerConfig(reportedConfig(assigned), reportedConfig(running))) return false;
+  lastFollowed.set(running, assigned);
+  return true;
 }
 
 function fingerprint(config: ConsumerConfig): string {

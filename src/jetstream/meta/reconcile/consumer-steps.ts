@@ -2,8 +2,7 @@
 
 import { storeNames } from '../../../store/format/meta-files.ts';
 import { consumerStateOf } from '../../backup/restored-consumer.ts';
-import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
-import { reportedConfig } from '../../config/consumer-definition.ts';
+import { followsAssigned } from '../../config/check-consumer-update.ts';
 import { consumerConfigOf } from '../../config/decode-config.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { updateConsumer } from '../../local/add-consumer.ts';
@@ -94,7 +93,7 @@ export class ConsumerSteps implements Steps<ConsumerAssignment> {
     const consumer = found ?? (await this.make(wanted));
     const running = record.running ?? (await this.adopt(consumer, wanted, found !== undefined));
     consumer.clusterInfo = () => clusterInfo(running.assignment);
-    if (!sameConsumerConfig(reportedConfig(wanted.config), reportedConfig(consumer.config)))
+    if (!followsAssigned(consumer.config, wanted.config))
       await updateConsumer(stream, consumer, wanted.config);
     await running.leaveFormerGroup(wanted);
     await running.follow(wanted);

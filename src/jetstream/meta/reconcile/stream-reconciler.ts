@@ -29,6 +29,7 @@ import {
 import { holdersOf, isSameSet } from '../place/peer-sets.ts';
 import { ConsumerSteps } from './consumer-steps.ts';
 import type { GroupFolders } from './group-folders.ts';
+import { leavesConsumersAlone } from './plain-update.ts';
 import { type ClusterKnowledge, reconcile, type Steps } from './run.ts';
 import { StreamSteps } from './stream-steps.ts';
 import { UnservedSteps } from './unserved-steps.ts';
@@ -61,6 +62,8 @@ export class StreamReconciler {
   private readonly consumers = new Map<string, AssetRecord<ConsumerAssignment>>();
   private readonly marked = new Set<string>();
   private isStreamMarked = false;
+  /** Otherwise only a new assignment has marked the stream, which may not concern its consumers. */
+  private areAllMarked = false;
   private retryAfterMs: number = retryMs.first;
   private isRetryAsked = false;
 
@@ -96,13 +99,15 @@ export class StreamReconciler {
   mark(assignment: Assignment): AssetRecord {
     const stream = this.streamRecord.running?.stream;
     if (stream !== undefined) this.parts.complete.delete(stream);
-    if (assignment.kind === 'stream' || assignment.unsupported !== undefined) this.markStream();
+    if (assignment.unsupported !== undefined) this.markStream();
+    else if (assignment.kind === 'stream') this.isStreamMarked = true;
     return assignment.kind === 'stream' ? this.streamRecord : this.markConsumer(assignment.name);
   }
 
   /** Marks the stream and all its consumers for reconciliation. */
   markStream(): void {
     this.isStreamMarked = true;
+    this.areAllMarked = true;
   }
 
   private markConsumer(name: string): AssetRecord<ConsumerAssignment> {
@@ -164,19 +169,33 @@ export class StreamReconciler {
   private async round(account: JsAccount): Promise<void> {
     const { streamRecord, name } = this;
     if (!this.parts.view.mayAct()) return;
-    if (this.isStreamMarked) {
-      this.isStreamMarked = false;
-      const work = async (): Promise<boolean> =>
-        this.waitsForRestore() || this.carryOut(this.streamSteps(account));
-      if (!(await streamRecord.attempt(work))) this.markStream();
-      this.reportLostRestore();
-      const local = streamRecord.running?.stream.consumers.assignable() ?? [];
-      for (const one of [...this.assignedConsumers(), ...local]) this.markConsumer(one.name);
-      for (const consumer of this.consumers.keys()) this.marked.add(consumer);
-    }
+    if (this.isStreamMarked) await this.reconcileStream(account);
     await this.reconcileConsumers(this.marked, account.streams.has(name));
     const stream = streamRecord.running?.stream;
     if (stream !== undefined && !this.isMarked) this.noteComplete(stream);
+  }
+
+  /** Afterwards the consumers are marked for which something may have changed. */
+  private async reconcileStream(account: JsAccount): Promise<void> {
+    const { streamRecord, areAllMarked } = this;
+    const isSound = (): boolean => streamRecord.error === undefined && this.restore === undefined;
+    const running = isSound() && !areAllMarked ? streamRecord.running : undefined;
+    const before = running?.assignment;
+    this.isStreamMarked = false;
+    this.areAllMarked = false;
+    const work = async (): Promise<boolean> =>
+      this.waitsForRestore() || this.carryOut(this.streamSteps(account));
+    if (!(await streamRecord.attempt(work))) this.markStream();
+    this.reportLostRestore();
+    const goesOn = isSound() && streamRecord.running === running;
+    if (goesOn && leavesConsumersAlone(before, running?.assignment)) {
+      for (const [name, { error }] of this.consumers)
+        if (error !== undefined) this.marked.add(name);
+      return;
+    }
+    const local = streamRecord.running?.stream.consumers.assignable() ?? [];
+    for (const one of [...this.assignedConsumers(), ...local]) this.markConsumer(one.name);
+    for (const consumer of this.consumers.keys()) this.marked.add(consumer);
   }
 
   /** False: it was interrupted. */

@@ -7,9 +7,8 @@
 
 import { countOf, parseObject } from '../../../base/foreign-json.ts';
 import { keptBytes } from '../../../base/kept-bytes.ts';
-import { sameConsumerConfig } from '../../config/check-consumer-update.ts';
+import { followsAssigned } from '../../config/check-consumer-update.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
-import { reportedConfig } from '../../config/consumer-definition.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import { decodeLoggedConfig, encodeLoggedConfig, type LoggedConfig } from '../logged-config.ts';
 import { type Assigned, isBefore } from '../replica.ts';
@@ -46,7 +45,7 @@ export class LoggedSettings {
     if (logged === undefined || logged.json.equals(this.json)) return false;
     const assigned = this.assigned();
     if (assigned === undefined || isBefore(assigned.position, logged.position)) return true;
-    return !sameConsumerConfig(reportedConfig(assigned.config), reportedConfig(consumer.config));
+    return !followsAssigned(consumer.config, assigned.config);
   }
 
   /** The entry that says what this member has now. */

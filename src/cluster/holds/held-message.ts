@@ -27,6 +27,8 @@ export class HeldMessage {
   servedGroups: readonly string[] = [];
   /** When it entered its hold, by the monotonic clock. */
   sinceMs = 0;
+  /** Its hold was in overtime then. */
+  isLate = false;
   private readonly deliverer: Deliverer;
   private readonly messageReturns: boolean;
 

@@ -166,7 +166,9 @@ export class HoldTable {
   private take(hold: Hold, kind: HeldKind, passage: Passage): void {
     const { deliverer } = this.host;
     const message = new HeldMessage(deliverer, kind, passage);
-    if (this.bytes >= holdLimits.bytes || (hold.isInOvertime && !isUnanswered(message))) {
+    const isHopeless =
+      hold.isInOvertime && !isUnanswered(message) && passage.matched.remoteCount === 0;
+    if (this.bytes >= holdLimits.bytes || isHopeless) {
       deliverer.afterwards(() => (hold.dropped += this.giveUp(message)));
       return;
     }

@@ -15,6 +15,8 @@ export const holdLimits = {
   impatientMs: 1500,
   /** For published messages without a reply subject, which nobody would send again. Their publishers are paused meanwhile. */
   overtimeMs: 60_000,
+  /** For a request that comes in overtime while another server listens. A new leader says so only when it is asked next. */
+  lateRequestMs: 500,
   /** A client is not read while a hold that it sends to has this much, or while all holds have half of their limit. */
   pauseBytes: 4 << 20,
   /** For all holds of a server. It is half of what a route can have unsent by default. */
@@ -40,7 +42,7 @@ export class Hold {
   endMs = 0;
   /** Messages without a reply subject that it has given up. */
   dropped = 0;
-  /** Its time is up. It now keeps only published messages without a reply subject. */
+  /** Its time is up. It now keeps published messages without a reply subject, and new requests only for a moment. */
   isInOvertime = false;
   private mayHaveOvertime = false;
   private firstMessageMs: number | undefined;
@@ -97,7 +99,8 @@ export class Hold {
   removeOverdue(nowMs: number, giveUp: (message: HeldMessage) => void): void {
     const isOverdue = (message: HeldMessage): boolean =>
       this.isInOvertime
-        ? !isUnanswered(message)
+        ? !isUnanswered(message) &&
+          (!message.isLate || nowMs - message.sinceMs >= holdLimits.lateRequestMs)
         : message.isImpatient && nowMs - message.sinceMs >= holdLimits.impatientMs;
     const overdue = this.messages.filter(isOverdue);
     if (overdue.length === 0) return;
@@ -126,6 +129,7 @@ export class Hold {
   add(message: HeldMessage, allBytes: number): void {
     const { from, msg } = message.passage;
     message.sinceMs = this.host.clock.monotonicMs();
+    message.isLate = this.isInOvertime;
     this.firstMessageMs ??= message.sinceMs;
     this.messages.push(message);
     this.bytes += heldBytesOf(msg);

@@ -130,7 +130,7 @@ test('the limits of the stream count whole messages, and those of the server wha
     await world.assertMessages(300, 101);
   }));
 
-for (const free of [290_000, 300_000])
+for (const free of [200_000, 230_000, 260_000, 290_000, 300_000, 310_000, 340_000])
   test(`a disk whose last ${free} bytes have filled up during an outage is freed afterwards`, () =>
     play(async (world) => {
       const { disk } = world.platform;

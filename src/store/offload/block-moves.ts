@@ -182,14 +182,18 @@ export class BlockMoves {
     }
   }
 
-  /** Half a block is enough for its stubs, unless they would hardly free anything. */
-  private keepReserve(): Promise<void> {
-    const due = this.context.owner.direction === 'disk' ? [] : dueBlocks(this.context);
-    // This is the usual case: one block is due, and it is uploaded already.
-    if (due.length === 1 && this.candidates().length === 1) return Promise.resolve();
-    return this.context.store.reserve.keep(
-      due.reduce((most, block) => Math.max(most, block.fileBytes >> 1), 0),
+  /**
+   * Half a block is enough for its stubs, unless they would hardly free anything. The reserve stays while nothing is due, because the
+   * disk may fill up before the next run.
+   */
+  private async keepReserve(): Promise<void> {
+    const { owner, store } = this.context;
+    if (owner.direction === 'disk') return store.reserve.keep(0);
+    const bytes = dueBlocks(this.context).reduce(
+      (most, block) => Math.max(most, block.fileBytes >> 1),
+      0,
     );
+    if (bytes > 0 || owner.direction === 'nowhere') await store.reserve.keep(bytes);
   }
 
   private async makeStubs(block: BlockView, stubs: Converted): Promise<boolean> {

@@ -25,6 +25,23 @@ function build(parts: { publish?: Lists; subscribe?: Lists; response?: [number, 
   return new PermissionSet(input);
 }
 
+test('the name of a user without rights is filled in too, and an unusable one allows nothing', () => {
+  const given: PermissionsInput = {
+    publish: { allow: ['devices.>'], deny: ['devices.{{name()}}.admin'] },
+    subscribe: { allow: ['devices.{{name()}}.>'], deny: undefined },
+    response: undefined,
+  };
+  const answers = (set: PermissionSet) => [
+    set.canPublish('devices.d1.reading'),
+    set.canPublish('devices.d1.admin'),
+    set.canSubscribe('devices.d1.>'),
+    set.canSubscribe('devices.d2.>'),
+  ];
+  assert.deepEqual(answers(new PermissionSet(given, 'd1')), [true, false, true, false]);
+  for (const name of ['', '*', 'd1.>'])
+    assert.deepEqual(answers(new PermissionSet(given, name)), [false, false, false, false]);
+});
+
 const subjectTokens = fc.constantFrom('a', 'b', 'c');
 const literal = fc.array(subjectTokens, { minLength: 1, maxLength: 3 }).map((t) => t.join('.'));
 const pattern = fc

@@ -19,6 +19,7 @@ import { subjectsCollide } from '../subject/match.ts';
 import { hasWildcard, wireSubject } from '../subject/tokens.ts';
 import { isValidSubject, systemQueue } from '../subject/validate.ts';
 import { loadRights } from './late-rights.ts';
+import { hasNameTemplate, withName } from './name-template.ts';
 import { type Pattern, PatternSet, queueMatches } from './pattern-set.ts';
 import type { Rights } from './rights.ts';
 import { VerdictCache } from './verdict-cache.ts';
@@ -104,11 +105,11 @@ export class PermissionSet {
   private readonly subscribeDeny: PatternSet | undefined;
   private readonly filters = new Map<string, DeliveryFilter>();
 
-  /** `userName` fills `{{name()}}` for a user with rights. Throws InvalidPermission. */
+  /** `userName` fills `{{name()}}`. Throws InvalidPermission. */
   constructor(given: PermissionsInput, userName = '') {
     const hasRights = given.publish?.allow?.some((entry) => entry.startsWith(rightPrefix));
-    const rights = hasRights ? loadRights().readRights(given, userName) : undefined;
-    const source = rights?.source ?? given;
+    const source = hasNameTemplate(given) ? withName(given, userName) : given;
+    const rights = hasRights ? loadRights().readRights(source) : undefined;
     this.rights = rights;
     const { publish, subscribe, response } = source;
     this.source = source;

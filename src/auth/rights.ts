@@ -11,7 +11,7 @@
  */
 import { wireSubject } from '../subject/tokens.ts';
 import { isValidSubject } from '../subject/validate.ts';
-import { type PermissionsInput, rightPrefix, type SubjectPermissionInput } from './permissions.ts';
+import { type PermissionsInput, rightPrefix } from './permissions.ts';
 
 export type RightKind = 'streams' | 'consumers' | 'buckets' | 'object_stores';
 export type Verb = 'read' | 'write' | 'manage' | 'work';
@@ -28,8 +28,6 @@ export interface Right {
 }
 
 export interface Rights {
-  /** The permissions with `{{name()}}` filled in. */
-  readonly source: PermissionsInput;
   readonly granted: readonly Right[];
   /** The allow list for publishing, with the subjects of streams and without the rights themselves. */
   readonly publishable: readonly string[];
@@ -44,7 +42,6 @@ export const verbsOf: Readonly<Record<RightKind, readonly Verb[]>> = {
   object_stores: ['read', 'write', 'manage'],
 };
 
-export const nameTemplate = '{{name()}}';
 /** Official clients use 22 random characters, and the HTTP API 20. */
 export const inboxTokenMin = 20;
 const privateInbox = new RegExp(`^_INBOX\\.[^.]{${inboxTokenMin}}`);
@@ -52,8 +49,6 @@ const privateInbox = new RegExp(`^_INBOX\\.[^.]{${inboxTokenMin}}`);
 export const ackTokenLength = 6;
 const ackToken = `[^.*>]{${ackTokenLength}}`;
 const ackInbox = new RegExp(`^_INBOX\\.${ackToken}\\.(?:\\*|${ackToken})$`);
-/** A name must not make a rule wider than its author meant. */
-const usableName = /^(?![$_])[^.*>\s\p{Cc}\p{Cs}]+$/u;
 
 /** Whether the subject is below one inbox whose name cannot be guessed. */
 export function isPrivateInbox(subject: string): boolean {
@@ -91,41 +86,15 @@ export function rightText({ kind, name, consumer, verb, part }: Right): string {
   return `${kind}: { "${key}": ${part === '' ? verb : `{ ${verb}: "${part}" }`} }`;
 }
 
-export function readRights(given: PermissionsInput, userName: string): Rights {
-  const { publish, subscribe, response } = given;
-  const source = {
-    publish: withName(publish, userName),
-    subscribe: withName(subscribe, userName),
-    response,
-  };
+export function readRights(source: PermissionsInput): Rights {
   const entries = source.publish?.allow ?? [];
   const ofStreams = entries.map(parseRight).flatMap((right) => {
     return right?.kind === 'streams' && right.verb !== 'read' && right.part ? right.part : [];
   });
   return {
-    source,
     granted: entries.flatMap((entry) => parseRight(wireSubject(entry)) ?? []),
     publishable: [...entries.filter((entry) => !entry.startsWith(rightPrefix)), ...ofStreams],
     isPrivateInbox,
     isOfJetStream,
   };
-}
-
-/** With a name that cannot be part of a subject, an entry allows nothing, or denies everything. */
-function withName(
-  rule: SubjectPermissionInput | undefined,
-  name: string,
-): SubjectPermissionInput | undefined {
-  const fill = (entry: string, otherwise: string[]): string[] => {
-    if (!entry.includes(nameTemplate)) return [entry];
-    return usableName.test(name) ? [entry.split(nameTemplate).join(name)] : otherwise;
-  };
-  return (
-    rule && {
-      allow: rule.allow?.flatMap((entry) =>
-        fill(entry, entry.startsWith(rightPrefix) ? [`${rightPrefix}none`] : []),
-      ),
-      deny: rule.deny?.flatMap((entry) => fill(entry, ['>'])),
-    }
-  );
 }

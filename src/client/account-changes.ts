@@ -9,6 +9,7 @@ import type { Account } from '../account/account.ts';
 import type { AccountClaims } from '../auth/jwt/account-claims.ts';
 import { isRevoked } from '../auth/jwt/revocations.ts';
 import { signersOf } from '../auth/jwt/trust.ts';
+import { hasNameTemplate } from '../auth/name-template.ts';
 import { PermissionSet, type PermissionsInput } from '../auth/permissions.ts';
 import { ResponsePermits } from '../auth/response-permits.ts';
 import { excessLeafNodes } from '../connection/account-members.ts';
@@ -153,7 +154,7 @@ function adoptPermissions(
   const keepsReplies = isDeepStrictEqual(connection.permissions?.response, set?.response);
   usePermissions(
     connection,
-    set?.rights ? new PermissionSet(source!, connection.user.nameTag) : set,
+    source && hasNameTemplate(source) ? new PermissionSet(source, connection.user.nameTag) : set,
   );
   if (!keepsReplies) connection.responses = ResponsePermits.for(set, connection.host.clock);
   clientOf(connection)?.dropForbidden();

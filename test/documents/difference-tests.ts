@@ -16,6 +16,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ["The options [`rate_limit` and a user's `max_connections`](UNTRUSTED.md#rate-limits)", 'test/untrusted/rate-limit.test.ts', 'a client over its limit is slowed down, loses nothing, and delays nobody'],
   ['A denied subject [cannot be read', 'test/rights/denials.test.ts', 'no get returns a denied message ${where}'],
   ['Permissions can give [rights on streams,', 'test/rights/rights.test.ts', 'each right grants its job, and no more, ${where}'],
+  ['In all permissions, `{{name()}}`', 'src/auth/permissions.test.ts', 'the name of a user without rights is filled in too, and an unusable one allows nothing'],
   ['The log says [who has deleted,', 'test/rights/rights.test.ts', 'the log says who has deleted, purged or changed something, ${where}'],
   ['A wildcard is a whole token', 'src/subject/match.test.ts', 'matching knows wildcards as whole tokens'],
   ['`allow_responses` keeps at most 65,536 reply', 'src/auth/response-permits.test.ts', 'permits are bounded: expired ones go, then the oldest'],
@@ -317,6 +318,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['These are the same as on', 'test/conformance/jetstream/cluster/deliberate.test.ts', 'a cluster of nats-server answers these steps otherwise'],
   ['A consumer update sends no create', 'test/conformance/jetstream/cluster/deliberate.test.ts', 'a cluster of nats-server answers these steps otherwise'],
   ['A snapshot of a stream that', 'test/conformance/jetstream/cluster/deliberate.test.ts', 'a cluster of nats-server answers these steps otherwise'],
+  ['A direct get goes to the replica', 'test/replication/reads/near-reads.test.ts', "the replica on a client's own server responds to its gets, and any replica to those of other servers"],
   ['A server that is down can', 'test/replication/moves/peers-change.test.ts', 'a server that is down is removed by its name, also after a restart of the others'],
 
   // Added to JetStream

@@ -1,10 +1,9 @@
 /** The `rules` of an OpenID Connect provider. */
 
 import { connectionTypes } from '../../auth/auth-user.ts';
+import { nameTemplate } from '../../auth/name-template.ts';
 import { hasBrokenTemplate } from '../../auth/oidc/claim-templates.ts';
 import type { ClaimCondition, OidcRule } from '../../auth/oidc/oidc-options.ts';
-import { rightPrefix } from '../../auth/permissions.ts';
-import { nameTemplate } from '../../auth/rights.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
 import { unescapedKey } from '../read/free-readers.ts';
@@ -70,12 +69,11 @@ function readRulePermissions(context: ParseContext, node: ConfNode, rule: OidcRu
   rule.permissions = readPermissions(context, node.value, node);
   const { publish, subscribe } = rule.permissions;
   const lists = [publish?.allow, publish?.deny, subscribe?.allow, subscribe?.deny];
-  const hasRights = publish?.allow?.some((entry) => entry.startsWith(rightPrefix));
   const broken = lists
     .flatMap((list) => list ?? [])
-    .find((entry) => hasBrokenTemplate(hasRights ? entry.replaceAll(nameTemplate, 'x') : entry));
+    .find((entry) => hasBrokenTemplate(entry.replaceAll(nameTemplate, 'x')));
   if (broken === undefined) return;
-  const known = 'the templates are {{claim(name)}} and {{claim-hex(name)}}';
+  const known = 'the templates are {{name()}}, {{claim(name)}} and {{claim-hex(name)}}';
   throw new ConfigError(node, `oidc: ${goQuote(broken)} has an unknown template; ${known}`);
 }
 

@@ -5,8 +5,8 @@ import { eachSeed } from '../../../src/base/test-support/seeds.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import { addStream } from '../steps/meta-steps.ts';
 
-test('a publish is acknowledged as soon as a stream has a leader again after a long outage', () =>
-  eachSeed(3, async (seed) => {
+test('a publish is acknowledged as soon as a stream has a leader again after a long outage', async () => {
+  await eachSeed(3, async (seed) => {
     const cluster = await SimJsCluster.start({ seed, servers: 3 });
     await addStream(cluster.client(), 'S', { num_replicas: 3 });
     const leader = await cluster.leaderOf('S');
@@ -22,4 +22,5 @@ test('a publish is acknowledged as soon as a stream has a leader again after a l
     const { sublist } = behind!.program!.server.accounts.get('A')!;
     while (sublist.matchString('S').remoteCount === 0) await cluster.sleep(1);
     assert.equal(await client.store('S', 'second'), 2);
-  }));
+  });
+});

@@ -105,7 +105,7 @@ export const storeFiles = {
     effect: 'A replica gets it from the Raft log. A stream with one replica compares its messages with the bucket, and may upload them again as a new history.' },
   'removal ledger': { folder: 'stream', names: ['msgs/removed.tnatsd'], holds: 'which messages an offloaded stream has removed', format: 'binary', hasChecksum: true,
     effect: 'It is rebuilt from the record in the bucket. The objects of later removals [are kept](OFFLOAD.md#deleting).' },
-  reserve: { folder: 'stream', names: ['msgs/reserve.tnatsd'], holds: 'space for offloading on a full disk, while blocks wait to leave it', format: 'mark', hasChecksum: false,
+  reserve: { folder: 'stream', names: ['msgs/reserve.tnatsd'], holds: 'space for offloading on a full disk', format: 'mark', hasChecksum: false,
     effect: 'The next start writes it again.' },
   'gone messages': { folder: 'stream', names: ['msgs/tnatsd-gone.db'], holds: 'which messages limits and age have removed', format: 'binary', hasChecksum: true,
     effect: 'In a stream with one replica, these messages may return when the index is rebuilt. A replica notices that, and is unverified.' },

@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { nameHash } from '../../../src/base/name-hash.ts';
 import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { foldStore } from '../../../src/cli/fold-store.ts';
+import { type AssetId, ownerFile } from '../../../src/jetstream/context/owner-file.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { TailFetch } from '../../../src/jetstream/replication/stream/tail-fetch.ts';
 import { silentLogger } from '../../../src/platform/logger.ts';
@@ -115,6 +116,36 @@ test('the last member of a stream that is scaled down applies its log after a cr
 test('it does so in an encrypted store, and when it learns of the change by a snapshot', async () => {
   const world = await scaledDown({}, { jetstream: `key: "${key}"` });
   await compact(world.cluster);
+  await assertKept(world);
+});
+
+test('it does so when the owner file names the new group already, as version 0.5.0 could leave it', async () => {
+  const world = await scaledDown();
+  const { cluster, node } = world;
+  // It learns of the new group, but cannot apply the log of the former one.
+  await node.start();
+  node.disk.fail('write', 'ENOSPC', { path: '/streams/S/', times: 1e9 });
+  node.disk.fail('rename', 'EIO', { path: '/_js_/S-', times: 1e9 });
+  await cluster.sleep(20_000);
+  node.powerCut();
+  node.mendDisk();
+  const { disk } = node;
+  const platform = { ...cluster.platform, disk };
+  await cluster.time.drive(
+    foldStore({
+      platform,
+      logger: silentLogger,
+      storeDir: '/data',
+      encryption: { key: '', oldKey: '', cipher: 'chacha' },
+    }),
+  );
+  const { group } = metaOf(await cluster.metaLeader()).applied.stream('A', 'S')!;
+  const path = `${store}/A/streams/S/owner.tnatsd`;
+  const owner = ownerFile.decode(disk.readFileSync(path)).owner as AssetId;
+  disk.writeFileSync(
+    path,
+    ownerFile.encode({ owner: { ...owner, group: group.name, isReplicated: false } }),
+  );
   await assertKept(world);
 });
 

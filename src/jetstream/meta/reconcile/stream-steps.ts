@@ -19,6 +19,7 @@ import { createStream } from '../../local/stream-life.ts';
 import type { DeletedStreams } from '../../recovery/deleted-streams.ts';
 import { completeCopy, replayLogs } from '../../replication/complete-copy.ts';
 import type { Quarantine } from '../../replication/quarantine.ts';
+import { lastGroupOf } from '../../replication/stream/config-store.ts';
 import { prepareCleanup } from '../../sourcing/consumer-cleanup.ts';
 import type { AssetRecord } from '../assets/asset-record.ts';
 import { runningConfig } from '../assets/assigned-config.ts';
@@ -157,7 +158,9 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const found = this.stream;
     if (found === undefined && this.parts.beginsRestore(wanted)) return;
     const stream = found ?? (await this.make(wanted, runningConfig(wanted)));
-    const running = record.running ?? this.adopt(stream, wanted, found !== undefined);
+    const running =
+      record.running ??
+      this.adopt(stream, wanted, found !== undefined, await this.foundLogOf(stream));
     // Until then the owner file names the log that a start would have to apply.
     await running.leaveFormerGroup(wanted);
     await this.recordOwner(stream, wanted);
@@ -176,9 +179,24 @@ export class StreamSteps implements Steps<StreamAssignment> {
     return stream;
   }
 
-  private adopt(stream: Stream, wanted: StreamAssignment, wasThere: boolean): RunningAsset {
+  /**
+   * The log that may be ahead of the files. When a stream was scaled down to one replica, version 0.5.0 changed the owner file while
+   * the former group still acknowledged messages.
+   */
+  private async foundLogOf(stream: Stream): Promise<string | undefined> {
+    const { owner, logName } = ownerFile.decode(ownerFiles.get(stream));
+    if (logName !== undefined || typeof owner !== 'object') return logName;
+    const group = await lastGroupOf(stream);
+    return this.parts.groupFolders.wasFound(group) ? group : undefined;
+  }
+
+  private adopt(
+    stream: Stream,
+    wanted: StreamAssignment,
+    wasThere: boolean,
+    logName: string | undefined,
+  ): RunningAsset {
     const { parts } = this;
-    const { logName } = ownerFile.decode(ownerFiles.get(stream));
     const running = new RunningAsset(parts.record, wanted, { stream, wasThere, logName });
     parts.record.running = running;
     parts.record.isOffered = false;

@@ -22,6 +22,11 @@ const file = new SmallFile({
 
 export const configText = (config: StreamConfig): string => goJson(streamConfigOf(config));
 
+/** The Raft group whose log has last changed the configuration of the stream. Empty: none has. */
+export async function lastGroupOf({ account, name }: Stream): Promise<string> {
+  return (await file.read(account.host.disk, account.storeParts(name).directory)).group;
+}
+
 export class ConfigStore {
   /** The store has seen what the log says of its configuration up to here. */
   index = 0;

@@ -35,11 +35,13 @@ export function dueBlocks({ store, owner }: OffloadContext): BlockView[] {
 
 /** The pause before a block is tried again that could not be rewritten. */
 const restMs = 1000;
+const reserveMs = 5000;
 
 export class BlockMoves {
   private mismatch: { readonly block: BlockView; readonly text: string } | undefined;
   private readonly context: OffloadContext;
   private readonly onCompared: (isEqual: boolean) => void;
+  private reserveEndMs = 0;
   private readonly underWay = new Set<BlockView>();
   /** These have had their turn, so that one which fails does not hold up the others. */
   private tried = new WeakSet<BlockView>();
@@ -66,11 +68,11 @@ export class BlockMoves {
     const { store, owner, shared, signal } = this.context;
     await store.local.classify();
     this.limitBlocks();
-    await this.keepReserve();
+    const idleMs = await this.keepReserve();
     this.acceptAfterRemovals();
     const { direction } = owner;
     const block = this.nextBlock();
-    if (block === undefined) return Number.POSITIVE_INFINITY;
+    if (block === undefined) return idleMs;
     // A backup still reads removed messages there.
     if (block.readers > 0) return restMs;
     // A replica that was filled with stubs may have some in its last block.
@@ -183,17 +185,17 @@ export class BlockMoves {
   }
 
   /**
-   * Half a block is enough for its stubs, unless they would hardly free anything. The reserve stays while nothing is due, because the
-   * disk may fill up before the next run.
+   * Half a block is enough for its stubs, unless they would hardly free anything. The reserve stays for a while when nothing is due,
+   * because a busy stream can fill the disk before the next run. Resolves with the time after which it is to go.
    */
-  private async keepReserve(): Promise<void> {
-    const { owner, store } = this.context;
-    if (owner.direction === 'disk') return store.reserve.keep(0);
-    const bytes = dueBlocks(this.context).reduce(
-      (most, block) => Math.max(most, block.fileBytes >> 1),
-      0,
-    );
-    if (bytes > 0 || owner.direction === 'nowhere') await store.reserve.keep(bytes);
+  private async keepReserve(): Promise<number> {
+    const { owner, store, host } = this.context;
+    const due = owner.direction === 'disk' ? [] : dueBlocks(this.context);
+    const nowMs = host.clock.monotonicMs();
+    if (due.length > 0) this.reserveEndMs = nowMs + reserveMs;
+    else if (nowMs < this.reserveEndMs) return this.reserveEndMs - nowMs;
+    await store.reserve.keep(due.reduce((most, block) => Math.max(most, block.fileBytes >> 1), 0));
+    return Number.POSITIVE_INFINITY;
   }
 
   private async makeStubs(block: BlockView, stubs: Converted): Promise<boolean> {

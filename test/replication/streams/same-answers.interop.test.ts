@@ -112,8 +112,9 @@ onBoth(
   system_account: SYS`;
     const cluster = await ProcessJsCluster.start(t, [kind, kind], { accounts });
     const owner = await cluster.connect();
-    await owner.api('STREAM.CREATE.S', { name: 'S', subjects: ['s.>'] });
-    await owner.store('s.one', 'x');
+    const info = await owner.api('STREAM.CREATE.S', { name: 'S', subjects: ['s.>'] });
+    // nats-server may respond before the other server knows the stream's subjects.
+    await cluster.client(cluster.node(info.cluster.leader)).store('s.one', 'x');
     const seen: string[] = [];
     for (const node of cluster.nodes) {
       const nc = await connect({ servers: node.url, user: 'b', pass: 'b', reconnect: false });

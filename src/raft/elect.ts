@@ -69,14 +69,18 @@ export function processVoteRequest(state: RaftState, request: VoteRequest, reply
     state.saveVote(request.candidate);
     state.preVotes = undefined;
     state.awaitLeader();
-  } else if (state.hurries && !state.isObserver) hurryAfterRefusal(state, request, isNewTerm);
+  }
+  // Who knows more than the candidate campaigns at once if the leader is known to be gone.
+  else if (isNewTerm && state.hurries && !state.isObserver) waitFor(state, 0);
   else if (isNewTerm) offerLongerLog(state);
   // A first election needs every vote, so two candidates in one term have both lost.
   else if (state.role === 'candidate' && log.lastIndex === 0 && self < request.candidate)
     waitFor(state, raftTimes.split);
-  // Caretakers wait equally long, so they would split every vote. The better one tries again alone.
-  else if (state.role === 'candidate' && state.isObserver && isBetter(state, request))
-    offerLongerLog(state);
+  // Of two candidates in one term, the better one tries again alone, so that a split vote does not cost a whole timeout.
+  else if (state.role === 'candidate' && isBetter(state, request)) {
+    if (state.isObserver) offerLongerLog(state);
+    else waitFor(state, raftTimes.split);
+  }
   const empty = state.isInDoubt || (log.lastIndex === 0 && !(isFree && state.isNew));
   state.sendOnceStored(reply, {
     kind: 'voteResponse',
@@ -115,12 +119,6 @@ export function onLeaderGone(state: RaftState, turn: number): void {
   state.leaderLivesUntilMs = 0;
   state.electionMs = Math.min(state.electionMs, state.nowMs + turn * raftTimes.turn);
   reconsiderVote(state);
-}
-
-/** Who knows more than the candidate campaigns at once. Of two candidates in a term, the better one does so again. */
-function hurryAfterRefusal(state: RaftState, request: VoteRequest, isNewTerm: boolean): void {
-  if (isNewTerm) waitFor(state, 0);
-  else if (state.role === 'candidate' && isBetter(state, request)) waitFor(state, raftTimes.split);
 }
 
 function isBetter({ log, self }: RaftState, request: VoteRequest): boolean {

@@ -10,8 +10,9 @@ export const raftTimes = {
   campaignMax: 800,
   /** For whom the leader chose as its successor. */
   transfer: 10,
-  /** When the leader is known to be gone: between the turns of the members to campaign; before a split vote is repeated. */
+  /** When the leader is known to be gone: between the turns of the members to campaign. */
   turn: 300,
+  /** Before a split vote is repeated. */
   split: 100,
   /** For the preferred first leader of a new group. */
   preferred: 50,

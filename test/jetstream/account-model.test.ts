@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { eachSeed } from '../../src/base/test-support/seeds.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { AccountsWorld, type Told } from './accounts-world.ts';
@@ -179,7 +178,7 @@ async function play(seed: number, fails: boolean): Promise<number> {
 
 for (const fails of [false, true]) {
   test(`every acknowledged message is there, on a disk that ${fails ? 'fails' : 'is slow'}`, async () => {
-    const played = await eachSeed(sampleCount(4, 8), (seed) => play(seed, fails));
-    assert.ok(played.reduce((sum, done) => sum + done) > 100);
+    const played = await eachSeed(8, (seed) => play(seed, fails));
+    assert.ok(played.reduce((sum, done) => sum + done) > 200);
   });
 }

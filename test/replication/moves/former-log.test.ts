@@ -119,16 +119,7 @@ test('it does so in an encrypted store, and when it learns of the change by a sn
   await assertKept(world);
 });
 
-test('it does so when the owner file names the new group already, as version 0.5.0 could leave it', async () => {
-  const world = await scaledDown();
-  const { cluster, node } = world;
-  // It learns of the new group, but cannot apply the log of the former one.
-  await node.start();
-  node.disk.fail('write', 'ENOSPC', { path: '/streams/S/', times: 1e9 });
-  node.disk.fail('rename', 'EIO', { path: '/_js_/S-', times: 1e9 });
-  await cluster.sleep(20_000);
-  node.powerCut();
-  node.mendDisk();
+async function writeNewOwner({ cluster, node }: World): Promise<void> {
   const { disk } = node;
   const platform = { ...cluster.platform, disk };
   await cluster.time.drive(
@@ -146,7 +137,37 @@ test('it does so when the owner file names the new group already, as version 0.5
     path,
     ownerFile.encode({ owner: { ...owner, group: group.name, isReplicated: false } }),
   );
+}
+
+test('it does so when the owner file names the new group already, as version 0.5.0 could leave it', async () => {
+  const world = await scaledDown();
+  const { cluster, node } = world;
+  // It learns of the new group, but cannot apply the log of the former one.
+  await node.start();
+  node.disk.fail('write', 'ENOSPC', { path: '/streams/S/', times: 1e9 });
+  node.disk.fail('rename', 'EIO', { path: '/_js_/S-', times: 1e9 });
+  await cluster.sleep(20_000);
+  node.powerCut();
+  node.mendDisk();
+  await writeNewOwner(world);
   await assertKept(world);
+});
+
+test('the copy of such a stream is whole if it goes to quarantine at the first start', async () => {
+  const world = await scaledDown();
+  const { cluster, node, load } = world;
+  await writeNewOwner(world);
+  await remove(cluster, node, 'SYS/_js_/_meta_');
+  for (const other of cluster.others(node)) await other.wipe();
+  await cluster.startAll();
+  await cluster.sleep(60_000);
+  await node.stop();
+  const folder = folderOf(cluster, node);
+  const { id } = (await cluster.time.drive(folder.list())).find(({ kind }) => kind === 'stream')!;
+  await cluster.time.drive(folder.restore(id, false));
+  leaveCluster(node);
+  await node.start();
+  assert.equal((await cluster.client(node).api('STREAM.INFO.S')).state.messages, load.stored.size);
 });
 
 test('it does so when the stream was scaled up again meanwhile', async () => {

@@ -160,7 +160,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
     const stream = found ?? (await this.make(wanted, runningConfig(wanted)));
     const running =
       record.running ??
-      this.adopt(stream, wanted, found !== undefined, await this.foundLogOf(stream));
+      this.adopt(stream, wanted, found !== undefined, await this.logAheadOf(stream));
     // Until then the owner file names the log that a start would have to apply.
     await running.leaveFormerGroup(wanted);
     await this.recordOwner(stream, wanted);
@@ -183,8 +183,10 @@ export class StreamSteps implements Steps<StreamAssignment> {
    * The log that may be ahead of the files. When a stream was scaled down to one replica, version 0.5.0 changed the owner file while
    * the former group still acknowledged messages.
    */
-  private async foundLogOf(stream: Stream): Promise<string | undefined> {
+  private async logAheadOf(stream: Stream): Promise<string | undefined> {
+    const { running } = this.parts.record;
     const { owner, logName } = ownerFile.decode(ownerFiles.get(stream));
+    if (running !== undefined) return running.logName ?? logName;
     if (logName !== undefined || typeof owner !== 'object') return logName;
     const group = await lastGroupOf(stream);
     return this.parts.groupFolders.wasFound(group) ? group : undefined;
@@ -279,7 +281,7 @@ export class StreamSteps implements Steps<StreamAssignment> {
   private async closeDeleted(stream: Stream): Promise<DeletedCopy | undefined> {
     const { account } = this.parts;
     const { config, createdNs, label } = stream;
-    const { logName } = this;
+    const logName = await this.logAheadOf(stream);
     const cleanUp = prepareCleanup(stream);
     const running = describeDeleted(stream);
     const { term, index, isFaulty, consumersInMemory } = running;
@@ -302,18 +304,10 @@ export class StreamSteps implements Steps<StreamAssignment> {
     return copy;
   }
 
-  /** The Raft log that may be ahead of the files of the open stream. */
-  private get logName(): string | undefined {
-    const { stream } = this;
-    return (
-      this.parts.record.running?.logName ??
-      (stream && ownerFile.decode(ownerFiles.get(stream)).logName)
-    );
-  }
-
   async quarantine(): Promise<void> {
     const { record, quarantine } = this.parts;
-    const { stream, logName } = this;
+    const { stream } = this;
+    const logName = stream && (await this.logAheadOf(stream));
     // Until its files are gone no other stream may be made over them.
     await this.stop('its files have no assignment, and could not be moved to quarantine');
     if (stream?.config.storage === 'file' && logName !== undefined)

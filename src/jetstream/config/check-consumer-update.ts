@@ -69,15 +69,9 @@ export function sameConsumerConfig(a: ConsumerConfig, b: ConsumerConfig): boolea
   return fingerprint(copyLevel(a, b)) === fingerprint(copyLevel(b, b));
 }
 
-/** Each change of a stream compares all its consumers again. Neither configuration is ever changed in place. */
-const lastFollowed = new WeakMap<ConsumerConfig, ConsumerConfig>();
-
 /** Whether a consumer that runs with this configuration has what is assigned to it. */
 export function followsAssigned(running: ConsumerConfig, assigned: ConsumerConfig): boolean {
-  if (lastFollowed.get(running) === assigned) return true;
-  if (!sameConsumerConfig(reportedConfig(assigned), reportedConfig(running))) return false;
-  lastFollowed.set(running, assigned);
-  return true;
+  return sameConsumerConfig(reportedConfig(assigned), reportedConfig(running));
 }
 
 function fingerprint(config: ConsumerConfig): string {

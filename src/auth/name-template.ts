@@ -1,15 +1,13 @@
 /** `{{name()}}` in a user's permissions, which stands for the user's name. */
+import { entriesOf, noRight } from './permission-entries.ts';
 import type { PermissionsInput, SubjectPermissionInput } from './permissions.ts';
 
 export const nameTemplate = '{{name()}}';
 /** A name must not make a rule wider than its author meant. */
 const usableName = /^(?![$_])[^.*>\s\p{Cc}\p{Cs}]+$/u;
-/** It takes the place of an entry that allows nothing, because an empty list would allow everything. */
-const nothing = '$RIGHT.none';
 
-export function hasNameTemplate({ publish, subscribe }: PermissionsInput): boolean {
-  const lists = [publish?.allow, publish?.deny, subscribe?.allow, subscribe?.deny];
-  return lists.some((list) => list?.some((entry) => entry.includes(nameTemplate)));
+export function hasNameTemplate(given: PermissionsInput): boolean {
+  return entriesOf(given).some((entry) => entry.includes(nameTemplate));
 }
 
 /** With a name that cannot be part of a subject, an entry allows nothing, or denies everything. */
@@ -20,7 +18,7 @@ export function withName(given: PermissionsInput, name: string): PermissionsInpu
   };
   const filled = (rule: SubjectPermissionInput | undefined): SubjectPermissionInput | undefined =>
     rule && {
-      allow: rule.allow?.map((entry) => fill(entry, nothing)),
+      allow: rule.allow?.map((entry) => fill(entry, noRight)),
       deny: rule.deny?.map((entry) => fill(entry, '>')),
     };
   return { ...given, publish: filled(given.publish), subscribe: filled(given.subscribe) };

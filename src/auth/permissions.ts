@@ -21,6 +21,7 @@ import { isValidSubject, systemQueue } from '../subject/validate.ts';
 import { loadRights } from './late-rights.ts';
 import { hasNameTemplate, withName } from './name-template.ts';
 import { type Pattern, PatternSet, queueMatches } from './pattern-set.ts';
+import { rightPrefix } from './permission-entries.ts';
 import type { Rights } from './rights.ts';
 import { VerdictCache } from './verdict-cache.ts';
 
@@ -42,9 +43,6 @@ export interface PermissionsInput {
   readonly subscribe: SubjectPermissionInput | undefined;
   readonly response: ResponsePermissionInput | undefined;
 }
-
-/** How the entries begin that are rights, and not subjects. */
-export const rightPrefix = '$RIGHT.';
 
 /** The permissions, and publishing to `subject` denied. */
 export function denyPublish(

@@ -11,7 +11,8 @@
  */
 import { wireSubject } from '../subject/tokens.ts';
 import { isValidSubject } from '../subject/validate.ts';
-import { type PermissionsInput, rightPrefix } from './permissions.ts';
+import { rightPrefix } from './permission-entries.ts';
+import type { PermissionsInput } from './permissions.ts';
 
 export type RightKind = 'streams' | 'consumers' | 'buckets' | 'object_stores';
 export type Verb = 'read' | 'write' | 'manage' | 'work';

@@ -110,6 +110,21 @@ test('a JWT, a scoped signing key and the defaults of an account give rights', a
   );
 });
 
+test('a denial with the name of a user without rights holds in OpenID Connect rules', async (t) => {
+  const issuer = await Issuer.start(t);
+  const rule = '{ permissions: { subscribe: { deny: "audit.{{name()}}" } } }';
+  const server = await startServer(t, issuer.config(rule));
+  const isDenied = async (sub: string, subject: string): Promise<boolean> => {
+    const nc = await logIn(t, server, { token: issuer.token({ sub }) });
+    const subscription = nc.subscribe(subject);
+    await nc.flush();
+    return subscription.isClosed();
+  };
+  assert.equal(await isDenied('alice', 'audit.alice'), true);
+  assert.equal(await isDenied('alice', 'audit.bob'), false);
+  assert.equal(await isDenied('a.lice', 'audit.bob'), true);
+});
+
 test('an auth callout gives rights', async (t) => {
   const issuer = createAccount();
   const callout = `auth_callout { issuer: ${issuer.getPublicKey()}, auth_users: [admin] }`;

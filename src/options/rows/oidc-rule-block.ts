@@ -4,6 +4,7 @@ import { connectionTypes } from '../../auth/auth-user.ts';
 import { nameTemplate } from '../../auth/name-template.ts';
 import { hasBrokenTemplate } from '../../auth/oidc/claim-templates.ts';
 import type { ClaimCondition, OidcRule } from '../../auth/oidc/oidc-options.ts';
+import { entriesOf } from '../../auth/permission-entries.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';
 import { unescapedKey } from '../read/free-readers.ts';
@@ -67,11 +68,9 @@ function readCondition(key: string, node: ConfNode): ClaimCondition {
 
 function readRulePermissions(context: ParseContext, node: ConfNode, rule: OidcRule): void {
   rule.permissions = readPermissions(context, node.value, node);
-  const { publish, subscribe } = rule.permissions;
-  const lists = [publish?.allow, publish?.deny, subscribe?.allow, subscribe?.deny];
-  const broken = lists
-    .flatMap((list) => list ?? [])
-    .find((entry) => hasBrokenTemplate(entry.replaceAll(nameTemplate, 'x')));
+  const broken = entriesOf(rule.permissions).find((entry) =>
+    hasBrokenTemplate(entry.replaceAll(nameTemplate, 'x')),
+  );
   if (broken === undefined) return;
   const known = 'the templates are {{name()}}, {{claim(name)}} and {{claim-hex(name)}}';
   throw new ConfigError(node, `oidc: ${goQuote(broken)} has an unknown template; ${known}`);

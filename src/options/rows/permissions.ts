@@ -1,4 +1,4 @@
-import { rightPrefix } from '../../auth/permissions.ts';
+import { noRight } from '../../auth/permission-entries.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, type ConfValue, isConfArray, isConfMap } from '../../conf/node.ts';
 import { minute } from '../duration.ts';
@@ -134,7 +134,7 @@ export function readPermissions(
 function addRights(permissions: Permissions, rights: readonly string[]): void {
   const { allow = [], deny } = permissions.publish ?? {};
   const mayBeEmpty = rights.every((entry) => entry.includes('{{claim'));
-  const none = mayBeEmpty ? [`${rightPrefix}none`] : [];
+  const none = mayBeEmpty ? [noRight] : [];
   permissions.publish = { allow: [...allow, ...rights, ...none], deny };
 }
 

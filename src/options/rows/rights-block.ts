@@ -1,5 +1,5 @@
 /** `streams`, `consumers`, `buckets` and `object_stores` of a user's permissions. They become the entries of auth/rights.ts. */
-import { rightPrefix } from '../../auth/permissions.ts';
+import { rightPrefix } from '../../auth/permission-entries.ts';
 import { parseRight, type RightKind, verbsOf } from '../../auth/rights.ts';
 import { goQuote } from '../../base/go-quote.ts';
 import { type ConfNode, isConfArray, isConfMap } from '../../conf/node.ts';

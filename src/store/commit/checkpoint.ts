@@ -14,6 +14,7 @@ import { syncFiles } from './file-syncs.ts';
 import type { FileTable } from './file-table.ts';
 import type { Journal } from './journal.ts';
 import type { JournaledFile } from './journaled-file.ts';
+import { SyncPace } from './sync-pace.ts';
 import { isOutOfSpace } from './write-all.ts';
 
 /** Some threads do them: there should always be one that waits for its turn. */
@@ -63,6 +64,7 @@ export class Checkpoints {
   private running: Promise<void> | undefined;
   /** Of interval mode: the journal is full, and its files are written. */
   private turning: Promise<void> | undefined;
+  private pace: SyncPace | undefined;
   private closed = false;
   private timerMs = 0;
   private delays = 1;
@@ -82,6 +84,7 @@ export class Checkpoints {
   admitFolder(): Promise<void> | undefined {
     if (this.running === undefined || this.parts.files.touchedCount < fileCounts.touchedMax / 2)
       return undefined;
+    this.pace?.hurry();
     return new Promise((resolve) => this.admitted.push(resolve));
   }
 
@@ -111,13 +114,13 @@ export class Checkpoints {
     this.timerMs = delayMs;
     this.timer = this.parts.timers.after(delayMs, () => {
       this.timer = undefined;
-      void this.run();
+      void this.run(this.error !== undefined || this.parts.journal.awaitsCheckpoint);
     });
   }
 
   /** Syncs what batches have written so far and voids them. Does not reject: `problem` tells. */
-  run(): Promise<void> {
-    if (this.turning !== undefined) return this.turning.then(() => this.run());
+  run(isUrgent = true): Promise<void> {
+    if (this.turning !== undefined) return this.turning.then(() => this.run(isUrgent));
     this.running ??= this.runNow().finally(() => {
       this.running = undefined;
       for (const admit of this.admitted.splice(0)) admit();
@@ -125,6 +128,7 @@ export class Checkpoints {
       if (this.parts.files.touchedCount > 0 && this.timer === undefined)
         this.later(this.parts.rules.delayMs);
     });
+    if (isUrgent) this.pace?.hurry();
     return this.running;
   }
 
@@ -134,13 +138,14 @@ export class Checkpoints {
     this.timer = undefined;
     const through = host.applied;
     const batch = files.takeTouched();
+    this.pace = new SyncPace(this.parts.timers);
     this.delays = Math.min(fileCounts.delaysMax, Math.max(1, batch.length / fileCounts.perDelay));
     const grown = host.syncDirectories().then(
       () => undefined,
       (error: Error) => error,
     );
     const failed =
-      (await syncFiles(access, batch, this.closed ? closingSyncs : 1)) ?? (await grown);
+      (await syncFiles(access, batch, this.closed ? closingSyncs : 1, this.pace)) ?? (await grown);
     files.forgetWritten();
     if (failed !== undefined) {
       this.failed(failed, batch);
@@ -153,6 +158,7 @@ export class Checkpoints {
   }
 
   private turnOver(): void {
+    this.pace?.hurry();
     // A sync that failed makes the next one write files anew, which the journal has to outlive.
     if (this.running !== undefined || this.error !== undefined) return;
     this.turning ??= this.turnOverNow().finally(() => {
@@ -212,12 +218,14 @@ export class Checkpoints {
 
   /** Resolves when those that have begun are over. */
   async rest(): Promise<void> {
+    this.pace?.hurry();
     await Promise.all([this.running, this.turning]);
   }
 
   /** No timer runs any more, and all threads may sync. */
   close(): void {
     this.closed = true;
+    this.pace?.hurry();
     this.parts.access.gate.widen(closingSyncs);
     this.timer?.clear();
     this.timer = undefined;

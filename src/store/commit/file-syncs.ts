@@ -2,6 +2,7 @@
 import { eachFile, manyFiles } from './each-file.ts';
 import type { FileAccess } from './file-access.ts';
 import type { JournaledFile } from './journaled-file.ts';
+import type { SyncPace } from './sync-pace.ts';
 
 /** Everything of the file so far is durable, its entry in the directory as well. */
 export async function syncFile(access: FileAccess, file: JournaledFile): Promise<void> {
@@ -20,12 +21,14 @@ export async function syncFiles(
   access: FileAccess,
   files: readonly JournaledFile[],
   sideBySide: number,
+  pace: SyncPace,
 ): Promise<Error | undefined> {
   const areMany = files.length > manyFiles.from;
   const atOnce = areMany ? manyFiles.atOnce : sideBySide;
   const isInLine = areMany && sideBySide === 1;
   const byDirectory = new Map<string, JournaledFile[]>();
   const failed = await eachFile(files, atOnce, async (file) => {
+    if (isInLine) await pace.turn();
     await file.sync(isInLine);
     access.onSynced();
     if (!file.created) return;
@@ -34,6 +37,7 @@ export async function syncFiles(
     else inside.push(file);
   });
   const failedDirectory = await eachFile([...byDirectory], atOnce, async ([directory, inside]) => {
+    if (isInLine) await pace.turn();
     await syncStaying(access, directory, inside, isInLine);
     access.onSynced();
   });

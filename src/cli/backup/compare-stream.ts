@@ -14,6 +14,8 @@ export interface Difference {
   readonly text: string;
   /** No saved message is left to show that it is the same stream. */
   readonly lacksAll?: boolean;
+  /** It is the saved stream, and somebody has removed saved messages that can be added again. */
+  readonly isPurged?: boolean;
 }
 
 /** These settings decide which messages a stream or consumer gets and keeps. */
@@ -68,7 +70,12 @@ function* compareMessages(saved: SavedContents, live: LiveStream): Generator<Dif
           text: 'its limits or its retention policy may have removed saved messages',
           lacksAll: kept === 0,
         }
-      : error(`it has ${kept} of the ${saved.messages} saved messages`);
+      : {
+          isError: true,
+          text: `it has ${kept} of the ${saved.messages} saved messages`,
+          // The totals of a counter may include those that were purged.
+          isPurged: saved.config.allow_msg_counter !== true,
+        };
   }
 }
 

@@ -256,7 +256,7 @@ async function restore(
   if (ifUsed !== 'append') return undefined;
   // The stream has appeared since the plan, and an interrupted restore may have created it.
   if (relation !== 'other' && (await holdsSavedMessage(step))) return undefined;
-  await appendStream(step);
+  await appendStream(step, step.isPurged);
   return 'appended';
 }
 
@@ -268,14 +268,17 @@ async function finish(
   const { label, relation } = step;
   if (outcome === 'appended') return;
   if (relation === 'appended')
-    return say(`Skipped ${label}, to which the saved messages were added earlier`);
+    return say(
+      `Skipped ${label}, to which the saved messages were added earlier. If they were removed since, get a copy with --as.`,
+    );
   if (replicas !== undefined) await scaleConsumers(step, replicas);
   if (outcome === undefined) {
     if (relation === 'unknown' && isMqttStream(step.stream)) throw new Error('it does not respond');
     return say(`Skipped ${label}, which exists`);
   }
-  const replaced = relation === 'unused' ? 'never had a message' : 'held no message';
-  say(`Restored ${label}${relation === 'absent' ? '' : `, in place of a stream that ${replaced}`}`);
+  say(
+    `Restored ${label}${relation === 'absent' ? '' : ', in place of a stream that held no message'}`,
+  );
   if (!step.hasSources || step.hasPositions) return;
   const { state } = await readDescription(step.folder);
   if (countOf(state.messages) < countOf(state.last_seq))
@@ -298,7 +301,8 @@ async function complete(
 async function compare(step: Step, mayLackAll: boolean): Promise<string[]> {
   const head = `stream ${step.label} differs from the backup`;
   const errors: string[] = [];
-  for (const { isError, text, lacksAll } of await differencesOf(step)) {
+  const differences = await differencesOf(step);
+  for (const { isError, text, lacksAll } of differences) {
     // Devices change the streams of MQTT at any moment.
     if (isError && !isMqttStream(step.stream)) errors.push(`${head}: ${text}`);
     else if (lacksAll && !mayLackAll)
@@ -310,7 +314,7 @@ async function compare(step: Step, mayLackAll: boolean): Promise<string[]> {
   if (errors.length === 0) return [];
   const command = restoreCommandOf(step);
   const append =
-    mayLackAll && step.relation !== 'older'
+    mayLackAll && step.relation !== 'older' && !differences.some(({ isPurged }) => isPurged)
       ? ''
       : `add the saved messages with "${command} --append", `;
   return [

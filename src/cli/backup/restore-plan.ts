@@ -4,7 +4,7 @@ import { isMqttStream } from '../restore/mqtt-streams.ts';
 import { nameOfCopy, renamedCopy } from '../restore/renamed-copy.ts';
 import { type Evidence, type Relation, relationOf } from './existing-stream.ts';
 import { type SavedStream, streamFolder } from './manifest.ts';
-import type { Target } from './restored-stream.ts';
+import { differencesOf, type Target } from './restored-stream.ts';
 
 export interface RestoreOptions {
   readonly path: string;
@@ -26,6 +26,8 @@ export interface Placed extends SavedStream, Target {
 
 export interface Step extends Placed {
   readonly relation: Relation;
+  /** It is the saved stream after a purge, and is to get only the messages that it lacks. */
+  readonly isPurged: boolean;
 }
 
 /** Leaves out the streams for which there is no login. `all` has every stream of the backup. */
@@ -57,7 +59,7 @@ function loginFor(
 
 export async function planSteps(
   placed: readonly Placed[],
-  { newName, only }: RestoreOptions,
+  { newName, only, ifUsed }: RestoreOptions,
   evidence: Evidence,
 ): Promise<Step[]> {
   const names = new Map<Login, Set<string>>();
@@ -67,13 +69,21 @@ export async function planSteps(
     const { login, stream } = target;
     if (!names.has(login)) names.set(login, new Set(await login.streamNames()));
     const relation = names.get(login)?.has(stream) ? await relationOf(target, evidence) : 'absent';
+    const mayRefill = relation === 'same' && only !== undefined && ifUsed === 'append';
+    const isPurged = mayRefill && (await wasPurged(target));
     // An operator who names a stream knows that it lacks its messages, and a copy must not take the place of an application's stream.
     const isOther =
+      isPurged ||
       (relation === 'older' && only !== undefined) ||
       (relation === 'unused' && newName !== undefined);
-    steps.push({ ...target, relation: isOther ? 'other' : relation });
+    steps.push({ ...target, relation: isOther ? 'other' : relation, isPurged });
   }
   return steps;
+}
+
+async function wasPurged(target: Target): Promise<boolean> {
+  if (isMqttStream(target.stream)) return false;
+  return (await differencesOf(target)).some(({ isPurged }) => isPurged);
 }
 
 function renamed(placed: Placed, newName: string): Placed {

@@ -45,6 +45,9 @@ export interface SavedContents {
 /** What a store adds to the subject, headers and payload of a message, at most. */
 const recordOverheadBytes = 34;
 
+export const recordBytesOf = ({ name, header, payload }: ArchiveEntry): number =>
+  recordOverheadBytes + name.length + header.length + payload.length;
+
 export const descriptionName = 'backup.json';
 
 export async function archiveIn(folder: string): Promise<string> {
@@ -114,11 +117,11 @@ class Contents implements SavedContents, ArchiveTarget {
     else if (sampleSequence > this.firstSequence) this.precedingTimeMs = firstTimeMs;
   }
 
-  onEntry({ name, sequence, timeHi, timeLo, header, payload }: ArchiveEntry): void {
+  onEntry(entry: ArchiveEntry): void {
+    const { name, sequence, timeHi, timeLo, payload } = entry;
     if (sequence > 0) {
       this.messages++;
-      const bytes = recordOverheadBytes + name.length + header.length + payload.length;
-      this.messageBytesMax = Math.max(this.messageBytesMax, bytes);
+      this.messageBytesMax = Math.max(this.messageBytesMax, recordBytesOf(entry));
       if (sequence > this.sampleSequence) return;
       const timeMs = Number(nanosToBigInt(timeHi, timeLo) / 1_000_000n);
       if (sequence === this.sampleSequence) this.sampleTimeMs = timeMs;

@@ -18,6 +18,7 @@ import { bringStream } from '../bring-stream.ts';
 import { type Conversion, originOf } from '../converted-archive.ts';
 import { archiveSource } from '../send-archive.ts';
 import { carrierMetadataOf, type EarlierCarrier, earlierCarriersOf } from './earlier-carriers.ts';
+import type { Selection } from './purged-messages.ts';
 import { refusal } from './refusals.ts';
 import { checkRoomPerSubject } from './subject-limits.ts';
 import { preimagesOf } from './subject-preimages.ts';
@@ -42,13 +43,14 @@ export const carrierAdvice = (name: string): string =>
 export async function appendBySource(
   target: Target,
   info: Json,
+  wanted: Selection,
   onProgress: OnProgress,
 ): Promise<string> {
   const name = await carrierOf(target, info);
   const carrier = await target.login.streamInfo(name);
   const earlier = await earlierCarriersOf(target, info, name);
   for (const one of earlier) await drainCarrier(target, one.name, onProgress);
-  if (carrier === undefined) await fillOwnCarrier(target, info, name, earlier);
+  if (carrier === undefined) await fillOwnCarrier(target, info, name, earlier, wanted);
   else checkRoom(info, objectOf(carrier.state));
   await drainCarrier(target, name, onProgress);
   const leftOut = 'Those that an earlier restore of that stream has covered were left out. ';
@@ -60,23 +62,27 @@ async function fillOwnCarrier(
   info: Json,
   name: string,
   earlier: readonly EarlierCarrier[],
+  wanted: Selection,
 ): Promise<void> {
   const config = objectOf(info.config);
   const isCounter = config.allow_msg_counter === true;
   if (isCounter && earlier.length > 0)
     throw refusal(target, 'an earlier restore has added the totals of that stream');
-  checkRoom(info, (await readDescription(target.folder)).state);
+  checkRoom(info, wanted.state);
   // The last message of a counter includes all that it pushes out.
   if (!isCounter || config.discard_new_per_subject) await checkRoomPerSubject(target, config);
   const preimageOf = preimagesOf(config);
   const identity = await readIdentity(target.folder);
   const message = (entry: ArchiveEntry): ArchiveEntry | undefined => {
-    if (earlier.some((one) => one.has(entry))) return undefined;
+    if (!wanted.has(entry) || earlier.some((one) => one.has(entry))) return undefined;
     // A stream that sums up this counter must not pass over the new totals.
     const marked = isCounter ? entry : withOrigin(entry, identity);
     return { ...marked, name: preimageOf(entry.name) ?? entry.name };
   };
-  await fillCarrier(target, name, config, message, await carrierMetadataOf(target, info));
+  // A later restore must not leave out messages that this one does not bring.
+  const isWhole = wanted.state.messages === (await readDescription(target.folder)).state.messages;
+  const metadata = isWhole ? await carrierMetadataOf(target, info) : undefined;
+  await fillCarrier(target, name, config, message, metadata);
 }
 
 function withOrigin(entry: ArchiveEntry, identity: string): ArchiveEntry {

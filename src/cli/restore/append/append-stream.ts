@@ -1,4 +1,4 @@
-/** Adds the messages of a backup to a stream that was created again. It removes and replaces none of the messages that are there. */
+/** Adds the messages of a backup to a stream that was created again, or was purged. It removes and replaces none of the messages that are there. */
 import { errorText } from '../../../base/error-text.ts';
 import { countOf, type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
 import type { Target } from '../../backup/restored-stream.ts';
@@ -8,10 +8,11 @@ import { labelOf } from '../../client/named-stream.ts';
 import { say, withProgress } from '../../terminal.ts';
 import { appendByKey } from './append-by-key.ts';
 import { appendBySource, checkRoom } from './append-by-source.ts';
-import { checkAddable } from './refusals.ts';
+import { purgedMessages } from './purged-messages.ts';
+import { checkAddable, refusal } from './refusals.ts';
 import { isKeyed } from './subject-limits.ts';
 
-export async function appendStream(target: Target): Promise<void> {
+export async function appendStream(target: Target, isPurged = false): Promise<void> {
   const { login, stream, folder } = target;
   const label = labelOf(target);
   const info = await login.insist(`STREAM.INFO.${stream}`);
@@ -25,8 +26,13 @@ export async function appendStream(target: Target): Promise<void> {
     // With interest retention, a message stays only if its consumer is there.
     await addMissingConsumers(target);
     if (isEmpty) return 'The backup has none.';
-    if (!byKey) return appendBySource(target, info, onProgress);
-    if (config.discard !== 'new') checkRoom(info, saved.state);
+    const wanted = isPurged
+      ? await purgedMessages(target)
+      : { state: saved.state, has: () => true };
+    if (countOf(wanted.state.messages) === 0)
+      throw refusal(target, 'the missing messages were deleted one by one, and not purged');
+    if (!byKey) return appendBySource(target, info, wanted, onProgress);
+    if (config.discard !== 'new') checkRoom(info, wanted.state);
     return appendByKey(target, config, onProgress);
   });
   say(`Added the saved messages to ${label}. ${result}`);

@@ -36,7 +36,7 @@ spec:
           containers:
             - name: backup
               # Replace this with the place to which you have pushed the image.
-              image: registry.example.com/tnatsd:0.9.0
+              image: registry.example.com/tnatsd:0.10.0
               command: [tnatsd, backup, create, --keep, "7", --system, admin, /backups]
               # Name one context for each account. The Secret has a file <name>.json for each, and admin.json.
               args: [app]

@@ -2,7 +2,7 @@
 container:
   image:
     # Where you have pushed the image.
-    fullImageName: registry.example.com/tnatsd:0.9.0
+    fullImageName: registry.example.com/tnatsd:0.10.0
   # One core handles all messages. There is no limit for it, because throttling delays every client.
   resources:
     requests: { cpu: "1", memory: 1Gi }

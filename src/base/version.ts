@@ -2,7 +2,7 @@
 export const natsVersion: string = '2.15.4';
 
 /** Our own version; `package.json` says the same (a test compares them). */
-export const tnatsdVersion: string = '0.9.0';
+export const tnatsdVersion: string = '0.10.0';
 
 /** Client protocol level and JetStream API level of that version. */
 export const natsProtocol = 1;

@@ -7,12 +7,20 @@ import { FewAtATime } from '../../base/few-at-a-time.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { type FileStoreParts, filePermissions } from './store-parts.ts';
 
+const patternBytes = 1 << 20;
 /** The content of all reserves. It looks random, because a file system may compress zeros away. */
 let pattern: Buffer | undefined;
+/** Hundreds of streams may write their reserves at once, so they share the memory for as long as one of them uses it. */
+let shared: WeakRef<ArrayBuffer> | undefined;
 
 function noise(bytes: number): Buffer {
-  pattern ??= createHash('shake128', { outputLength: 1 << 20 }).digest();
-  return Buffer.alloc(bytes, pattern);
+  pattern ??= createHash('shake128', { outputLength: patternBytes }).digest();
+  let memory = shared?.deref();
+  if (memory === undefined || memory.byteLength < bytes) {
+    memory = Buffer.alloc(Math.ceil(bytes / patternBytes) * patternBytes, pattern).buffer;
+    shared = new WeakRef(memory);
+  }
+  return Buffer.from(memory, 0, bytes);
 }
 
 export class DiskReserve {

@@ -229,6 +229,16 @@ export class Login implements Place {
     });
   }
 
+  /** `request` is that of STREAM.MSG.GET. Resolves with undefined if there is no such message. */
+  async message(stream: string, request: Json): Promise<Json | undefined> {
+    try {
+      return objectOf((await this.insist(`STREAM.MSG.GET.${stream}`, request)).message);
+    } catch (error) {
+      if (isApiError(error, 'JSNoMessageFound')) return undefined;
+      throw error;
+    }
+  }
+
   async updateStream(config: Json): Promise<void> {
     await this.insist(`STREAM.UPDATE.${textOf(config.name)}`, config);
   }

@@ -20,7 +20,6 @@ import { streams } from '../../mqtt/stored/names.ts';
 import type { ArchiveEntry } from '../../store/format/snapshot-archive.ts';
 import type { Target } from '../backup/restored-stream.ts';
 import { readContents } from '../backup/saved-contents.ts';
-import { isApiError } from '../client/client-errors.ts';
 import { labelOf } from '../client/named-stream.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
 import {
@@ -224,12 +223,6 @@ export async function deleteAbandonedQueues(queues: Target): Promise<void> {
 
 /** It is empty if there is no such session. */
 async function recordOf({ login }: Target, subject: string): Promise<Buffer> {
-  try {
-    const request = { last_by_subj: subject };
-    const { message } = await login.insist(`STREAM.MSG.GET.${streams.sessions}`, request);
-    return Buffer.from(textOf(objectOf(message).data), 'base64');
-  } catch (error) {
-    if (isApiError(error, 'JSNoMessageFound')) return Buffer.alloc(0);
-    throw error;
-  }
+  const message = await login.message(streams.sessions, { last_by_subj: subject });
+  return Buffer.from(textOf(message?.data), 'base64');
 }

@@ -5,7 +5,6 @@ import { counted } from '../../monitor/findings/wording.ts';
 import { RecordedConsumers } from '../../mqtt/session/recorded-consumers.ts';
 import type { NewConsumerConfig } from '../../mqtt/stored/consumer-requests.ts';
 import { streams } from '../../mqtt/stored/names.ts';
-import { isApiError } from '../client/client-errors.ts';
 import type { NamedStream } from '../client/named-stream.ts';
 import { say } from '../terminal.ts';
 
@@ -38,18 +37,10 @@ export async function readSessionConsumers({
   const [subject] = listOf(objectOf((await login.streamInfo(streams.sessions))?.config).subjects);
   if (subject === undefined) return recorded;
   const next_by_subj = textOf(subject).replace(/>$/, '*');
-  try {
-    for (let seq = 1; ;) {
-      const response = await login.insist(`STREAM.MSG.GET.${streams.sessions}`, {
-        seq,
-        next_by_subj,
-      });
-      const message = objectOf(response.message);
-      recorded.add(Buffer.from(textOf(message.data), 'base64'));
-      seq = Math.max(seq, countOf(message.seq)) + 1;
-    }
-  } catch (error) {
-    if (isApiError(error, 'JSNoMessageFound')) return recorded;
-    throw error;
+  for (let seq = 1; ;) {
+    const message = await login.message(streams.sessions, { seq, next_by_subj });
+    if (message === undefined) return recorded;
+    recorded.add(Buffer.from(textOf(message.data), 'base64'));
+    seq = Math.max(seq, countOf(message.seq)) + 1;
   }
 }

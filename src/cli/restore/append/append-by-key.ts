@@ -4,7 +4,7 @@
  * the server decides a race with them. It also names its place in the backup, from where a repeated command goes on.
  */
 import { mapConcurrently } from '../../../base/concurrently.ts';
-import { countOf, type Json, objectOf, parseObject, textOf } from '../../../base/foreign-json.ts';
+import { countOf, type Json, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import { nanosToBigInt } from '../../../base/nanos.ts';
 import { headerEntries, headerValue } from '../../../deliver/message-header.ts';
@@ -14,7 +14,6 @@ import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
 import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { Target } from '../../backup/restored-stream.ts';
 import { readIdentity } from '../../backup/saved-contents.ts';
-import { isApiError } from '../../client/client-errors.ts';
 import { bucketPrefixes } from '../../stream-names.ts';
 import type { OnProgress } from '../../terminal.ts';
 import { entriesOf, originOf } from '../converted-archive.ts';
@@ -78,17 +77,10 @@ async function filterOf(target: Target): Promise<(entry: ArchiveEntry) => boolea
 }
 
 async function lastOf({ login, stream }: Target, subject: string): Promise<Last | undefined> {
-  try {
-    const request = { last_by_subj: utf8FromLatin1(subject) };
-    const { seq, hdrs } = objectOf(
-      (await login.insist(`STREAM.MSG.GET.${stream}`, request)).message,
-    );
-    const origin = headerValue(Buffer.from(textOf(hdrs), 'base64'), restoredHeader);
-    return { sequence: countOf(seq), origin };
-  } catch (error) {
-    if (isApiError(error, 'JSNoMessageFound')) return undefined;
-    throw error;
-  }
+  const last = await login.message(stream, { last_by_subj: utf8FromLatin1(subject) });
+  if (last === undefined) return undefined;
+  const origin = headerValue(Buffer.from(textOf(last.hdrs), 'base64'), restoredHeader);
+  return { sequence: countOf(last.seq), origin };
 }
 
 class KeyAppender {

@@ -1,11 +1,10 @@
 /** Finds the saved messages that purges have removed from the stream of which the backup was taken. */
 import { mapConcurrently } from '../../../base/concurrently.ts';
-import { countOf, type Json, objectOf } from '../../../base/foreign-json.ts';
+import { countOf, type Json } from '../../../base/foreign-json.ts';
 import { utf8FromLatin1 } from '../../../base/go-json.ts';
 import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
 import type { Target } from '../../backup/restored-stream.ts';
 import { recordBytesOf } from '../../backup/saved-contents.ts';
-import { isApiError } from '../../client/client-errors.ts';
 import { entriesOf } from '../converted-archive.ts';
 
 const subjectsAtOnce = 64;
@@ -36,11 +35,6 @@ export async function purgedMessages(target: Target): Promise<Selection> {
 }
 
 async function firstSequenceOn({ login, stream }: Target, subject: string): Promise<number> {
-  try {
-    const request = { seq: 1, next_by_subj: utf8FromLatin1(subject) };
-    return countOf(objectOf((await login.insist(`STREAM.MSG.GET.${stream}`, request)).message).seq);
-  } catch (error) {
-    if (isApiError(error, 'JSNoMessageFound')) return Number.POSITIVE_INFINITY;
-    throw error;
-  }
+  const first = await login.message(stream, { seq: 1, next_by_subj: utf8FromLatin1(subject) });
+  return first === undefined ? Number.POSITIVE_INFINITY : countOf(first.seq);
 }

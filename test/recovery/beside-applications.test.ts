@@ -439,6 +439,12 @@ describe('a restore', { concurrency: 2 }, () => {
       mkdirSync(TMPDIR);
       const run = (words: string, expected: RegExp) => rig.run(words, expected, { TMPDIR });
       await rig.fill(3, queue, 100_000);
+      // The queue removes a job after its acknowledgement is confirmed, and a copy from before that would still have it.
+      await rig.cluster.until('all replicas have removed the first job', async () => {
+        const { state, cluster } = await rig.info();
+        const replicas: { current: boolean; lag?: number }[] = cluster?.replicas ?? [];
+        return state.messages === 2 && replicas.every(({ current, lag }) => current && !lag);
+      });
       await rig.client.api('STREAM.DELETE.S');
       await rig.untilLogged(/To get it back/);
       await rig.client.api('STREAM.CREATE.S', { name: 'S', num_replicas: servers, ...queue });

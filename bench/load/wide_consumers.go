@@ -29,6 +29,23 @@ var consumerRows = []wideRow{
 			return work()
 		}
 	}},
+	{"jobs one at a time beside 20,000 that were given up", "one three", synced, func(s *scene) step {
+		count := s.scaled(20_000)
+		consumer := must(s.filled(workQueue, count, 1, 100).CreateConsumer(anyTime, consumerConfig{Durable: "C", MaxDeliver: 1}))
+		for count > 0 {
+			for m := range must(consumer.Fetch(min(count, 500))).Messages() {
+				check(m.Nak())
+				count--
+			}
+		}
+		js := s.newJetStream()
+		return together(1, 20, func(int) func() {
+			return func() {
+				must(js.Publish(anyTime, "s.x", nil))
+				check(must(consumer.Next()).DoubleAck(anyTime))
+			}
+		})
+	}},
 	{"refuse each message once", "one three", plain, func(s *scene) step {
 		return consuming(s, streamConfig{}, 1, 200, func(m jetstream.Msg) bool {
 			isAgain := must(m.Metadata()).NumDelivered > 1

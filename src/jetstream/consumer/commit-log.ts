@@ -25,7 +25,7 @@ export interface CommitLog {
   ackByDelivery(sequence: number): void;
   /** The consumer is to begin at `first` with this count of resets, which `begin` brings about. Resolves when that is committed. */
   reset(first: number, resets: number, begin: () => void): Promise<void>;
-  /** Of order per key: the newest consumer sequence went to this message, and `commitFinished` is going to name it. */
+  /** The newest consumer sequence went to this message. */
   onNumbered(sequence: number, deliveries: number, timeMs: number): void;
   /** These are no longer pending. `done` runs, perhaps at once, when nothing that is sent from then on can outlive that in a crash. */
   commitFinished(sequences: readonly number[], done: (error?: Error) => void): void;

@@ -20,6 +20,8 @@ type ConsumerView = Pick<
 const noPayload = Buffer.alloc(0);
 const noTime: Nanos = { hi: 0, lo: 0 };
 const stamp: Nanos = { hi: 0, lo: 0 };
+/** The note of a delivery costs about as much as writing this many entries of the state. */
+const entriesPerNote = 16;
 
 export class LocalCommitLog implements CommitLog {
   readonly state: DeliveryState;
@@ -28,6 +30,8 @@ export class LocalCommitLog implements CommitLog {
   private readonly consumer: ConsumerView;
   /** Where a reset leads to that is not durable yet. */
   private afterReset: DeliveryState | undefined = undefined;
+  /** How many more deliveries get a note, so that the next `commit` need not write the whole state. */
+  private notesLeft = 0;
 
   constructor(consumer: ConsumerView) {
     this.consumer = consumer;
@@ -39,10 +43,11 @@ export class LocalCommitLog implements CommitLog {
   viewState(): ConsumerStateView {
     const state = stateView(this.afterReset ?? this.state);
     if (this.consumer.retention.active) return state;
-    // Such entries keep no message here, and tnatsd 0.5 cannot read them.
-    for (const sequence of state.redelivered.keys())
-      if (sequence <= state.ackFloorStream) state.redelivered.delete(sequence);
-    return state;
+    const redelivered = new Map<number, number>();
+    // Entries up to the floor keep no message here, and tnatsd 0.5 cannot read them.
+    for (const [sequence, count] of state.redelivered)
+      if (sequence > state.ackFloorStream) redelivered.set(sequence, count);
+    return { ...state, redelivered };
   }
 
   ack(sequence: number, reply: string): void {
@@ -76,6 +81,7 @@ export class LocalCommitLog implements CommitLog {
         if (error === undefined && reply !== '') account.publish(reply, noPayload);
       };
       store.commit(this.deltaOf(kind, sequence), respond);
+      this.allowNotes();
     }
     if (retention.active) retention.onAcked(sequence);
   }
@@ -97,8 +103,16 @@ export class LocalCommitLog implements CommitLog {
     };
   }
 
-  /** Whole seconds, as in o.dat. */
+  /** One commit suggests that another will follow. Deliveries get notes for it, as long as these cost less than the state. */
+  private allowNotes(): void {
+    const { pending, redeliveries } = this.state;
+    this.notesLeft = Math.floor((pending.count + redeliveries.size) / entriesPerNote);
+  }
+
   onNumbered(sequence: number, deliveries: number, timeMs: number): void {
+    if (this.notesLeft === 0) return;
+    this.notesLeft--;
+    // Whole seconds, as in o.dat.
     setNanos(stamp, Math.floor(timeMs / 1000), 0);
     this.consumer.store?.note(this.deltaOf('delivered', sequence, deliveries, stamp));
   }
@@ -106,6 +120,7 @@ export class LocalCommitLog implements CommitLog {
   commitFinished(sequences: readonly number[], done: (error?: Error) => void): void {
     const { store } = this.consumer;
     const { redeliveries } = this.state;
+    this.allowNotes();
     if (store === undefined) done();
     // Only the whole state can say that a message was given up.
     else if (redeliveries.size > 0 && sequences.some((one) => redeliveries.has(one)))

@@ -5,7 +5,7 @@
  * Everything is written through the committer's batches. So one sync covers a change together with what belongs to it,
  * and a replay repeats both in order:
  * - `markDirty` replaces the whole state a moment later, once for many changes. This takes longer for a consumer with
- *   very many pending messages, so that its cost is limited.
+ *   very many pending or given-up messages, so that its cost is limited.
  * - `commit` makes one change durable with the next batch. If the journal has a state that contains the delivery, the
  *   change is a note of about twenty bytes. Otherwise the whole state is written, once for all changes of the batch.
  *   The owner changes its state before it calls. The batch that writes a state voids the notes before it, so
@@ -65,8 +65,8 @@ export interface ConsumerStoreOptions {
   readonly onDamage?: ((report: DamageReport) => void) | undefined;
 }
 
-/** For each so many pending messages the state is written this much later; and never later than the last. */
-const pendingPerFlush = 5000;
+/** Each so many pending or redelivered messages put the next write of the state off by another `consumerFlushMs`. */
+const entriesPerFlush = 5000;
 const flushMsMax = 5000;
 
 /**
@@ -266,7 +266,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   /** What the timer was set for. A much shorter time replaces it. */
   private withinMs = 0;
   private hasNotes: boolean;
-  private pendingCount = 0;
+  private entryCount = 0;
   private closed = false;
   private removal: Promise<void> | undefined;
 
@@ -284,7 +284,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   private noteKnown(state: ConsumerStateView): void {
     this.knownConsumer = state.deliveredConsumer;
     this.knownStream = state.deliveredStream;
-    this.pendingCount = state.pending.size;
+    this.entryCount = state.pending.size + state.redelivered.size;
   }
 
   // ---- changes ----
@@ -301,7 +301,7 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
   }
 
   private flushMs(): number {
-    const longer = Math.floor(this.pendingCount / pendingPerFlush);
+    const longer = Math.floor(this.entryCount / entriesPerFlush);
     return Math.min(flushMsMax, consumerFlushMs * (1 + longer));
   }
 

@@ -31,7 +31,8 @@ export interface ConsumerState {
 }
 
 /** A state for encoding at once. It need not be a copy, and may show each entry in the same object. */
-export interface ConsumerStateView extends Omit<ConsumerState, 'pending'> {
+export interface ConsumerStateView extends Omit<ConsumerState, 'pending' | 'redelivered'> {
+  readonly redelivered: Iterable<[number, number]> & { readonly size: number };
   readonly pending: {
     readonly size: number;
     forEach(visit: (entry: PendingDelivery, sequence: number) => void): void;
@@ -112,7 +113,7 @@ function writePending(to: ByteWriter, state: ConsumerStateView, baseSeconds: num
 
 function writeRedelivered(
   to: ByteWriter,
-  entries: ReadonlyMap<number, number>,
+  entries: ConsumerStateView['redelivered'],
   floor: number,
 ): void {
   to.uvarint(entries.size);

@@ -79,7 +79,8 @@ export class Deliveries {
     const { consumer, finder } = this;
     const { state } = consumer;
     state.deliver(sequence, deliveries, nowMs);
-    this.leader.features.order?.onDelivered(sequence, deliveries, nowMs);
+    this.leader.log.onNumbered(sequence, deliveries, nowMs);
+    this.leader.features.order?.onDelivered(sequence, deliveries);
     if (finder.again) state.queue.delete(sequence);
     else {
       consumer.count.value--;

@@ -11,7 +11,7 @@ export interface OrderGate {
   firstReleased(): number;
   defers(sequence: number): boolean;
   admit(msg: StoredMsg): 'free' | 'held' | 'stalled';
-  onDelivered(sequence: number, deliveries: number, nowMs: number): void;
+  onDelivered(sequence: number, deliveries: number): void;
   onReleased(sequence: number, delivery: number): void;
   sentSequences(): Float64Array | undefined;
 }

@@ -184,13 +184,11 @@ export class KeyOrder implements OrderGate, PendingReader {
   }
 
   /** The new message that was `free`, or one that was due again, went out. */
-  onDelivered(sequence: number, deliveries: number, nowMs: number): void {
+  onDelivered(sequence: number, deliveries: number): void {
     this.lastDelivery = this.consumer.state.deliveredConsumer;
     this.sent.add(sequence);
     this.noteOldest();
-    if (this.source === undefined) return;
-    if (deliveries === 1) this.lines.add(this.key, sequence);
-    this.leader.log.onNumbered(sequence, deliveries, nowMs);
+    if (this.source !== undefined && deliveries === 1) this.lines.add(this.key, sequence);
   }
 
   /** A released message went out. A receiver inside the server may have finished it already. */

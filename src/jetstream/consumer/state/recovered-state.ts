@@ -24,7 +24,7 @@ export function stateView(state: DeliveryState): ConsumerStateView {
     ackFloorConsumer: state.floorConsumer,
     ackFloorStream: state.floorStream,
     pending,
-    redelivered: new Map(state.redeliveries),
+    redelivered: state.redeliveries,
     ...(state.resets > 0 ? { resets: state.resets } : {}),
     ...(state.termTexts.size > 0 ? { termTexts: new Map(state.termTexts) } : {}),
   };
@@ -35,7 +35,7 @@ export const encodedState = (state: DeliveryState): ConsumerState => copyOfView(
 export function copyOfView(view: ConsumerStateView): ConsumerState {
   const pending: ConsumerState['pending'] = new Map();
   view.pending.forEach((entry, sequence) => void pending.set(sequence, { ...entry }));
-  return { ...view, pending };
+  return { ...view, pending, redelivered: new Map(view.redelivered) };
 }
 
 export function restoreState(state: DeliveryState, found: ConsumerState): void {

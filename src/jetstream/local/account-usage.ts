@@ -131,11 +131,10 @@ export class AccountUsage {
   /** The same on this server. */
   here(tier: string): Usage {
     const usage = emptyUsage();
-    for (const { config, store, consumers } of this.account.streams.values()) {
+    for (const { config, countedBytes: bytes, consumers } of this.account.streams.values()) {
       if (tier !== '' && tierName(config.num_replicas) !== tier) continue;
       usage.streams++;
       usage.consumers += consumers.size;
-      const { bytes } = store.state();
       const reserved = config.max_bytes > 0n ? config.max_bytes : 0n;
       if (config.storage === 'memory') {
         usage.memory += bytes;

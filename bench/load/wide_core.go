@@ -31,6 +31,19 @@ var coreRows = []wideRow{
 	{"messages on ever new subjects", "one routes", plain, func(s *scene) step {
 		return flow(s, 1, 2000, cycle("m.%d", 1<<40), text(100), nil)
 	}},
+	{"messages to 200 queue groups", "one routes leaf gateway", plain, func(s *scene) step {
+		from, to, received, groups := s.near(), s.far(), newTally(), s.scaled(200)
+		for i := range groups {
+			must(to.QueueSubscribe("m.jobs", fmt.Sprint(i), func(*nats.Msg) { received.add() }))
+		}
+		s.ready(from, to)
+		return func() int {
+			for range 50 {
+				check(from.Publish("m.jobs", nil))
+			}
+			return received.take(50 * groups)
+		}
+	}},
 	{"connect", "one tls websocket users", plain, func(s *scene) step {
 		return together(4, 10, func(int) func() { return func() { s.near().Close() } })
 	}},

@@ -72,7 +72,7 @@ export interface Beyond {
   receive(from: Connection, account: Account, msg: InboundMsg): boolean;
 }
 
-const noPicks: readonly Subscription[] = [];
+const noPicks: Subscription[] = [];
 /** Stays empty, because nothing is added where there are no queue groups. */
 const noNames: string[] = [];
 
@@ -201,7 +201,7 @@ export class Deliverer implements Courier {
     const near = matched.remoteCount === 0 && this.beyond === null && (from === null || !from.link);
     if (near) {
       for (let i = groups.length - 1; i >= 0; i--) {
-        if (this.deliverToGroup(from, account, matched, groups[i]!.members, msg)) count++;
+        if (this.deliverToGroup(from, account, groups[i]!.members, msg)) count++;
       }
     }
     if (count > 0) this.countDeliveries(account, count, msg.size * count);
@@ -272,19 +272,21 @@ export class Deliverer implements Courier {
   ): number {
     const passage = this.passageOf(from, account, matched, msg, foreign);
     const returns = from?.link?.messageReturns === true;
-    const served: string[] = matched.groups.length === 0 ? noNames : [];
-    let picks = noPicks;
+    const hasGroups = matched.groups.length > 0;
+    const served: string[] = hasGroups ? [] : noNames;
+    const picks: Subscription[] = hasGroups ? [] : noPicks;
+    // Another server has chosen the groups that are served here.
+    const isChosen = hasGroups && from?.link && !this.throughService && !returns;
+    const chosen = isChosen ? msg.chosenQueues() : undefined;
     let count = 0;
     for (let i = matched.groups.length - 1; i >= 0; i--) {
       const group = matched.groups[i]!;
-      // Another server has chosen the groups that are served here.
-      const chosen = from?.link && !this.throughService && !returns;
-      if (chosen && !msg.isForQueue(group.name)) continue;
+      if (chosen?.has(group.name) === false) continue;
       const taken = this.forwarder.serve(passage, group);
       if (taken === null) continue;
       served.push(group.name);
       if (taken === true) count++;
-      else picks = [...picks, taken];
+      else picks.push(taken);
     }
     if (matched.remoteCount > 0) count += this.forwarder.forward(passage, picks);
     const isOurs = from === null || from.kind === client || from.kind === leaf;
@@ -294,18 +296,16 @@ export class Deliverer implements Courier {
   }
 
   deliverToMember(passage: Passage, members: Members, at: number): boolean {
-    const { from, account, matched, msg, foreign } = passage;
+    const { from, account, msg, foreign } = passage;
     if (foreign?.isForHere === false) return false;
-    const canonical = msg.tailStart >= 0 && !matched.dead;
-    if (canonical && members.stale) members.rebuild(matched.bytes);
     const sub = members.subs[at]!;
     if (sub.role !== roles.client && sub.role !== roles.imported) {
       return this.deliverInside(from, account, sub, msg);
     }
     if (this.trace !== null) {
-      return this.deliverTraced(from, members, at, msg, canonical) !== 'refused';
+      return this.deliverTraced(from, members, at, msg, false) !== 'refused';
     }
-    if (!this.deliverTo(from, members, at, msg, canonical)) return false;
+    if (!this.deliverTo(from, members, at, msg, false)) return false;
     this.countDeliveries(account, 1, msg.size);
     return true;
   }
@@ -402,16 +402,16 @@ export class Deliverer implements Courier {
     return count;
   }
 
-  /** One random member; when it cannot take the message, the next ones are tried. */
+  /**
+   * One random member; when it cannot take the message, the next ones are tried. A group has no prepared runs, because each change
+   * of its members would encode them all again.
+   */
   private deliverToGroup(
     from: Connection | null,
     account: Account,
-    matched: MatchResult,
     members: Members,
     msg: InboundMsg,
   ): boolean {
-    const canonical = msg.tailStart >= 0 && !matched.dead;
-    if (canonical && members.stale) members.rebuild(matched.bytes);
     const size = members.subs.length;
     const first = size === 1 ? 0 : this.random.below(size);
     for (let i = 0; i < size; i++) {
@@ -419,9 +419,9 @@ export class Deliverer implements Courier {
       const sub = members.subs[at]!;
       if (sub.role === roles.client || sub.role === roles.imported) {
         if (this.trace !== null) {
-          const fate = this.deliverTraced(from, members, at, msg, canonical);
+          const fate = this.deliverTraced(from, members, at, msg, false);
           if (fate !== 'refused') return fate === 'sent';
-        } else if (this.deliverTo(from, members, at, msg, canonical)) return true;
+        } else if (this.deliverTo(from, members, at, msg, false)) return true;
       } else if (this.deliverInside(from, account, sub, msg)) {
         this.uncounted++;
         return false;

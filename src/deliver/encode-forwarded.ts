@@ -23,6 +23,8 @@ const letterR = 0x52;
 const msgWord = 0x4d534720;
 const space = 0x20;
 const atSign = 0x40;
+const plusSign = 0x2b;
+const bar = 0x7c;
 const lineEnd = 0x0d0a;
 /** Operation, blanks, indicator, sizes and line end. */
 const lineSlack = 64;
@@ -51,17 +53,17 @@ export function appendForwarded(
   const withOrigin = origin !== '' && !toLeaf && link.wantsOrigin;
   const strips = msg.headerSize > 0 && !to.headers;
   const rewrites = way !== '' || msg.replyWay > 0 || sub.imported !== null;
-  const isStored = msg.toEnd > msg.toStart;
-  const isUsual = isStored ? msg.hasReply && msg.headerSize !== 0 : msg.tailStart >= 0;
-  if (withOrigin || strips || rewrites || queues.length > 0 || !isUsual) {
+  const isInParts = msg.toEnd > msg.toStart || queues.length > 0 || msg.tailStart < 0;
+  if (withOrigin || strips || rewrites || (isInParts && msg.headerSize === 0)) {
     appendWhole(out, sub, msg, { account, queues, origin: withOrigin ? origin : '', way });
     return;
   }
   const prefix = toLeaf || link.accountName !== '' ? 0 : account.wireName.length + 1;
   const tailLength = msg.end - msg.tailStart;
   const subjectLength = msg.subjectEnd - msg.subjectStart + 1;
-  const rest = isStored ? msg.subjectBytes + msg.size + lineSlack : subjectLength + tailLength;
-  const need = 6 + prefix + rest;
+  const rest = isInParts ? msg.subjectBytes + msg.size + lineSlack : subjectLength + tailLength;
+  let need = 6 + prefix + rest;
+  for (const name of queues) need += name.length + 1;
   if (out.limit - out.pos < need) out.makeRoom(need);
   const { buffer, view } = out;
   let pos = out.pos;
@@ -69,8 +71,8 @@ export function appendForwarded(
   view.setInt32(pos, msgWord);
   pos += 4;
   if (prefix > 0) pos = appendName(out, pos, account.wireName);
-  if (isStored) {
-    finish(out, appendStored(out, pos, msg));
+  if (isInParts) {
+    finish(out, appendParts(out, pos, msg, queues));
     return;
   }
   if (msg.tailStart === msg.subjectEnd + 1) {
@@ -84,15 +86,35 @@ export function appendForwarded(
   finish(out, pos + subjectLength + tailLength);
 }
 
-/** `inbox reply@subject sizes`, and the message. Returns the position behind it. */
-function appendStored(out: Outbound, start: number, msg: InboundMsg): number {
+/** The line of `forwardedLine` from its subject on, and the message. Returns the position behind it. */
+function appendParts(
+  out: Outbound,
+  start: number,
+  msg: InboundMsg,
+  queues: readonly string[],
+): number {
   const { buffer, view } = out;
-  let pos = copyPart(out, start, msg, msg.toStart, msg.toEnd);
+  const isStored = msg.toEnd > msg.toStart;
+  let pos = isStored
+    ? copyPart(out, start, msg, msg.toStart, msg.toEnd)
+    : copyPart(out, start, msg, msg.subjectStart, msg.subjectEnd);
   buffer[pos++] = space;
-  pos = copyPart(out, pos, msg, msg.replyStart, msg.replyEnd);
-  buffer[pos++] = atSign;
-  pos = copyPart(out, pos, msg, msg.subjectStart, msg.subjectEnd);
-  buffer[pos++] = space;
+  if (queues.length > 0) {
+    buffer[pos++] = msg.hasReply ? plusSign : bar;
+    buffer[pos++] = space;
+  }
+  if (msg.hasReply) {
+    pos = copyPart(out, pos, msg, msg.replyStart, msg.replyEnd);
+    if (isStored) {
+      buffer[pos++] = atSign;
+      pos = copyPart(out, pos, msg, msg.subjectStart, msg.subjectEnd);
+    }
+    buffer[pos++] = space;
+  }
+  for (const name of queues) {
+    for (let i = 0; i < name.length; i++) buffer[pos++] = name.charCodeAt(i);
+    buffer[pos++] = space;
+  }
   if (msg.headerSize > 0) {
     pos = writeDecimal(buffer, pos, msg.headerSize);
     buffer[pos++] = space;

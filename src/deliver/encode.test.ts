@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
+import type { Account } from '../account/account.ts';
+import { connectionKinds } from '../connection/connection.ts';
 import { FlushQueue } from '../connection/flush-queue.ts';
 import { Outbound } from '../connection/outbound.ts';
 import { Members } from '../subject/match-result.ts';
@@ -10,6 +12,7 @@ import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { buildMsg } from './build-msg.ts';
 import { copyShort, shortCopyMax } from './copy.ts';
 import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
+import { appendForwarded, forwardedLine } from './encode-forwarded.ts';
 
 /*
  * The canonical fast path, the general encoder and the obvious string must be the same bytes. The
@@ -140,6 +143,40 @@ test('the fast paths and the general encoder give the bytes of the obvious one',
         });
       });
     }),
+    { numRuns: 300 },
+  );
+});
+
+test('a message for another server has the line that its trace shows', () => {
+  const kind = fc.constantFrom(connectionKinds.route, connectionKinds.leaf);
+  const queues = fc.array(token, { maxLength: 200, size: 'max' });
+  const some = fc.oneof(fc.constant([]), fc.tuple(token), queues);
+  fc.assert(
+    fc.property(
+      published,
+      kind,
+      some,
+      token,
+      fc.nat(4090),
+      (drawn, kind, queues, inbox, before) => {
+        const message = { ...drawn, zeros: '' };
+        const { subject, reply, header, payload } = message;
+        const owner = { kind, headers: true, link: { accountName: '' } };
+        const sub = new Subscription(owner, subject, '', '1');
+        const line = { account: { wireName: 'A' } as Account, queues, origin: '' };
+        const check = (msg: InboundMsg): void => {
+          const { out, bytes } = outbound(before);
+          appendForwarded(out, sub, msg, line);
+          assert.equal(
+            bytes(),
+            `${forwardedLine(sub, msg, line)}\r\n${header ?? ''}${payload}\r\n`,
+          );
+        };
+        withMessage(message, check);
+        const block = header === undefined ? undefined : Buffer.from(header);
+        check(buildMsg(subject, reply, Buffer.from(payload, 'latin1'), block, inbox));
+      },
+    ),
     { numRuns: 300 },
   );
 });

@@ -146,8 +146,9 @@ export class Forwarder {
   forward(passage: Passage, chosen: readonly Subscription[]): number {
     const fanOut = ++this.fanOut;
     const { courier } = this;
-    const picks =
-      chosen.length === 0 ? chosen : chosen.filter((sub) => !isDenied(sub, passage.msg));
+    const picks = chosen.some(hasFilter)
+      ? chosen.filter((sub) => !isDenied(sub, passage.msg))
+      : chosen;
     let count = 0;
     for (const sub of passage.matched.remotes) {
       const link = (sub.owner as Connection).link!;
@@ -178,6 +179,8 @@ export class Forwarder {
 
 const noQueues: readonly string[] = [];
 
+const hasFilter = ({ filter }: Subscription): boolean => filter !== null;
+
 const isNearFirst = ({ scope }: Subscription): boolean => scope === scopes.nearFirst;
 
 /** Leaf nodes tell so where other clusters are beyond them. */
@@ -187,6 +190,7 @@ function leadsBeyond({ owner, subject }: Subscription): boolean {
 
 function queuesOver(to: object, picks: readonly Subscription[]): readonly string[] {
   if (picks.length === 0) return noQueues;
+  if (picks.length === 1) return picks[0]!.owner === to ? [picks[0]!.queue] : noQueues;
   return picks.filter((sub) => sub.owner === to).map((sub) => sub.queue);
 }
 

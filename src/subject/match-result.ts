@@ -3,7 +3,7 @@
  * per lookup. Guarded by the bench rows 1:1, 1:4, queue group and 1,000 subjects.
  *
  * A result holds the subject's bytes, the matching plain subscriptions and queue groups, and for
- * each list the encoded `subject sid ` runs in one buffer, so that a delivery copies one short run
+ * the plain ones the encoded `subject sid ` runs in one buffer, so that a delivery copies one short run
  * and the tail of the inbound message. Interest changes patch the lists and mark their runs stale;
  * runs are rebuilt on the next publish.
  */
@@ -181,8 +181,10 @@ export class MatchResult {
 
   /** The group of that name, made when it is missing. */
   group(name: string): QueueMatch {
-    const known = this.groups.find((g) => g.name === name);
-    if (known) return known;
+    return this.groups.findLast((g) => g.name === name) ?? this.newGroup(name);
+  }
+
+  newGroup(name: string): QueueMatch {
     const group = new QueueMatch(name);
     this.groups.push(group);
     return group;

@@ -524,9 +524,11 @@ function collect(node: TrieNode, result: MatchResult): void {
     else plain.push(sub);
   }
   if (node.groups === null) return;
-  for (const group of node.groups) {
-    const { members } = result.group(group.name);
-    for (const sub of group.subs) {
+  // The names of one node differ, so only the groups of other nodes need a search.
+  const isFirst = result.groups.length === 0;
+  for (const { name, subs } of node.groups) {
+    const { members } = isFirst ? result.newGroup(name) : result.group(name);
+    for (const sub of subs) {
       if (sub.role === roles.remote) result.add(sub);
       else members.add(sub);
     }

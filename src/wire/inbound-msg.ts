@@ -9,6 +9,9 @@ import { copyToMemory } from '../base/reused-memory.ts';
 const noBytes = Buffer.alloc(0);
 const noView = new DataView(new ArrayBuffer(0));
 
+/** Messages in a row are mostly for the same groups, so the last ones are not parsed again. */
+let lastChosen = { text: '', names: new Set<string>() };
+
 export class InboundMsg {
   buffer: Buffer = noBytes;
   view: DataView = noView;
@@ -109,11 +112,13 @@ export class InboundMsg {
     return this.buffer.latin1Slice(this.toStart, this.toEnd);
   }
 
-  /** Another server chose this queue group for it. */
-  isForQueue(name: string): boolean {
+  /** The queue groups that another server chose for it. Undefined: it is for every group that wants it. */
+  chosenQueues(): ReadonlySet<string> | undefined {
     const { queueNames } = this;
-    if (queueNames !== null) return queueNames.length === 0 || queueNames.includes(name);
-    return this.queuesEnd > this.queuesStart && this.queues().includes(name);
+    if (queueNames !== null) return queueNames.length === 0 ? undefined : new Set(queueNames);
+    const text = this.buffer.latin1Slice(this.queuesStart, this.queuesEnd);
+    if (text !== lastChosen.text) lastChosen = { text, names: new Set(this.queues()) };
+    return lastChosen.names;
   }
 
   /** The groups that another server chose. */

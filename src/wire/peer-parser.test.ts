@@ -34,7 +34,7 @@ class Listener implements PeerOperations {
   onMessage(msg: InboundMsg, args: PeerArguments): void {
     const account = msg.buffer.latin1Slice(args.accountStart, args.accountEnd);
     const origin = msg.buffer.latin1Slice(args.originStart, args.originEnd);
-    const queues = ['q', 'other'].filter((name) => msg.isForQueue(name)).join();
+    const queues = ['q', 'other'].filter((name) => msg.chosenQueues()?.has(name)).join();
     const header = msg.header()?.toString('latin1') ?? '-';
     const parts = [origin, account, msg.subject(), msg.reply(), queues, header];
     this.said.push(`${parts.join('|')}|${msg.payload().toString('latin1')}`);

@@ -100,11 +100,13 @@ export class GatewaySender implements Beyond {
   ): readonly string[] {
     if (matched === undefined || matched.groups.length === 0) return noQueues;
     // A leaf node has chosen the groups; another one may have served the rest.
-    const chosen = from?.kind === leafKind && !this.parts.deliverer.throughService;
+    const isChosen = from?.kind === leafKind && !this.parts.deliverer.throughService;
+    const chosen = isChosen ? msg.chosenQueues() : undefined;
+    const done = new Set(served);
     return matched.groups
       .filter(({ remotes }) => remotes.some(({ owner }) => owner === to))
       .map(({ name }) => name)
-      .filter((name) => !served.includes(name) && (!chosen || msg.isForQueue(name)));
+      .filter((name) => !done.has(name) && chosen?.has(name) !== false);
   }
 
   private wayFor(account: Account, msg: InboundMsg): string {

@@ -244,11 +244,12 @@ function marksOf({ from, msg }: Passage): readonly string[] {
 function holdsOf({ from, matched, msg, imported }: Passage): { hold: Hold; kind: HeldKind }[] {
   const via = from?.link?.messageReturns === false ? from.kind : undefined;
   if (via === route || from?.link?.spoke === true) return [];
-  const isChosen = (queue: string): boolean =>
-    via === undefined || imported || msg.isForQueue(queue);
+  const chosen = via === undefined || imported ? undefined : msg.chosenQueues();
   const lists = [
     matched.plain,
-    ...matched.groups.flatMap(({ name, members }) => (isChosen(name) ? [members] : [])),
+    ...matched.groups.flatMap(({ name, members }) =>
+      chosen?.has(name) === false ? [] : [members],
+    ),
   ];
   return lists
     .flatMap(({ subs }) => subs.filter(({ scope }) => scope === scopes.entrance))

@@ -31,12 +31,13 @@ export function toLeafCluster(
 ): boolean {
   const { from, matched, msg, imported, marks = [] } = passage;
   const isRouted = from?.kind === connectionKinds.route && from.link?.messageReturns === false;
-  const isChosen = (name: string): boolean =>
-    !from?.link || imported || from.link.messageReturns || msg.isForQueue(name);
+  const chosen =
+    !from?.link || imported || from.link.messageReturns ? undefined : msg.chosenQueues();
+  const served = new Set(servedGroups);
   const isHere = ({ owner }: Subscription): boolean =>
     (owner as Connection).kind === connectionKinds.leaf && !(owner as Connection).link!.spoke;
   const picks = matched.groups.flatMap(({ name, remotes }) => {
-    if (servedGroups.includes(name) || !isChosen(name)) return [];
+    if (served.has(name) || chosen?.has(name) === false) return [];
     const members = isRouted ? remotes.filter(isHere) : remotes;
     // The server that has chosen this one may not have known the cluster of the member.
     const other = isRouted ? members[0] : undefined;

@@ -8,6 +8,16 @@ function everyDraw() {
   return { below: (n: number) => next++ % n, bytes: (n: number) => Buffer.alloc(n) };
 }
 
+test('the first bytes follow the mappings that are added, replaced and removed', () => {
+  const mappings = new SubjectMappings(everyDraw());
+  const begins = () =>
+    [...'abc'].filter((one) => mappings.mayBeginWith(one.charCodeAt(0))).join('');
+  for (const source of ['a.1', 'a.2', 'b', 'b', '*.x']) mappings.add(source, [to('z')]);
+  assert.equal(begins(), 'abc');
+  const after = ['a.1', '*.x', 'b', 'a.2'].map((source) => mappings.remove(source) && begins());
+  assert.deepEqual(after, ['abc', 'ab', 'a', '']);
+});
+
 function to(subject: string, weight = 100, cluster = '') {
   return { subject, weight, cluster };
 }

@@ -106,8 +106,11 @@ const noTokens: readonly string[] = [];
 export class SubjectMappings {
   private readonly mappings: Mapping[] = [];
   private readonly random: Random;
-  /** 1 for each byte that a mapped subject may begin with. */
-  private firstBytes = new Uint8Array(256);
+  /** The position of each source in `mappings`. */
+  private readonly positions = new Map<string, number>();
+  /** How many sources begin with each byte, and how many with a wildcard. */
+  private readonly firstBytes = new Uint32Array(256);
+  private wildFirst = 0;
 
   constructor(random: Random) {
     this.random = random;
@@ -115,15 +118,12 @@ export class SubjectMappings {
 
   /** Hot. False: no subject that begins with this byte is mapped. */
   mayBeginWith(byte: number): boolean {
-    return this.firstBytes[byte] === 1;
+    return this.wildFirst > 0 || this.firstBytes[byte]! > 0;
   }
 
-  private noteFirstBytes(): void {
-    this.firstBytes = new Uint8Array(256);
-    for (const { source } of this.mappings) {
-      if (/^[*>]/.test(source)) this.firstBytes.fill(1);
-      else this.firstBytes[(Buffer.from(source, 'utf8')[0] ?? 0) & 0xff] = 1;
-    }
+  private countFirstByte(source: string, change: 1 | -1): void {
+    if (/^[*>]/.test(source)) this.wildFirst += change;
+    else this.firstBytes[Buffer.from(source, 'utf8')[0] ?? 0]! += change;
   }
 
   /** Publishing consults `match` only while there is something in here. */
@@ -139,19 +139,23 @@ export class SubjectMappings {
   /** Adds or replaces the mapping of a source; throws an error with nats-server's text. */
   add(source: string, destinations: readonly MappingDestination[]): void {
     const mapping = buildMapping(source, destinations, this.random);
-    const at = this.mappings.findIndex((other) => other.source === source);
-    if (at >= 0) this.mappings[at] = mapping;
-    else this.mappings.push(mapping);
-    this.noteFirstBytes();
+    if (!this.positions.has(source)) this.countFirstByte(source, 1);
+    this.place(mapping, this.positions.get(source) ?? this.mappings.length);
+  }
+
+  private place(mapping: Mapping, at: number): void {
+    this.mappings[at] = mapping;
+    this.positions.set(mapping.source, at);
   }
 
   /** The last mapping takes the place of the removed one. */
   remove(source: string): boolean {
-    const at = this.mappings.findIndex((mapping) => mapping.source === source);
-    if (at < 0) return false;
+    const at = this.positions.get(source);
+    if (at === undefined) return false;
     const last = this.mappings.pop() as Mapping;
-    if (at < this.mappings.length) this.mappings[at] = last;
-    this.noteFirstBytes();
+    if (at < this.mappings.length) this.place(last, at);
+    this.positions.delete(source);
+    this.countFirstByte(source, -1);
     return true;
   }
 

@@ -40,6 +40,9 @@ export interface ClientContext {
   readonly readArea: ReadBuffer;
 }
 
+/** The lines take about 10 ms. With fewer watchers, no single read takes long. */
+const interestPace = { watchersMin: 8, linesMax: 4000 } as const;
+
 export class Client implements AnyClient, ClientOperations, StreamHandler {
   readonly connection: Connection;
   protected readonly context: ClientContext;
@@ -48,7 +51,9 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   readonly subscriptions: ClientSubscriptions;
   awaitingAuth = false;
   suspended = false;
-  /** It is suspended for a stream that cannot keep up, which ends when the client leaves. */
+  /** Lines for other servers that its subscriptions have caused since the last pause. */
+  private interestLines = 0;
+  /** It is suspended for a stream that cannot keep up, or by `paceInterest`. That ends when the client leaves. */
   private isPaused = false;
   traceIn = false;
   private readonly input: InputCount;
@@ -114,6 +119,8 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   }
 
   onClose(error: Error | undefined): void {
+    // What has arrived is processed without another pause, or a reset would discard it.
+    this.interestLines = Number.NEGATIVE_INFINITY;
     this.endPause();
     if (error === undefined && this.login.leavesLater()) return;
     this.connection.onStreamClosed(error);
@@ -205,13 +212,23 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   // ---- SUB, UNSUB ----
 
   onSub(buffer: Buffer, start: number, end: number): void {
-    if (this.subscriptions.processSub(buffer.latin1Slice(start, end))) return;
-    this.onMalformed('processSub', 'Parse Error', buffer, start, end);
+    if (this.subscriptions.processSub(buffer.latin1Slice(start, end))) this.paceInterest();
+    else this.onMalformed('processSub', 'Parse Error', buffer, start, end);
   }
 
   onUnsub(buffer: Buffer, start: number, end: number): void {
-    if (this.subscriptions.processUnsub(buffer.latin1Slice(start, end))) return;
-    this.onMalformed('processUnsub', 'Parse Error', buffer, start, end);
+    if (this.subscriptions.processUnsub(buffer.latin1Slice(start, end))) this.paceInterest();
+    else this.onMalformed('processUnsub', 'Parse Error', buffer, start, end);
+  }
+
+  /** Every leaf node hears of each change, so beside hundreds of them one read can be seconds of work. */
+  private paceInterest(): void {
+    const { watcherCount } = this.connection.account.sublist;
+    if (watcherCount < interestPace.watchersMin || this.closed) return;
+    this.interestLines += watcherCount;
+    if (this.interestLines < interestPace.linesMax) return;
+    this.interestLines = 0;
+    this.suspend()?.();
   }
 
   /** Removes all subscriptions, on a close or a second CONNECT. */

@@ -148,6 +148,10 @@ export class Sublist {
     this.watchers = rest.length === 0 ? null : rest;
   }
 
+  get watcherCount(): number {
+    return this.watchers?.length ?? 0;
+  }
+
   private tell(sub: Subscription, change: number): void {
     for (const watcher of this.watchers!) watcher(sub, change);
   }

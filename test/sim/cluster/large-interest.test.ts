@@ -184,3 +184,25 @@ for (const side of ['import', 'export'] as const) {
     if (side === 'export') assert.ok(removed.most < 2200, JSON.stringify(removed));
   });
 }
+
+for (const leaves of [false, true]) {
+  const outcome = leaves ? 'is processed whole if its client leaves' : 'takes several turns';
+  test(`a burst of subscriptions that many leaf nodes hear of ${outcome}`, async (t) => {
+    const cluster = new SimCluster(1);
+    const node = cluster.add('a', '');
+    await cluster.start(node);
+    const { time, network } = cluster.platform;
+    network.link.chunked = false;
+    const { sublist, traffic } = node.program!.server.globalAccount;
+    for (let leaf = 0; leaf < 100; leaf++) sublist.watch(() => {});
+    const inserted = countCalls(t, time, Sublist, 'insert');
+    const to = { address: node.address, port: 4222 };
+    const wire = simWire(network, '10.0.1.1', to, { onBytes() {}, onClose() {} });
+    const lines = Array.from({ length: 400 }, (_, n) => `SUB s.${n} ${n}\r\n`);
+    wire.write(Buffer.from(`CONNECT {"verbose":false}\r\n${lines.join('')}PUB s.1 0\r\n\r\n`));
+    if (leaves) wire.close();
+    await time.run(1000);
+    assert.deepEqual([inserted.all, traffic.inMsgs], [400, 1]);
+    if (!leaves) assert.ok(inserted.most <= 80, `${inserted.most} in one turn`);
+  });
+}

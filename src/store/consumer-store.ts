@@ -10,10 +10,10 @@ import type { ConsumerState, ConsumerStateView } from './format/consumer-state.t
 
 /** A change of a consumer's state, to be applied by `applyConsumerDelta` after a crash; idempotent. */
 export interface ConsumerDelta {
-  readonly kind: 'delivered' | 'ack' | 'ackAll' | 'term' | 'reset';
+  readonly kind: 'delivered' | 'ack' | 'ackAll' | 'term' | 'reset' | 'progress' | 'givenUp';
   readonly streamSequence: number;
   readonly consumerSequence: number;
-  /** Of 'delivered': how often. */
+  /** Of 'delivered': how often. Of 'givenUp': the count of its redeliveries. */
   readonly deliveries: number;
   readonly timeHi: number;
   readonly timeLo: number;

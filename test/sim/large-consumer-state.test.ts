@@ -53,6 +53,51 @@ for (const retention of retentions) {
   }
 }
 
+test('a confirmed +WPI writes no state either, and its delivery survives a power failure', (t) =>
+  new ApiWorld().run(async (world) => {
+    await fill(world, 'limits', {});
+    await world.sleep(1000);
+    const states = countCalls(t, world.platform.time, Consumer, 'viewState');
+    for (let job = 0; job < 10; job++)
+      await world.request((await fetch(world, 1))[0]!, Buffer.from('+WPI'));
+    assert.equal(states.all, 1);
+    await world.crash();
+    assert.equal((await world.ask('CONSUMER.INFO.S.c')).num_ack_pending, backlog + 10);
+  }));
+
+test('the time of a confirmed +WPI survives a power failure', () =>
+  new ApiWorld().run(async (world) => {
+    const [first] = await fill(world, 'limits', {});
+    await world.sleep(ackWaitMs / 2);
+    await world.request(first!, Buffer.from('+WPI'));
+    await world.crash();
+    await world.sleep(ackWaitMs / 2 + 2000);
+    assert.deepEqual((await fetch(world, 2)).map(sequenceOf), [2, 3]);
+  }));
+
+test('with order per key, giving a message up writes no state, and it stays given up in a power failure', (t) =>
+  new ApiWorld().run(async (world) => {
+    await world.ask('STREAM.CREATE.S', { name: 'S', subjects: ['s'], retention: 'workqueue' });
+    const metadata = { 'tnatsd.order': 'subject' };
+    const config = { durable_name: 'c', ack_policy: 'explicit', max_deliver: 1, metadata };
+    await world.ask('CONSUMER.CREATE.S.c', { stream_name: 'S', config });
+    await Promise.all(Array.from({ length: backlog }, () => world.publish('s')));
+    let reply = (await fetch(world, 1))[0]!;
+    await world.sleep(1000);
+    const states = countCalls(t, world.platform.time, Consumer, 'viewState');
+    const beginMs = world.platform.clock.nowMs();
+    for (let job = 0; job < 10; job++) {
+      world.client.publish(reply, Buffer.from('-NAK'));
+      reply = (await fetch(world, 1))[0]!;
+    }
+    const timed = Math.ceil((world.platform.clock.nowMs() - beginMs) / 100);
+    assert.equal(sequenceOf(reply), 11);
+    assert.ok(timed < 5 && states.all <= timed, `${states.all} states, ${timed} by time`);
+    await world.crash();
+    assert.deepEqual((await fetch(world, 1)).map(sequenceOf), [11]);
+    assert.equal((await world.ask('STREAM.INFO.S')).state?.messages, backlog);
+  }));
+
 async function playAndCrash(world: ApiWorld, seed: number): Promise<void> {
   const random = new SimRandom(seed);
   const retention = retentions[seed % retentions.length]!;

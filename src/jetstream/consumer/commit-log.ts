@@ -31,6 +31,8 @@ export interface CommitLog {
   commitFinished(sequences: readonly number[], done: (error?: Error) => void): void;
   /** Resolves when all changes so far are committed. */
   settled(): Promise<void>;
+  /** Resolves when the delivery of this message and its new time are committed. */
+  commitProgress(sequence: number): Promise<void>;
   /** Sends a status, behind the messages that wait to be committed. */
   sendStatus(to: string, header: Buffer): void;
   /** A pull request begins or ends to wait. */

@@ -18,7 +18,6 @@ type ConsumerView = Pick<
 > & { readonly ordered: { onRequest(request: WaitingRequest): void } | undefined };
 
 const noPayload = Buffer.alloc(0);
-const noTime: Nanos = { hi: 0, lo: 0 };
 const stamp: Nanos = { hi: 0, lo: 0 };
 /** The note of a delivery costs about as much as writing this many entries of the state. */
 const entriesPerNote = 16;
@@ -90,16 +89,19 @@ export class LocalCommitLog implements CommitLog {
     kind: ConsumerDelta['kind'],
     sequence: number,
     deliveries = 1,
-    time = noTime,
+    timeMs = 0,
   ): ConsumerDelta {
     const { state } = this;
+    const isOfDelivery = kind === 'delivered' || kind === 'progress';
+    // Whole seconds, as in o.dat.
+    setNanos(stamp, Math.floor(timeMs / 1000), 0);
     return {
       kind,
       streamSequence: sequence,
-      consumerSequence: kind === 'delivered' ? state.deliveredConsumer : state.floorConsumer,
+      consumerSequence: isOfDelivery ? state.deliveredConsumer : state.floorConsumer,
       deliveries,
-      timeHi: time.hi,
-      timeLo: time.lo,
+      timeHi: stamp.hi,
+      timeLo: stamp.lo,
     };
   }
 
@@ -112,24 +114,35 @@ export class LocalCommitLog implements CommitLog {
   onNumbered(sequence: number, deliveries: number, timeMs: number): void {
     if (this.notesLeft === 0) return;
     this.notesLeft--;
-    // Whole seconds, as in o.dat.
-    setNanos(stamp, Math.floor(timeMs / 1000), 0);
-    this.consumer.store?.note(this.deltaOf('delivered', sequence, deliveries, stamp));
+    this.consumer.store?.note(this.deltaOf('delivered', sequence, deliveries, timeMs));
   }
 
   commitFinished(sequences: readonly number[], done: (error?: Error) => void): void {
     const { store } = this.consumer;
-    const { redeliveries } = this.state;
-    this.allowNotes();
-    if (store === undefined) done();
-    // Only the whole state can say that a message was given up.
-    else if (redeliveries.size > 0 && sequences.some((one) => redeliveries.has(one)))
-      store.flush(done).catch(() => {});
-    else {
-      const last = sequences.length - 1;
-      for (let at = 0; at < last; at++) store.note(this.deltaOf('ack', sequences[at]!));
-      store.commit(this.deltaOf('ack', sequences[last]!), done);
+    if (store === undefined) {
+      done();
+      return;
     }
+    const deltas = sequences.map((sequence) => {
+      const count = this.state.redeliveries.get(sequence);
+      return this.deltaOf(count === undefined ? 'ack' : 'givenUp', sequence, count);
+    });
+    for (const delta of deltas.slice(0, -1)) store.note(delta);
+    store.commit(deltas.at(-1)!, done);
+    this.allowNotes();
+  }
+
+  commitProgress(sequence: number): Promise<void> {
+    const { store } = this.consumer;
+    const { pending } = this.state;
+    const slot = pending.find(sequence);
+    // The response must not outlive what has finished the message, or made it wait for its dead letter.
+    if (store === undefined || slot < 0 || this.state.isTerminated(sequence)) return this.settled();
+    const delta = this.deltaOf('progress', sequence, 1, pending.stamp(slot));
+    this.allowNotes();
+    return new Promise((resolve, reject) => {
+      store.commit(delta, (error) => (error === undefined ? resolve() : reject(error)));
+    });
   }
 
   async settled(): Promise<void> {

@@ -10,7 +10,15 @@ import { ByteWriter } from '../format/byte-writer.ts';
 import { type ConsumerState, untouchedConsumer } from '../format/consumer-state.ts';
 import { StoreFormatError } from '../format/format-error.ts';
 
-const kinds: readonly ConsumerDelta['kind'][] = ['delivered', 'ack', 'ackAll', 'term', 'reset'];
+const kinds: readonly ConsumerDelta['kind'][] = [
+  'delivered',
+  'ack',
+  'ackAll',
+  'term',
+  'reset',
+  'progress',
+  'givenUp',
+];
 
 /**
  * Changes `state`, whose pending messages are in order of their sequences (`sortPending`). An acknowledgement of what
@@ -27,6 +35,16 @@ export function applyConsumerDelta(state: ConsumerState, delta: ConsumerDelta): 
       break;
     case 'ackAll':
       applyAckAll(state, delta);
+      break;
+    case 'progress': {
+      const pending = state.pending.get(delta.streamSequence);
+      if (pending !== undefined) pending.timeMs = millisOf(delta.timeHi, delta.timeLo);
+      break;
+    }
+    case 'givenUp':
+      // The floor stays, as in `DeliveryState`.
+      if (state.pending.delete(delta.streamSequence))
+        state.redelivered.set(delta.streamSequence, delta.deliveries);
       break;
     case 'reset':
       Object.assign(state, untouchedConsumer(delta.streamSequence));

@@ -341,6 +341,8 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
       this.knownStream = Math.max(this.knownStream, delta.streamSequence);
       return true;
     }
+    // It also confirms the last delivery of its message, which may be any of them.
+    if (delta.kind === 'progress') return delta.consumerSequence === this.knownConsumer;
     // All up to there is done with: which messages were delivered does not matter.
     return delta.kind === 'ackAll' || delta.streamSequence <= this.knownStream;
   }

@@ -92,7 +92,7 @@ export class AckInbox {
         break;
       case ackVerbs.progress:
         this.progress();
-        if (known && msg.hasReply) this.respondWhenSettled(msg.reply());
+        if (known && msg.hasReply) this.respondWhenCommitted(msg.reply());
         break;
       case ackVerbs.term:
         this.terminate(msg, msg.payload().utf8Slice(5).trim());
@@ -115,10 +115,11 @@ export class AckInbox {
   }
 
   /** The response promises that the delivery survives a crash. A client that gets none asks again. */
-  private respondWhenSettled(reply: string): void {
+  private respondWhenCommitted(reply: string): void {
     const { account } = this.consumer;
+    const { sequence } = this.subject;
     this.afterwards(() => {
-      this.leader.log.settled().then(
+      this.leader.log.commitProgress(sequence).then(
         () => account.publish(reply, noPayload),
         () => {},
       );

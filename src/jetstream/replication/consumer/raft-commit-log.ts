@@ -213,6 +213,10 @@ export class RaftCommitLog implements CommitLog, Proposer {
     );
   }
 
+  commitProgress(): Promise<void> {
+    return this.settled();
+  }
+
   onNumbered(): void {}
 
   /** A delivery that is deferred leaves behind all ops before its own. */

@@ -98,6 +98,19 @@ test('with order per key, giving a message up writes no state, and it stays give
     assert.equal((await world.ask('STREAM.INFO.S')).state?.messages, backlog);
   }));
 
+test('the confirmed acknowledgement of a message that was given up survives a power failure', () =>
+  new ApiWorld().run(async (world) => {
+    const [first] = await fill(world, 'interest', { max_deliver: 1 });
+    const config = { durable_name: 'other', ack_policy: 'explicit' };
+    await world.ask('CONSUMER.CREATE.S.other', { stream_name: 'S', config });
+    await world.sleep(ackWaitMs + 2000);
+    await world.request(first!, Buffer.from('+ACK'));
+    await world.crash();
+    await world.ask('CONSUMER.DELETE.S.other');
+    await world.sleep(1000);
+    assert.equal((await world.ask('STREAM.INFO.S')).state?.first_seq, 2);
+  }));
+
 async function playAndCrash(world: ApiWorld, seed: number): Promise<void> {
   const random = new SimRandom(seed);
   const retention = retentions[seed % retentions.length]!;

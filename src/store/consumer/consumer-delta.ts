@@ -69,8 +69,9 @@ function applyDelivered(state: ConsumerState, delta: ConsumerDelta): void {
 }
 
 function applyAck(state: ConsumerState, sequence: number): void {
-  if (!state.pending.delete(sequence)) return;
+  // A message that was given up is not pending, and its entry would keep it in the stream.
   state.redelivered.delete(sequence);
+  if (!state.pending.delete(sequence)) return;
   const oldest = state.pending.entries().next();
   if (oldest.done === true) {
     state.ackFloorConsumer = state.deliveredConsumer;

@@ -7,7 +7,7 @@
  * that cluster has not seen the exporter's messages. JetStream uses shadows, too: streams store what is imported, and
  * mirrors and sources may get their messages that way.
  */
-import { isSubsetMatch, isSubsetMatchTokens } from '../subject/match.ts';
+import { differBeforeWildcards, isSubsetMatch, isSubsetMatchTokens } from '../subject/match.ts';
 import { roles, Subscription } from '../subject/subscription.ts';
 import { hasWildcard, splitTokens } from '../subject/tokens.ts';
 import type { Account } from './account.ts';
@@ -71,6 +71,7 @@ export function renewShadows(account: Account): void {
 /** The exporter's subject that a local subscription is interested in; undefined: none. */
 function interestIn(imported: StreamImport, subject: string): string | undefined {
   const { to } = imported;
+  if (differBeforeWildcards(subject, to)) return undefined;
   if (subject === to) return imported.interest(undefined);
   if (isSubsetMatch(subject, to)) return imported.interest(subject);
   if (!hasWildcard(subject)) return undefined;

@@ -58,7 +58,7 @@ export function subjectsCollide(a: string, b: string): boolean {
 }
 
 /** Decides most pairs without splitting them: a new stream is compared with every other one. */
-function differBeforeWildcards(a: string, b: string): boolean {
+export function differBeforeWildcards(a: string, b: string): boolean {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {
     const left = a[i];

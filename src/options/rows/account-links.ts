@@ -265,6 +265,7 @@ function transformProblem(source: string, dest: string): string | undefined {
 
 function streamCycle(account: Links, to: string, visited: Set<string>): string | undefined {
   if (visited.size >= maxCycleDepth) return 'search cycle depth exhausted';
+  if (account.streamImports.length === 0) return undefined;
   const exported = [...account.streams.keys()].some((subject) => isSubsetMatch(to, subject));
   if (!exported) return undefined;
   for (const one of account.streamImports) {

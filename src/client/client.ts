@@ -17,6 +17,7 @@ import { halfOf } from '../deliver/remote-latency.ts';
 import { tracePayload } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace, traceRefused } from '../deliver/trace-request.ts';
 import type { StreamHandler } from '../platform/network.ts';
+import { InterestPace } from '../subject/interest-pace.ts';
 import type { MatchResult } from '../subject/match-result.ts';
 import { isValidLiteralSubjectBytes } from '../subject/validate.ts';
 import { type ClientOperations, ClientParser, type ReadBuffer } from '../wire/client-parser.ts';
@@ -40,9 +41,6 @@ export interface ClientContext {
   readonly readArea: ReadBuffer;
 }
 
-/** The lines take about 10 ms. With fewer watchers, no single read takes long. */
-const interestPace = { watchersMin: 8, linesMax: 4000 } as const;
-
 export class Client implements AnyClient, ClientOperations, StreamHandler {
   readonly connection: Connection;
   protected readonly context: ClientContext;
@@ -51,8 +49,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   readonly subscriptions: ClientSubscriptions;
   awaitingAuth = false;
   suspended = false;
-  /** Lines for other servers that its subscriptions have caused since the last pause. */
-  private interestLines = 0;
+  private readonly interestPace = new InterestPace();
   /** It is suspended for a stream that cannot keep up, or by `paceInterest`. That ends when the client leaves. */
   private isPaused = false;
   traceIn = false;
@@ -119,8 +116,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
   }
 
   onClose(error: Error | undefined): void {
-    // What has arrived is processed without another pause, or a reset would discard it.
-    this.interestLines = Number.NEGATIVE_INFINITY;
+    this.interestPace.end();
     this.endPause();
     if (error === undefined && this.login.leavesLater()) return;
     this.connection.onStreamClosed(error);
@@ -221,14 +217,9 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     else this.onMalformed('processUnsub', 'Parse Error', buffer, start, end);
   }
 
-  /** Every leaf node hears of each change, so beside hundreds of them one read can be seconds of work. */
   private paceInterest(): void {
-    const { watcherCount } = this.connection.account.sublist;
-    if (watcherCount < interestPace.watchersMin || this.closed) return;
-    this.interestLines += watcherCount;
-    if (this.interestLines < interestPace.linesMax) return;
-    this.interestLines = 0;
-    this.suspend()?.();
+    if (!this.closed && this.interestPace.isDue(this.connection.account.sublist))
+      this.suspend()?.();
   }
 
   /** Removes all subscriptions, on a close or a second CONNECT. */

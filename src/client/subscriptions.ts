@@ -120,7 +120,7 @@ export class ClientSubscriptions {
     if (subs.size === 0) return;
     const all = subs.takeAll();
     const withdraw = (sub: Subscription) => this.withdraw(sub, account);
-    if (closed) void leaveInTurns(host.flushQueue.scheduler, all, withdraw);
+    if (closed) void leaveInTurns(host.flushQueue.scheduler, all, withdraw, () => account.sublist);
     else for (const sub of all) withdraw(sub);
   }
 

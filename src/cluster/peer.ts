@@ -19,6 +19,7 @@ import { traceArrival } from '../deliver/trace.ts';
 import { mayBeTraced, startTrace } from '../deliver/trace-request.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
 import { workTurns } from '../platform/work-turns.ts';
+import { InterestPace } from '../subject/interest-pace.ts';
 import { S2Link } from '../transport/s2-link.ts';
 import { WebSocketStream } from '../transport/websocket/websocket-stream.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
@@ -49,6 +50,9 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   protected awaitsConnect = false;
   /** Reading waits for an answer (`pauseFor`). */
   private paused = false;
+  private readonly interestPace = new InterestPace();
+  /** That pause is only for the sake of other connections. */
+  private isPacing = false;
   /** Set once the connection is compressed. */
   protected compressed: S2Link | null = null;
 
@@ -133,6 +137,11 @@ export abstract class Peer implements StreamHandler, PeerOperations {
   }
 
   onClose(error: Error | undefined): void {
+    this.interestPace.end();
+    if (this.isPacing) {
+      this.switching = false;
+      this.read(-1);
+    }
     this.connection.onStreamClosed(error);
   }
 
@@ -250,11 +259,19 @@ export abstract class Peer implements StreamHandler, PeerOperations {
       this.switching = false;
       this.paused = false;
       then(result);
-      if (!this.closed) this.parser.resume();
-      this.readCompressed();
+      this.read(-1);
       connection.resume();
     });
     void connection.watch(read);
+  }
+
+  /** Call it after a line has changed the interest in this account. */
+  protected paceInterest({ sublist }: Account): void {
+    if (this.closed || !this.interestPace.isDue(sublist)) return;
+    this.isPacing = true;
+    this.pauseFor(workTurns(this.host.flushQueue.scheduler).next(), () => {
+      this.isPacing = false;
+    });
   }
 
   // ---- messages ----

@@ -195,7 +195,9 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
       return true;
     }
     if (operation === 'LS-') this.removeInterest(line);
-    return operation === 'LS-' || (operation === 'LS+' && this.addInterest(line));
+    else if (operation !== 'LS+' || !this.addInterest(line)) return false;
+    this.paceInterest(this.account);
+    return true;
   }
 
   private addInterest(line: string): boolean {
@@ -298,7 +300,12 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
   dropInterest(): void {
     this.interest?.stop();
     const { host, subs } = this.connection;
-    void leaveInTurns(host.flushQueue.scheduler, subs.takeAll(), (sub) => this.withdraw(sub));
+    void leaveInTurns(
+      host.flushQueue.scheduler,
+      subs.takeAll(),
+      (sub) => this.withdraw(sub),
+      () => this.account.sublist,
+    );
   }
 
   // ---- messages ----

@@ -495,7 +495,8 @@ export class Route extends Peer {
     if (this.connection.subs.size > 0)
       this.host.onRouteClosed(this.link.remoteName, () => this.subjectsByAccount());
     const all = this.connection.subs.takeAll();
-    void leaveInTurns(flushQueue.scheduler, all, (sub) => this.drop(sub));
+    const sublistOf = (sub: Subscription) => this.host.accounts.get(accountNameOf(sub))?.sublist;
+    void leaveInTurns(flushQueue.scheduler, all, (sub) => this.drop(sub), sublistOf);
     this.waiting.drop(() => true);
   }
 

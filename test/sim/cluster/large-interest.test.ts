@@ -185,24 +185,49 @@ for (const side of ['import', 'export'] as const) {
   });
 }
 
-for (const leaves of [false, true]) {
-  const outcome = leaves ? 'is processed whole if its client leaves' : 'takes several turns';
-  test(`a burst of subscriptions that many leaf nodes hear of ${outcome}`, async (t) => {
-    const cluster = new SimCluster(1);
-    const node = cluster.add('a', '');
-    await cluster.start(node);
-    const { time, network } = cluster.platform;
-    network.link.chunked = false;
-    const { sublist, traffic } = node.program!.server.globalAccount;
-    for (let leaf = 0; leaf < 100; leaf++) sublist.watch(() => {});
-    const inserted = countCalls(t, time, Sublist, 'insert');
-    const to = { address: node.address, port: 4222 };
-    const wire = simWire(network, '10.0.1.1', to, { onBytes() {}, onClose() {} });
-    const lines = Array.from({ length: 400 }, (_, n) => `SUB s.${n} ${n}\r\n`);
-    wire.write(Buffer.from(`CONNECT {"verbose":false}\r\n${lines.join('')}PUB s.1 0\r\n\r\n`));
-    if (leaves) wire.close();
-    await time.run(1000);
-    assert.deepEqual([inserted.all, traffic.inMsgs], [400, 1]);
-    if (!leaves) assert.ok(inserted.most <= 80, `${inserted.most} in one turn`);
-  });
+const bursts = {
+  client: {
+    port: 4222,
+    connect: '"verbose":false',
+    add: (n: number) => `SUB s.${n} ${n}`,
+    publish: 'PUB',
+  },
+  'leaf node': {
+    port: 7422,
+    connect: '"name":"L"',
+    add: (n: number) => `LS+ s.${n}`,
+    publish: 'LMSG',
+  },
+};
+
+for (const [kind, { port, connect, add, publish }] of Object.entries(bursts)) {
+  for (const leaves of [false, true]) {
+    const outcome = leaves
+      ? 'are all processed if it leaves at once'
+      : 'come and go in several turns';
+    test(`subscriptions of a ${kind} that many leaf nodes hear of ${outcome}`, async (t) => {
+      const cluster = new SimCluster(1);
+      const node = cluster.add('a', 'leafnodes { port: 7422, compression: off }');
+      await cluster.start(node);
+      const { time, network } = cluster.platform;
+      network.link.chunked = false;
+      const { sublist, traffic } = node.program!.server.globalAccount;
+      for (let leaf = 0; leaf < 100; leaf++) sublist.watch(() => {});
+      const to = { address: node.address, port };
+      const wire = simWire(network, '10.0.1.1', to, { onBytes() {}, onClose() {} });
+      wire.write(Buffer.from(`CONNECT {${connect}}\r\n`));
+      await time.run(100);
+      const inserted = countCalls(t, time, Sublist, 'insert');
+      const removed = countCalls(t, time, Sublist, 'remove');
+      const lines = Array.from({ length: 400 }, (_, n) => `${add(n)}\r\n`);
+      wire.write(Buffer.from(`${lines.join('')}${publish} other 0\r\n\r\n`));
+      if (!leaves) await time.run(1000);
+      wire.close();
+      await time.run(1000);
+      assert.deepEqual([inserted.all, traffic.inMsgs], [400, 1]);
+      assert.ok(removed.all >= 400, `${removed.all} removed`);
+      if (!leaves)
+        assert.ok(inserted.most <= 80 && removed.most <= 80, JSON.stringify([inserted, removed]));
+    });
+  }
 }

@@ -335,6 +335,31 @@ for (const what of ['flush', 'close'] as const) {
     }));
 }
 
+test('the note of a delivery is not written behind one that has failed', () =>
+  new ConsumerFilesWorld(7).run(async (world) => {
+    await world.start();
+    const store = await world.open('c', '{}');
+    const owner = new Owner(store);
+    const deliverWithNote = (): void => {
+      owner.deliver(0);
+      const { deliveredStream, deliveredConsumer } = owner.state;
+      store.note({ ...ackOf(deliveredStream, deliveredConsumer), kind: 'delivered' });
+    };
+    owner.deliver(0);
+    await store.flush();
+    deliverWithNote();
+    world.platform.disk.fail('write', 'EIO', { path: '.journal' });
+    const collect = store.collect.bind(store);
+    store.collect = (batch) => {
+      store.collect = collect;
+      collect(batch);
+      deliverWithNote();
+    };
+    await assert.rejects(store.writeMeta(Buffer.from('{}')), { code: 'EIO' });
+    await store.writeMeta(Buffer.from('{}'));
+    assert.equal(await pendingAfterCrash(world), 3);
+  }));
+
 function oldNotes(wait: number): Promise<void> {
   return new ConsumerFilesWorld(7).run(async (world) => {
     await world.start();

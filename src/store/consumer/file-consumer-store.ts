@@ -433,7 +433,8 @@ export class FileConsumerStore implements ConsumerStore, CommitParticipant {
     this.collectedState = false;
     this.knownConsumer = -1;
     this.knownStream = -1;
-    if (this.waiting.length > 0) this.wantsState = true;
+    // A later note of a delivery would pass over the messages whose notes have just failed.
+    if (this.waiting.length + this.deltas.length > 0) this.wantsState = true;
     this.markDirty();
     for (const one of done) one(error);
   }

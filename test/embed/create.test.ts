@@ -149,7 +149,7 @@ test('a port in use of any other listener is a ListenError too, and says where i
     ],
   ];
   for (const [key, config, before] of cases) {
-    await assert.rejects(createServer({ config }), (error) => {
+    await assert.rejects(createServer({ config, host: '127.0.0.1', port: -1 }), (error) => {
       assert.ok(error instanceof ListenError);
       assert.equal(error.code, 'EADDRINUSE');
       assert.equal(error.message, before + reason);

@@ -68,7 +68,7 @@ test('the process ends after the close although replies from other accounts are 
   const ended = await runScript(`
     const config = 'accounts { A { users: [ { user: a, password: p } ], exports: [ { service: s } ] }, ' +
       'B { users: [ { user: b, password: p } ], imports: [ { service { account: A, subject: s } } ] } }';
-    const server = await createServer({ config });
+    const server = await createServer({ config, host: '127.0.0.1', port: -1 });
     const enter = (user, lines) => new Promise((resolve) => {
       const pipe = server.connect();
       pipe.on('data', (chunk) => String(chunk).includes('PONG\\r') && resolve());

@@ -72,11 +72,16 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
     });
 
     test(`keeps its objects for keep_deleted, and for good after an undelete: ${servers}`, async (t) => {
-      const { rig } = await offloaded(t, servers, 'keep_deleted: 12s', '1s');
+      const { rig } = await offloaded(t, servers, 'keep_deleted: 1h', '1s');
       // Each replica first applies its log of 20 MB to the copy that it keeps.
       await rig.client.api('STREAM.DELETE.S', '', { timeoutMs: patienceMs });
       await rig.cluster.sleep(3000);
       await rig.run('restore S', restored);
+      // Only now does the time run out, however long the restore has taken.
+      for (const node of rig.nodes) {
+        node.config = node.config.replace('keep_deleted: 1h', 'keep_deleted: 1s');
+        await node.reload();
+      }
       await rig.cluster.sleep(12_000);
       await rig.assertDelivers(2, count, bytes);
       for (const { log } of rig.nodes) assert.doesNotMatch(log.join('\n'), /new history/);

@@ -486,7 +486,11 @@ export class Route extends Peer {
   private drop(sub: Subscription): void {
     sub.closed = true;
     this.connection.subs.delete(sub.sid);
-    this.host.accounts.get(accountNameOf(sub))?.sublist.remove(sub);
+    this.sublistOf(sub)?.remove(sub);
+  }
+
+  private sublistOf(sub: Subscription): Account['sublist'] | undefined {
+    return this.host.accounts.get(accountNameOf(sub))?.sublist;
   }
 
   /** Drops all interest that came over this connection, which has closed. */
@@ -495,8 +499,12 @@ export class Route extends Peer {
     if (this.connection.subs.size > 0)
       this.host.onRouteClosed(this.link.remoteName, () => this.subjectsByAccount());
     const all = this.connection.subs.takeAll();
-    const sublistOf = (sub: Subscription) => this.host.accounts.get(accountNameOf(sub))?.sublist;
-    void leaveInTurns(flushQueue.scheduler, all, (sub) => this.drop(sub), sublistOf);
+    void leaveInTurns(
+      flushQueue.scheduler,
+      all,
+      (sub) => this.drop(sub),
+      (sub) => this.sublistOf(sub),
+    );
     this.waiting.drop(() => true);
   }
 

@@ -38,7 +38,7 @@ async function offloaded(t: TestContext, servers: number, more = '', deleteAfter
   }
   writeFileSync(`${rig.folder}/server.conf`, `server_name: n1\n${rig.nodes[0]!.config}`);
   const id: string = (await rig.info()).config.metadata['_nats.tnatsd.offload_id'];
-  return { rig, id };
+  return { rig, id, mock };
 }
 
 describe('an offloaded stream', { concurrency: 2 }, () => {
@@ -87,6 +87,25 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
       for (const { log } of rig.nodes) assert.doesNotMatch(log.join('\n'), /new history/);
     });
   }
+
+  test('is not reported as restored while the bucket lacks its objects, or cannot be asked', async (t) => {
+    const { rig, mock } = await offloaded(t, 3, 'keep_deleted: 1h');
+    await rig.client.api('STREAM.DELETE.S', '', { timeoutMs: patienceMs });
+    await rig.cluster.until('three copies', () =>
+      rig.nodes.every(({ log }) => log.some((line) => line.includes('its files are kept in'))),
+    );
+    const objects = new Map(mock.objects);
+    mock.objects.clear();
+    const lacks = /^(?!.*Restored A).*is back, but not all .* message \d+ cannot be read.*exit 1$/s;
+    await rig.run('restore S', lacks);
+    await rig.run('restore S', lacks);
+    for (const [key, bytes] of objects) mock.objects.set(key, bytes);
+    mock.denied.add('ListBucket');
+    await rig.run('restore S', /could not be checked.*exit 1$/s);
+    mock.denied.clear();
+    await rig.run('restore S', /An earlier command has restored.*exit 0$/s);
+    await rig.assertDelivers(2, count, bytes);
+  });
 
   test('the advice for a stream that is in use again keeps the old and the new messages', async (t) => {
     const { rig, id } = await offloaded(t, 1);

@@ -14,6 +14,7 @@ import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
 import { flagsOfCopy, restoreBeside } from './beside-stream.ts';
 import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
+import { checkObjects } from './check-objects.ts';
 import { doubtsAbout } from './copy-doubts.ts';
 import { type FoundCopies, findCopies, printCopies } from './find-copies.ts';
 import { isNameWanted, isUnused, removeIfUnused } from './unused-stream.ts';
@@ -47,17 +48,19 @@ export async function restoreCopy(
   const existing = arrivingOn === undefined ? await login.streamInfo(stream) : undefined;
   if (arrivingOn !== undefined || wantedReplicasOf(existing) > 0)
     say(`Continuing the earlier restore of ${label}.`);
-  else if (existing !== undefined && restoredFrom !== undefined && provider.offers(restoredFrom))
+  else if (existing !== undefined && restoredFrom !== undefined && provider.offers(restoredFrom)) {
+    await checkObjects(to, existing);
     return say(
       `An earlier command has restored ${label} from ${restoredFrom}, so nothing was changed.`,
     );
-  else if (existing !== undefined && !isUnused(existing)) return addToExisting(to, provider);
+  } else if (existing !== undefined && !isUnused(existing)) return addToExisting(to, provider);
   else if (!(await bringStream(to, copySource(await provider.provide(copies)))))
     return addToExisting(to, provider);
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
     if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
     return addReplicas(to, onProgress);
   });
+  await checkObjects(to, info);
   const { messages, consumer_count } = objectOf(info.state);
   const replicas = counted(countOf(objectOf(info.config).num_replicas), 'replica');
   say(

@@ -30,6 +30,11 @@ export async function uploadThrough(
   }
 }
 
+/** Describes a stub that no object matches. Undefined: there is none. Rejects if the bucket cannot say. */
+export async function findMissing(stream: Stream): Promise<string | undefined> {
+  return stream.offload?.mayHaveStubs === true ? offloadOf(stream).findMissing() : undefined;
+}
+
 /**
  * STREAM.MSG.DELETE with `{"tnatsd_give_up":[first,last]}` accepts a loss in that range. It removes the messages that no object has,
  * and lets sweeps delete the objects whose messages the stream does not have. No message that can be read is removed, so key-value

@@ -1,6 +1,7 @@
 /** Carries out a request of recovery-protocol.ts on the server that is to respond. */
 import { errorText } from '../../base/error-text.ts';
 import type { ApiCall, ApiResponse } from '../api/api-call.ts';
+import { findMissing } from '../api/offload-requests.ts';
 import { isAssetName } from '../config/asset-names.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -72,6 +73,8 @@ async function carryOut(
     case 'keep_receipt':
       await keepReceipt(account, name, receipt);
       return { success: true };
+    case 'check_objects':
+      return { missing: await findMissing(call.stream(name)) };
     case 'accept':
       await acceptCopy(call, name, cluster);
       return { success: true };

@@ -30,7 +30,7 @@ export const receiptOfTaken = (created: string): string => `taken ${created}`;
 export const queuesPerRequestMax = 16;
 
 export interface RecoveryRequest {
-  /** `servers`, `copies`, `take`, `send`, `add_queues`, `keep_receipt`, `replica`, `accept` or `discard`. */
+  /** `servers`, `copies`, `take`, `send`, `add_queues`, `keep_receipt`, `check_objects`, `replica`, `accept` or `discard`. */
   readonly action: string;
   readonly server?: string;
   /** For `take` and `send`. */

@@ -125,6 +125,17 @@ export class StreamOffload {
     return this.guard.records.unrecorded();
   }
 
+  /** Looks for missing objects now, as the next sweep would. Resolves with what it has found, and rejects in an outage. */
+  async findMissing(): Promise<string | undefined> {
+    const { store, objects } = this.context;
+    await store.local.classify();
+    await objects.refresh();
+    if (await this.missing.search()) return undefined;
+    const { missing } = this.status();
+    if (missing !== undefined) return missing;
+    throw new Error(this.reads.error ?? 'the listing of the bucket lacks objects of the stream');
+  }
+
   /** See `Sweeps.release`. */
   release(range: SequenceRange): number {
     const count = this.sweeps.release(range);

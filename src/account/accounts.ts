@@ -205,8 +205,7 @@ export class Accounts {
     const { links } = account;
     links.streams.clear();
     links.services.clear();
-    links.streamImports.length = 0;
-    links.serviceImports.length = 0;
+    links.clearImports();
     for (const one of spec.streamExports) links.streams.set(one.subject, exportRule(one));
     account.serviceExports = new Map();
     for (const one of spec.serviceExports) {

@@ -49,15 +49,39 @@ const accountsPerPiece = 256;
 const maxCycleDepth = 1024;
 const noRandom: Random = { below: () => 0, bytes: (count) => Buffer.alloc(count) };
 
+type ImportKind = 'streamImports' | 'serviceImports';
+
+/** A subject has no space, so the name of the account may have any. */
+const keyOf = (kind: ImportKind, exporter: Links, from: string): string =>
+  `${kind} ${from} ${exporter.name}`;
+
 export class Links {
   readonly name: string;
   readonly streams = new Map<string, ExportRule>();
   readonly services = new Map<string, ServiceRule>();
   readonly streamImports: LinkedImport[] = [];
   readonly serviceImports: LinkedImport[] = [];
+  /** Both kinds, by `keyOf`. */
+  private readonly imports = new Map<string, LinkedImport>();
 
   constructor(name: string) {
     this.name = name;
+  }
+
+  findImport(kind: ImportKind, exporter: Links, from: string): LinkedImport | undefined {
+    return this.imports.get(keyOf(kind, exporter, from));
+  }
+
+  addImport(kind: ImportKind, one: LinkedImport): void {
+    this[kind].push(one);
+    const key = keyOf(kind, one.exporter, one.from);
+    if (!this.imports.has(key)) this.imports.set(key, one);
+  }
+
+  clearImports(): void {
+    this.streamImports.length = 0;
+    this.serviceImports.length = 0;
+    this.imports.clear();
   }
 
   /** May `importer` import the subject under one of the rules? */
@@ -241,11 +265,8 @@ export function linkStream(
     }
     to = untokenizeTransform(to).subject;
   }
-  const known = links.streamImports.some(
-    (other) => other.exporter === exporter && other.from === from,
-  );
-  if (known) return 'stream import already exists';
-  links.streamImports.push({ exporter, from, to });
+  if (links.findImport('streamImports', exporter, from)) return 'stream import already exists';
+  links.addImport('streamImports', { exporter, from, to });
   return undefined;
 }
 
@@ -307,7 +328,7 @@ export function linkService(
   const plain = hasWildcard(to) ? untokenizeTransform(from).subject : from;
   const cycle = serviceCycle(exporter, plain, new Set([links.name]));
   if (cycle !== undefined) return cycle;
-  const other = links.serviceImports.find((i) => i.exporter === exporter && i.from === from);
+  const other = links.findImport('serviceImports', exporter, from);
   if (other !== undefined) {
     return (
       `duplicate service import subject ${goQuote(from)}, previously used in import for ` +
@@ -315,7 +336,7 @@ export function linkService(
     );
   }
   if (!hasWildcard(to) || to === from) {
-    links.serviceImports.push({ exporter, from, to });
+    links.addImport('serviceImports', { exporter, from, to });
     return undefined;
   }
   const target = untokenizeTransform(to).subject;
@@ -326,7 +347,7 @@ export function linkService(
       `${goQuote(from)} to ${goQuote(target)}: ${why}`
     );
   }
-  links.serviceImports.push({ exporter, from: plain, to: target });
+  links.addImport('serviceImports', { exporter, from: plain, to: target });
   return undefined;
 }
 

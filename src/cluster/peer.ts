@@ -20,6 +20,7 @@ import { mayBeTraced, startTrace } from '../deliver/trace-request.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
 import { workTurns } from '../platform/work-turns.ts';
 import { InterestPace } from '../subject/interest-pace.ts';
+import type { Sublist } from '../subject/sublist.ts';
 import { S2Link } from '../transport/s2-link.ts';
 import { WebSocketStream } from '../transport/websocket/websocket-stream.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
@@ -265,9 +266,9 @@ export abstract class Peer implements StreamHandler, PeerOperations {
     void connection.watch(read);
   }
 
-  /** Call it after a line has changed the interest in this account. */
-  protected paceInterest({ sublist }: Account): void {
-    if (this.closed || !this.interestPace.isDue(sublist)) return;
+  /** Call it after a line has changed the interest in this sublist. */
+  protected paceInterest(sublist: Sublist | undefined): void {
+    if (sublist === undefined || this.closed || !this.interestPace.isDue(sublist)) return;
     this.isPacing = true;
     this.pauseFor(workTurns(this.host.flushQueue.scheduler).next(), () => {
       this.isPacing = false;

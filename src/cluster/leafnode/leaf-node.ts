@@ -196,7 +196,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     }
     if (operation === 'LS-') this.removeInterest(line);
     else if (operation !== 'LS+' || !this.addInterest(line)) return false;
-    this.paceInterest(this.account);
+    this.paceInterest(this.account.sublist);
     return true;
   }
 

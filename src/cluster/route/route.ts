@@ -432,6 +432,7 @@ export class Route extends Peer {
     if (operation.endsWith('-')) {
       if (known !== undefined) this.drop(known);
       this.waiting.delete(key);
+      this.paceInterest(known && this.sublistOf(known));
       return true;
     }
     if (registry.interest.isMoving(accountName, this)) return true;
@@ -439,6 +440,7 @@ export class Route extends Peer {
     if (account === undefined) this.waiting.add(interest);
     else if (known === undefined) this.place(account, interest);
     else if (queue !== '') account.sublist.reweigh(known, interest.weight);
+    this.paceInterest(account?.sublist);
     return true;
   }
 

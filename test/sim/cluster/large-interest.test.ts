@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Peer } from '../../../src/cluster/peer.ts';
 import { Route } from '../../../src/cluster/route/route.ts';
 import { subscriptionsPerRecordMax } from '../../../src/connection/closed-connections.ts';
 import { Connection } from '../../../src/connection/connection.ts';
@@ -231,3 +232,48 @@ for (const [kind, { port, connect, add, publish }] of Object.entries(bursts)) {
     });
   }
 }
+
+test('subscriptions from a route that many leaf nodes hear of come and go in several turns', async (t) => {
+  const cluster = new SimCluster(1);
+  const { time, network } = cluster.platform;
+  network.link.chunked = false;
+  const [a, b] = [cluster.add('a', blocks.route[0]), cluster.add('b', blocks.route[1])];
+  await cluster.start(a);
+  await cluster.start(b);
+  await time.run(3000);
+  const { sublist } = b.program!.server.globalAccount;
+  for (let leaf = 0; leaf < 100; leaf++) sublist.watch(() => {});
+  const subs = Array.from({ length: 400 }, (_, n) => subscribe(a, n));
+  const inserted = countCalls(t, time, Sublist, 'insert');
+  await time.run(1000);
+  assert.equal(devicesIn(sublist).length, 400);
+  for (const sub of subs) a.program!.server.globalAccount.sublist.remove(sub);
+  const removed = countCalls(t, time, Sublist, 'remove');
+  await time.run(1000);
+  assert.deepEqual(devicesIn(sublist), []);
+  assert.ok(inserted.most <= 80 && removed.most <= 80, JSON.stringify([inserted, removed]));
+});
+
+test('a leaf node that is paused for its subscriptions loses no message when its connection fails', async (t) => {
+  const cluster = new SimCluster(1);
+  const node = cluster.add('a', 'leafnodes { port: 7422, compression: off }');
+  await cluster.start(node);
+  const { time, network } = cluster.platform;
+  network.link.chunked = false;
+  const { sublist, traffic } = node.program!.server.globalAccount;
+  for (let leaf = 0; leaf < 100; leaf++) sublist.watch(() => {});
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  patches.around(Peer, 'onBytes', (self: Peer, original) => {
+    original();
+    if (self.connection.isInputPaused) self.onClose(new Error('broken pipe'));
+  });
+  const to = { address: node.address, port: 7422 };
+  const wire = simWire(network, '10.0.1.1', to, { onBytes() {}, onClose() {} });
+  wire.write(Buffer.from('CONNECT {"name":"L"}\r\n'));
+  await time.run(100);
+  const lines = Array.from({ length: 100 }, (_, n) => `LS+ s.${n}\r\n`);
+  wire.write(Buffer.from(`${lines.join('')}LMSG other 0\r\n\r\n`));
+  await time.run(1000);
+  assert.equal(traffic.inMsgs, 1);
+});

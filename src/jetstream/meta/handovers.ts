@@ -193,7 +193,7 @@ export class Handovers implements ClusterPart {
     if (this.nowMs < this.warnAgainMs) return;
     this.warnAgainMs = this.nowMs + slowServersMsMax;
     this.cluster.js.host.logger.warn(
-      `JetStream changes leaders although ${serversOf(trips)} has not responded in time, so messages from there may be lost. Check its load and its network`,
+      `JetStream changes leaders although it has had no response in time from ${serversOf(trips)}, so messages from there may be lost. Check its load and its network`,
     );
   }
 

@@ -41,18 +41,23 @@ async function start() {
   };
 }
 
-/** Each returns what ends it. */
-const troubles = {
-  processor(cluster: SimJsCluster, { address }: SimJsNode): () => void {
+const stalling =
+  (stallMs: number, runMs: number) =>
+  (cluster: SimJsCluster, { address }: SimJsNode): (() => void) => {
     let isOver = false;
     const stall = (): void => {
       if (isOver) return;
-      cluster.platform.network.occupy(address, 1300);
-      cluster.time.after(1305, stall);
+      cluster.platform.network.occupy(address, stallMs);
+      cluster.time.after(stallMs + runMs, stall);
     };
     stall();
     return () => void (isOver = true);
-  },
+  };
+
+/** Each returns what ends it. */
+const troubles = {
+  processor: stalling(1300, 5),
+  'processor that runs in bursts': stalling(700, 100),
   disk(_cluster: SimJsCluster, { disk }: SimJsNode): () => void {
     disk.costMs = { read: 0, sync: 600 };
     return () => void (disk.costMs = { read: 0, sync: 0 });

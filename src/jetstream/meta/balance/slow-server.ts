@@ -2,8 +2,12 @@
  * A server that still answers heartbeats is never replaced by an election, however slow it is. So it measures itself, and leaves
  * the lead to faster servers (slowness.ts).
  *
- * Its delay is the longer of two times: the shortest round trip of its pulses to any other server, and the time that its Raft logs
- * wait for the disk. A slow peer lengthens only the round trip to that peer, but a slow processor or link here lengthens all of them.
+ * Its delay is the longest of three times:
+ *
+ * - The shortest round trip of its pulses to any other server. A slow peer lengthens only the round trip to that peer, but a slow link
+ *   here lengthens all of them.
+ * - The time that its Raft logs wait for the disk.
+ * - How late a timer fires. A server that runs in short bursts has fast round trips within them, while its clients wait in between.
  */
 import type { Timer } from '../../../platform/clock.ts';
 import type { ClusterContext } from '../cluster-context.ts';
@@ -18,6 +22,8 @@ type ClusterView = Pick<
 >;
 
 const lookEveryMs = 1000;
+/** Steps of the golden ratio spread the probes evenly over the interval, so they cannot fall in step with regular stalls. */
+const probeStepMs = 618;
 
 export class SlowServer implements ClusterPart {
   private readonly cluster: ClusterView;
@@ -27,6 +33,9 @@ export class SlowServer implements ClusterPart {
   /** How long the last wait for the disk took, and when the present one began. */
   private diskMs = 0;
   private diskSinceMs: number | undefined;
+  private probe: Timer | undefined;
+  private probeAfterMs = 0;
+  private lateMs = 0;
 
   constructor(cluster: ClusterView) {
     this.cluster = cluster;
@@ -51,7 +60,8 @@ export class SlowServer implements ClusterPart {
     const offers = timings.filter(
       ({ peer }) => table.isOnline(peer) && !table.isLeaving(peer) && !table.isBehind(peer),
     );
-    slowness.note(Math.max(networkMs, this.sampleDisk(nowMs)), offers, nowMs, pulses.allowanceMs);
+    const delayMs = Math.max(networkMs, this.sampleDisk(nowMs), this.sampleLateness(nowMs));
+    slowness.note(delayMs, offers, nowMs, pulses.allowanceMs);
     pulses.offerMs = slowness.offerMs;
     if (this.isRelieved !== isRelieved) this.log();
     if (this.isRelieved) reportBehind(cluster);
@@ -72,6 +82,18 @@ export class SlowServer implements ClusterPart {
     return diskMs;
   }
 
+  /** Returns how late the last probe was, and starts the next one. */
+  private sampleLateness(nowMs: number): number {
+    const { clock, timers } = this.cluster.js.host;
+    this.probeAfterMs = (this.probeAfterMs + probeStepMs) % lookEveryMs;
+    const dueMs = nowMs + this.probeAfterMs;
+    this.probe?.clear();
+    this.probe = timers.after(this.probeAfterMs, () => {
+      this.lateMs = clock.monotonicMs() - dueMs;
+    });
+    return this.lateMs;
+  }
+
   private log(): void {
     const { logger } = this.cluster.js.host;
     const { better, medianMs } = this.slowness;
@@ -79,7 +101,7 @@ export class SlowServer implements ClusterPart {
     if (better.length === 0) logger.notice('JetStream may lead streams and consumers again');
     else {
       logger.warn(
-        `JetStream transfers its leaders to ${names}, because this server needs ${Math.round(medianMs)} ms for a round trip or a sync: ` +
+        `JetStream transfers its leaders to ${names}, because this server needs ${Math.round(medianMs)} ms to respond or to sync: ` +
           'check its processor, disk and network',
       );
     }
@@ -87,5 +109,6 @@ export class SlowServer implements ClusterPart {
 
   stop(): void {
     this.timer.clear();
+    this.probe?.clear();
   }
 }

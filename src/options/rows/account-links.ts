@@ -1,4 +1,5 @@
 import { goQuote } from '../../base/go-quote.ts';
+import { LazyMap } from '../../base/lazy-collections.ts';
 import type { Random } from '../../platform/clock.ts';
 import { eachInPieces, type Pieces } from '../../platform/work-turns.ts';
 import { isSubsetMatch, subjectsCollide } from '../../subject/match.ts';
@@ -62,7 +63,7 @@ export class Links {
   readonly streamImports: LinkedImport[] = [];
   readonly serviceImports: LinkedImport[] = [];
   /** Both kinds, by `keyOf`. */
-  private readonly imports = new Map<string, LinkedImport>();
+  private readonly imports = new LazyMap<string, LinkedImport>();
 
   constructor(name: string) {
     this.name = name;

@@ -13,7 +13,7 @@ export async function checkObjects(named: NamedStream, info: Json): Promise<void
   const { missing } = await askServer(named, { action: 'check_objects', server: name }).catch(
     (error: unknown) => {
       throw new Error(
-        `${back}, but its offloaded messages could not be checked: ${errorText(error)}\nRepeat the command when the server can reach the bucket.`,
+        `${back}, but its offloaded messages could not be checked: ${errorText(error)}\nRepeat the command when that is fixed.`,
       );
     },
   );

@@ -192,8 +192,11 @@ export class Handovers implements ClusterPart {
   private warnOfSlow(trips: TripOutcome): void {
     if (this.nowMs < this.warnAgainMs) return;
     this.warnAgainMs = this.nowMs + slowServersMsMax;
+    const slow = serversOf(trips);
+    // If no server has responded, this one is the slow one.
+    const suspect = trips.hasResponse ? slow : 'this server';
     this.cluster.js.host.logger.warn(
-      `JetStream changes leaders although it has had no response in time from ${serversOf(trips)}, so messages from there may be lost. Check its load and its network`,
+      `JetStream changes leaders although it has had no response in time from ${slow}, so messages from there may be lost. Check the load and the network of ${suspect}`,
     );
   }
 

@@ -75,8 +75,6 @@ export interface Scheduler {
   yieldThen(callback: () => void): void;
   /** A fine clock for the time budget of long work. */
   fineMs?(): number;
-  /** How often something arrived from the network so far. */
-  reads?(): number;
   /** How many turns in a row, up to now, have accepted a connection. */
   acceptStreak?(): number;
   /** This turn did work and more may come at once: do not sleep right away. */

@@ -12,8 +12,8 @@ export interface FileHandle {
   /** The same for buffers that are to lie one behind the other: returns the bytes written of all. */
   writev(buffers: readonly Uint8Array[], position: number): Promise<number>;
   /**
-   * Writes without waiting for another thread, for a few bytes; of `openDurable` it waits for the disk. Returns the bytes written;
-   * 0 when such writes took long of late: then the other ways are to be used.
+   * Writes without waiting for another thread, for a few bytes. Returns the number of bytes written. That is 0 if the write may
+   * wait for the disk, because the handle is durable or such writes were slow lately. Use `write` then.
    */
   writeNow?(bytes: Uint8Array, position: number): number;
   /** Makes written data (and the size needed to read it) durable. */

@@ -89,8 +89,6 @@ export interface Committer {
   enlist(participant: CommitParticipant): void;
   /** Starts no batch. The participant is collected with the next one that writes something, or that somebody waits for. */
   enlistLater?(participant: CommitParticipant): void;
-  /** The network read under way is a response to this server, and so no sign that other clients are active. */
-  ignoreRead?(): void;
   file(path: string): CommitFile;
   /**
    * Ends a file's life in the journal: syncs it, then makes "earlier records of this path are void"

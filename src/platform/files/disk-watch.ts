@@ -1,43 +1,33 @@
 /**
  * Notices a disk that has stopped responding, which causes no error. It counts the ticks of a timer for each write and sync that
  * is under way. So a process that was paused does not blame its disk for that time.
- *
- * A sync on the main thread (`writeNow` of a durable handle) would stop the timer and the monitoring port too. It saves only
- * microseconds, so it is allowed only within a rapid series of syncs, where these add up.
  */
-import type { Clock } from '../clock.ts';
 import type { Disk, FileHandle } from '../disk.ts';
 
 export const hangsAfterMs = 10_000;
-/** A series is rapid once this many durable writes have begun, each within `gapMs` of the one before. */
-const rapidSeries = { length: 16, gapMs: 5 } as const;
 
 export class DiskWatch {
   /** Use this in place of the disk that is watched. */
   readonly disk: Disk;
-  private readonly clock: Clock;
   /** When each operation began, by `tickedMs`. The oldest comes first. */
   private readonly underWay = new Map<Promise<unknown>, number>();
   private tickedMs = 0;
-  private seriesLength = 0;
-  private lastDurableMs = 0;
 
   /** `disk` must be a plain object, because its other members are copied. */
-  constructor(disk: Disk, clock: Clock) {
-    this.clock = clock;
+  constructor(disk: Disk) {
     this.disk = {
       ...disk,
       open: (path, mode, permissions) =>
         mode === 'r'
           ? disk.open(path, mode, permissions)
-          : this.track(disk.open(path, mode, permissions)).then((one) => this.watch(one, false)),
+          : this.track(disk.open(path, mode, permissions)).then((one) => this.watch(one)),
       writeFile: (path, data, permissions) => this.track(disk.writeFile(path, data, permissions)),
       mkdir: (path, options) => this.track(disk.mkdir(path, options)),
       syncDirectory: (path) => this.track(disk.syncDirectory(path)),
       syncDirectoryInLine: (path) => this.trackIfBegun(disk.syncDirectoryInLine?.(path)),
     };
     if (disk.openDurable !== undefined)
-      this.disk.openDurable = async (path) => this.watch(await disk.openDurable!(path), true);
+      this.disk.openDurable = async (path) => this.watch(await disk.openDurable!(path));
   }
 
   /** Call it from a timer with this interval. Returns whether the disk hangs. */
@@ -58,16 +48,12 @@ export class DiskWatch {
     return work && this.track(work);
   }
 
-  private watch(handle: FileHandle, isDurable: boolean): FileHandle {
-    const trackWrite = (work: Promise<number>): Promise<number> => {
-      if (isDurable) this.extendSeries();
-      return this.track(work);
-    };
+  private watch(handle: FileHandle): FileHandle {
     const watched: FileHandle = {
       read: (buffer, offset, length, position) => handle.read(buffer, offset, length, position),
       write: (buffer, offset, length, position) =>
-        trackWrite(handle.write(buffer, offset, length, position)),
-      writev: (buffers, position) => trackWrite(handle.writev(buffers, position)),
+        this.track(handle.write(buffer, offset, length, position)),
+      writev: (buffers, position) => this.track(handle.writev(buffers, position)),
       datasync: () => this.track(handle.datasync()),
       datasyncInLine: () => this.trackIfBegun(handle.datasyncInLine?.()),
       sync: () => this.track(handle.sync()),
@@ -76,21 +62,7 @@ export class DiskWatch {
       close: () => handle.close(),
     };
     if (handle.writeNow !== undefined)
-      watched.writeNow = (bytes, position) =>
-        !isDurable || this.mayBlock() ? handle.writeNow!(bytes, position) : 0;
+      watched.writeNow = (bytes, position) => handle.writeNow!(bytes, position);
     return watched;
-  }
-
-  private mayBlock(): boolean {
-    return this.seriesLength >= rapidSeries.length && this.extendSeries();
-  }
-
-  /** Returns false if the series has ended, so that this write begins a new one. */
-  private extendSeries(): boolean {
-    const nowMs = this.clock.monotonicMs();
-    const follows = nowMs - this.lastDurableMs <= rapidSeries.gapMs;
-    this.seriesLength = follows ? this.seriesLength + 1 : 1;
-    this.lastDurableMs = nowMs;
-    return follows;
   }
 }

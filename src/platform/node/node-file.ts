@@ -119,8 +119,7 @@ export class NodeFile implements FileHandle {
 
   writeNow(bytes: Uint8Array, position: number): number {
     const begin = performance.now();
-    if (begin < promptWrites.fromMs) return 0;
-    activity.syncs += this.syncsPerWrite;
+    if (this.syncsPerWrite > 0 || begin < promptWrites.fromMs) return 0;
     try {
       const count = fs.writeSync(this.fd, bytes, 0, bytes.length, position);
       notePromptWrite(begin, performance.now());

@@ -95,7 +95,6 @@ export const nodeScheduler: Scheduler = {
     setImmediate(callback);
   },
   fineMs: () => performance.now(),
-  reads: () => activity.reads,
   acceptStreak: () => activity.acceptStreak,
   stayAwake() {
     wakefulness.stayAwake();

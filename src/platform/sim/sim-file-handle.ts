@@ -56,7 +56,7 @@ export class SimFileHandle implements FileHandle {
   }
 
   writeNow(bytes: Uint8Array, position: number): number {
-    if (this.closed || this.generation !== this.disk.generation) return 0;
+    if (this.durable || this.closed || this.generation !== this.disk.generation) return 0;
     return this.writeSome(bytes, position);
   }
 

@@ -153,7 +153,7 @@ export class ServerJetStream {
     logger.debug('  Exports:');
     logger.debug('     $JS.API.>');
     const { clock, timers, scheduler, random } = platform;
-    const diskWatch = new DiskWatch(lock.disk, clock);
+    const diskWatch = new DiskWatch(lock.disk);
     const { disk } = diskWatch;
     const isClustered = await this.isClustered(disk, storeDir);
     const committer = await openCommitter({

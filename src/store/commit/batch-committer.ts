@@ -53,8 +53,8 @@ import { isOutOfSpace } from './write-all.ts';
 /** The number of batches that are still committed for participants that keep writing while the committer closes. */
 const lastBatchesMax = 20;
 const lastCheckpointsMax = 5;
-/** Batches up to this size are written at once. */
-const promptBytesMax = { always: 2 << 10, interval: 128 << 10 };
+/** In interval mode, batches up to this size are written at once. */
+const promptBytesMax = 128 << 10;
 
 /** With this much, half of a fast batch's window is written while the other half comes in, for 9 % more messages a second. */
 const muchBytes = 16 << 10;
@@ -112,8 +112,6 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private underWay = false;
   private batchBytes = 0;
   /** The number of network reads when the last batch was formed, plus those that were ignored since. */
-  private readsBefore = 0;
-  private ignoredRead = 0;
 
   constructor(parts: BatchCommitterParts) {
     this.mode = parts.mode;
@@ -283,25 +281,8 @@ export class BatchCommitter implements Committer, CheckpointHost {
     this.form();
   };
 
-  /**
-   * Whether there was exactly one network read since the last batch. No read means work of the server, or of the embedding
-   * program.
-   */
-  private takeAlone(): boolean {
-    const before = this.readsBefore;
-    this.readsBefore = this.scheduler.reads?.() ?? 0;
-    return this.readsBefore - before === 1;
-  }
-
-  ignoreRead(): void {
-    const read = this.scheduler.reads?.() ?? 0;
-    if (read !== this.ignoredRead) this.readsBefore++;
-    this.ignoredRead = read;
-  }
-
   private form(): void {
     invariant(!this.underWay, 'only one batch is under way at a time');
-    const alone = this.takeAlone();
     // A participant may leave something for the next batch while it is collected, and enlist again.
     this.underWay = true;
     const participants = this.enlisted;
@@ -317,7 +298,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
       this.collectLater(batch, participants);
     const nothing = batch.entries.length === 0 && base === this.journal.base && !this.mustGoOn;
     const mayWait = waiters.length > 0 || retires;
-    if ((nothing && !retires) || (!mayWait && this.commitNow(batch, base, alone))) {
+    if ((nothing && !retires) || (!mayWait && this.commitNow(batch, base))) {
       for (const participant of participants) participant.onCommitted();
       this.underWay = false;
       this.scheduleNext();
@@ -344,14 +325,12 @@ export class BatchCommitter implements Committer, CheckpointHost {
 
   /**
    * Commits a small batch in the turn that formed it. In interval mode, a publisher that awaits each acknowledgement gets it
-   * after 226 µs, for 191 µs of CPU; through another thread it takes 319 µs and 244 µs. A sync blocks the event loop for as long
-   * as the disk takes, so with a sync this is done only when nobody else has sent anything. It then saves the round trip to
-   * another thread, which is a quarter of the time.
+   * after 226 µs, for 191 µs of CPU; through another thread it takes 319 µs and 244 µs. A sync is never done here, because it
+   * would block the event loop for as long as the disk takes.
    */
-  private commitNow(batch: GatheredBatch, base: number, alone: boolean): boolean {
-    const synced = this.mode === 'always';
-    if (base > this.journal.base || batch.bytes > promptBytesMax[this.mode]) return false;
-    if (synced && !(alone && this.directories.areSynced)) return false;
+  private commitNow(batch: GatheredBatch, base: number): boolean {
+    if (this.mode === 'always' || base > this.journal.base || batch.bytes > promptBytesMax)
+      return false;
     if (this.mustGoOn || !this.flusher.hasCapacity || !this.writer.writeNow(batch)) return false;
     this.notes.committed(batch);
     return true;

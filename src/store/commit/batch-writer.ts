@@ -54,10 +54,9 @@ export class BatchWriter {
     return this.lastWrites < this.parts.journal.base && !this.mustGoOn;
   }
 
-  /** On the spot; false when it cannot be. */
+  /** Writes the batch at once, without a sync. Returns false if that is not possible. */
   writeNow(batch: GatheredBatch): boolean {
-    const { journal, mode } = this.parts;
-    if (!journal.appendNow(batch.entries, mode === 'always')) return false;
+    if (!this.parts.journal.appendNow(batch.entries)) return false;
     this.layOver(batch);
     return true;
   }

@@ -301,17 +301,11 @@ test('a small group of interval mode ends in the turn that forms it', async () =
   });
 });
 
-test('a small group may wait for the disk on the spot when nobody else needs the loop', async () => {
-  for (const quiet of [true, false]) {
-    await new CommitWorld(10).run(async (world) => {
-      world.platform.disk.shortWrites = 0;
-      const writer = world.writer(await world.open('always', { quiet }));
-      writer.write('a/1.blk', 0, 'one');
-      assert.equal(await endsInTurn(world, writer), quiet);
-      if (!quiet) return;
-      world.crash();
-      await world.open('always');
-      assert.equal(world.content('a/1.blk'), 'one');
-    });
-  }
+test('a small batch that needs a sync does not block the loop', async () => {
+  await new CommitWorld(10).run(async (world) => {
+    world.platform.disk.shortWrites = 0;
+    const writer = world.writer(await world.open('always'));
+    writer.write('a/1.blk', 0, 'one');
+    assert.equal(await endsInTurn(world, writer), false);
+  });
 });

@@ -44,7 +44,6 @@ async function live(
   const rules = {
     ...allRules,
     largeAppendBytes: random.pick([700, 1e9]),
-    quiet: random.chance(0.5),
   };
   let committer = await world.open(mode, rules);
   const models: Model[] = kinds.map((kind) => new kind(world, committer, leniency));

@@ -172,24 +172,23 @@ export class Journal {
   }
 
   /**
-   * Appends on the spot, and holds up the loop until that is done. False when it cannot be: then nothing has happened, and
-   * `append` meets what is the matter.
+   * Appends at once, without a sync. Returns false if that is not possible. Nothing has happened then, and `append` will run into
+   * the cause.
    */
-  appendNow(entries: readonly JournalEntry[], sync: boolean): boolean {
+  appendNow(entries: readonly JournalEntry[]): boolean {
     const length = encodedLength(entries);
     const current = this.segmentWithCapacity(length);
-    const handle = sync ? current?.durable : current?.handle;
+    const handle = current?.handle;
     if (current === undefined || handle?.writeNow === undefined) return false;
-    const parts = this.encode(entries, current, this.base, sync);
+    const parts = this.encode(entries, current, this.base, false);
     const [first] = parts as [Buffer];
     const bytes = parts.length === 1 ? first : Buffer.concat(parts, length);
     try {
       if (handle.writeNow(bytes, current.end) !== length) return false;
     } catch {
-      if (sync) this.abandon(current);
       return false;
     }
-    this.appended(current, length, sync);
+    this.appended(current, length, false);
     return true;
   }
 

@@ -1,6 +1,5 @@
 /** A committer on a simulated disk, for tests. */
 
-import type { Scheduler } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { diskOfProcess, type ProcessDisk } from '../../platform/files/disk-of-process.ts';
 import { silentLogger } from '../../platform/logger.ts';
@@ -20,8 +19,6 @@ export interface OpenWith {
   readonly openFilesMax?: number;
   readonly checkpointMs?: number;
   readonly largeAppendBytes?: number;
-  /** Nobody else needs the loop: it may wait for the disk. */
-  readonly quiet?: boolean;
 }
 
 export class CommitWorld {
@@ -65,7 +62,7 @@ export class CommitWorld {
       disk: this.process.disk,
       clock,
       timers,
-      scheduler: rules.quiet === true ? this.quietScheduler() : this.platform.scheduler,
+      scheduler: this.platform.scheduler,
       random,
       logger: { ...silentLogger, error: (text) => void this.log.push(text) },
       directory: storeDirectory,
@@ -76,16 +73,6 @@ export class CommitWorld {
       openFilesMax,
       largeAppendBytes: rules.largeAppendBytes,
     });
-  }
-
-  private quietScheduler(): Scheduler {
-    const { scheduler } = this.platform;
-    let reads = 0;
-    return {
-      endOfTurn: (callback) => scheduler.endOfTurn(callback),
-      yieldThen: (callback) => scheduler.yieldThen(callback),
-      reads: () => ++reads,
-    };
   }
 
   sleep(ms: number): Promise<void> {

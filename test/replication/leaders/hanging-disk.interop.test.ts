@@ -1,9 +1,9 @@
-/** A real process whose syncs hang, in a cluster with a nats-server. It needs Linux and a C compiler. */
+/** A real process whose syncs hang. It needs Linux and a C compiler. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { temporaryFolder } from '../../conformance/spawned-server.ts';
 import { ProcessJsCluster } from '../harness/process-js-cluster.ts';
 import { addStream } from '../steps/meta-steps.ts';
@@ -18,17 +18,45 @@ ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t at) {
   return syscall(SYS_pwrite64, fd, bytes, count, at);
 }`;
 
-test('a server whose disk hangs says so, stays alive, and keeps the others from stopping', async (t) => {
+/** The syncs of a process that is started under this command hang while the file `mark` exists. */
+function hangingDisk(t: TestContext) {
   const folder = temporaryFolder(t);
   const [library, mark] = [join(folder, 'hang.so'), join(folder, 'hangs')];
   execFileSync('cc', ['-shared', '-fPIC', '-o', library, '-xc', '-'], { input: source });
+  const under = ['env', `LD_PRELOAD=${library}`, `HANGS_WHILE=${mark}`, 'UV_USE_IO_URING=0'];
+  return { mark, under };
+}
+
+test('core messages pass when the disk begins to hang under a busy publisher', async (t) => {
+  const { mark, under } = hangingDisk(t);
+  const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
+  for (const node of cluster.nodes) node.under = under;
+  await cluster.startAll();
+  await cluster.ready();
+  await addStream(cluster.client(), 'S', { num_replicas: 1 });
+  const leader = await cluster.leaderOf('S');
+  const [publisher, other] = [cluster.client(leader), cluster.client(leader)];
+  const received = other.collect('core');
+  for (let i = 0; i < 2000; i++) await publisher.store('S', 'x');
+
+  writeFileSync(mark, '');
+  let isStored = false;
+  const stored = publisher.store('S', 'x', { timeoutMs: 30_000 }).finally(() => (isStored = true));
+  for (let i = 0; i < 20; i++) {
+    other.publish('core');
+    await other.flush();
+  }
+  assert.equal(received.length, 20);
+  assert.equal(isStored, false);
+
+  rmSync(mark);
+  assert.equal(await stored, 2001);
+});
+
+test('a server whose disk hangs says so, stays alive, and keeps the others from stopping', async (t) => {
+  const { mark, under } = hangingDisk(t);
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'nats-server', 'tnatsd']);
-  cluster.node('n3').under = [
-    'env',
-    `LD_PRELOAD=${library}`,
-    `HANGS_WHILE=${mark}`,
-    'UV_USE_IO_URING=0',
-  ];
+  cluster.node('n3').under = under;
   await cluster.startAll();
   await cluster.ready();
   const client = cluster.client();

@@ -340,7 +340,6 @@ export class RaftGroup implements Sleeper {
     const incoming = cannotStore ? withoutEntries(heard) : heard;
     if (incoming === undefined) return;
     const isEntry = incoming.message.kind === 'appendEntry';
-    if (incoming.message.kind === 'appendEntryResponse') this.host.writes.committer.ignoreRead?.();
     this.act((core, nowMs) => {
       if (isEntry) this.onLeaderContact(nowMs);
       core.receive(incoming, nowMs);

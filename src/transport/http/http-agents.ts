@@ -5,6 +5,7 @@
 import type * as http from 'node:http';
 import type * as https from 'node:https';
 import type { Socket } from 'node:net';
+import { nodeScheduler } from '../../platform/node/node-timers.ts';
 import { connectByName } from '../../platform/sockets/connect-by-name.ts';
 import type { HttpProxy } from '../proxy/proxy-environment.ts';
 import { connectSecure, type TlsClientSettings } from '../tls/tls-dial.ts';
@@ -62,5 +63,17 @@ async function connect(
     secured.destroy();
     throw error;
   });
+  allowUnreadTickets(secured);
   return secured;
+}
+
+/**
+ * Node 26 refuses a connection with unread bytes, which on a kept one could be a response that nobody asked for. On a new one they
+ * are the session tickets that follow the handshake. So its check is suspended until the request has taken the connection.
+ */
+function allowUnreadTickets(secured: Socket): void {
+  const { _handle: handle } = secured as { _handle?: { hasPendingRead?: () => boolean } | null };
+  if (!handle?.hasPendingRead) return;
+  handle.hasPendingRead = () => false;
+  nodeScheduler.endOfTurn(() => delete handle.hasPendingRead);
 }

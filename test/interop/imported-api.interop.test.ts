@@ -70,7 +70,10 @@ for (const kind of ['nats-server', 'tnatsd'] as const) {
       t.after(() => connection.close());
       return connection;
     };
-    const bucket = await new Kvm(await login(cluster.nodes[0]!.url, 'a')).create('B');
+    const made = await new Kvm(await login(cluster.nodes[0]!.url, 'a')).create('B');
+    // nats-server may confirm a new stream before the other servers know its subjects.
+    const leader = cluster.node((await made.status()).streamInfo.cluster!.leader!);
+    const bucket = await new Kvm(await login(leader.url, 'a')).open('B');
     await bucket.put('one', '1');
     await bucket.put('two', '2');
     for (const { url } of cluster.nodes) {

@@ -111,7 +111,6 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private scheduled = false;
   private underWay = false;
   private batchBytes = 0;
-  /** The number of network reads when the last batch was formed, plus those that were ignored since. */
 
   constructor(parts: BatchCommitterParts) {
     this.mode = parts.mode;

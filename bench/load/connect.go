@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 )
 
 // trouble holds the first thing that went wrong on any connection: a measurement in which the
@@ -49,6 +50,10 @@ func (l *load) connect(name string) (*nats.Conn, error) {
 	if l.users {
 		role, _, _ := strings.Cut(name, "-")
 		opts = append(opts, nats.UserInfo(role, "bench"), nats.CustomInboxPrefix("_INBOX."+role))
+	}
+	if l.nkeySeed != "" {
+		key := must(nkeys.FromSeed([]byte(l.nkeySeed)))
+		opts = append(opts, nats.Nkey(must(key.PublicKey()), key.Sign))
 	}
 	if l.ca != "" {
 		pem, err := os.ReadFile(l.ca)

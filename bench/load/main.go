@@ -29,6 +29,7 @@ type load struct {
 	pid           int
 	ca            string
 	users         bool
+	nkeySeed      string
 	count         int
 	warmup        int
 	size          int
@@ -158,6 +159,7 @@ func parseFlags(args []string) *load {
 	f.IntVar(&l.qos, "qos", 0, "of MQTT messages and subscriptions: 0 or 1")
 	f.IntVar(&l.pid, "pid", 0, "process of the server; 0: do not read its CPU time and memory")
 	f.StringVar(&l.ca, "ca", "", "certificate authority; connects with TLS")
+	f.StringVar(&l.nkeySeed, "nkey", "", "log in with the nkey of this seed")
 	f.BoolVar(&l.users, "users", false, "log in as publisher, subscriber, requester or responder")
 	f.IntVar(&l.count, "count", 100_000, "messages (requests, hops) in the measured window, in all")
 	f.IntVar(&l.warmup, "warmup", 0, "messages before it")

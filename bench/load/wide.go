@@ -35,7 +35,7 @@ const (
 )
 
 func wideRows() []wideRow {
-	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, httpRows, latencyRows, lateRows)
+	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, httpRows, featureRows, latencyRows, lateRows)
 }
 
 func printWideRows() error {

@@ -11,10 +11,10 @@ type consumerConfig = jetstream.ConsumerConfig
 var workQueue = streamConfig{Retention: jetstream.WorkQueuePolicy}
 
 var consumerRows = []wideRow{
-	{"read in order, 200 B", "one three encrypted", plain, reading(50_000, 200, 1)},
-	{"read in order, 64 KiB", "one three", plain, reading(500, 64<<10, 1)},
+	{"read in order, 200 B", "one three encrypted behind-leaf", plain, reading(50_000, 200, 1)},
+	{"read in order, 64 KiB", "one three behind-leaf", plain, reading(500, 64<<10, 1)},
 	{"read one subject of 100", "one", plain, reading(100_000, 200, 100)},
-	{"publish, consume and acknowledge", "one three three-tls denials rights", plain, pipeline(streamConfig{}, 1, 200)},
+	{"publish, consume and acknowledge", "one three three-tls behind-leaf denials rights", plain, pipeline(streamConfig{}, 1, 200)},
 	{"the same with 16 KiB", "one three", plain, pipeline(streamConfig{MaxBytes: bounded}, 1, 16<<10)},
 	{"the same in a work queue", "one three", plain, pipeline(workQueue, 1, 200)},
 	{"the same with 5 consumers of an interest stream", "one three", plain, pipeline(streamConfig{Retention: jetstream.InterestPolicy}, 5, 200)},

@@ -8,17 +8,17 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-const everyLink = "one tls websocket users routes routes-s2 three-tls leaf leaf-s2 leaf-tls gateway"
+const everyLink = "one tls websocket users accounts mapped routes routes-s2 three-tls leaf leaf-s2 leaf-tls gateway"
 
 var coreRows = []wideRow{
 	{"messages of 100 B", everyLink, plain, messages(100, 1, nil)},
 	{"messages of 1 KiB", "one leaf leaf-s2 routes-s2 gateway", plain, messages(1<<10, 1, nil)},
-	{"messages of 16 KiB", "one tls websocket routes leaf-s2", plain, messages(16<<10, 1, nil)},
+	{"messages of 16 KiB", "one tls websocket accounts mapped routes leaf-s2", plain, messages(16<<10, 1, nil)},
 	{"messages of 900 KB", "one tls routes", plain, messages(900_000, 1, nil)},
 	{"messages of 8 KiB to 10 subscribers", "one", plain, messages(8<<10, 10, nil)},
 	{"messages with headers", "one routes", plain, messages(200, 1, nats.Header{"Trace": {"4bf92f3577b34da6"}, "Type": {"order"}})},
-	{"requests of 8 clients", "one tls users routes leaf gateway", plain, requests(8, 200)},
-	{"requests of 64 KiB", "one", plain, requests(4, 64<<10)},
+	{"requests of 8 clients", "one tls users accounts routes leaf gateway", plain, requests(8, 200)},
+	{"requests of 64 KiB", "one accounts gateway", plain, requests(4, 64<<10)},
 	{"requests without a responder", "one", plain, func(s *scene) step {
 		return together(8, 50, func(int) func() {
 			nc := s.near()
@@ -28,7 +28,7 @@ var coreRows = []wideRow{
 			}
 		})
 	}},
-	{"messages on ever new subjects", "one routes", plain, func(s *scene) step {
+	{"messages on ever new subjects", "one mapped routes", plain, func(s *scene) step {
 		return flow(s, 1, 2000, cycle("m.%d", 1<<40), text(100), nil)
 	}},
 	{"messages to 200 queue groups", "one routes leaf gateway", plain, func(s *scene) step {
@@ -44,8 +44,11 @@ var coreRows = []wideRow{
 			return received.take(50 * groups)
 		}
 	}},
-	{"connect", "one tls websocket users", plain, func(s *scene) step {
+	{"connect", "one tls websocket users nkeys", plain, func(s *scene) step {
 		return together(4, 10, func(int) func() { return func() { s.near().Close() } })
+	}},
+	{"connect with a hashed password", "bcrypt", plain, func(s *scene) step {
+		return together(2, 1, func(int) func() { return func() { s.near().Close() } })
 	}},
 	{"subscribe and unsubscribe", "one routes leaf", plain, func(s *scene) step {
 		nc, count := s.near(), s.scaled(10_000)

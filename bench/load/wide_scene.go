@@ -118,15 +118,19 @@ func (s *scene) publishMany(count int, payload []byte, subject func() string, op
 	}()
 	late := time.After(10 * widePatience)
 	for future := range window {
-		select {
-		case <-future.Ok():
-		case err := <-future.Err():
-			check(err)
-		case <-late:
-			check(errors.New("a message was not acknowledged"))
-		}
+		awaitAck(future, late)
 	}
 	return count
+}
+
+func awaitAck(future jetstream.PubAckFuture, late <-chan time.Time) {
+	select {
+	case <-future.Ok():
+	case err := <-future.Err():
+		check(err)
+	case <-late:
+		check(errors.New("a message was not acknowledged"))
+	}
 }
 
 // together is a step in which each of `workers` does its operation `times` times.

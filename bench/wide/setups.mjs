@@ -1,5 +1,7 @@
 // The servers on which the rows of the wide bench run. Each setup starts those of one arm, and says what the load generator needs to know.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createUser } from '@nats-io/nkeys';
+import { hashSync } from 'bcryptjs';
 import { startMosquitto } from '../many-devices.mjs';
 import { freshStore, lastingPort, startServer } from '../servers.mjs';
 
@@ -10,6 +12,14 @@ const users = `accounts { APP { users: [
   { user: publisher, password: bench, permissions: { publish: { deny: "secret.>" }, subscribe: "_INBOX.publisher.>" } }
   { user: subscriber, password: bench, permissions: { subscribe: { deny: "secret.>" }, publish: "_INBOX.>" } }
 ] } }\n`;
+
+/** Messages and requests go from the publisher's account to the subscriber's, and the messages get another subject there. */
+const accounts = `accounts {
+  SHOP { users: [{ user: publisher, password: bench }]
+    exports: [{ stream: "m.>" }], imports: [{ service: { account: DEPOT, subject: service } }] }
+  DEPOT { users: [{ user: subscriber, password: bench }]
+    exports: [{ service: service }], imports: [{ stream: { account: SHOP, subject: "m.>" }, to: "m.shop.>" }] }
+}\n`;
 
 /** The processes and stores of one setup and arm. The load goes to the first server, and subscribers connect to the last. */
 class Servers {
@@ -42,12 +52,17 @@ class Servers {
     return this.add(`jetstream { store_dir: ${store}\n${settings} }\n${config}`, { mqtt: true });
   }
 
-  async untilHealthy() {
-    for (const endMs = performance.now() + 60_000; performance.now() < endMs; await sleep(50)) {
-      const checks = this.all.map(async ({ http }) => (await fetch(`http://${http}/healthz`)).ok);
-      if ((await Promise.all(checks)).every(Boolean)) return;
-    }
-    throw new Error(`the servers did not become healthy\n${this.all[0].log()}`);
+  async until(what, isSo) {
+    for (const endMs = performance.now() + 60_000; performance.now() < endMs; await sleep(50))
+      if (await isSo()) return;
+    throw new Error(`waited in vain until ${what}\n${this.all[0].log()}`);
+  }
+
+  untilHealthy() {
+    const isHealthy = async ({ http }) => (await fetch(`http://${http}/healthz`)).ok;
+    return this.until('the servers are healthy', async () =>
+      (await Promise.all(this.all.map(isHealthy))).every(Boolean),
+    );
   }
 
   async stop() {
@@ -86,6 +101,19 @@ const leaf = (compression, isTls) => async (servers) => {
   await servers.add(`leafnodes { remotes: [{ url: "nats://127.0.0.1:${port}"\n${both} }] }`);
 };
 
+/** The load goes to a leaf node without JetStream, which uses that of its hub. */
+async function behindLeaf(servers) {
+  const port = await lastingPort();
+  await servers.addJetStream(`leafnodes { listen: "127.0.0.1:${port}" }\n`, 'domain: hub');
+  const remotes = `leafnodes { remotes: [{ url: "nats://127.0.0.1:${port}" }] }`;
+  await servers.add(`${remotes}\ndefault_js_domain { "$G": hub }\n`);
+  servers.all.reverse();
+  const page = `http://${servers.all[0].http}/leafz?subs=1`;
+  await servers.until('the hub is known', async () =>
+    (await (await fetch(page)).text()).includes('$JS.hub.API'),
+  );
+}
+
 async function gateway(servers) {
   const ports = { east: await lastingPort(), west: await lastingPort() };
   const all = Object.entries(ports).map(
@@ -118,6 +146,21 @@ export const setups = {
     servers.flags.users = true;
     await servers.add(users);
   },
+  /** The cost is the default of `nats server passwd`. */
+  async bcrypt(servers) {
+    servers.flags.users = true;
+    await servers.add(`authorization { user: publisher, password: "${hashSync('bench', 11)}" }`);
+  },
+  async nkeys(servers) {
+    const key = createUser();
+    servers.flags.nkey = new TextDecoder().decode(key.getSeed());
+    await servers.add(`authorization { users: [{ nkey: ${key.getPublicKey()} }] }`);
+  },
+  async accounts(servers) {
+    servers.flags.users = true;
+    await servers.add(accounts);
+  },
+  mapped: (servers) => servers.add('mappings { "m.*": "m.{{partition(10,1)}}.{{wildcard(1)}}" }'),
   denials: withRules('publish: { deny: "secret.>" }, subscribe: { deny: "secret.>" }'),
   rights: withRules('streams: { S: { manage: "s.>" } }, buckets: { B: manage }'),
   routes: routes(''),
@@ -126,6 +169,7 @@ export const setups = {
   leaf: leaf('s2_auto', false),
   'leaf-s2': leaf('s2_fast', false),
   'leaf-tls': leaf('s2_auto', true),
+  'behind-leaf': behindLeaf,
   gateway,
   /** nats-server has no HTTP API, so the rows do the same work there over NATS. */
   async http(servers) {

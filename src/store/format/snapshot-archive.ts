@@ -7,6 +7,7 @@
  *
  * Written and read in pieces: the writer keeps what is not compressed yet, the reader one entry.
  */
+import { giveBackMemory } from '../../base/reused-memory.ts';
 import { ByteQueue } from '../../codec/byte-queue.ts';
 import { encodeS2Chunk, S2StreamDecoder, s2StreamIdentifier } from '../../codec/s2-stream.ts';
 import { ByteReader } from './byte-reader.ts';
@@ -76,7 +77,11 @@ export class SnapshotWriter {
 
   /** What is compressed and was not taken yet; may be empty. */
   take(): Buffer {
-    return Buffer.concat(this.output.splice(0));
+    if (this.output.length === 0) return empty;
+    const parts = this.output.splice(0);
+    const taken = Buffer.concat(parts);
+    for (const part of parts) giveBackMemory(part);
+    return taken;
   }
 }
 

@@ -11,7 +11,7 @@ import type { Authenticator } from '../auth/users.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
-import { buildMsg } from '../deliver/build-msg.ts';
+import { borrowMsg, returnMsg } from '../deliver/build-msg.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
 import { halfOf } from '../deliver/remote-latency.ts';
 import { tracePayload } from '../deliver/trace.ts';
@@ -290,9 +290,11 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
       msg = this.mapSubject(inbound);
     }
     if (this.traceIn) tracePayload(connection, msg, '<<-');
-    if (!this.mayPublish(msg)) return;
-    if (connection.verbose) connection.sendOk();
-    if (connection.guard === null || connection.guard.admits(msg, this)) this.sendAdmitted(msg);
+    if (this.mayPublish(msg)) {
+      if (connection.verbose) connection.sendOk();
+      if (connection.guard === null || connection.guard.admits(msg, this)) this.sendAdmitted(msg);
+    }
+    if (msg !== inbound) returnMsg(msg);
   }
 
   sendAdmitted(msg: InboundMsg): void {
@@ -357,7 +359,7 @@ export class Client implements AnyClient, ClientOperations, StreamHandler {
     this.context.deliverer.trace?.addMapping(mapped);
     // A header of no bytes is still one: the message stays an HMSG.
     const header = msg.headerSize === 0 ? Buffer.alloc(0) : msg.header();
-    return buildMsg(mapped, msg.reply(), msg.payload(), header);
+    return borrowMsg(mapped, msg.reply(), msg.payload(), header);
   }
 
   private mayPublish(msg: InboundMsg): boolean {

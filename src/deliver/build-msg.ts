@@ -1,4 +1,5 @@
 /** Messages that the server makes, in the shape of those that arrive. */
+import { giveBackMemory, takeMemory } from '../base/reused-memory.ts';
 import { type OutBuffer, takeBuffer } from '../connection/out-buffer.ts';
 import { copySlack } from '../subject/match-result.ts';
 import { InboundMsg } from '../wire/inbound-msg.ts';
@@ -13,8 +14,9 @@ export function buildMsg(
   payload: Buffer,
   header: Buffer | undefined,
   to = '',
+  allocate: (bytes: number) => Buffer = (bytes) => Buffer.allocUnsafe(bytes),
 ): InboundMsg {
-  const buffer = Buffer.allocUnsafe(bytesOf(subject, reply, payload, header) + to.length);
+  const buffer = allocate(bytesOf(subject, reply, payload, header) + to.length);
   const view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
   const msg = buildMsgIn({ buffer, view, base: -1 }, subject, reply, payload, header);
   if (to !== '') {
@@ -24,6 +26,21 @@ export function buildMsg(
     msg.toEnd = msg.end + buffer.latin1Write(to, msg.end);
   }
   return msg;
+}
+
+/** The same for a message that is delivered at once and then passed to `returnMsg`, so that large payloads need no new memory. */
+export function borrowMsg(
+  subject: string,
+  reply: string,
+  payload: Buffer,
+  header: Buffer | undefined,
+  to = '',
+): InboundMsg {
+  return buildMsg(subject, reply, payload, header, to, takeMemory);
+}
+
+export function returnMsg(msg: InboundMsg): void {
+  giveBackMemory(msg.buffer);
 }
 
 function bytesOf(
@@ -76,9 +93,4 @@ export function buildMsgIn(
   buffer.set(payload, msg.end - 2 - payload.length);
   view.setUint16(msg.end - 2, 0x0d0a);
   return msg;
-}
-
-/** A copy with another subject. */
-export function withSubject(msg: InboundMsg, subject: string): InboundMsg {
-  return buildMsg(subject, msg.reply(), msg.payload(), msg.header());
 }

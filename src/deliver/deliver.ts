@@ -31,7 +31,7 @@ import {
 import { breaksLine } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { Aftermath } from './aftermath.ts';
-import { borrowFor, buildMsg, buildMsgIn, withSubject } from './build-msg.ts';
+import { borrowFor, borrowMsg, buildMsgIn, returnMsg } from './build-msg.ts';
 import { appendCanonical, appendGeneral, appendOnce } from './encode.ts';
 import { appendForwarded } from './encode-forwarded.ts';
 import { type Courier, Forwarder, isDenied, originOf, type Passage } from './forward.ts';
@@ -481,9 +481,11 @@ export class Deliverer implements Courier {
     trace?.addStreamExport(account, shown);
     const isUntraced = trace !== null && !(imported as StreamImport).allowTrace;
     if (isUntraced && trace.only) return true;
-    const renamed = shown === subject ? msg : withSubject(msg, shown);
+    const renamed =
+      shown === subject ? msg : borrowMsg(shown, msg.reply(), msg.payload(), msg.header());
     if (isUntraced) this.trace = null;
     const taken = this.deliverInternal(from, account, sub, renamed);
+    if (renamed !== msg) returnMsg(renamed);
     this.trace = trace;
     return taken;
   }
@@ -678,7 +680,7 @@ export class Deliverer implements Courier {
     const apart = responded.toEnd > responded.toStart;
     const subject = apart ? responded.subject() : way;
     const [reply, payload, header] = [responded.reply(), responded.payload(), responded.header()];
-    const msg = buildMsg(subject, reply, payload, header, apart ? way : '');
+    const msg = borrowMsg(subject, reply, payload, header, apart ? way : '');
     const bytes = Buffer.from(way, 'latin1');
     const matched = account.sublist.matchUncached(bytes, 0, bytes.length);
     const passage = {
@@ -690,6 +692,7 @@ export class Deliverer implements Courier {
     };
     let sent = this.forwarder.forwardBack(passage);
     if (this.beyond?.send(passage, [])) sent = true;
+    returnMsg(msg);
     account.sublist.release(matched);
     return sent;
   }

@@ -23,7 +23,7 @@ import {
 } from '../subject/reserved-destination.ts';
 import type { Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
-import { buildMsg } from './build-msg.ts';
+import { borrowMsg, returnMsg } from './build-msg.ts';
 import type { Deliverer, ServiceBorder } from './deliver.ts';
 import { type SampledHeader, sampleRequest } from './latency-sampling.ts';
 import { localResponders } from './local-responders.ts';
@@ -343,8 +343,9 @@ export class ServiceImports implements ServiceBorder {
     chain.push(way);
     deliverer.throughService = true;
     deliverer.returning = way instanceof ServiceResponse;
-    const msg = buildMsg(shown ?? subject, reply, payload, header, shown && subject);
+    const msg = borrowMsg(shown ?? subject, reply, payload, header, shown && subject);
     const count = deliverer.deliverUncached(from, to, msg);
+    returnMsg(msg);
     deliverer.throughService = throughService;
     deliverer.returning = returning;
     chain.pop();

@@ -16,7 +16,7 @@ import type { StoredMsg } from '../store/stored-msg.ts';
 import type { MatchResult } from '../subject/match-result.ts';
 import { roles, type Subscription } from '../subject/subscription.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
-import { buildMsg } from './build-msg.ts';
+import { borrowMsg, returnMsg } from './build-msg.ts';
 import { CopySource, copyShort } from './copy.ts';
 import type { Deliverer } from './deliver.ts';
 import { type NumberedReply, writeDecimal } from './numbered-reply.ts';
@@ -124,7 +124,9 @@ export class StoredDelivery {
     shown: Shown | undefined,
   ): number {
     const inbound = messageOf(to, msg, reply, shown);
-    return this.deliverer.respond(null, this.account, inbound, way) ? 1 : 0;
+    const isSent = this.deliverer.respond(null, this.account, inbound, way);
+    returnMsg(inbound);
+    return isSent ? 1 : 0;
   }
 
   /** Delivers to a requester in another account, back along the request's path and under the requester's own reply subject. */
@@ -266,6 +268,7 @@ export class StoredDelivery {
     const plain = shown === undefined ? spare.of(to, msg, reply, this.source) : undefined;
     const inbound = plain ?? messageOf(to, msg, String(reply), shown);
     const count = this.deliverer.deliver(null, this.account, matched, inbound);
+    if (plain === undefined) returnMsg(inbound);
     this.spare = spare;
     for (const { owner } of matched.remotes) {
       if ((owner as Connection).outbound.crowded) this.hasBackPressure = true;
@@ -302,5 +305,5 @@ function messageOf(
 ): InboundMsg {
   const payload = shown?.withoutPayload === true ? empty : msg.payload();
   const subject = shown?.isAnswer === true ? to : msg.subject();
-  return buildMsg(subject, reply, payload, shown?.header ?? msg.header(), to);
+  return borrowMsg(subject, reply, payload, shown?.header ?? msg.header(), to);
 }

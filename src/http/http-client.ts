@@ -3,11 +3,12 @@
  * its subscriptions take the same path as those of a NATS client, so no permission or limit is checked a second time in this folder.
  * What a NATS client would be told in `-ERR` is thrown as `HttpError`.
  */
+import { copyToMemory } from '../base/reused-memory.ts';
 import { Client, type ClientContext } from '../client/client.ts';
 import type { CloseReason } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { Dialect } from '../connection/dialect.ts';
-import { buildMsg } from '../deliver/build-msg.ts';
+import { borrowMsg, returnMsg } from '../deliver/build-msg.ts';
 import { isMeasured, noteRequest } from '../deliver/remote-latency.ts';
 import { blockWith } from '../deliver/sender-headers.ts';
 import { shownSubject } from '../deliver/shown-subject.ts';
@@ -92,7 +93,11 @@ export class HttpClient extends Client implements Dialect {
     const size = payload.length + (header?.length ?? 0);
     if (connection.maxPayload >= 0 && size > connection.maxPayload) throw this.tooLarge();
     if (this.traceIn) connection.traceIn('PUB', `${subject} ${reply && `${reply} `}${size}`);
-    this.perform(() => this.processMessage(buildMsg(subject, reply, payload, header)));
+    this.perform(() => {
+      const msg = borrowMsg(subject, reply, payload, header);
+      this.processMessage(msg);
+      returnMsg(msg);
+    });
   }
 
   /**
@@ -170,7 +175,7 @@ export class HttpClient extends Client implements Dialect {
     const [subject, header] = [shownSubject(sub, msg), msg.header()?.latin1Slice() ?? ''];
     try {
       this.noteDelivery(from, sub, msg);
-      const message = decodeMessage(subject, msg.reply(), header, Buffer.from(msg.payload()));
+      const message = decodeMessage(subject, msg.reply(), header, copyToMemory([msg.payload()]));
       if (from?.link?.checksSenders === false) message.isUnchecked = true;
       receiver.onMessage(message);
       return true;

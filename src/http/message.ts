@@ -13,6 +13,7 @@ export interface Message {
   readonly status: number;
   readonly description: string;
   readonly fields: Fields;
+  /** The receiver owns it, and may pass it to `giveBackMemory`. */
   readonly payload: Buffer;
   /** It has come over a connection to a server that does not check senders. */
   isUnchecked?: boolean;

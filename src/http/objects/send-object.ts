@@ -30,7 +30,7 @@ export async function sendObject(
     if (chunk.length === 0 || size > record.size) continue;
     if (held !== undefined) {
       if (!exchange.hasBegun) exchange.begin(200, headers);
-      exchange.write(held);
+      exchange.writeAndGiveBack(held);
       await exchange.drained();
     }
     if (exchange.isOver) throw callerGone();

@@ -80,6 +80,7 @@ export class ApiServer<Peer> implements SocketOwner<Peer> {
     this.withoutRequest.add(socket);
     this.sweep ??= this.parts.timers.after(sweepMs, () => this.checkDeadlines());
     this.http.emit('connection', socket.duplex);
+    socket.duplex.reuseParsedChunks();
     return () => socket.destroy();
   }
 

@@ -1,5 +1,6 @@
 /** One HTTP request and its response. The body stays unread until `readBody` is called. */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
+import { giveBackMemory } from '../../../base/reused-memory.ts';
 
 /** The parts of its connection that an exchange needs. */
 export interface ExchangeSocket<Peer> {
@@ -174,6 +175,14 @@ export class Exchange<Peer> {
 
   write(part: Buffer | string): void {
     if (!this.isOver) this.response.write(part);
+  }
+
+  /** The caller must not use `part` any more. Its memory is used again when the peer has taken it. */
+  writeAndGiveBack(part: Buffer): void {
+    if (this.isOver) return;
+    this.response.write(part, (error) => {
+      if (!error) giveBackMemory(part);
+    });
   }
 
   /** Resolves when the peer has taken most of what was written, or has left. */

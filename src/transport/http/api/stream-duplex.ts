@@ -1,5 +1,6 @@
 /** Presents a `Stream` as the Duplex that node:http reads requests from and writes responses to. */
 import { Duplex } from 'node:stream';
+import { giveBackMemory, takeMemory } from '../../../base/reused-memory.ts';
 import type { Stream } from '../../../platform/network.ts';
 
 export interface DuplexEvents {
@@ -34,8 +35,13 @@ export class StreamDuplex extends Duplex {
     };
   }
 
+  /** Call it after node:http has begun to listen. Its parser copies what it keeps, so it is done with a chunk by the next listener's turn. */
+  reuseParsedChunks(): void {
+    this.on('data', giveBackMemory);
+  }
+
   private onBytes({ buffer, headroom }: ReadPlace, count: number): void {
-    const chunk = Buffer.allocUnsafe(count);
+    const chunk = takeMemory(count);
     buffer.copy(chunk, 0, headroom, headroom + count);
     this.events.onInput(count);
     if (this.destroyed || this.push(chunk) || this.destroyed) return;

@@ -169,6 +169,27 @@ test('the meta group is half converted for as long as anything else is', async (
   }
 });
 
+const withoutDefinition = (files: Files, folder: RegExp): Files =>
+  new Map([...files].filter(([path]) => !(folder.test(path) && /\/meta\.\w+$/.test(path))));
+
+for (const [what, folder] of [
+  ['a consumer', /\/obs\//],
+  ['a stream', /\/streams\//],
+] as const) {
+  test(`the encrypted remains of ${what} need no room on a full disk`, async () => {
+    const files = withoutDefinition(await converted(stream, one), folder);
+    const world = await KeysWorld.of(files);
+    world.isJournalResumed = true;
+    await world.convert(one);
+    assertSameFiles(world.files, files);
+  });
+
+  test(`the plain remains of ${what} are encrypted`, async () => {
+    const files = withoutDefinition(stream, folder);
+    assertSameFiles(decrypted(await converted(files, one), one), files);
+  });
+}
+
 test('a wrong key changes nothing, not even what is plain', async () => {
   const files = new Map([...(await converted(stream, one)), ...meta]);
   const world = await KeysWorld.of(files);

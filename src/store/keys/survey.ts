@@ -33,7 +33,13 @@ import {
   unlessMalformed,
 } from './keyring.ts';
 import { removeLeftovers } from './leftovers.ts';
-import { blockContent, isPlainDefinition, isPlainIndex, readHead } from './plain-files.ts';
+import {
+  blockContent,
+  isPlainConsumerState,
+  isPlainDefinition,
+  isPlainIndex,
+  readHead,
+} from './plain-files.ts';
 
 /**
  * - `empty`: no key, and nothing to encrypt
@@ -74,10 +80,12 @@ export async function surveyFolder(
 }
 
 async function surveyKeyless(
-  { disk }: ConversionParts,
-  { directory, name }: KeyedFolder,
+  parts: ConversionParts,
+  folder: KeyedFolder,
   names: readonly string[],
 ): Promise<FolderState> {
+  const { disk } = parts;
+  const { directory, name } = folder;
   const meta = await readInFolder(disk, `${directory}/${storeNames.meta}`);
   if (meta !== undefined) {
     if (isPlainDefinition(meta)) return 'plain';
@@ -85,18 +93,32 @@ async function surveyKeyless(
     const sum = await readInFolder(disk, `${directory}/${storeNames.sum}`);
     return sum?.equals(metaSum(name, meta)) === true ? 'locked' : 'plain';
   }
-  // A creation that failed leaves directories. Converting them would need room, and a full disk is how it fails.
-  for (const below of [storeNames.messages, storeNames.consumers]) {
-    if ((await listFolder(disk, `${directory}/${below}`)).length > 0) return 'plain';
-  }
-  return names.includes(storeNames.consumerState) ? 'plain' : 'empty';
+  return (await hasPlainRemains(parts, folder, names)) ? 'plain' : 'empty';
+}
+
+/**
+ * A creation or deletion that was interrupted leaves a folder without its definition and key, in an encrypted store too. Converting it
+ * would need room, and a full disk is one way to interrupt them. So only what is really plain counts.
+ */
+async function hasPlainRemains(
+  parts: ConversionParts,
+  folder: KeyedFolder,
+  names: readonly string[],
+): Promise<boolean> {
+  const { disk } = parts;
+  const { directory, kind } = folder;
+  if (kind === 'stream') return hasStaleParts(parts, folder, names, undefined);
+  if (kind === 'consumer')
+    return isPlainConsumerState(await readHead(disk, `${directory}/${storeNames.consumerState}`));
+  // A log is opened without a definition too, and then needs a key.
+  return (await listFolder(disk, `${directory}/${storeNames.messages}`)).length > 0;
 }
 
 async function hasStaleParts(
   parts: ConversionParts,
   folder: KeyedFolder,
   names: readonly string[],
-  key: StoreKey,
+  key: StoreKey | undefined,
 ): Promise<boolean> {
   const { disk } = parts;
   const meta = await readInFolder(disk, `${folder.directory}/${storeNames.meta}`);
@@ -126,7 +148,7 @@ async function hasStaleMessages(
   parts: ConversionParts,
   folder: KeyedFolder,
   directory: string,
-  key: StoreKey,
+  key: StoreKey | undefined,
 ): Promise<boolean> {
   const { disk } = parts;
   const listed = await listFolder(disk, directory);
@@ -153,11 +175,11 @@ async function hasPlainIndex(
   disk: Disk,
   path: string,
   { name }: KeyedFolder,
-  key: StoreKey,
+  key: StoreKey | undefined,
 ): Promise<boolean> {
   if (!isPlainIndex(await readHead(disk, path))) return false;
   const file = await disk.readFile(path);
-  return unlessMalformed(() => key.open(openIndexDb(HighwayKey.from(name), file))) === undefined;
+  return unlessMalformed(() => key?.open(openIndexDb(HighwayKey.from(name), file))) === undefined;
 }
 
 async function hasStaleKey(

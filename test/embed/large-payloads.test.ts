@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, headers, type Msg, type NatsConnection } from '@nats-io/transport-node';
+import { connectAsync } from 'mqtt';
 import { createServer } from '../../src/index.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, patienceMs } from '../patience.ts';
@@ -21,6 +22,8 @@ async function start(t: TestContext) {
   const api = `127.0.0.1:${await freePort()}`;
   const config = `
     jetstream { store_dir: ${JSON.stringify(dir)} }
+    server_name: large
+    mqtt { listen: "127.0.0.1:-1" }
     http_api { listen: "${api}", no_tls: true }
     accounts {
       SHOP { users: [{ user: shop, password: p }]
@@ -37,7 +40,7 @@ async function start(t: TestContext) {
     await server.close();
     rmSync(dir, { recursive: true });
   });
-  return { shop, depot, api };
+  return { shop, depot, api, mqttUrl: server.mqttUrl! };
 }
 
 /** Each payload must come back from `send` unchanged, and most of them must have needed no new buffer. */
@@ -97,6 +100,20 @@ test('through a mapping and an import into a stream, and from there to a queue g
     msg.respond();
     return msg.data;
   });
+});
+
+test('from an MQTT client to a subscriber', async (t) => {
+  const { depot, mqttUrl } = await start(t);
+  const messages = await listen(depot, 'camera');
+  const device = await connectAsync(mqttUrl, {
+    username: 'depot',
+    password: 'p',
+    reconnectPeriod: 0,
+  });
+  await check(t, async (payload) => {
+    await device.publishAsync('camera', payload);
+    return (await messages.next()).data;
+  }).finally(() => device.endAsync());
 });
 
 test('from the HTTP API to a subscriber', async (t) => {

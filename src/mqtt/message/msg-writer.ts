@@ -3,11 +3,12 @@
  * Guarded by the bench rows of MQTT.
  */
 
+import { giveBackMemory } from '../../base/reused-memory.ts';
 import { writeDecimal } from '../../deliver/numbered-reply.ts';
 import { InboundMsg } from '../../wire/inbound-msg.ts';
-import { allocateBytes, allocateLasting, Span } from '../wire/span.ts';
+import { allocateLasting, borrowBytes, Span } from '../wire/span.ts';
 
-/** Larger messages get memory of their own. */
+/** Larger messages get memory from the pool. */
 const keptBytes = 128 * 1024;
 /** Blanks, numbers and line ends. */
 const lineSlack = 64;
@@ -25,8 +26,9 @@ export class MsgWriter {
   /** `size`: of subject, reply subject, header and payload together. */
   begin(size: number): this {
     const need = size + lineSlack;
-    const { buffer, view, base } = need > keptBytes ? allocateBytes(need) : this.kept;
+    const { buffer, view, base } = need > keptBytes ? borrowBytes(need) : this.kept;
     if (buffer !== this.msg.buffer) {
+      giveBackMemory(this.msg.buffer);
       this.msg.buffer = buffer;
       this.msg.view = view;
       this.msg.base = base;

@@ -4,10 +4,11 @@
  * the bytes that came, not with the length that they announce.
  */
 
+import { giveBackMemory } from '../../base/reused-memory.ts';
 import type { ReadBuffer } from '../../wire/client-parser.ts';
 import { malformed } from './codes.ts';
 import { Cursor } from './cursor.ts';
-import { allocateBytes, type Bytes, noBytes, Span, slack } from './span.ts';
+import { type Bytes, borrowBytes, noBytes, Span, slack } from './span.ts';
 
 export interface PacketTarget {
   /** MQTT 5 wants a length in the fewest bytes. */
@@ -58,8 +59,10 @@ export class Framer {
     }
     if (readArea.buffer !== area.buffer) readArea = Span.over(area);
     const start = area.headroom - held.length;
-    if (held.length > 0) held.buffer.copy(area.buffer, start, held.start, held.end);
-    held.set(noBytes, 0, 0);
+    if (held.length > 0) {
+      held.buffer.copy(area.buffer, start, held.start, held.end);
+      this.hold(noBytes, 0);
+    }
     const rest = this.cut(readArea, start, end);
     if (rest < end) this.keep(area, rest, end);
   }
@@ -69,7 +72,12 @@ export class Framer {
     const { held } = this;
     held.start = this.cut(held, held.start, held.end);
     this.cursor.rest.set(noBytes, 0, 0);
-    if (held.length === 0) held.set(noBytes, 0, 0);
+    if (held.length === 0) this.hold(noBytes, 0);
+  }
+
+  private hold(bytes: Bytes, length: number): void {
+    giveBackMemory(this.held.buffer);
+    this.held.set(bytes, 0, length);
   }
 
   /** Returns where the first packet begins that was not processed. */
@@ -120,8 +128,8 @@ export class Framer {
   private keep(from: ReadBuffer, start: number, end: number): void {
     const { held } = this;
     if (held.end + end - start + slack > held.buffer.length) {
-      const larger = allocateBytes(2 * held.length + end - start);
-      held.set(larger, 0, held.copyTo(larger, 0));
+      const larger = borrowBytes(2 * held.length + end - start);
+      this.hold(larger, held.copyTo(larger, 0));
     }
     held.end += from.buffer.copy(held.buffer, held.end, start, end);
   }

@@ -1,6 +1,7 @@
 /** Hot: bytes that stay where they are. A span is filled again for each message, so nothing is allocated. */
 
 import { allocate, arenaCopy, arenaCopyMax, arenaSlack } from '../../base/arena.ts';
+import { takeMemory } from '../../base/reused-memory.ts';
 import { copyShort, shortCopyMax } from '../../deliver/copy.ts';
 
 /** A buffer with a view on the same bytes. */
@@ -93,6 +94,9 @@ export const noBytes = new Span();
 
 export const allocateBytes = (size: number): Span =>
   Span.over({ buffer: Buffer.allocUnsafe(size + slack) });
+
+/** Its owner passes its buffer to `giveBackMemory`. */
+export const borrowBytes = (size: number): Span => Span.over({ buffer: takeMemory(size + slack) });
 
 /** In the arena, where copies are fast; it is never given back. */
 export const allocateLasting = (size: number): Span => Span.over(allocate(size + slack));

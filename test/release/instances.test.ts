@@ -106,6 +106,10 @@ test('instances on three machines share one file, and can-stop checks a machine'
   const urls = instances.map(({ ports }) => `http://127.0.0.1:${ports[8]}`);
   for (const url of urls)
     await eventually('health', async () => (await fetch(`${url}/healthz`)).ok, 60_000);
+  // A server is healthy before all others have heard of it.
+  await eventually('the other instance of the machine is known', async () =>
+    (await (await fetch(`${urls[0]}/stopz?scope=machine`)).text()).includes('"1a.example-2"'),
+  );
   const canStop = (...flags: string[]): string => {
     const args = [...instances[0]!.env, ...program, 'can-stop', '-c', file, ...flags];
     const { status, stdout, stderr } = spawnSync('env', args, { encoding: 'utf8' });

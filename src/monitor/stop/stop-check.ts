@@ -101,6 +101,9 @@ export class StopCheck {
     await inquiry.askLeaders(memberships.flatMap(({ confirmations }) => confirmations ?? []));
     // This comes last, so that it notices a server that has begun to stop meanwhile.
     await inquiry.askServers();
+    // A server of this machine that was first heard meanwhile would count as one that keeps running.
+    if (this.isOfMachine && without(machinePeers(cluster), stopping).length > 0)
+      return this.survey(cluster);
     return { cluster, inquiry, stopping, memberships };
   }
 

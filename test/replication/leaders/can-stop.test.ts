@@ -1,6 +1,7 @@
 /** The check before a stop, and what a server says about its disk, beside faults that cause no error. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { nameHash } from '../../../src/base/name-hash.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { buildHealthz, healthzOptions } from '../../../src/monitor/healthz.ts';
 import { Query } from '../../../src/monitor/query.ts';
@@ -142,6 +143,22 @@ test('a check does not wait for a look that would come too late', async () => {
   const beganMs = context.clock.monotonicMs();
   await cluster.time.drive(inquiry.askLeaders([unknown]));
   assert.ok(context.clock.monotonicMs() - beganMs < 500);
+});
+
+test('a server that is first heard during the check of its machine counts as stopping', async (t) => {
+  const own = (index: number) => `server_tags: ["machine:${index % 3}"]`;
+  const cluster = new SimJsCluster({ servers: 4, own, jetstream: 'unique_tag: "machine:"' });
+  await cluster.form();
+  await cluster.sleep(5000);
+  const context = cluster.node('n1').program!['context'];
+  const { table } = clusterOf(context.jetstream!())!.peers;
+  const get = table.get.bind(table);
+  let looks = 0;
+  t.mock.method(table, 'get', (peer: string) =>
+    peer === nameHash('n4') && looks++ === 0 ? undefined : get(peer),
+  );
+  const { safe, servers } = await cluster.time.drive(new StopCheck(context, true).verdict());
+  assert.deepEqual([safe, servers], [false, ['n1', 'n4']]);
 });
 
 test('the check of a machine covers the groups of all its servers, and counts none of these', async () => {

@@ -75,13 +75,17 @@ var featureRows = []wideRow{
 	{"consume with a pinned client", "one three", plain, pulling(consumerConfig{PriorityGroups: []string{"all"}, PriorityPolicy: jetstream.PriorityPolicyPinned, PinnedTTL: time.Minute}, jetstream.PullPriorityGroup("all"))},
 	{"consume with a backoff and max_deliver", "one three", plain, pulling(consumerConfig{MaxDeliver: 4, BackOff: []time.Duration{time.Minute, time.Hour}})},
 	{"consume with sampled acknowledgements", "one", plain, pulling(consumerConfig{SampleFrequency: "100%"})},
-	{"start to read at a time", "one", plain, onStream(func(_ *scene, stream jetstream.Stream, _ int) {
-		start := stream.CachedInfo().Created.Add(20 * time.Millisecond)
+	{"start to read at a time", "one", plain, func(s *scene) step {
+		count := s.scaled(50_000)
+		stream := s.filled(streamConfig{}, count, 100, 100)
+		start := must(stream.GetMsg(anyTime, uint64(count/2))).Time
 		config := consumerConfig{DeliverPolicy: jetstream.DeliverByStartTimePolicy, OptStartTime: &start, MemoryStorage: true}
-		consumer := must(stream.CreateConsumer(anyTime, config))
-		must(consumer.Next())
-		check(stream.DeleteConsumer(anyTime, consumer.CachedInfo().Name))
-	})},
+		return alone(func() {
+			consumer := must(stream.CreateConsumer(anyTime, config))
+			must(consumer.Next())
+			check(stream.DeleteConsumer(anyTime, consumer.CachedInfo().Name))
+		})
+	}},
 	{"direct get of 100 messages at once", "one", plain, directBatches(`{"seq":1000,"batch":100}`, 100)},
 	{"direct get of the last of 500 subjects", "one", plain, directBatches(`{"multi_last":["s.>"]}`, 500)},
 	{"the history of a key", "one three", plain, func(s *scene) step {

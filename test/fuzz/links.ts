@@ -98,8 +98,9 @@ export function linkStream(kind: LinkKind, below: Below): Buffer {
   return below(2) === 0 ? stream : Buffer.concat([...hello, stream]);
 }
 
+/** The text is latin1, in which `\S` would exclude the byte 0xa0. In the protocol, that byte is an ordinary part of a name. */
 const legal =
-  /^(?:INFO \{.*\} ?|CONNECT \{.*\}|PING|PONG|\+OK|-ERR '.*'|[RL]S[+-] \S.*|A[+-] \S+|[RLH]MSG \S.* \d+)$/;
+  /^(?:INFO \{.*\} ?|CONNECT \{.*\}|PING|PONG|\+OK|-ERR '.*'|[RL]S[+-] [\S\xa0].*|A[+-] [\S\xa0]+|[RLH]MSG [\S\xa0].* \d+)$/;
 
 /** The first thing that no server may say to another; payloads may hold anything, so the look ends at a message. */
 export function illegalLink(received: string): string | undefined {

@@ -3,7 +3,6 @@
  * its subscriptions take the same path as those of a NATS client, so no permission or limit is checked a second time in this folder.
  * What a NATS client would be told in `-ERR` is thrown as `HttpError`.
  */
-import { copyToMemory } from '../base/reused-memory.ts';
 import { Client, type ClientContext } from '../client/client.ts';
 import type { CloseReason } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
@@ -175,7 +174,7 @@ export class HttpClient extends Client implements Dialect {
     const [subject, header] = [shownSubject(sub, msg), msg.header()?.latin1Slice() ?? ''];
     try {
       this.noteDelivery(from, sub, msg);
-      const message = decodeMessage(subject, msg.reply(), header, copyToMemory([msg.payload()]));
+      const message = decodeMessage(subject, msg.reply(), header, msg.keptPayload());
       if (from?.link?.checksSenders === false) message.isUnchecked = true;
       receiver.onMessage(message);
       return true;

@@ -40,6 +40,8 @@ interface Survey {
   readonly cluster: JetStreamCluster;
   readonly inquiry: PeerInquiry;
   readonly stopping: Peers;
+  /** Only in the check of a machine: the servers that may be on it too, because their tags were not known when the check began. */
+  readonly unheard: Peers;
   readonly memberships: readonly Membership[];
 }
 
@@ -94,23 +96,21 @@ export class StopCheck {
     await sleep(context.timers, Math.max(0, this.dueMs - context.clock.monotonicMs()));
     const inquiry = new PeerInquiry(context, cluster);
     const stopping = this.isOfMachine ? machinePeers(cluster) : [cluster.self];
+    const unheard = this.isOfMachine ? unheardPeers(cluster) : [];
     const memberships = metaMembership(cluster, stopping);
     await inTurns(context.scheduler, cluster.meta.applied.all(), (assignment) => {
-      memberships.push(...assetMembership(cluster, assignment, stopping));
+      memberships.push(...assetMembership(cluster, assignment, stopping, unheard));
     });
     await inquiry.askLeaders(memberships.flatMap(({ confirmations }) => confirmations ?? []));
     // This comes last, so that it notices a server that has begun to stop meanwhile.
     await inquiry.askServers();
-    // A server of this machine that was first heard meanwhile would count as one that keeps running.
-    if (this.isOfMachine && without(machinePeers(cluster), stopping).length > 0)
-      return this.survey(cluster);
-    return { cluster, inquiry, stopping, memberships };
+    return { cluster, inquiry, stopping, unheard, memberships };
   }
 
   /** Of two claims that exclude each other, that of the server with the lower id stays, and waits until the other one is withdrawn. */
   private async claim(survey: Survey): Promise<StopVerdict> {
-    const { cluster, inquiry, stopping } = survey;
-    const claim = permitsOf(this.context).claim(stopping);
+    const { cluster, inquiry, stopping, unheard } = survey;
+    const claim = permitsOf(this.context).claim(union(stopping, unheard));
     try {
       for (let round = 1; ; round++) {
         await inquiry.askServers();
@@ -127,10 +127,10 @@ export class StopCheck {
 
   /** Servers with a permit count as stopped. `countsClaimOf` says the same of those that only claim one. */
   private async decide(
-    { cluster, inquiry, stopping, memberships }: Survey,
+    { cluster, inquiry, stopping, unheard, memberships }: Survey,
     countsClaimOf: (holder: string) => boolean,
   ): Promise<StopVerdict> {
-    const leaving = new Map<string, string>();
+    const leaving = new Map(unheard.map((peer) => [peer, 'it may be on this machine']));
     for (const [holder, permit] of inquiry.permits()) {
       if (permit.left_ms === 0 && !countsClaimOf(holder)) continue;
       for (const peer of permit.peers) leaving.set(peer, permitError(permit));
@@ -157,7 +157,10 @@ export function machineTagOf({ tags, jetstream: { uniqueTag } }: Options): strin
   return uniqueTag === '' ? undefined : tags.find((tag) => tag.startsWith(uniqueTag));
 }
 
-/** A member that was never heard has no known tags, but it does not count as ready either. */
+function unheardPeers({ meta, peers }: JetStreamCluster): Peers {
+  return meta.group.core.members.peers.filter((peer) => peers.table.get(peer) === undefined);
+}
+
 function machinePeers({ js, meta, peers, self }: JetStreamCluster): Peers {
   const tag = machineTagOf(js.host.options) ?? '';
   const members = meta.group.core.members.peers;
@@ -176,18 +179,21 @@ function metaMembership({ meta, system }: JetStreamCluster, stopping: Peers): Me
   return [{ name: { kind: 'meta' }, quorum, peers, holders: peers, confirmations }];
 }
 
-/** Empty if no member would stop. While a group is scaled or moved, its log knows the members best. */
+/** Empty if no member would stop, or might. While a group is scaled or moved, its log knows the members best. */
 function assetMembership(
   cluster: JetStreamCluster,
   one: Assignment,
   stopping: Peers,
+  unheard: Peers,
 ): Membership[] {
   const holders = holdersOf(one.group);
   const group = cluster.assets.of(one)?.replica?.group;
   const { members, leader = '' } = group?.core ?? {};
   const isGathered = members !== undefined && members.peers.length >= members.size;
   const peers = isGathered ? members.peers : holders;
-  if (among(peers, stopping).length === 0) return [];
+  // A smaller group cannot spare a member at any time, so a server that is down elsewhere would keep the check from ever passing.
+  const isInDoubt = peers.length > 2 && among(peers, unheard).length > 0;
+  if (among(peers, stopping).length === 0 && !isInDoubt) return [];
   const confirmations =
     one.unsupported === undefined
       ? new Confirmations(accountOf(one), group?.name ?? one.group.name, peers, leader)

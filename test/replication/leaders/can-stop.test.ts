@@ -1,6 +1,6 @@
 /** The check before a stop, and what a server says about its disk, beside faults that cause no error. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { nameHash } from '../../../src/base/name-hash.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { buildHealthz, healthzOptions } from '../../../src/monitor/healthz.ts';
@@ -145,20 +145,50 @@ test('a check does not wait for a look that would come too late', async () => {
   assert.ok(context.clock.monotonicMs() - beganMs < 500);
 });
 
-test('a server that is first heard during the check of its machine counts as stopping', async (t) => {
+/** Checks the machine of n1, which misses the tags of n4 the first `looks` times. */
+async function checkWithoutN4(t: TestContext, cluster: SimJsCluster, looks: number) {
+  const context = cluster.node('n1').program!['context'];
+  const { table } = clusterOf(context.jetstream!())!.peers;
+  const get = table.get.bind(table);
+  const check = new StopCheck(context, true);
+  const { mock } = t.mock.method(table, 'get', (peer: string) =>
+    peer === nameHash('n4') && looks-- > 0 ? undefined : get(peer),
+  );
+  const { at_risk } = await cluster.time.drive(check.verdict());
+  mock.restore();
+  return at_risk.map(({ stream = 'meta', not_ready }) => [
+    stream,
+    ...not_ready.map(({ error }) => error),
+  ]);
+}
+
+test('a server that is first heard during the check of a machine may be on that machine', async (t) => {
   const own = (index: number) => `server_tags: ["machine:${index % 3}"]`;
   const cluster = new SimJsCluster({ servers: 4, own, jetstream: 'unique_tag: "machine:"' });
   await cluster.form();
   await cluster.sleep(5000);
-  const context = cluster.node('n1').program!['context'];
-  const { table } = clusterOf(context.jetstream!())!.peers;
-  const get = table.get.bind(table);
-  let looks = 0;
-  t.mock.method(table, 'get', (peer: string) =>
-    peer === nameHash('n4') && looks++ === 0 ? undefined : get(peer),
+  assert.deepEqual(await checkWithoutN4(t, cluster, 2), [['meta', 'it may be on this machine']]);
+});
+
+test('the check of a machine covers the groups of a server that was never heard', async (t) => {
+  const own = (index: number) =>
+    `server_tags: [n${index + 1}, "machine:${index === 3 ? 0 : index}"]`;
+  const cluster = new SimJsCluster({ servers: 7, own, jetstream: 'unique_tag: "machine:"' });
+  await cluster.form();
+  await cluster.sleep(5000);
+  const client = cluster.client();
+  const add = (name: string, num_replicas: number, ...tags: string[]) =>
+    client.api(`STREAM.CREATE.${name}`, { name, num_replicas, placement: { tags } });
+  await add('THREE', 3, '!n1', '!n2', '!n3', '!n7');
+  await add('ONE', 1, 'n4');
+  await cluster.sleep(2000);
+  assert.deepEqual(await checkWithoutN4(t, cluster, Infinity), []);
+  await cluster.node('n5').stop();
+  await cluster.sleep(5000);
+  assert.deepEqual(
+    (await checkWithoutN4(t, cluster, Infinity)).map(([stream]) => stream),
+    ['THREE'],
   );
-  const { safe, servers } = await cluster.time.drive(new StopCheck(context, true).verdict());
-  assert.deepEqual([safe, servers], [false, ['n1', 'n4']]);
 });
 
 test('the check of a machine covers the groups of all its servers, and counts none of these', async () => {

@@ -127,3 +127,44 @@ test('from the HTTP API to a subscriber', async (t) => {
     assert.ok(body.equals((await messages.next()).data));
   }
 });
+
+test('from a responder to the HTTP API', async (t) => {
+  const { shop, api } = await start(t);
+  shop.subscribe('pictures', {
+    callback: (_, msg) => void msg.respond(payloads[Number(msg.string())]),
+  });
+  await shop.flush();
+  const { mock } = t.mock.method(Buffer, 'concat');
+  await check(t, async (payload) => {
+    const response = await fetch(`http://${api}/v1/nats/subjects/pictures`, {
+      method: 'POST',
+      body: String(payloads.indexOf(payload)),
+      headers: { authorization: `Basic ${btoa('shop:p')}` },
+    });
+    return new Uint8Array(await (await response.blob()).arrayBuffer());
+  });
+  // The head of a response is joined with its body.
+  const joined = mock.calls.filter(({ result }) => result!.length > payloadBytes);
+  assert.equal(joined.length, 0);
+});
+
+test('from a leaf node through a mapping', async (t) => {
+  const port = await freePort();
+  const local = { host: '127.0.0.1', port: -1 };
+  const hub = await createServer({
+    config: `leafnodes { listen: "127.0.0.1:${port}" }, mappings { "old.*": "new.{{wildcard(1)}}" }`,
+    ...local,
+  });
+  const leaf = await createServer({
+    config: `leafnodes { remotes: [{ url: "nats://127.0.0.1:${port}", compression: off }] }`,
+    ...local,
+  });
+  const [near, far] = [await connect({ servers: hub.url }), await connect({ servers: leaf.url })];
+  t.after(async () => {
+    await Promise.all([near.close(), far.close()]);
+    await Promise.all([leaf.close(), hub.close()]);
+  });
+  await echo(near, 'new.*');
+  await eventually('the link', () => far.request('old.a').catch(() => undefined));
+  await check(t, async (payload) => (await far.request('old.a', payload, patiently)).data);
+});

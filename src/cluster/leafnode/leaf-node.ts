@@ -18,7 +18,7 @@ import { encodeClientInfo } from '../../connection/client-info.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { Link } from '../../connection/link.ts';
-import { buildMsg } from '../../deliver/build-msg.ts';
+import { borrowMsg, returnMsg } from '../../deliver/build-msg.ts';
 import { withHeader } from '../../deliver/message-header.ts';
 import { startBehindWays } from '../../deliver/reply-way.ts';
 import { requesterIn, requestInfoHeader } from '../../deliver/service-imports.ts';
@@ -350,13 +350,14 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
     if (isMoved && msg.size > this.messageMax && !this.admitsLarge(msg, true)) return;
     const { guard } = this.connection;
     if (guard === null || guard.admits(msg, this)) this.sendAdmitted(msg);
+    if (msg !== inbound) returnMsg(msg);
   }
 
   sendAdmitted(msg: InboundMsg): void {
-    super.deliver(
-      this.account,
-      msg.headerSize > 0 && msg.replyEnd > msg.replyStart ? this.withOwnAccount(msg) : msg,
-    );
+    const sent =
+      msg.headerSize > 0 && msg.replyEnd > msg.replyStart ? this.withOwnAccount(msg) : msg;
+    super.deliver(this.account, sent);
+    if (sent !== msg) returnMsg(sent);
   }
 
   /** Only in the system account does a request speak for another account than that of the connection. */
@@ -429,7 +430,7 @@ export abstract class LeafNode extends Peer implements InterestedLeaf {
 }
 
 function rebuilt(msg: InboundMsg, subject: string, header: Buffer | undefined): InboundMsg {
-  const changed = buildMsg(subject, msg.reply(), msg.payload(), header);
+  const changed = borrowMsg(subject, msg.reply(), msg.payload(), header);
   changed.queueNames = msg.queues();
   return changed;
 }

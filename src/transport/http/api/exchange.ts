@@ -197,10 +197,14 @@ export class Exchange<Peer> {
     });
   }
 
+  /** The memory of `last` is given back, as with `writeAndGiveBack`. */
   end(last?: Buffer | string): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.response.end(last, () => this.socket.onFinished());
+    this.response.end(last, () => {
+      if (typeof last === 'object') giveBackMemory(last);
+      this.socket.onFinished();
+    });
   }
 
   /** Closes the connection without sending what is left. */

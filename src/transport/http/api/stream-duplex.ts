@@ -1,6 +1,6 @@
 /** Presents a `Stream` as the Duplex that node:http reads requests from and writes responses to. */
 import { Duplex } from 'node:stream';
-import { giveBackMemory, takeMemory } from '../../../base/reused-memory.ts';
+import { copyToMemory, giveBackMemory, takeMemory } from '../../../base/reused-memory.ts';
 import type { Stream } from '../../../platform/network.ts';
 
 export interface DuplexEvents {
@@ -73,7 +73,11 @@ export class StreamDuplex extends Duplex {
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: () => void): void {
-    this._write(Buffer.concat(chunks.map(({ chunk }) => chunk)), '', done);
+    const joined = copyToMemory(chunks.map(({ chunk }) => chunk));
+    this._write(joined, '', () => {
+      giveBackMemory(joined);
+      done();
+    });
   }
 
   override _final(done: () => void): void {

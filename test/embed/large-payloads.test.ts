@@ -14,7 +14,9 @@ import { eventually, patienceMs } from '../patience.ts';
 
 const payloadBytes = 200_000;
 const count = 40;
-const payloads = Array.from({ length: count }, () => randomBytes(payloadBytes));
+const payloads: Buffer<ArrayBuffer>[] = Array.from({ length: count }, () =>
+  randomBytes(payloadBytes),
+);
 const patiently = { timeout: patienceMs };
 
 async function start(t: TestContext) {
@@ -44,7 +46,7 @@ async function start(t: TestContext) {
 }
 
 /** Each payload must come back from `send` unchanged, and most of them must have needed no new buffer. */
-async function check(t: TestContext, send: (payload: Buffer) => Promise<Uint8Array>) {
+async function check(t: TestContext, send: (payload: Buffer<ArrayBuffer>) => Promise<Uint8Array>) {
   const spies = (['allocUnsafe', 'allocUnsafeSlow'] as const).map((name) =>
     t.mock.method(Buffer, name),
   );

@@ -82,7 +82,13 @@ export class StopCheck {
   private async checkGroups(takesPermit: boolean): Promise<StopVerdict> {
     const { context } = this;
     const cluster = clusterOf(context.jetstream?.());
-    if (cluster === undefined) return this.verdictOf([], [context.info().server_name]);
+    const server = context.info().server_name;
+    if (cluster === undefined) return this.verdictOf([], [server]);
+    if (this.isOfMachine && !cluster.meta.hasCaughtUp) {
+      const error = 'it has not caught up, so it does not know the groups of its machine';
+      const meta: OwnGroup = { name: { kind: 'meta' }, quorum: 1, others: [{ server, error }] };
+      return this.verdictOf([meta], [server]);
+    }
     const survey = await (this.surveying ??= this.survey(cluster).finally(() => {
       this.surveying = undefined;
       this.dueMs = context.clock.monotonicMs() + restMs;

@@ -191,6 +191,17 @@ test('the check of a machine covers the groups of a server that was never heard'
   );
 });
 
+test('a server that has not joined its cluster does not vouch for its machine', async () => {
+  const own = (index: number) => `server_tags: ["machine:${index}"]`;
+  const cluster = new SimJsCluster({ servers: 3, own, jetstream: 'unique_tag: "machine:"' });
+  await cluster.node('n1').start();
+  await cluster.sleep(5000);
+  const check = new StopCheck(cluster.node('n1').program!['context'], true);
+  const { safe, at_risk } = await cluster.time.drive(check.verdict());
+  assert.equal(safe, false);
+  assert.match(at_risk[0]!.not_ready[0]!.error!, /has not caught up/);
+});
+
 test('the check of a machine covers the groups of all its servers, and counts none of these', async () => {
   const own = (index: number) => `server_tags: [n${index + 1}, "machine:${index % 3}"]`;
   const cluster = new SimJsCluster({ servers: 6, own, jetstream: 'unique_tag: "machine:"' });

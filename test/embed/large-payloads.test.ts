@@ -130,6 +130,12 @@ test('from the HTTP API to a subscriber', async (t) => {
   }
 });
 
+async function chunksOf(response: Response) {
+  const chunks: Uint8Array<ArrayBuffer>[] = [];
+  for await (const chunk of response.body!) chunks.push(chunk);
+  return chunks;
+}
+
 test('from a responder to the HTTP API', async (t) => {
   const { shop, api } = await start(t);
   shop.subscribe('pictures', {
@@ -143,7 +149,8 @@ test('from a responder to the HTTP API', async (t) => {
       body: String(payloads.indexOf(payload)),
       headers: { authorization: `Basic ${btoa('shop:p')}` },
     });
-    return new Uint8Array(await (await response.blob()).arrayBuffer());
+    // The client would join the chunks in a buffer that counts as the server's.
+    return new Uint8Array(await new Blob(await chunksOf(response)).arrayBuffer());
   });
   // The head of a response is joined with its body.
   const joined = mock.calls.filter(({ result }) => result!.length > payloadBytes);

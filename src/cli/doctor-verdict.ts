@@ -39,6 +39,8 @@ export interface Checkup extends Verdict {
   nowMs: number;
   /** NaN: nothing is suspected. */
   suspectedSinceMs: number;
+  /** NaN: the check was made for this request. */
+  reusedFromMs: number;
 }
 
 /** Undefined: it is no such document. */
@@ -58,6 +60,7 @@ export function decodeCheckup(json: string): Checkup | undefined {
     unlisted: Math.max(0, countOf(document.total) - findings.length),
     nowMs: Date.parse(textOf(document.now)),
     suspectedSinceMs: Date.parse(textOf(document.suspected_since)),
+    reusedFromMs: Date.parse(textOf(document.reused_from)),
   };
 }
 

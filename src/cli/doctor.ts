@@ -41,12 +41,14 @@ export async function doctorCommand(line: CommandLine, program: string): Promise
   return exitCodes[isPartial ? 'unknown' : verdict.status];
 }
 
-/** Asks again while what the server suspected at first is neither a finding nor gone. */
+/** Asks again while the server's check is older than the first request, or what it suspected then is neither a finding nor gone. */
 async function examine(client: NodeHttpClient, given: string): Promise<Checkup> {
   const url = monitorUrl(given, 'findings').href;
   const first = await fetchCheckup(client, url);
   let last = first;
-  for (let i = 0; i < askAgainMax && last.suspectedSinceMs <= first.nowMs; i++) {
+  const isOpen = (): boolean =>
+    last.reusedFromMs <= first.nowMs || last.suspectedSinceMs <= first.nowMs;
+  for (let i = 0; i < askAgainMax && isOpen(); i++) {
     await pause(askAgainMs);
     last = await fetchCheckup(client, url);
   }

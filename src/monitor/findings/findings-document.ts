@@ -16,6 +16,8 @@ export interface FindingsDocument {
   servers: { name: string; state: ServerRow['state']; reason: string | undefined }[];
   /** Something was seen then that is a finding if it is still so in a few seconds. */
   suspected_since: string | undefined;
+  /** When the check began, if that was before this request. */
+  reused_from: string | undefined;
   total: number;
   findings: Finding[];
 }
@@ -27,9 +29,10 @@ export function statusOf(findings: readonly Finding[]): 'ok' | Severity {
 
 export async function buildFindings(inspection: Inspection): Promise<FindingsDocument> {
   const { context, openScope: scope } = inspection;
+  const askedMs = context.clock.nowMs();
   await inspection.roll.settle();
   const examination = await inspection.surveyor(scope).current();
-  const { survey, suspectedSinceMs } = examination;
+  const { survey, suspectedSinceMs, beganMs } = examination;
   const findings = inspection.findingsOf(examination);
   const { server_id, server_name } = context.info();
   return {
@@ -44,6 +47,7 @@ export async function buildFindings(inspection: Inspection): Promise<FindingsDoc
       reason: reason || undefined,
     })),
     suspected_since: suspectedSinceMs === undefined ? undefined : timeText(suspectedSinceMs),
+    reused_from: beganMs < askedMs ? timeText(beganMs) : undefined,
     total: findings.length,
     findings: findings.slice(0, listedFindingsMax),
   };

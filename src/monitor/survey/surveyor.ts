@@ -20,6 +20,8 @@ export interface Examination {
   readonly survey: Survey;
   readonly findings: readonly Finding[];
   readonly suspectedSinceMs: number | undefined;
+  /** By the wall clock. */
+  readonly beganMs: number;
 }
 
 const everyMsMin = 1000;
@@ -80,6 +82,7 @@ export class Surveyor {
     const { context, lasting } = this;
     if (this.scope === 'cluster') await this.roll.settle();
     const startMs = context.clock.monotonicMs();
+    const beganMs = context.clock.nowMs();
     const members = this.roll.members();
     const survey = await this.gather(members);
     const findings = await examine(context, survey, lasting);
@@ -87,7 +90,7 @@ export class Surveyor {
     const restMs = Math.min(restMsMax, (endMs - startMs) * restFactor);
     this.dueMs = Math.max(startMs + everyMsMin, endMs + restMs);
     this.attendance = attendanceOf(members);
-    return (this.last = { survey, findings, suspectedSinceMs: lasting.suspectedSinceMs });
+    return (this.last = { survey, findings, suspectedSinceMs: lasting.suspectedSinceMs, beganMs });
   }
 
   private async gather(members: readonly Member[]): Promise<Survey> {

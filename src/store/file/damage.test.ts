@@ -5,6 +5,7 @@ import { HighwayKey } from '../../codec/highway-hash.ts';
 import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { closeIndexDb, IndexDbEncoder } from '../format/index-db.ts';
 import type { StoreConfig } from '../stream-store.ts';
+import { withSizes } from '../test-support/shrink-sizes.ts';
 import {
   type Bench,
   bench,
@@ -54,13 +55,15 @@ interface Found {
   readonly again: Bench;
 }
 
+const isUnreadable = (error: Error) => assert.match(error.message, /has no records$/);
+
 async function reopen(one: Bench, { config }: Variant): Promise<Found> {
   const again = benchOn(one.platform, { ...one.parts, committer: one.committer });
   const wait = <T>(promise: Promise<T>) => runUntil(one.platform, promise);
   const store = await wait(openBench(again, config));
   const sequences: number[] = [];
   for (let at = 1; at <= count; at++) {
-    if (store.read(at, into) === 'cold') await wait(store.warm(at).catch(() => {}));
+    if (store.read(at, into) === 'cold') await wait(store.warm(at).catch(isUnreadable));
     if (store.read(at, into) !== 'ok') continue;
     assert.equal(into.payload().toString(), payloadOf(at));
     sequences.push(at);
@@ -118,6 +121,63 @@ for (const variant of variants) {
     });
   }
 }
+
+/** What a disk may leave in a range of a file. */
+const overwrites = {
+  zeros: (bytes: Buffer, start: number, end: number) => bytes.fill(0, start, end),
+  noise: (bytes: Buffer, start: number, end: number, random: SimRandom) => {
+    for (let at = start; at < end; at++) bytes[at] = random.below(256);
+  },
+  'the start of the file': (bytes: Buffer, start: number, end: number) =>
+    Buffer.from(bytes).copy(bytes, start, 0, end - start),
+};
+
+for (const variant of variants) {
+  for (const [what, overwrite] of Object.entries(overwrites)) {
+    test(`${variant.name}: several segments that are overwritten with ${what} are reported`, async () => {
+      for (let seed = 1; seed <= 30; seed++) {
+        const random = new SimRandom(seed);
+        const sizes = { segmentBytes: 150, indexedBytesMin: random.pick([1, 10_000]) };
+        await withSizes(sizes, async () => {
+          const one = await make(variant);
+          const path = `${directory}/${1 + random.below(4)}.blk`;
+          const bytes = Buffer.from(one.platform.disk.readFileSync(path));
+          const start = random.below(bytes.length >> 1);
+          overwrite(bytes, start, random.between(start + 1, bytes.length), random);
+          one.platform.disk.writeFileSync(path, bytes);
+          const { sequences, again } = await reopen(one, variant);
+          const missing = Array.from({ length: count }, (_, i) => i + 1).filter(
+            (sequence) => !sequences.includes(sequence),
+          );
+          // A block that is found unreadable at the start is reported without a list.
+          const [report] = again.listener.damage;
+          assert.ok(
+            missing.length === 0 || report?.quarantine !== undefined,
+            `seed ${seed}: silent`,
+          );
+          if (report?.what === 'bad records')
+            assert.deepEqual(lostIn(again), missing, `seed ${seed}`);
+        });
+      }
+    });
+  }
+}
+
+test('a record that was overwritten with another valid record is reported', async () => {
+  for (const indexedBytesMin of [1, 10_000]) {
+    await withSizes({ segmentBytes: 150, indexedBytesMin }, async () => {
+      const [variant] = variants as [Variant];
+      const one = await make(variant);
+      const bytes = Buffer.from(one.platform.disk.readFileSync(`${directory}/1.blk`));
+      // The records of 1 and 8 have the same length.
+      let at = 0;
+      for (let sequence = 1; sequence < 8; sequence++) at += bytes.readUInt32LE(at);
+      bytes.copy(bytes, at, 0, bytes.readUInt32LE(0));
+      one.platform.disk.writeFileSync(`${directory}/1.blk`, bytes);
+      assert.deepEqual(lostIn((await reopen(one, variant)).again), [8]);
+    });
+  }
+});
 
 test('a block is gone: what the index knows of it is told, and the last sequence stays', async () => {
   for (const which of ['2.blk', 'last'] as const) {

@@ -21,7 +21,7 @@ import type { StoreCore } from './store-core.ts';
 const triesMax = 1000;
 
 export interface LoaderHost {
-  /** Some bytes of the segment are no records, or a length was wrong. Without a segment, the file ends too early or decodes only in part. */
+  /** Some bytes of the segment are no records, a length was wrong, or messages are missing. Without a segment, the file ends too early or decodes only in part. */
   onDamaged(block: Block, segment?: Segment): void;
   /** Fills the table of a block from its index, if it has a usable one. */
   loadTable?(block: Block): Promise<void>;
@@ -154,12 +154,14 @@ export class Loader {
   }
 
   private put(block: Block, index: number, segment: Segment): void {
-    const hadWrongLength = block.sums.correct(segment);
+    // A range without any record may be longer than the bytes that were read of it.
+    const hadWrongLength = segment.used <= segment.buffer.length && block.sums.correct(segment);
     block.learnSums(segment);
     block.segments[index] = segment;
     this.core.cache.add(segment);
     this.core.cache.endTurnLater(this.core.parts.scheduler);
-    if (segment.bad !== undefined || hadWrongLength) this.host.onDamaged(block, segment);
+    if (segment.bad !== undefined || hadWrongLength || lacksMessages(block, index, segment))
+      this.host.onDamaged(block, segment);
   }
 
   /** Reads on from where the table ends. */
@@ -321,6 +323,13 @@ async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<
   const done = await readFully(block.file, bytes, position);
   block.cipher?.apply(bytes.subarray(0, done), position);
   return done;
+}
+
+/** A write that went to the wrong place can replace records with other valid ones. An erasure under way may also lack its record. */
+function lacksMessages(block: Block, index: number, segment: Segment): boolean {
+  if (block.pendingOverwrites > 0) return false;
+  const next = block.floors[index + 1] ?? segment.lastSequence + 1;
+  return segment.count < block.countFrom(block.floors[index]!) - block.countFrom(next);
 }
 
 /** A new segment ends with the span that begins there, because only whole spans can be checked. */

@@ -40,7 +40,7 @@ interface Survey {
   readonly cluster: JetStreamCluster;
   readonly inquiry: PeerInquiry;
   readonly stopping: Peers;
-  /** Only in the check of a machine: the servers that may be on it too, because their tags were not known when the check began. */
+  /** Only in the check of a machine: the servers that may be on it too, because their tags are not known. */
   readonly unheard: Peers;
   readonly memberships: readonly Membership[];
 }
@@ -101,16 +101,21 @@ export class StopCheck {
     const { context } = this;
     await sleep(context.timers, Math.max(0, this.dueMs - context.clock.monotonicMs()));
     const inquiry = new PeerInquiry(context, cluster);
-    const stopping = this.isOfMachine ? machinePeers(cluster) : [cluster.self];
-    const unheard = this.isOfMachine ? unheardPeers(cluster) : [];
-    const memberships = metaMembership(cluster, stopping);
+    const suspects = this.isOfMachine
+      ? union(machinePeers(cluster), unheardPeers(cluster))
+      : [cluster.self];
+    const memberships = metaMembership(cluster, suspects);
     await inTurns(context.scheduler, cluster.meta.applied.all(), (assignment) => {
-      memberships.push(...assetMembership(cluster, assignment, stopping, unheard));
+      memberships.push(...assetMembership(cluster, assignment, suspects));
     });
     await inquiry.askLeaders(memberships.flatMap(({ confirmations }) => confirmations ?? []));
     // This comes last, so that it notices a server that has begun to stop meanwhile.
     await inquiry.askServers();
-    return { cluster, inquiry, stopping, unheard, memberships };
+    // A server that was first heard during the check has told its machine by now.
+    const stopping = this.isOfMachine ? among(suspects, machinePeers(cluster)) : suspects;
+    const unheard = this.isOfMachine ? among(suspects, unheardPeers(cluster)) : [];
+    const affected = memberships.filter(({ peers }) => isAffected(peers, stopping, unheard));
+    return { cluster, inquiry, stopping, unheard, memberships: affected };
   }
 
   /** Of two claims that exclude each other, that of the server with the lower id stays, and waits until the other one is withdrawn. */
@@ -176,30 +181,32 @@ function machinePeers({ js, meta, peers, self }: JetStreamCluster): Peers {
   );
 }
 
-/** Empty if no member would stop. */
-function metaMembership({ meta, system }: JetStreamCluster, stopping: Peers): Membership[] {
+/** A group of one or two needs all its members, so it is unavailable already while one of them is not heard. */
+function isAffected(peers: Peers, stopping: Peers, unheard: Peers): boolean {
+  return among(peers, peers.length > 2 ? union(stopping, unheard) : stopping).length > 0;
+}
+
+/** Empty if no member might stop. */
+function metaMembership({ meta, system }: JetStreamCluster, suspects: Peers): Membership[] {
   const { members, quorum, leader } = meta.group.core;
   const { peers } = members;
-  if (among(peers, stopping).length === 0) return [];
+  if (among(peers, suspects).length === 0) return [];
   const confirmations = new Confirmations(system.account.name, meta.group.name, peers, leader);
   return [{ name: { kind: 'meta' }, quorum, peers, holders: peers, confirmations }];
 }
 
-/** Empty if no member would stop, or might. While a group is scaled or moved, its log knows the members best. */
+/** Empty if no member might stop. While a group is scaled or moved, its log knows the members best. */
 function assetMembership(
   cluster: JetStreamCluster,
   one: Assignment,
-  stopping: Peers,
-  unheard: Peers,
+  suspects: Peers,
 ): Membership[] {
   const holders = holdersOf(one.group);
   const group = cluster.assets.of(one)?.replica?.group;
   const { members, leader = '' } = group?.core ?? {};
   const isGathered = members !== undefined && members.peers.length >= members.size;
   const peers = isGathered ? members.peers : holders;
-  // A smaller group cannot spare a member at any time, so a server that is down elsewhere would keep the check from ever passing.
-  const isInDoubt = peers.length > 2 && among(peers, unheard).length > 0;
-  if (among(peers, stopping).length === 0 && !isInDoubt) return [];
+  if (among(peers, suspects).length === 0) return [];
   const confirmations =
     one.unsupported === undefined
       ? new Confirmations(accountOf(one), group?.name ?? one.group.name, peers, leader)

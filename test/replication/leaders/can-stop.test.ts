@@ -146,7 +146,12 @@ test('a check does not wait for a look that would come too late', async () => {
 });
 
 /** Checks the machine of n1, which misses the tags of n4 the first `looks` times. */
-async function checkWithoutN4(t: TestContext, cluster: SimJsCluster, looks: number) {
+async function checkWithoutN4(
+  t: TestContext,
+  cluster: SimJsCluster,
+  looks: number,
+  kind: 'verdict' | 'permit' = 'verdict',
+) {
   const context = cluster.node('n1').program!['context'];
   const { table } = clusterOf(context.jetstream!())!.peers;
   const get = table.get.bind(table);
@@ -154,20 +159,24 @@ async function checkWithoutN4(t: TestContext, cluster: SimJsCluster, looks: numb
   const { mock } = t.mock.method(table, 'get', (peer: string) =>
     peer === nameHash('n4') && looks-- > 0 ? undefined : get(peer),
   );
-  const { at_risk } = await cluster.time.drive(check.verdict());
+  const { at_risk, servers } = await cluster.time.drive(check[kind]());
   mock.restore();
-  return at_risk.map(({ stream = 'meta', not_ready }) => [
-    stream,
-    ...not_ready.map(({ error }) => error),
-  ]);
+  return { servers, atRisk: at_risk.map(({ stream = 'meta' }) => stream) };
 }
 
-test('a server that is first heard during the check of a machine may be on that machine', async (t) => {
+test('a server that is first heard during the check of its machine counts as stopping', async (t) => {
   const own = (index: number) => `server_tags: ["machine:${index % 3}"]`;
   const cluster = new SimJsCluster({ servers: 4, own, jetstream: 'unique_tag: "machine:"' });
   await cluster.form();
   await cluster.sleep(5000);
-  assert.deepEqual(await checkWithoutN4(t, cluster, 2), [['meta', 'it may be on this machine']]);
+  assert.deepEqual(await checkWithoutN4(t, cluster, 2), {
+    servers: ['n1', 'n4'],
+    atRisk: ['meta'],
+  });
+  assert.deepEqual(await checkWithoutN4(t, cluster, Infinity), {
+    servers: ['n1'],
+    atRisk: ['meta'],
+  });
 });
 
 test('the check of a machine covers the groups of a server that was never heard', async (t) => {
@@ -181,14 +190,20 @@ test('the check of a machine covers the groups of a server that was never heard'
     client.api(`STREAM.CREATE.${name}`, { name, num_replicas, placement: { tags } });
   await add('THREE', 3, '!n1', '!n2', '!n3', '!n7');
   await add('ONE', 1, 'n4');
+  await add('TWO', 2, '!n1', '!n2', '!n3', '!n6', '!n7');
   await cluster.sleep(2000);
-  assert.deepEqual(await checkWithoutN4(t, cluster, Infinity), []);
+  assert.deepEqual((await checkWithoutN4(t, cluster, Infinity, 'permit')).atRisk, []);
+  const check = new StopCheck(cluster.node('n5').program!['context']);
+  const [{ not_ready }] = (await cluster.time.drive(check.verdict())).at_risk;
+  assert.match(
+    not_ready.map(({ server, error }) => `${server}: ${error}`).join(),
+    /n4: it has a permit/,
+  );
+  await cluster.sleep(permitMs);
   await cluster.node('n5').stop();
   await cluster.sleep(5000);
-  assert.deepEqual(
-    (await checkWithoutN4(t, cluster, Infinity)).map(([stream]) => stream),
-    ['THREE'],
-  );
+  assert.deepEqual((await checkWithoutN4(t, cluster, Infinity)).atRisk, ['THREE']);
+  assert.deepEqual((await checkWithoutN4(t, cluster, 2)).atRisk.sort(), ['THREE', 'TWO']);
 });
 
 test('a server that has not joined its cluster does not vouch for its machine', async () => {

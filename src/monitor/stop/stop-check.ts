@@ -4,6 +4,7 @@
  *
  * The check of a machine asks the same for all servers that have this server's value of `unique_tag`.
  */
+import { nameHash } from '../../base/name-hash.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { type Assignment, accountOf } from '../../jetstream/meta/group/assignment.ts';
 import type { JetStreamCluster } from '../../jetstream/meta/jetstream-cluster.ts';
@@ -43,12 +44,16 @@ interface Survey {
   /** Only in the check of a machine: the servers that may be on it too, because their tags are not known. */
   readonly unheard: Peers;
   readonly memberships: readonly Membership[];
+  /** The names of the servers that were about to become members of the meta group, which changes its majority. */
+  readonly joining: readonly string[];
 }
 
 /** However many requests arrive, the other servers get this pause between two checks. */
 const restMs = 250;
 /** How often a claim asks the other servers, while it waits for one of them to withdraw its own. */
 const claimRoundsMax = 4;
+/** A server that has had a route for this long, and is not a member of the meta group, is not expected to become one. */
+const joiningMsMax = 15_000;
 
 export class StopCheck {
   private readonly context: MonitorContext;
@@ -86,13 +91,13 @@ export class StopCheck {
     if (cluster === undefined) return this.verdictOf([], [server]);
     if (this.isOfMachine && !cluster.meta.hasCaughtUp) {
       const error = 'it has not caught up, so it does not know the groups of its machine';
-      const meta: OwnGroup = { name: { kind: 'meta' }, quorum: 1, others: [{ server, error }] };
-      return this.verdictOf([meta], [server]);
+      return this.refusal([server], error);
     }
     const survey = await (this.surveying ??= this.survey(cluster).finally(() => {
       this.surveying = undefined;
       this.dueMs = context.clock.monotonicMs() + restMs;
     }));
+    if (survey.joining.length > 0) return this.refusal(survey.joining, 'it is joining the cluster');
     const verdict = await this.decide(survey, () => false);
     return takesPermit && verdict.safe ? this.claim(survey) : verdict;
   }
@@ -104,6 +109,7 @@ export class StopCheck {
     const suspects = this.isOfMachine
       ? union(machinePeers(cluster), unheardPeers(cluster))
       : [cluster.self];
+    const { peers: members } = cluster.meta.group.core.members;
     const memberships = metaMembership(cluster, suspects);
     await inTurns(context.scheduler, cluster.meta.applied.all(), (assignment) => {
       memberships.push(...assetMembership(cluster, assignment, suspects));
@@ -115,7 +121,8 @@ export class StopCheck {
     const stopping = this.isOfMachine ? among(suspects, machinePeers(cluster)) : suspects;
     const unheard = this.isOfMachine ? among(suspects, unheardPeers(cluster)) : [];
     const affected = memberships.filter(({ peers }) => isAffected(peers, stopping, unheard));
-    return { cluster, inquiry, stopping, unheard, memberships: affected };
+    const joining = joiningServers(context, cluster, members);
+    return { cluster, inquiry, stopping, unheard, memberships: affected, joining };
   }
 
   /** Of two claims that exclude each other, that of the server with the lower id stays, and waits until the other one is withdrawn. */
@@ -157,6 +164,13 @@ export class StopCheck {
     );
   }
 
+  /** The verdict when these servers keep the check from knowing the meta group. */
+  private refusal(servers: readonly string[], error: string): StopVerdict {
+    const others = servers.map((server) => ({ server, error }));
+    const meta: OwnGroup = { name: { kind: 'meta' }, quorum: 1, others };
+    return this.verdictOf([meta], [this.context.info().server_name]);
+  }
+
   private verdictOf(groups: readonly OwnGroup[], servers: readonly string[]): StopVerdict {
     const verdict = stopVerdict(this.context.info().server_name, groups);
     return this.isOfMachine ? { ...verdict, servers: servers.toSorted() } : verdict;
@@ -166,6 +180,24 @@ export class StopCheck {
 /** The tag that `unique_tag` selects. Undefined: there is none. */
 export function machineTagOf({ tags, jetstream: { uniqueTag } }: Options): string | undefined {
   return uniqueTag === '' ? undefined : tags.find((tag) => tag.startsWith(uniqueTag));
+}
+
+/** The meta group admits one server after the other, so a new cluster has fewer members than servers for a moment. */
+function joiningServers(
+  context: MonitorContext,
+  { host }: JetStreamCluster,
+  members: Peers,
+): string[] {
+  const youngRoutes = [...(context.routes?.() ?? [])].filter(
+    ({ connection }) => context.clock.nowMs() - connection.startMs < joiningMsMax,
+  );
+  const arrived = new Set(youngRoutes.map(({ connection }) => connection.link?.remoteName));
+  const names = host
+    .routedServers()
+    .filter(({ name, hasJetStream }) => hasJetStream && arrived.has(name))
+    .map(({ name }) => name);
+  if (names.length > 0) names.push(context.info().server_name);
+  return names.filter((name) => !members.includes(nameHash(name)));
 }
 
 function unheardPeers({ meta, peers }: JetStreamCluster): Peers {

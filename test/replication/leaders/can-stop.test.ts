@@ -194,7 +194,7 @@ test('the check of a machine covers the groups of a server that was never heard'
   await cluster.sleep(2000);
   assert.deepEqual((await checkWithoutN4(t, cluster, Infinity, 'permit')).atRisk, []);
   const check = new StopCheck(cluster.node('n5').program!['context']);
-  const [{ not_ready }] = (await cluster.time.drive(check.verdict())).at_risk;
+  const { not_ready } = (await cluster.time.drive(check.verdict())).at_risk[0]!;
   assert.match(
     not_ready.map(({ server, error }) => `${server}: ${error}`).join(),
     /n4: it has a permit/,
@@ -215,6 +215,28 @@ test('a server that has not joined its cluster does not vouch for its machine', 
   const { safe, at_risk } = await cluster.time.drive(check.verdict());
   assert.equal(safe, false);
   assert.match(at_risk[0]!.not_ready[0]!.error!, /has not caught up/);
+});
+
+test('a machine with half of a new cluster is never safe to stop while the cluster forms', async () => {
+  const own = (index: number) => `server_tags: ["machine:${Math.max(index, 1)}"]`;
+  const errors = new Set();
+  for (let seed = 1; seed <= 6; seed++) {
+    const jetstream = 'unique_tag: "machine:"';
+    const cluster = new SimJsCluster({ servers: 4, own, jetstream, seed });
+    for (const node of cluster.nodes) await node.start();
+    const checks = [];
+    for (let ms = 0; ms < 3000; ms += 5) {
+      const context = cluster.node('n1').program!['context'];
+      if (clusterOf(context.jetstream!())?.meta.hasCaughtUp && checks.length < 20)
+        checks.push(new StopCheck(context, true).verdict());
+      await cluster.sleep(5);
+    }
+    for (const { safe, at_risk } of await cluster.time.drive(Promise.all(checks))) {
+      assert.equal(safe, false, `seed ${seed}`);
+      errors.add(at_risk[0]!.not_ready[0]!.error);
+    }
+  }
+  assert.ok(errors.has('it is joining the cluster'), [...errors].join());
 });
 
 test('the check of a machine covers the groups of all its servers, and counts none of these', async () => {

@@ -179,10 +179,10 @@ export class JsAccount implements AccountContext {
   }
 
   onDamage(stream: Stream, report: DamageReport): void {
-    const { file, what, quarantine } = report;
+    const { file, what, lost, quarantine } = report;
     const quarantined = quarantine === undefined ? '' : `, kept in ${quarantine}`;
     this.host.logger.error(
-      `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${quarantined}`,
+      `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${quarantined}${lossText(lost)}`,
     );
   }
 
@@ -210,4 +210,12 @@ export class JsAccount implements AccountContext {
     this.interest.close();
     this.client.close();
   }
+}
+
+function lossText(lost: DamageReport['lost']): string {
+  if (lost.length === 0) return '';
+  const count = lost.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+  const { first } = lost[0]!;
+  if (count === 1) return `. Message ${first} is lost from this copy`;
+  return `. ${count} messages from sequence ${first} to ${lost.at(-1)!.last} are lost from this copy`;
 }

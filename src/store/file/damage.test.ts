@@ -140,7 +140,7 @@ for (const variant of variants) {
         const sizes = { segmentBytes: 150, indexedBytesMin: random.pick([1, 10_000]) };
         await withSizes(sizes, async () => {
           const one = await make(variant);
-          const path = `${directory}/${1 + random.below(4)}.blk`;
+          const path = `${directory}/${1 + random.below(5)}.blk`;
           const bytes = Buffer.from(one.platform.disk.readFileSync(path));
           const start = random.below(bytes.length >> 1);
           overwrite(bytes, start, random.between(start + 1, bytes.length), random);
@@ -149,14 +149,7 @@ for (const variant of variants) {
           const missing = Array.from({ length: count }, (_, i) => i + 1).filter(
             (sequence) => !sequences.includes(sequence),
           );
-          // A block that is found unreadable at the start is reported without a list.
-          const [report] = again.listener.damage;
-          assert.ok(
-            missing.length === 0 || report?.quarantine !== undefined,
-            `seed ${seed}: silent`,
-          );
-          if (report?.what === 'bad records')
-            assert.deepEqual(lostIn(again), missing, `seed ${seed}`);
+          assert.deepEqual(lostIn(again), missing, `seed ${seed}`);
         });
       }
     });

@@ -80,30 +80,42 @@ export class LostMessages {
   /**
    * The lost messages of an indexed block, from a sequence on. Undefined if there are none; empty if there are too many to list.
    */
-  private lostOf(block: Block, from: number): Range[] | undefined {
+  private lostOf(block: Block, from: number, found?: Block): Range[] | undefined {
     if (block.nextLive(from) === 0) return undefined;
     if (this.core.lostSequences.length >= lostMax) return [];
-    const lost = this.liveIn(block, from);
+    const lost = this.liveIn(block, from, found);
     return lost.length === 0 ? undefined : lost;
+  }
+
+  /** Counts as lost what the index had in a damaged block, and the rebuild has not found there. */
+  countLostIn(found: Block): Range[] {
+    const indexed = this.prior.present.find(({ number }) => number === found.number);
+    const lost = (indexed && this.lostOf(indexed, 1, found)) ?? [];
+    this.count(lost);
+    return lost;
+  }
+
+  private count(lost: readonly Range[]): number {
+    const { lostSequences } = this.core;
+    const before = lostSequences.length;
+    for (const { first, last } of lost)
+      for (let at = first; at <= last; at++) lostSequences.push(at);
+    return lostSequences.length - before;
   }
 
   private reportLost(block: Block, lost: Range[], what: string): void {
     const { core } = this;
-    const before = core.lostSequences.length;
-    for (const range of lost) {
-      for (let at = range.first; at <= range.last; at++) core.lostSequences.push(at);
-    }
-    const count = core.lostSequences.length - before || block.msgs;
+    const count = this.count(lost) || block.msgs;
     core.lostBytes += Math.round((block.bytes * count) / block.msgs);
     const file = `${core.parts.path}/${storeNames.messages}/${block.number}.blk`;
     core.listener.onDamage({ file, what, lost, quarantine: undefined });
   }
 
   /** Messages that the index had, and of whose removal there is no record. */
-  private liveIn(block: Block, from: number): Range[] {
+  private liveIn(block: Block, from: number, found?: Block): Range[] {
     const lost: Range[] = [];
     for (let at = block.nextLive(from); at > 0; at = block.nextLive(at + 1)) {
-      if (!this.found.isRemoved(at)) addToRanges(lost, at);
+      if (found?.holds(at) !== true && !this.found.isRemoved(at)) addToRanges(lost, at);
     }
     return lost;
   }

@@ -149,15 +149,18 @@ export class Rebuild {
     core.blocks.push(...blocks.reverse());
     this.settle();
     core.msgIdsFrom = Math.min(this.firstWithId, core.lastSequence + 1);
-    if (core.prior !== undefined) {
-      const { ends, empty } = this;
-      const isRemoved = (sequence: number): boolean => this.isRemoved(sequence);
-      await new LostMessages(core, core.prior, { ends, empty, isRemoved }).report();
-    }
+    await this.lostMessages()?.report();
     await this.completeSubjects();
     for (const block of this.empty) {
       await core.parts.disk.unlink(core.blockPath(block)).catch(() => {});
     }
+  }
+
+  /** Undefined: there is no index.db that says which messages there were. */
+  private lostMessages(): LostMessages | undefined {
+    const { core, ends, empty } = this;
+    const isRemoved = (sequence: number): boolean => this.isRemoved(sequence);
+    return core.prior && new LostMessages(core, core.prior, { ends, empty, isRemoved });
   }
 
   private async completeSubjects(): Promise<void> {
@@ -491,7 +494,7 @@ export class Rebuild {
         : tail
           ? 'the end of the block is damaged'
           : 'bad records',
-      lost: [],
+      lost: this.lostMessages()?.countLostIn(block) ?? [],
       quarantine,
     });
   }

@@ -67,7 +67,10 @@ async function findState(
         core.msgIdsFrom = await findFirstWithId(core, new IndexFiles(core.parts, keys));
       return;
     }
+    const { lastSequence, lastHi, lastLo } = core;
+    const present = [...core.blocks];
     core.reset();
+    core.prior = { lastSequence, lastHi, lastLo, missing: [], present, isCurrent: true };
   }
   await new Rebuild(core, keys, gone).run();
 }

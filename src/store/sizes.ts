@@ -81,6 +81,8 @@ export const storeSizes = {
   recentSegments: 32,
   /** Every nth single read of a block loads the segment, so that a reader that needs more records than are kept gets them eventually. */
   singlesPerLoad: 64,
+  /** Every nth single read of a block loads its index, which has the place of each record. */
+  singlesPerIndex: 32,
   /** A sequential reader of a compressed block gets this many segments at once, because neighbours share a piece. */
   decodedAhead: 8,
 

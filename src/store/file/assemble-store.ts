@@ -65,7 +65,7 @@ export function assembleStore(core: StoreCore, keys: StoreKeys) {
   const indexer: Indexer = new Indexer(core, indexFiles, loader);
   const searches = new Searches(core, reader, loader);
   const queries = new Queries(core, reader, loader, searches);
-  const heads = new BlockReads({ core, reader, loader, searches, queries });
+  const heads = new BlockReads({ core, reader, searches, queries });
   const whole = new WholeReads(heads);
   const pages = new SubjectPages(core.subjects.index, reader.questions, () => clock.monotonicMs());
 

@@ -1,7 +1,6 @@
 /** Hot: reads messages as their blocks have them, so an offloaded one is a stub. */
 import type { StoredMsg } from '../stored-msg.ts';
 import type { MessageReads, ReadResult } from '../stream-store.ts';
-import type { Loader } from './loader.ts';
 import type { Queries } from './queries.ts';
 import type { Reader } from './reader.ts';
 import type { Searches } from './searches.ts';
@@ -10,7 +9,6 @@ import type { StoreCore } from './store-core.ts';
 interface BlockReadsParts {
   readonly core: StoreCore;
   readonly reader: Reader;
-  readonly loader: Loader;
   readonly searches: Searches;
   readonly queries: Queries;
 }
@@ -38,7 +36,7 @@ export class BlockReads implements MessageReads {
 
   async warm(sequence: number): Promise<void> {
     const block = this.parts.core.blockOf(sequence);
-    if (block !== undefined) await this.parts.loader.loadSingle(block, sequence);
+    if (block !== undefined) await this.parts.searches.loadRecord(block, sequence);
   }
 
   warmNext(from: number, filters: readonly string[], isWanted?: () => boolean): Promise<void> {

@@ -65,6 +65,29 @@ for (const cipher of [undefined, 'aes', 'chacha'] as const) {
   });
 }
 
+test('many gets here and there read only their records, and notice a wrong length', async (t) => {
+  const { one, store, until, loads, get } = await filled(t, { cache: new BlockCache(4 << 20) });
+  const getAll = async (from: number) => {
+    // The last block has no index yet.
+    for (const n of times(200, (i) => ((from + i) * 431) % (keys / 2)))
+      assert.equal(await until(get(n)), storedValue(n));
+  };
+  await getAll(0);
+  const besideLoads = () => one.committer.bytesRead - loads.callCount() * storeSizes.segmentBytes;
+  const before = besideLoads();
+  await getAll(200);
+  const perGet = (besideLoads() - before) / 200;
+  assert.ok(perGet < 1000, `${perGet} bytes for each get`);
+  // The record's checksum does not cover the length of its subject.
+  const file = `${one.parts.directory}/msgs/1.blk`;
+  const cold = times(40, (i) => i * 250).find((n) => store.read(n + 1, into) === 'cold')!;
+  const subjectAt = one.platform.disk.readFileSync(file).indexOf(`${keyOf(cold)}value`);
+  one.platform.disk.flipBit(file, 8 * (subjectAt - 2));
+  assert.equal(await until(get(cold)), storedValue(cold));
+  await until(store.settled());
+  assert.equal(one.listener.damage.length, 1);
+});
+
 test('gets in order load whole segments, and use their memory again', async (t) => {
   const { one, until, loads, get } = await filled(t);
   const { reads } = one.committer;

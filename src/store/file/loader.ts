@@ -16,6 +16,7 @@ import type { Block } from './block.ts';
 import { decodeBlockFile } from './block-file.ts';
 import { emptyRecordBytes, plausibleAt, recordBytesMax, sizeAt } from './record.ts';
 import { Segment } from './segment.ts';
+import type { RecordPlace } from './single-records.ts';
 import type { StoreCore } from './store-core.ts';
 
 const triesMax = 1000;
@@ -62,9 +63,10 @@ export class Loader {
   }
 
   /** Like `load`, for a caller that may need no other message of the segment. */
-  async loadSingle(block: Block, sequence: number): Promise<void> {
+  async loadSingle(block: Block, sequence: number, place?: RecordPlace): Promise<void> {
     if (block.tableEnd === 0 && block.hasIndex) await this.host.loadTable?.(block);
-    if (!(await this.core.cache.singles.read(block, sequence))) await this.load(block, sequence);
+    if (!(await this.core.cache.singles.read(block, sequence, place)))
+      await this.load(block, sequence);
   }
 
   private get segmentsAhead(): number {

@@ -9,7 +9,7 @@ import type { FilterSet } from '../filter-set.ts';
 import { storeSizes } from '../sizes.ts';
 import { StoreClosedError } from '../stream-store.ts';
 import type { Block } from './block.ts';
-import type { IndexRows } from './block-index/rows.ts';
+import { type IndexRows, memoryOfRows } from './block-index/rows.ts';
 import type { Loader } from './loader.ts';
 import { isMiss, type Miss } from './miss.ts';
 import type { Reader } from './reader.ts';
@@ -17,6 +17,15 @@ import type { RecordPlace } from './single-records.ts';
 import type { StoreCore } from './store-core.ts';
 
 const always = (): boolean => true;
+
+function placeAt(rows: IndexRows, row: number): RecordPlace {
+  return {
+    sequence: rows.sequenceOf(row),
+    position: rows.positions[row]!,
+    size: rows.sizes[row]!,
+    subjectSize: rows.subjectSizeOf(row),
+  };
+}
 
 /** The positions of the live messages in these rows, from row `from` on. */
 function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] {
@@ -27,9 +36,7 @@ function placesFrom(block: Block, rows: IndexRows, from: number): RecordPlace[] 
     row++
   ) {
     const sequence = rows.sequenceOf(row);
-    if (!block.holds(sequence)) continue;
-    const subjectSize = rows.subjectSizeOf(row);
-    places.push({ sequence, position: rows.positions[row]!, size: rows.sizes[row]!, subjectSize });
+    if (block.holds(sequence)) places.push(placeAt(rows, row));
   }
   return places;
 }
@@ -53,9 +60,24 @@ export class Searches {
     if (need === 'turn') return core.turns.next();
     if (need === 'index') return this.reader.indexes.load(block, filter);
     if (need === 'segment') return loader.load(block, sequence);
-    return filter.all
-      ? loader.loadSingle(block, sequence)
-      : this.loadMatch(block, sequence, filter);
+    return filter.all ? this.loadRecord(block, sequence) : this.loadMatch(block, sequence, filter);
+  }
+
+  /** Loads a message that is wanted by its sequence. If the block's index is in memory, nothing but its record is read. */
+  async loadRecord(block: Block, sequence: number): Promise<void> {
+    const { indexes, all } = this.reader;
+    if (this.gainsFromIndex(block)) await indexes.load(block, all);
+    const rows = indexes.rowsOf(block);
+    const row = rows?.rowFrom(sequence) ?? 0;
+    const place = rows?.sequenceOf(row) === sequence ? placeAt(rows, row) : undefined;
+    await this.loader.loadSingle(block, sequence, place);
+  }
+
+  /** Loading an index pays after some reads, unless the indexes of the other blocks push it out of the cache again. */
+  private gainsFromIndex(block: Block): boolean {
+    const { msgs, subjects, cache } = this.core;
+    if ((block.singleReads + 1) % storeSizes.singlesPerIndex !== 0) return false;
+    return memoryOfRows(msgs, subjects.index.size) <= cache.bytesMax / 2;
   }
 
   /** The same for a read, which a store that is about to close does not wait for. */

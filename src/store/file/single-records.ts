@@ -42,7 +42,7 @@ export class SingleRecords {
   private keptBytes = 0;
 
   /** Resolves with true when the block has the message under `singles`; otherwise its segment has to be loaded. */
-  async read(block: Block, sequence: number): Promise<boolean> {
+  async read(block: Block, sequence: number, place?: RecordPlace): Promise<boolean> {
     if (block.singles?.has(sequence) === true) return true;
     if (!hasPlainPlace(block, sequence) || this.reads >= storeSizes.singleReads) return false;
     const index = block.segmentOf(sequence);
@@ -51,6 +51,7 @@ export class SingleRecords {
     if (block.segments[index] !== undefined || length > storeSizes.segmentBytes) return false;
     if (this.isReadInOrder(block, index) || ++block.singleReads % storeSizes.singlesPerLoad === 0)
       return false;
+    if (place !== undefined) return this.readPlace(block, place);
     const buffer = this.buffers.pop() ?? Buffer.allocUnsafeSlow(storeSizes.segmentBytes);
     const { generation } = block;
     this.reads++;
@@ -80,17 +81,17 @@ export class SingleRecords {
     return block.singles?.has(first.sequence) === true;
   }
 
-  private async readPlace(block: Block, place: RecordPlace): Promise<void> {
+  private async readPlace(block: Block, place: RecordPlace): Promise<boolean> {
     const { sequence, position, size } = place;
     const bytes = Buffer.allocUnsafe(size);
     const { generation } = block;
     this.reads++;
     const count = await block.file.read(bytes, 0, size, position).catch(() => 0);
     this.reads--;
-    if (block.generation !== generation || !hasPlainPlace(block, sequence)) return;
+    if (block.generation !== generation || !hasPlainPlace(block, sequence)) return false;
     block.cipher?.apply(bytes, position);
-    if (count === size && hasExpectedLengths(bytes, place))
-      this.take(block, sequence, bytes, position);
+    if (count < size || !hasExpectedLengths(bytes, place)) return false;
+    return this.take(block, sequence, bytes, position);
   }
 
   private isReadInOrder(block: Block, index: number): boolean {

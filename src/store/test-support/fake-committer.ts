@@ -29,6 +29,7 @@ class FakeFile implements CommitFile {
 
   async read(buffer: Buffer, offset: number, length: number, position: number): Promise<number> {
     this.owner.reads++;
+    this.owner.bytesRead += length;
     const handle = await this.owner.disk.open(this.owner.absolute(this.path), 'r');
     try {
       return await handle.read(buffer, offset, length, position);
@@ -50,6 +51,7 @@ export class FakeCommitter implements Committer {
   pendingBytes = 0;
   error: string | undefined = undefined;
   reads = 0;
+  bytesRead = 0;
   batches = 0;
   bytes = 0;
   /** The next batch fails with this. */

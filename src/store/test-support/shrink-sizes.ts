@@ -87,6 +87,7 @@ const smallOfSecondGenerator = {
   deadBytes: [1, 2000, 10_000],
   deadBytesBehind: [20_000, 100_000],
   listedAtStartBytes: [1, 5000],
+  singlesPerIndex: [1, 3],
 };
 
 /** Each size keeps its usual value in one run of so many, so that small and usual sizes also meet. */

@@ -158,6 +158,10 @@ export class IndexRows {
   }
 }
 
+/** About how much memory so many rows take, if their subjects have an ordinary length. */
+export const memoryOfRows = (count: number, subjectCount: number): number =>
+  16 * count + 32 * subjectCount;
+
 const noText = Buffer.alloc(0);
 export const noRows = new IndexRows(0, 0, 0);
 

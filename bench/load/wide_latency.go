@@ -14,7 +14,7 @@ import (
 var latencyRows = []wideRow{
 	{"from publish to delivery, 5,000 a second", "one", paced, delivering(1, 5000)},
 	{"from publish to delivery, 1,000 a second", "three", paced, delivering(1, 1000)},
-	{"the same over 200 streams, 300 a second", "three", paced, delivering(200, 300)},
+	{"the same over 500 streams, 300 a second", "three", paced, delivering(500, 300)},
 }
 
 // delivering has one consumer with acknowledgements on each stream. A step lasts two seconds.
@@ -24,14 +24,23 @@ func delivering(streams, perSecond int) func(*scene) step {
 		began, count := time.Now(), 2*perSecond
 		took := make(chan int64, count)
 		worker := s.newJetStream()
-		for i := range streams {
-			name := fmt.Sprint("S", i)
+		create := func(name string) {
 			s.stream(streamConfig{Name: name, Subjects: []string{name}})
 			must(must(worker.CreateConsumer(anyTime, name, consumerConfig{Durable: "C"})).Consume(func(m jetstream.Msg) {
 				took <- int64(time.Since(began)) - int64(binary.BigEndian.Uint64(m.Data()))
 				check(m.Ack())
 			}))
 		}
+		// Each new group waits for its first election, so several are created at once.
+		const creators = 20
+		s.jetStream()
+		together(creators, 1, func(first int) func() {
+			return func() {
+				for i := first; i < streams; i += creators {
+					create(fmt.Sprint("S", i))
+				}
+			}
+		})()
 		return func() int {
 			start, gap := time.Now(), time.Second/time.Duration(perSecond)
 			for i := range count {

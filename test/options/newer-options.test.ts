@@ -126,6 +126,8 @@ test('verify: optional takes a client without a certificate, and none with a wro
   await client(t, server, { tls: { caFile } });
   await client(t, server, showing('client'));
   await assert.rejects(client(t, server, showing('client-other')));
+  // The client learns of the refusal before the server has removed the connection.
+  await eventually('it is removed', async () => (await page(server, '/connz')).total <= 2);
   const { connections } = await page(server, '/connz?auth=1');
   assert.deepEqual(
     connections.map((one: Json) => one.tls_peer_certs !== undefined),

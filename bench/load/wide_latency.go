@@ -31,7 +31,7 @@ func delivering(streams, perSecond int) func(*scene) step {
 				check(m.Ack())
 			}))
 		}
-		// Each new group waits for its first election, so several are created at once.
+		// Creating hundreds of replicated streams one after the other takes minutes.
 		const creators = 20
 		s.jetStream()
 		together(creators, 1, func(first int) func() {

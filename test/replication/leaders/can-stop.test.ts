@@ -161,7 +161,8 @@ async function checkWithoutN4(
   );
   const { at_risk, servers } = await cluster.time.drive(check[kind]());
   mock.restore();
-  return { servers, atRisk: at_risk.map(({ stream = 'meta' }) => stream) };
+  const errors = at_risk.flatMap(({ not_ready }) => not_ready.map(({ error }) => error));
+  return { servers, atRisk: at_risk.map(({ stream = 'meta' }) => stream), errors };
 }
 
 test('a server that is first heard during the check of its machine counts as stopping', async (t) => {
@@ -172,10 +173,12 @@ test('a server that is first heard during the check of its machine counts as sto
   assert.deepEqual(await checkWithoutN4(t, cluster, 2), {
     servers: ['n1', 'n4'],
     atRisk: ['meta'],
+    errors: ['it is on this machine', 'it is on this machine'],
   });
   assert.deepEqual(await checkWithoutN4(t, cluster, Infinity), {
     servers: ['n1'],
     atRisk: ['meta'],
+    errors: ['it is offline or does not respond'],
   });
 });
 

@@ -60,7 +60,7 @@ async function start(t: TestContext, writes: Writes, num_replicas: number) {
     const done = work().finally(() => (isDone = true));
     for (let i = 0; i < 20; i++) {
       other.publish('core');
-      await other.flush();
+      await cluster.until('a core message', () => received.length > i);
     }
     assert.equal(received.length, 20);
     assert.equal(isDone, false);

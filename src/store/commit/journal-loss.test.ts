@@ -90,7 +90,7 @@ test('a synced witness survives a power cut', async () => {
     await new CommitWorld(seed).run(async (world) => {
       const opened = await witness(world);
       await opened.note({ sequence: 5, base: 3 });
-  opened.syncSoon();
+      opened.syncSoon();
       await world.sleep(1000);
       world.crash();
       const end = await readWitness(world.platform.disk, storeDirectory);

@@ -39,10 +39,12 @@ function payloadOf(sequence: number): string {
 }
 
 /** A store of several blocks, closed. */
-async function make({ config, parts }: Variant): Promise<Bench> {
+async function make({ config, parts }: Variant, removed: readonly number[] = []): Promise<Bench> {
   const one = bench(11, { blockBytesMax: 1000, ...parts });
   const store = await runUntil(one.platform, openBench(one, config));
   for (let i = 1; i <= count; i++) store.stage(msg(`s.${i % 4}`, payloadOf(i)));
+  await runUntil(one.platform, store.settled());
+  for (const sequence of removed) store.stageRemove(sequence, 'delete');
   await runUntil(one.platform, store.settled());
   await runUntil(one.platform, store.maintain());
   await runUntil(one.platform, store.close());
@@ -156,21 +158,26 @@ for (const variant of variants) {
   }
 }
 
-test('a record that was overwritten with another valid record is reported', async () => {
-  for (const indexedBytesMin of [1, 10_000]) {
-    await withSizes({ segmentBytes: 150, indexedBytesMin }, async () => {
-      const [variant] = variants as [Variant];
-      const one = await make(variant);
-      const bytes = Buffer.from(one.platform.disk.readFileSync(`${directory}/1.blk`));
-      // The records of 1 and 8 have the same length.
-      let at = 0;
-      for (let sequence = 1; sequence < 8; sequence++) at += bytes.readUInt32LE(at);
-      bytes.copy(bytes, at, 0, bytes.readUInt32LE(0));
-      one.platform.disk.writeFileSync(`${directory}/1.blk`, bytes);
-      assert.deepEqual(lostIn((await reopen(one, variant)).again), [8]);
-    });
-  }
-});
+for (const [where, segmentBytes, removed] of [
+  ['in a short segment', 150, []],
+  ['beside removed messages', 1000, [5, 6]],
+] as const) {
+  test(`a record that was overwritten with another valid record is reported, ${where}`, async () => {
+    for (const indexedBytesMin of [1, 10_000]) {
+      await withSizes({ segmentBytes, indexedBytesMin }, async () => {
+        const [variant] = variants as [Variant];
+        const one = await make(variant, removed);
+        const bytes = Buffer.from(one.platform.disk.readFileSync(`${directory}/1.blk`));
+        // The records of 1 and 8 have the same length.
+        let at = 0;
+        for (let sequence = 1; sequence < 8; sequence++) at += bytes.readUInt32LE(at);
+        bytes.copy(bytes, at, 0, bytes.readUInt32LE(0));
+        one.platform.disk.writeFileSync(`${directory}/1.blk`, bytes);
+        assert.deepEqual(lostIn((await reopen(one, variant)).again), [8]);
+      });
+    }
+  });
+}
 
 test('a block is gone: what the index knows of it is told, and the last sequence stays', async () => {
   for (const which of ['2.blk', 'last'] as const) {

@@ -331,7 +331,13 @@ async function fill(bytes: Buffer, block: BlockFile, position: number): Promise<
 function lacksMessages(block: Block, index: number, segment: Segment): boolean {
   if (block.pendingOverwrites > 0) return false;
   const next = block.floors[index + 1] ?? segment.lastSequence + 1;
-  return segment.count < block.countFrom(block.floors[index]!) - block.countFrom(next);
+  let lacking = block.countFrom(block.floors[index]!) - block.countFrom(next);
+  for (let i = 0; i < segment.count && lacking > 0; i++) {
+    const sequence = segment.sequenceOf(i);
+    // Records of removed messages stay in the block, and must not make up for a missing one.
+    if (block.nextLive(sequence) === sequence) lacking--;
+  }
+  return lacking > 0;
 }
 
 /** A new segment ends with the span that begins there, because only whole spans can be checked. */

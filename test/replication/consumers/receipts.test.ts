@@ -104,6 +104,31 @@ test('a delivery waits for no sync, not even for that of an earlier acknowledgem
   assert.ok((await Promise.all(confirmations)).every(Boolean));
 });
 
+test('a delivery waits for its commit if the consumer gets max_deliver before the receipts arrive', async (t) => {
+  const { cluster, client, leader } = await start(1);
+  const consumer = consumerOf(leader);
+  const held: { isReceipt: boolean; receive(): void }[] = [];
+  const patches = new Patches();
+  t.after(() => patches.undo());
+  patches.around(RaftGroup, 'receive', (group, receive, { message }: Incoming) => {
+    if (group === consumer.replica!.group && message.kind === 'appendEntryResponse')
+      held.push({ isReceipt: message.isReceipt === true, receive });
+    else receive();
+  });
+  const inbox = client.collect('jobs');
+  client.publish('$JS.API.CONSUMER.MSG.NEXT.S.C', '1', {}, 'jobs');
+  await cluster.until('the receipts', () => held.some(({ isReceipt }) => isReceipt));
+  const updated = addConsumer(client, 'S', 'C', { max_deliver: 3 });
+  await cluster.until('the update', () => consumer.settings.maxDeliver === 3);
+  for (const { isReceipt, receive } of held) if (isReceipt) receive();
+  await cluster.sleep(100);
+  assert.equal(inbox.length, 0);
+  patches.undo();
+  for (const { isReceipt, receive } of held) if (!isReceipt) receive();
+  await cluster.until('the message', () => inbox.length === 1);
+  await updated;
+});
+
 test('a job needs one round with a sync and eight messages, from its pull to its confirmed acknowledgement', async (t) => {
   const { client, syncsOf } = await start(50);
   const counts = countMessages(t);

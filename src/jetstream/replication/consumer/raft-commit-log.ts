@@ -187,7 +187,8 @@ export class RaftCommitLog implements CommitLog, Proposer {
     if (sent.length === 0) return;
     const { receivedIndex } = this.group.core;
     while (sent.length > 0 && sent[0]!.index <= receivedIndex) this.received = sent.shift()!.ops;
-    if (this.received === received) return;
+    // The consumer may have been updated since these entries left.
+    if (this.received === received || this.awaitsCommit()) return;
     const { isFull } = this;
     this.deferred.release(this.applied, this.received);
     if (isFull) this.consumer.leader?.signal();

@@ -69,3 +69,34 @@ test('deletions of messages share their syncs, and each message is deleted once'
     await world.crash();
     assert.equal((await world.ask('STREAM.INFO.S')).state?.messages, 1);
   }));
+
+test('purges by subject share their syncs, and keep their order among other changes', () =>
+  new ApiWorld(5).run(async (world) => {
+    const { clock } = world.platform;
+    const purge = (filter?: string) => world.ask('STREAM.PURGE.S', { filter });
+    await create(world, 'S');
+    for (let i = 0; i < 110; i++) await world.publish(`S.${i}`);
+    const began = clock.monotonicMs();
+    await purge('S.100');
+    const one = clock.monotonicMs() - began;
+    const answers = await Promise.all([
+      purge('S.0'),
+      ...Array.from({ length: 100 }, (_, i) => purge(`S.${i}`)),
+    ]);
+    assert.ok(clock.monotonicMs() - began < 20 * one);
+    assert.deepEqual(
+      answers.map(({ purged }) => purged),
+      [1, 0, ...Array(99).fill(1)],
+    );
+
+    const config = { durable_name: 'c', ack_policy: 'explicit' };
+    const [, consumer, , rest] = await Promise.all([
+      purge('S.101'),
+      world.ask('CONSUMER.CREATE.S.c', { stream_name: 'S', config }),
+      purge('S.102'),
+      purge(),
+    ]);
+    assert.deepEqual([consumer.num_pending, rest.purged], [8, 7]);
+    await world.crash();
+    assert.equal((await world.ask('STREAM.INFO.S')).state?.messages, 0);
+  }));

@@ -51,7 +51,7 @@ export const msgDelete: ApiHandler = {
 };
 
 /** Deletions that erase nothing share a sync: MQTT has one for each QoS 2 message. No consumer's name has a dot. */
-export function besideOtherDeletes(tokens: readonly string[], body: Buffer): string | undefined {
+function besideOtherDeletes(tokens: readonly string[], body: Buffer): string | undefined {
   const sequence = /^\{"seq":(\d+),"no_erase":true\}$/.exec(body.toString('latin1', 0, 64))?.[1];
   return sequence === undefined ? tokens[3] : `${tokens[3]} .${sequence}`;
 }

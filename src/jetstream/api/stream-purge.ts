@@ -4,6 +4,7 @@
  */
 
 import { wireSubject } from '../../subject/tokens.ts';
+import { sharedKey } from '../context/change-queue.ts';
 import { apiError } from '../errors/error-table.ts';
 import { afterLongChanges } from '../stream/settled-soon.ts';
 import type { ApiHandler } from './api-handler.ts';
@@ -14,6 +15,7 @@ export const streamPurge: ApiHandler = {
   type: 'stream_purge_response',
   responder: 'stream',
   whenFailed: { purged: 0 },
+  alongside: besideOtherPurges,
   async handle(call) {
     const asked = call.hasObject ? (call.decode(shapes.purge) as PurgeBody) : {};
     const below = Number(asked.seq ?? 0n);
@@ -36,3 +38,10 @@ export const streamPurge: ApiHandler = {
     return { success: true, purged };
   },
 };
+
+/** Purges by subject share a sync, and the store keeps them in order. A purge of everything would overtake them there. */
+function besideOtherPurges(tokens: readonly string[], body: Buffer): string | undefined {
+  return /"filter": ?"[^">]/.test(body.toString('latin1', 0, 64))
+    ? sharedKey(tokens[2]!)
+    : undefined;
+}

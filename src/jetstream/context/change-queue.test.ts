@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ChangeQueue } from './change-queue.ts';
+import { ChangeQueue, sharedKey } from './change-queue.ts';
 
 /** Works that end when they are told to. */
 class Works {
@@ -111,4 +111,21 @@ test('what waits begins at once when it will change nothing', async () => {
   works.take();
   works.lane.flush();
   assert.equal(works.take(), 'b r');
+});
+
+test('changes with a shared key run beside each other, and beside no other change of that stream', async () => {
+  const works = new Works();
+  works.lane.open();
+  works.add('purge1', sharedKey('a'));
+  works.add('purge2', sharedKey('a'));
+  works.add('other', 'b');
+  works.add('consumer', 'a c');
+  works.add('purge3', sharedKey('a'));
+  assert.equal(works.take(), 'purge1 purge2 other');
+  await works.end('purge1');
+  assert.equal(works.take(), '');
+  await works.end('purge2');
+  assert.equal(works.take(), 'consumer');
+  await works.end('consumer');
+  assert.equal(works.take(), 'purge3');
 });

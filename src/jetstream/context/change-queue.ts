@@ -11,6 +11,11 @@
 /** So many at a time. */
 const togetherMax = 128;
 
+/** Changes with this key run beside each other. For all others it is like `key`. No name has an asterisk. */
+export const sharedKey = (key: string): string => `${key}*`;
+const isShared = (key: string): boolean => key.endsWith('*');
+const plainKey = (key: string): string => (isShared(key) ? key.slice(0, -1) : key);
+
 type Work = () => Promise<void>;
 
 /** Calls `begin` at once, or in a later turn if this one has done enough. */
@@ -24,7 +29,8 @@ interface Change {
 
 export class ChangeQueue {
   private waiting: Change[] = [];
-  private readonly underWay = new Set<string>();
+  /** The changes with a key that have begun. */
+  private readonly underWay = new Set<Change>();
   private alone = false;
   private isOpen = false;
   /** The last reads that have not begun. */
@@ -99,7 +105,7 @@ export class ChangeQueue {
     while (this.waiting.length > 0 && this.mayBegin(this.waiting[0] as Change)) {
       const change = this.waiting.shift() as Change;
       if (change.key === undefined) this.alone = true;
-      else this.underWay.add(change.key);
+      else this.underWay.add(change);
       this.pace(() => void this.run(change));
     }
   }
@@ -111,16 +117,19 @@ export class ChangeQueue {
   }
 
   private meets(key: string): boolean {
-    for (const other of this.underWay) {
-      if (other === key || other.startsWith(`${key} `) || key.startsWith(`${other} `)) return true;
+    const own = plainKey(key);
+    for (const change of this.underWay) {
+      if (change.key === key && isShared(key)) continue;
+      const other = plainKey(change.key!);
+      if (other === own || other.startsWith(`${own} `) || own.startsWith(`${other} `)) return true;
     }
     return false;
   }
 
-  private async run({ key, work }: Change): Promise<void> {
-    await work();
-    if (key === undefined) this.alone = false;
-    else this.underWay.delete(key);
+  private async run(change: Change): Promise<void> {
+    await change.work();
+    if (change.key === undefined) this.alone = false;
+    else this.underWay.delete(change);
     this.next();
     for (const resolve of this.onIdle.splice(0)) resolve();
   }

@@ -16,9 +16,10 @@ import { consumerCreate, decodeCreateRequest } from '../api/consumer-create.ts';
 import { consumerInfoApi } from '../api/consumer-info.ts';
 import { ApiDispatch } from '../api/dispatch.ts';
 import { localCatalog } from '../api/local-catalog.ts';
-import { besideOtherDeletes, msgDelete } from '../api/msg-delete.ts';
+import { msgDelete } from '../api/msg-delete.ts';
 import { msgGet } from '../api/msg-get.ts';
 import { streamInfoApi } from '../api/stream-info.ts';
+import { streamPurge } from '../api/stream-purge.ts';
 import { SystemApi } from '../api/system-api.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -269,9 +270,11 @@ export class ClusterApi {
     const { account, stream } = to;
     const local = this.cluster.js.account(account)?.streams.get(stream ?? '');
     if (local === undefined || local.replica !== undefined) return { ...handler, reads: true };
+    const isRemoval = handler === msgDelete || handler === streamPurge;
     return {
       ...handler,
-      alongside: handler === msgDelete ? besideOtherDeletes : () => stream,
+      alongside: (tokens, body) =>
+        (isRemoval ? handler.alongside?.(tokens, body) : undefined) ?? stream,
       handle: (call, catalog) => {
         // The change before it may have given the stream more replicas.
         const now = dispositionFor(this.cluster, to);

@@ -3,6 +3,9 @@
  * does it, and the session's consumer delivers it until PUBCOMP. After PUBREL the client takes the message for a new
  * one if it comes again. So the mark also names the message's acknowledgement, and that is stored before PUBREL.
  * If the store is full, the exchange goes on without a mark: it is what makes room.
+ *
+ * Many clients take a message at its PUBREL, so PUBRELs keep the order of their PUBRECs, also when another server fails. No mark is
+ * sent before those of earlier turns are stored, and a mark whose delivery was lost is released when the next one arrives.
  */
 
 import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
@@ -25,6 +28,11 @@ export class Releases {
   private readonly hash: string;
   /** PUBRELs leave in the order of their marks. */
   private last: Promise<unknown> | undefined;
+  /** Messages whose marks wait to be sent. */
+  private readonly unmarked: InFlightMessage[] = [];
+  private isMarking = false;
+  /** Marks that are stored and may not have been delivered yet, in their order. */
+  private readonly stored: { readonly inFlight: InFlightMessage; readonly sequence: number }[] = [];
 
   constructor(window: Window, subscriptions: MqttSubscriptions, hash: string) {
     this.window = window;
@@ -50,7 +58,10 @@ export class Releases {
     const release = window.releases.get(packetId);
     if (!release?.isSent) return;
     window.releases.delete(packetId);
-    if (release.ackSubject !== '') window.parts.js.tell(release.ackSubject);
+    const { js } = window.parts;
+    if (release.ackSubject !== '') js.tell(release.ackSubject);
+    else if (release.sequence > 0)
+      js.remove(streams.releases, release.sequence).catch(js.complain('remove a PUBREL'));
     if (release.inFlight !== undefined) window.end(release.inFlight);
     window.advance();
   }
@@ -67,24 +78,53 @@ export class Releases {
   }
 
   private mark(inFlight: InFlightMessage): void {
-    const { js, channel } = this.window.parts;
-    const { packetId, ackSubject } = inFlight;
     inFlight.state = 'received';
     this.window.forgetMessage(inFlight);
+    this.unmarked.push(inFlight);
+    if (this.isMarking) return;
+    this.isMarking = true;
+    this.storeMarks().catch((error: unknown) => this.window.parts.channel.fail(error));
+  }
+
+  /**
+   * Marks that are sent together take the same way, so a failure loses none before one that is stored. If the connection ends, the
+   * messages without a mark are sent again, as if their PUBRECs were lost.
+   */
+  private async storeMarks(): Promise<void> {
+    const { unmarked, window } = this;
+    // The other PUBRECs of the same read join the first one.
+    await Promise.resolve();
+    do await Promise.all(unmarked.splice(0).map((inFlight) => this.storeMark(inFlight)));
+    while (unmarked.length > 0 && !window.parts.channel.connection.closed);
+    this.isMarking = false;
+  }
+
+  private async storeMark(inFlight: InFlightMessage): Promise<void> {
+    const { js, channel } = this.window.parts;
+    const { packetId, ackSubject } = inFlight;
     const lines =
       line('Nmqtt-PubRel', packetId) + (ackSubject === '' ? '' : line('Nmqtt-Ack', ackSubject));
-    js.put(prefixes.releases + this.hash, lines, nothing)
-      .catch(tolerateLimit)
-      .then((sequence) => {
-        if (sequence === undefined && !channel.connection.closed)
-          this.release(packetId, { ackSubject: '', sequence: 0 }, ackSubject);
-      })
-      .catch((error: unknown) => channel.fail(error));
+    const sequence = await js
+      .put(prefixes.releases + this.hash, lines, nothing)
+      .catch(tolerateLimit);
+    if (channel.connection.closed) return;
+    if (sequence === undefined) this.release(packetId, { ackSubject: '', sequence: 0 }, ackSubject);
+    else this.stored.push({ inFlight, sequence });
+  }
+
+  private releasePassedOver(delivered: number): void {
+    const { stored, window } = this;
+    while (stored.length > 0 && stored[0]!.sequence < delivered) {
+      const { inFlight, sequence } = stored.shift()!;
+      if (inFlight.state === 'received' && !window.releases.has(inFlight.packetId))
+        this.release(inFlight.packetId, { ackSubject: '', sequence }, inFlight.ackSubject);
+    }
   }
 
   private onMark(header: string, ackSubject: string, sequence: number): void {
     const { js, channel } = this.window.parts;
     if (channel.connection.closed) return;
+    this.releasePassedOver(sequence);
     const packetId = Number(lineValue(header, 'Nmqtt-PubRel'));
     const known = this.window.releases.get(packetId);
     if (known?.sequence === sequence) {

@@ -35,6 +35,7 @@ export interface ApiReply {
   readonly offline?: object;
   readonly total?: number;
   readonly success?: boolean;
+  readonly purged?: number;
   readonly seq?: number;
   duplicate?: boolean;
   readonly delivered?: { readonly stream_seq: number };

@@ -22,13 +22,16 @@ export interface RestartRequest {
   /** The name of the Raft group, so that a request counts only once. */
   readonly group: string;
   readonly peer: PeerId;
-  /** `stalled`: the peer has a sound copy, and its group commits nothing. `forgotten`: its copy was in memory, and it has restarted. */
-  readonly reason: 'stalled' | 'forgotten';
+  /**
+   * `stalled`: the peer has a sound copy, and its group commits nothing. `forgotten`: its copy was in memory, and it has restarted.
+   * `removed`: it has the only copy, but was removed from the group by a server that has since lost its own.
+   */
+  readonly reason: 'stalled' | 'forgotten' | 'removed';
 }
 
 export function decodeRestartRequest(payload: Buffer): RestartRequest | undefined {
   const { account, stream, consumer, group, peer, reason } = parseObject(payload.toString()) ?? {};
-  if (reason !== 'stalled' && reason !== 'forgotten') return undefined;
+  if (reason !== 'stalled' && reason !== 'forgotten' && reason !== 'removed') return undefined;
   return {
     account: textOf(account),
     stream: textOf(stream),
@@ -54,6 +57,7 @@ export function restartChange(
   if (group.store !== 'memory') return [];
   const members = without(holdersOf(group), [peer]);
   if (members.length === 0) return restartFrom(planner, asset, peer);
+  if (reason === 'removed') return [];
   // Its terms were in memory too.
   const rest = {
     ...desired,

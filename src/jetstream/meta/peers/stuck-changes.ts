@@ -4,7 +4,7 @@ import { raftTimes } from '../../../raft/rules.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { type Assignment, accountOf } from '../group/assignment.ts';
-import { holdersOf, isSingle } from '../place/peer-sets.ts';
+import { holdersOf, isSameSet, isSingle } from '../place/peer-sets.ts';
 import { type RestartRequest, restartSubject } from './restart-change.ts';
 
 type ClusterView = Pick<
@@ -55,21 +55,30 @@ export class StuckChanges implements ClusterPart {
     this.timer ??= this.cluster.js.host.timers.after(pollMs, () => {
       this.timer = undefined;
       for (const [asset, workedMs] of this.moving) {
-        if (!this.isStalled(asset)) this.moving.set(asset, this.nowMs);
+        const reason = this.whyStuck(asset);
+        if (reason === undefined) this.moving.set(asset, this.nowMs);
         else if (this.nowMs - workedMs >= stalledMs)
-          this.cluster.system.publish(restartSubject, this.encode(asset.assignment, 'stalled'));
+          this.cluster.system.publish(restartSubject, this.encode(asset.assignment, reason));
       }
       this.pollLater();
     });
   }
 
   /** A leader that can change its members removes a silent one by itself. A copy that may lack something must not go on alone. */
-  private isStalled({ replica, stream }: LocalAsset): boolean {
-    if (replica === undefined || replica.error !== undefined || stream.replica?.lag) return false;
+  private whyStuck({ replica, stream, assignment }: LocalAsset): 'stalled' | 'removed' | undefined {
+    if (replica === undefined || replica.error !== undefined || stream.replica?.lag)
+      return undefined;
     const { core, lastContactMs } = replica.group;
-    if (core.isInDoubt) return false;
-    if (core.role === 'leader') return !core.canChangeMembers;
-    return core.leader === '' || this.nowMs - lastContactMs > raftTimes.live;
+    const { self } = this.cluster;
+    if (core.isInDoubt) return undefined;
+    const { group } = assignment;
+    const hasOnlyCopy = group.store === 'memory' && isSameSet(holdersOf(group), [self]);
+    if (hasOnlyCopy && !core.members.peers.includes(self)) return 'removed';
+    const isStalled =
+      core.role === 'leader'
+        ? !core.canChangeMembers
+        : core.leader === '' || this.nowMs - lastContactMs > raftTimes.live;
+    return isStalled ? 'stalled' : undefined;
   }
 
   /** What was in memory, and was changing before this server started, counts it as a holder wrongly. */

@@ -36,7 +36,7 @@ export async function writeParts(
   const pieces: Promise<void>[] = [];
   for (let at = position, left = parts; left.length > 0;) {
     const piece = firstOf(left);
-    pieces.push(writeAlone(handle, piece, at));
+    pieces.push(writePiece(handle, piece, at));
     for (const { length: bytes } of piece) at += bytes;
     left = left.slice(piece.length);
   }
@@ -45,8 +45,7 @@ export async function writeParts(
   }
 }
 
-/** Unlike a small `write`, this never waits in a line with the work on other files. */
-export async function writeAlone(
+async function writePiece(
   handle: FileHandle,
   parts: readonly Buffer[],
   position: number,

@@ -5,6 +5,8 @@
  * not synced.
  */
 export interface FileHandle {
+  /** Stands for this file in a `FileNote`. */
+  readonly descriptor?: number | undefined;
   /** Reads up to `length` bytes at `position` into `buffer`; returns the bytes read, 0 at the end. */
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number>;
   /** Writes at `position`; may be short: returns the bytes written. */
@@ -13,9 +15,19 @@ export interface FileHandle {
   writev(buffers: readonly Uint8Array[], position: number): Promise<number>;
   /**
    * Writes without waiting for another thread, for a few bytes. Returns the number of bytes written. That is 0 if the write may
-   * wait for the disk, because the handle is durable or such writes were slow lately. Use `write` then.
+   * wait for the disk, because the handle is durable or such writes were slow lately. Use `write` then. It blocks
+   * the thread on a frozen file system, so nothing calls it under default settings.
    */
   writeNow?(bytes: Uint8Array, position: number): number;
+  /**
+   * Writes all of `buffers`, and then the note, in one round trip to another thread. An error of the note is ignored. Returns undefined,
+   * and does nothing, if that is not quicker than two writes now.
+   */
+  writeAndNote?(
+    buffers: readonly Uint8Array[],
+    position: number,
+    note: FileNote,
+  ): Promise<void> | undefined;
   /** Makes written data (and the size needed to read it) durable. */
   datasync(): Promise<void>;
   /**
@@ -27,6 +39,12 @@ export interface FileHandle {
   truncate(length: number): Promise<void>;
   size(): Promise<number>;
   close(): Promise<void>;
+}
+
+/** A few bytes for the start of another file, which must stay open until they are written. */
+export interface FileNote {
+  readonly descriptor: number;
+  readonly bytes: Buffer;
 }
 
 /** A file that its process has until it closes it, or ends in whatever way. */

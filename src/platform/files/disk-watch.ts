@@ -54,6 +54,9 @@ export class DiskWatch {
       write: (buffer, offset, length, position) =>
         this.track(handle.write(buffer, offset, length, position)),
       writev: (buffers, position) => this.track(handle.writev(buffers, position)),
+      writeAndNote: (buffers, position, note) =>
+        this.trackIfBegun(handle.writeAndNote?.(buffers, position, note)),
+      descriptor: handle.descriptor,
       datasync: () => this.track(handle.datasync()),
       datasyncInLine: () => this.trackIfBegun(handle.datasyncInLine?.()),
       sync: () => this.track(handle.sync()),

@@ -47,12 +47,31 @@ export class FileThread {
     name: Name,
     ...args: Parameters<FileTasks[Name]>
   ): Promise<ReturnType<FileTasks[Name]>> | undefined {
+    const task = this.enqueue<Name>([name, ...args]);
+    if (this.unsent.length === 1) this.parts.scheduler.endOfTurn(() => this.send());
+    else if (this.unsent.length === tasksMax) this.send();
+    return task;
+  }
+
+  /** Like `run`, for a task that must not wait: neither behind another one, nor for the end of the turn. */
+  runIfFree<Name extends keyof FileTasks>(
+    name: Name,
+    ...args: Parameters<FileTasks[Name]>
+  ): Promise<ReturnType<FileTasks[Name]>> | undefined {
+    if (this.callers.length > 0) return undefined;
+    const task = this.enqueue<Name>([name, ...args]);
+    this.send();
+    return task;
+  }
+
+  private enqueue<Name extends keyof FileTasks>(
+    task: FileTask,
+  ): Promise<ReturnType<FileTasks[Name]>> | undefined {
     if (this.state === 'off') this.count();
     if (this.state !== 'ready') return undefined;
     this.wasUsed = true;
     if (this.callers.length === 0) this.link?.keepAlive?.(true);
-    if (this.unsent.length === 0) this.parts.scheduler.endOfTurn(() => this.send());
-    if (this.unsent.push([name, ...args]) === tasksMax) this.send();
+    this.unsent.push(task);
     return new Promise((resolve, reject) => this.callers.push({ resolve, reject } as Caller));
   }
 

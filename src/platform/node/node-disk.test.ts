@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { fileErrorText } from '../../base/error-text.ts';
+import type { FileHandle } from '../disk.ts';
 import { nodeDisk } from './node-disk.ts';
 
 test('the error of a read names the file', { skip: process.platform === 'win32' }, async (t) => {
@@ -54,4 +55,32 @@ test('many files at once are written, synced and read by the threads for files',
     await assert.rejects(nodeDisk.open(`${folder}/missing`, 'r'), { code: 'ENOENT' });
   };
   while (inLine < 200) await Promise.all(Array.from({ length: 100 }, use));
+});
+
+test('the thread for the journal writes a note only after a write that has succeeded', async (t) => {
+  const folder = mkdtempSync(`${tmpdir()}/node-disk-`);
+  const journal = await nodeDisk.open(`${folder}/journal`, 'w');
+  const witness = await nodeDisk.open(`${folder}/witness`, 'w');
+  const readOnly = await nodeDisk.open(`${folder}/witness`, 'r');
+  t.after(async () => {
+    for (const handle of [journal, witness, readOnly]) await handle.close();
+    rmSync(folder, { recursive: true });
+  });
+  const content = (name: string) => [...nodeDisk.readFileSync(`${folder}/${name}`)];
+  const write = (to: FileHandle, byte: number, { descriptor }: FileHandle) =>
+    to.writeAndNote!([Buffer.of(byte), Buffer.of(255)], 1, {
+      descriptor: descriptor!,
+      bytes: Buffer.of(byte),
+    });
+
+  let first: Promise<void> | undefined;
+  while ((first = write(journal, 200, witness)) === undefined) await journal.size();
+  // A second store of this process does not wait behind the first one.
+  assert.equal(write(journal, 1, witness), undefined);
+  await first;
+  assert.deepEqual([content('journal'), content('witness')], [[0, 200, 255], [200]]);
+
+  await assert.rejects(write(readOnly, 201, witness)!, { path: `${folder}/witness` });
+  await write(journal, 202, readOnly);
+  assert.deepEqual([content('journal'), content('witness')], [[0, 202, 255], [200]]);
 });

@@ -16,6 +16,8 @@ const parts = {
 export const fileThread = new FileThread(parts);
 /** Syncs have their own, so that nothing else waits behind them. */
 export const syncThread = new FileThread(parts);
+/** A busy server in a cluster writes its journal and the journal's witness here. */
+export const journalThread = new FileThread(parts);
 
 /** A single call is cheaper by Node's way. */
 const aloneMax = 2;

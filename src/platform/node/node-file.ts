@@ -3,9 +3,10 @@ import * as fs from 'node:fs';
 import { promisify } from 'node:util';
 import { fileErrorText } from '../../base/error-text.ts';
 import { activity } from '../activity.ts';
-import type { FileHandle } from '../disk.ts';
+import type { FileHandle, FileNote } from '../disk.ts';
+import { taskBytesMax } from '../files/file-tasks.ts';
 import { isRealNode } from './is-node.ts';
-import { inBatchIfCrowded, syncThread } from './node-file-threads.ts';
+import { inBatchIfCrowded, journalThread, syncThread } from './node-file-threads.ts';
 import { performance } from './real-time.ts';
 
 /**
@@ -77,6 +78,10 @@ export class NodeFile implements FileHandle {
     );
   }
 
+  get descriptor(): number {
+    return this.fd;
+  }
+
   private async call<T>(work: (fd: number) => Promise<T>): Promise<T> {
     this.underWay++;
     try {
@@ -127,6 +132,26 @@ export class NodeFile implements FileHandle {
     } catch (error) {
       throw withPath(error as NodeJS.ErrnoException, this.path);
     }
+  }
+
+  writeAndNote(
+    buffers: readonly Uint8Array[],
+    position: number,
+    note: FileNote,
+  ): Promise<void> | undefined {
+    const length = buffers.reduce((sum, one) => sum + one.length, 0);
+    if (this.fd < 0 || !isRealNode || length > taskBytesMax) return undefined;
+    const text = Buffer.concat(buffers, length).latin1Slice();
+    const task = journalThread.runIfFree(
+      'writeAndNote',
+      this.fd,
+      text,
+      position,
+      note.descriptor,
+      note.bytes.latin1Slice(),
+    );
+    if (task !== undefined) activity.syncs += this.syncsPerWrite;
+    return task && this.call(() => task);
   }
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<number> {

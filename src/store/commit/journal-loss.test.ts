@@ -25,7 +25,7 @@ function segmentOf(batches: readonly Batch[]): Buffer {
 
 async function witness({ platform }: CommitWorld, ...batches: Batch[]): Promise<JournalWitness> {
   const opened = (await JournalWitness.open(platform.disk, storeDirectory))!;
-  for (const [sequence, base] of batches) opened.note(sequence, base, { syncs: false });
+  for (const [sequence, base] of batches) await opened.note({ sequence, base });
   return opened;
 }
 
@@ -89,7 +89,8 @@ test('a synced witness survives a power cut', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     await new CommitWorld(seed).run(async (world) => {
       const opened = await witness(world);
-      opened.note(5, 3, { syncs: true });
+      await opened.note({ sequence: 5, base: 3 });
+      opened.syncSoon();
       await world.sleep(1000);
       world.crash();
       const end = await readWitness(world.platform.disk, storeDirectory);

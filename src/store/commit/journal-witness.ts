@@ -12,6 +12,7 @@
 import { HighwayKey, hashedContent, withHash } from '../../codec/highway-hash.ts';
 import type { Disk, FileHandle } from '../../platform/disk.ts';
 import { readIfThere, removeIfThere } from '../../platform/files/read-if-there.ts';
+import { writeAlone } from './write-all.ts';
 
 export const witnessFileName = 'journal.tnatsd';
 const key = HighwayKey.from('tnatsd journal witness 1');
@@ -21,6 +22,13 @@ const filePermissions = 0o600;
 export interface JournalEnd {
   readonly sequence: number;
   readonly base: number;
+}
+
+function encode({ sequence, base }: JournalEnd): Buffer {
+  const content = Buffer.allocUnsafe(contentBytes);
+  content.writeDoubleLE(sequence, 0);
+  content.writeDoubleLE(base, 8);
+  return Buffer.concat(withHash(key, [content]));
 }
 
 /** `directory` is that of the store. Undefined: there is no witness, or it is unreadable and says nothing. */
@@ -40,7 +48,6 @@ export class JournalWitness {
   private readonly disk: Disk;
   private readonly directory: string;
   private readonly handle: FileHandle;
-  private readonly content = Buffer.alloc(contentBytes);
   private underWay: Promise<unknown> = Promise.resolve();
 
   private constructor(disk: Disk, directory: string, handle: FileHandle) {
@@ -58,24 +65,33 @@ export class JournalWitness {
     return new JournalWitness(disk, directory, handle);
   }
 
-  /** The batch is durable. A write that fails leaves an older statement, which is still true. */
-  note(sequence: number, base: number, { syncs }: { readonly syncs: boolean }): void {
-    const { content, handle } = this;
-    content.writeDoubleLE(sequence, 0);
-    content.writeDoubleLE(base, 8);
-    const bytes = Buffer.concat(withHash(key, [content]));
-    try {
-      if (handle.writeNow?.(bytes, 0) !== bytes.length)
-        this.track(handle.write(bytes, 0, bytes.length, 0));
-      if (syncs) this.track(handle.datasync());
-    } catch {
-      // The next batch tries again.
-    }
+  /**
+   * Writes a batch to the durable handle of a segment, and notes it in the same step. Returns undefined, and does nothing, if the
+   * disk cannot do that now.
+   */
+  writeBatch(
+    segment: FileHandle,
+    parts: readonly Buffer[],
+    position: number,
+    end: JournalEnd,
+  ): Promise<void> | undefined {
+    const { descriptor } = this.handle;
+    if (descriptor === undefined) return undefined;
+    return segment.writeAndNote?.(parts, position, { descriptor, bytes: encode(end) });
   }
 
-  private track(work: Promise<unknown>): void {
+  /** The batch is durable. A write that fails leaves an older statement, which is still true, and the next batch tries again. */
+  async note(end: JournalEnd): Promise<void> {
+    await writeAlone(this.handle, [encode(end)], 0).catch(() => {});
+  }
+
+  /** Begins to make the last note durable. Only `close` waits for that. */
+  syncSoon(): void {
     const { underWay } = this;
-    this.underWay = work.catch(() => {}).then(() => underWay);
+    this.underWay = this.handle
+      .datasync()
+      .catch(() => {})
+      .then(() => underWay);
   }
 
   /** `remove`: the journal is about to be removed. */

@@ -29,7 +29,7 @@ import {
   noBytes,
 } from './journal-format.ts';
 import { type FoundSegment, scanJournal } from './journal-scan.ts';
-import type { JournalWitness } from './journal-witness.ts';
+import type { JournalEnd, JournalWitness } from './journal-witness.ts';
 import { gather } from './replay.ts';
 import { closeSegment, type Segment, SpareSegments } from './segments.ts';
 import { isOutOfSpace, writeParts } from './write-all.ts';
@@ -93,9 +93,10 @@ export class Journal {
   }
 
   /** From now on the witness hears of every durable batch. */
-  testifyTo(witness: JournalWitness | undefined): void {
+  async testifyTo(witness: JournalWitness | undefined): Promise<void> {
     this.witness = witness;
-    witness?.note(this.sequence - 1, this.base, { syncs: true });
+    await witness?.note({ sequence: this.sequence - 1, base: this.base });
+    witness?.syncSoon();
   }
 
   /** Why large batches are refused. */
@@ -157,7 +158,12 @@ export class Journal {
     const sync = durable !== 'nothing';
     const parts = this.encode(entries, segment, base, sync);
     try {
-      await this.write(segment, parts, length, sync);
+      await this.write(
+        segment,
+        parts,
+        length,
+        sync ? { sequence: this.sequence, base } : undefined,
+      );
     } catch (error) {
       if (isOutOfSpace(error) && this.refusal === undefined) {
         this.spares.refuse(error as Error);
@@ -211,8 +217,7 @@ export class Journal {
 
   private appended(segment: Segment, length: number, synced: boolean): void {
     if (synced) {
-      const syncs = segment.end === 0 || this.base > this.witnessedBase;
-      this.witness?.note(this.sequence, this.base, { syncs });
+      if (segment.end === 0 || this.base > this.witnessedBase) this.witness?.syncSoon();
       this.witnessedBase = this.base;
     }
     segment.end += alignBatch(length);
@@ -227,17 +232,33 @@ export class Journal {
     this.prepare();
   }
 
+  /** With `synced`, the batch is durable afterwards, and the witness has heard of it. */
   private async write(
     segment: Segment,
     parts: readonly Buffer[],
     length: number,
-    sync: boolean,
+    synced: JournalEnd | undefined,
   ): Promise<void> {
+    if (synced === undefined) return this.writeUnsynced(segment, parts, length);
+    const { witness } = this;
     const { handle, durable, end } = segment;
-    if (sync && durable !== undefined && end + length <= segment.bytes) {
-      await this.trust(segment, writeParts(durable, parts, end));
-      return;
+    if (durable !== undefined && end + length <= segment.bytes) {
+      const withNote = witness?.writeBatch(durable, parts, end, synced);
+      await this.trust(segment, withNote ?? writeParts(durable, parts, end));
+      if (withNote !== undefined) return;
+    } else {
+      await this.writeUnsynced(segment, parts, length);
+      await this.trust(segment, handle.datasync());
     }
+    if (witness !== undefined) await witness.note(synced);
+  }
+
+  private async writeUnsynced(
+    segment: Segment,
+    parts: readonly Buffer[],
+    length: number,
+  ): Promise<void> {
+    const { handle, end } = segment;
     try {
       // After a crash, a size that is not aligned would look like a file that was cut off.
       if (end + length > segment.bytes) await handle.truncate(end + alignBatch(length));
@@ -247,7 +268,6 @@ export class Journal {
       if (!isOutOfSpace(error)) this.abandon(segment);
       throw error;
     }
-    if (sync) await this.trust(segment, handle.datasync());
   }
 
   private async trust(segment: Segment, work: Promise<void>): Promise<void> {

@@ -106,7 +106,7 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
   }
   const notes = isResumed ? replayed.notes : newNotes;
   if (!isResumed) await tripwire.clear(notes);
-  if (parts.hasWitness) journal.testifyTo(await JournalWitness.open(disk, directory));
+  if (parts.hasWitness) await journal.testifyTo(await JournalWitness.open(disk, directory));
   else if ((await readWitness(disk, directory)) !== undefined) await removeWitness(disk, directory);
   if (access.losesEntries) {
     logger.warn(

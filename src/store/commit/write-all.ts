@@ -36,7 +36,7 @@ export async function writeParts(
   const pieces: Promise<void>[] = [];
   for (let at = position, left = parts; left.length > 0;) {
     const piece = firstOf(left);
-    pieces.push(writePiece(handle, piece, at));
+    pieces.push(writeAlone(handle, piece, at));
     for (const { length: bytes } of piece) at += bytes;
     left = left.slice(piece.length);
   }
@@ -45,7 +45,8 @@ export async function writeParts(
   }
 }
 
-async function writePiece(
+/** Unlike a small `write`, this never waits in a line with the work on other files. */
+export async function writeAlone(
   handle: FileHandle,
   parts: readonly Buffer[],
   position: number,

@@ -1,5 +1,5 @@
 /** The disk for who has a store: whatever changes it is refused once somebody else has taken it. */
-import type { Disk, FileHandle, OpenMode } from '../../platform/disk.ts';
+import type { Disk, FileHandle, FileNote, OpenMode } from '../../platform/disk.ts';
 
 /** Whether the store still is ours. */
 export interface Guard {
@@ -36,6 +36,10 @@ class GuardedHandle implements FileHandle {
     };
   }
 
+  get descriptor(): number | undefined {
+    return this.handle.descriptor;
+  }
+
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.handle.read(buffer, offset, length, position);
   }
@@ -46,6 +50,18 @@ class GuardedHandle implements FileHandle {
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<number> {
     return guarded(this.guard, () => this.handle.writev(buffers, position));
+  }
+
+  writeAndNote(
+    buffers: readonly Uint8Array[],
+    position: number,
+    note: FileNote,
+  ): Promise<void> | undefined {
+    const { guard, handle } = this;
+    // A lease may end between the two writes.
+    if (!guard.isSure || guard.isLease) return undefined;
+    const task = handle.writeAndNote?.(buffers, position, note);
+    return task && guarded(guard, () => task);
   }
 
   datasync(): Promise<void> {

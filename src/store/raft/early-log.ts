@@ -13,7 +13,7 @@ import type { Random, Scheduler, Timer, Timers } from '../../platform/clock.ts';
 import type { Disk, FileHandle } from '../../platform/disk.ts';
 import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import type { Logger } from '../../platform/logger.ts';
-import { writeAll } from '../commit/write-all.ts';
+import { writeAll, writeAlone } from '../commit/write-all.ts';
 import { filePermissions } from '../file/store-parts.ts';
 import { type Era, earlyFileNames, endBytes, FrameBuilder } from './early-format.ts';
 import type { StagedWrites } from './staged-writes.ts';
@@ -47,8 +47,6 @@ export interface EarlyLogParts {
     readonly names: readonly string[];
     readonly run: string;
     readonly bytesMin: number;
-    /** Whether the main thread may write now. */
-    mayBlock(): boolean;
   };
 }
 
@@ -211,7 +209,7 @@ export class EarlyLog {
     if (!isFull) file.needs = writes.addedCount;
     const outcome = isFull ? 'failed' : this.writeAtOnce(file.handle, bytes, position);
     if (outcome === 'later') {
-      return writeAll(file.handle, Buffer.from(bytes), position).then(
+      return writeAlone(file.handle, [Buffer.from(bytes)], position).then(
         () => finish(true),
         () => finish(false),
       );
@@ -225,7 +223,8 @@ export class EarlyLog {
     bytes: Buffer,
     position: number,
   ): 'written' | 'later' | 'failed' {
-    if (this.parts.use?.mayBlock() === false) return 'later';
+    // Even a write without a sync hangs on a frozen file system. Only `durability: replicated` accepts that for its speed.
+    if (this.parts.use !== undefined) return 'later';
     try {
       return handle.writeNow?.(bytes, position) === bytes.length ? 'written' : 'later';
     } catch {

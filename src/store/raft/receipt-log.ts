@@ -6,7 +6,6 @@
  *
  * The era of a record only says whether its entry is encrypted.
  */
-import type { Clock } from '../../platform/clock.ts';
 import { decodeEarlyFiles } from './early-format.ts';
 import { EarlyLog, type EarlyLogParts } from './early-log.ts';
 
@@ -18,30 +17,17 @@ const eras = { plain: { number: 1 }, sealed: { number: 2 } } as const;
 const nameAt = 2;
 /** A start after a crash opens every group that these files name, so they are kept short. */
 const bytesMin = 32 << 10;
-/** Even a write without a sync hangs on a frozen disk. So the main thread writes only for this long after a sync has ended. */
-const trustedMs = 10;
 
-type ReceiptLogParts = Omit<EarlyLogParts, 'boot' | 'use'> & { readonly clock: Clock };
+type ReceiptLogParts = Omit<EarlyLogParts, 'boot' | 'use'>;
 
 export class ReceiptLog {
   readonly files: EarlyLog;
   private readonly parts: ReceiptLogParts;
-  private storedCount = 0;
-  private storedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ReceiptLogParts) {
     this.parts = parts;
-    const mayBlock = (): boolean => parts.clock.monotonicMs() - this.storedMs <= trustedMs;
-    const use = { names: receiptFileNames, run, bytesMin, mayBlock };
+    const use = { names: receiptFileNames, run, bytesMin };
     this.files = new EarlyLog({ ...parts, boot: '', use });
-  }
-
-  /** Hot. Call it when staged writes may have become durable. */
-  onStored(): void {
-    const { writes, clock } = this.parts;
-    if (writes.storedCount === this.storedCount) return;
-    this.storedCount = writes.storedCount;
-    this.storedMs = clock.monotonicMs();
   }
 
   /** Hot. `entry` is encrypted if the store is. */

@@ -1,4 +1,4 @@
-/** A real process whose syncs hang. It needs Linux and a C compiler. */
+/** A real process whose writes hang. It needs Linux and a C compiler. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
@@ -6,51 +6,89 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { temporaryFolder } from '../../conformance/spawned-server.ts';
 import { ProcessJsCluster } from '../harness/process-js-cluster.ts';
-import { addStream } from '../steps/meta-steps.ts';
+import { addConsumer, addStream } from '../steps/meta-steps.ts';
 
 const source = `#define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
+static void hang(int fd) {
+  int isSynced = (fcntl(fd, F_GETFL) & O_DSYNC) != 0;
+  while (isSynced == SYNCED && access(getenv("HANGS_WHILE"), F_OK) == 0) usleep(50000);
+}
 ssize_t pwrite64(int fd, const void *bytes, size_t count, off64_t at) {
-  while ((fcntl(fd, F_GETFL) & O_DSYNC) && access(getenv("HANGS_WHILE"), F_OK) == 0) usleep(50000);
+  hang(fd);
   return syscall(SYS_pwrite64, fd, bytes, count, at);
+}
+ssize_t pwritev64(int fd, const struct iovec *parts, int count, off64_t at) {
+  hang(fd);
+  return syscall(SYS_pwritev, fd, parts, count, at, 0);
 }`;
 
-/** The syncs of a process that is started under this command hang while the file `mark` exists. */
-function hangingDisk(t: TestContext) {
+type Writes = 'synced' | 'unsynced';
+
+/** These writes of a process that is started under this command hang while the file `mark` exists. */
+function hangingDisk(t: TestContext, writes: Writes = 'synced') {
   const folder = temporaryFolder(t);
   const [library, mark] = [join(folder, 'hang.so'), join(folder, 'hangs')];
-  execFileSync('cc', ['-shared', '-fPIC', '-o', library, '-xc', '-'], { input: source });
+  execFileSync(
+    'cc',
+    [`-DSYNCED=${Number(writes === 'synced')}`, '-shared', '-fPIC', '-o', library, '-xc', '-'],
+    { input: source },
+  );
   const under = ['env', `LD_PRELOAD=${library}`, `HANGS_WHILE=${mark}`, 'UV_USE_IO_URING=0'];
   return { mark, under };
 }
 
-test('core messages pass when the disk begins to hang under a busy publisher', async (t) => {
-  const { mark, under } = hangingDisk(t);
+async function start(t: TestContext, writes: Writes, num_replicas: number) {
+  const { mark, under } = hangingDisk(t, writes);
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
   for (const node of cluster.nodes) node.under = under;
   await cluster.startAll();
   await cluster.ready();
-  await addStream(cluster.client(), 'S', { num_replicas: 1 });
+  await addStream(cluster.client(), 'S', { num_replicas });
   const leader = await cluster.leaderOf('S');
-  const [publisher, other] = [cluster.client(leader), cluster.client(leader)];
+  const [client, other] = [cluster.client(leader), cluster.client(leader)];
   const received = other.collect('core');
-  for (let i = 0; i < 2000; i++) await publisher.store('S', 'x');
 
-  writeFileSync(mark, '');
-  let isStored = false;
-  const stored = publisher.store('S', 'x', { timeoutMs: 30_000 }).finally(() => (isStored = true));
-  for (let i = 0; i < 20; i++) {
-    other.publish('core');
-    await other.flush();
+  /** Checks that core messages pass while `work` waits for the disk, and resolves with its result when the disk is back. */
+  async function hangDuring<T>(work: () => Promise<T>): Promise<T> {
+    writeFileSync(mark, '');
+    let isDone = false;
+    const done = work().finally(() => (isDone = true));
+    for (let i = 0; i < 20; i++) {
+      other.publish('core');
+      await cluster.until('a core message', () => received.length > i);
+    }
+    assert.equal(received.length, 20);
+    assert.equal(isDone, false);
+    rmSync(mark);
+    return done;
   }
-  assert.equal(received.length, 20);
-  assert.equal(isStored, false);
+  return { client, hangDuring };
+}
 
-  rmSync(mark);
-  assert.equal(await stored, 2001);
+// After many messages, the journal has a thread of its own.
+for (const before of [10, 2000]) {
+  for (const writes of ['synced', 'unsynced'] as const) {
+    test(`core messages pass when ${writes} writes begin to hang after ${before} messages`, async (t) => {
+      const { client, hangDuring } = await start(t, writes, 1);
+      for (let i = 0; i < before; i++) await client.store('S', 'x');
+      const sequence = await hangDuring(() => client.store('S', 'x', { timeoutMs: 30_000 }));
+      assert.equal(sequence, before + 1);
+    });
+  }
+}
+
+test('core messages pass while the receipt of a delivery cannot be written', async (t) => {
+  const { client, hangDuring } = await start(t, 'unsynced', 3);
+  await addConsumer(client, 'S', 'C');
+  for (let i = 0; i <= 50; i++) await client.store('S', `job ${i}`);
+  for (let i = 0; i < 50; i++) await client.ack((await client.fetch('S', 'C'))[0]!);
+  const [last] = await hangDuring(() => client.fetch('S', 'C', 1, 30_000));
+  assert.equal(`${last!.payload}`, 'job 50');
 });
 
 test('a server whose disk hangs says so, stays alive, and keeps the others from stopping', async (t) => {

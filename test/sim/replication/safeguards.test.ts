@@ -41,7 +41,7 @@ const sabotages: readonly Sabotage[] = [
     checker: 'raft',
     when: 'a server does not notice that its journal has lost its end',
     spoil(patches) {
-      patches.around(JournalWitness, 'note', () => {});
+      patches.around(JournalWitness, 'note', async () => {});
       patches.around(PromiseLedger, 'note', () => {});
     },
     play: damaging({ kind: 'journal', damage: 'emptied', how: 'kill' }),

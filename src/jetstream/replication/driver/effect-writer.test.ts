@@ -10,7 +10,6 @@ test('an entry that is cut off before it is stored is not confirmed', () => {
   const host = {
     writes: { whenStored: (then: () => void) => waiting.push(then) },
     ledger: { note: nothing },
-    receipts: { onStored: nothing },
   };
   const files = { log: { append: nothing, truncate: nothing }, saveMarks: nothing };
   const member = {

@@ -237,7 +237,6 @@ export class EffectWriter {
     this.unstored++;
     this.host.writes.whenStored(() => {
       this.unstored--;
-      this.host.receipts.onStored();
       this.receipts?.forgetStored();
       if (!member.standing.mayVote) return;
       if (member.core.role === 'leader' && this.truncations === truncations)

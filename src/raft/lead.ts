@@ -151,7 +151,7 @@ function passOn(state: RaftState, { peer, index, term }: AppendEntryResponse): v
 function admit(state: RaftState, peer: PeerId): void {
   const removedMs = state.removed.get(peer);
   if (removedMs !== undefined && state.nowMs - removedMs < raftTimes.removed) return;
-  changeMember(state, entryTypes.addPeer, peer);
+  if (!changeMember(state, entryTypes.addPeer, peer)) state.leadership!.hasApplicant = true;
 }
 
 function confirm(
@@ -211,6 +211,8 @@ function commit(state: RaftState, index: number): void {
   const leadership = state.leadership!;
   leadership.isNoticeDue ||= leadership.heartbeatMs > state.nowMs;
   leadership.heartbeatMs = state.nowMs;
+  // Nobody responds to a notice, and only a response gets the next peer admitted.
+  if (leadership.hasApplicant) leadership.hasApplicant = leadership.isNoticeDue = false;
 }
 
 /** Records that the leader's own log is durable up to `index`. */

@@ -99,6 +99,8 @@ export class Leadership {
   heartbeatMs: number;
   /** The heartbeat is due only because of a commit. */
   isNoticeDue = false;
+  /** Since the last commit, a peer could not be admitted because another change was under way. */
+  hasApplicant = false;
   quorumCheckMs: number;
 
   constructor(firstIndex: number, nowMs: number) {

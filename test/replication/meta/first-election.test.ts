@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../harness/sim-js-node.ts';
 import { addStream } from '../steps/meta-steps.ts';
+import { slowCluster } from '../steps/super-cluster.ts';
 import { healthOf, metaOf } from './reconcile-world.ts';
 
 function withoutJetStream(node: SimJsNode): void {
@@ -117,6 +118,14 @@ test('as many new servers as the cluster has join it at once, and do not elect o
     await cluster.startAll();
     await assertLed(cluster, cluster.nodes);
   }
+});
+
+test('a new cluster admits all its servers without waiting for heartbeats', async () => {
+  const cluster = slowCluster({ servers: 7 });
+  await cluster.startAll();
+  const { core } = metaOf(await cluster.metaLeader()).group;
+  await cluster.sleep(800);
+  assert.equal(core.members.peers.length, 7);
 });
 
 test('a new cluster that lists only some of its servers elects one leader', async () => {

@@ -190,7 +190,10 @@ export class HoldExchange implements Holds {
   }
 
   onStreamDeleted(key: string): void {
-    this.table.holds.get(key)?.onStreamDeleted();
+    const hold = this.table.holds.get(key);
+    // It must be gone before a new stream with this name can get messages.
+    if (hold?.isInOvertime) this.table.end(hold);
+    else hold?.forgoOvertime();
   }
 
   /** Other clusters learn of this server's subscriptions through the servers of its own. */

@@ -79,9 +79,8 @@ export class Hold {
   }
 
   /** No leader will come, and publishers must not stay paused for it. */
-  onStreamDeleted(): void {
+  forgoOvertime(): void {
     this.mayHaveOvertime = false;
-    if (this.isInOvertime) this.endMs = 0;
   }
 
   /** Returns false if it has to end instead. An empty hold goes on too, because its first message may still come. */

@@ -87,6 +87,8 @@ test('a publisher that waits for a stream without a leader goes on when the stre
   const isRead = async () => Boolean(await publisher.request('nothing', '', { timeoutMs: 1000 }));
   assert.equal(await isRead(), false);
   await admin.api('STREAM.DELETE.S');
+  // Otherwise it would take the first messages for a new stream with this name.
+  assert.equal(outside.program!.server.deliverer.holds!.isActive, false);
   assert.equal(await isRead(), true);
 });
 

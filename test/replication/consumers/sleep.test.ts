@@ -298,6 +298,10 @@ for (const [how, spoil] of Object.entries(badDisks)) {
       const { cluster, fleet, client, victim, ledByVictim } = await scene(t, 12);
       const preferred = leads === 'leads' ? victim.name : 'n1';
       await client.tryApi('STREAM.LEADER.STEPDOWN.S0', { placement: { preferred } });
+      for (const name of ['D0', 'D1', 'D2'])
+        await client.tryApi(`CONSUMER.LEADER.STEPDOWN.S0.${name}`, {
+          placement: { preferred: victim.name },
+        });
       await fleet.reach(fleet.devices, 'before');
       await cluster.sleep(5000);
       assert.ok(ledByVictim().length > 0);

@@ -192,6 +192,8 @@ test('the check of a machine covers the groups of a server that was never heard'
   const add = (name: string, num_replicas: number, ...tags: string[]) =>
     client.api(`STREAM.CREATE.${name}`, { name, num_replicas, placement: { tags } });
   await add('THREE', 3, '!n1', '!n2', '!n3', '!n7');
+  // A leader that was never heard cannot be asked, and then the check refuses.
+  await client.tryApi('STREAM.LEADER.STEPDOWN.THREE', { placement: { preferred: 'n6' } });
   await add('ONE', 1, 'n4');
   await add('TWO', 2, '!n1', '!n2', '!n3', '!n6', '!n7');
   await cluster.sleep(2000);

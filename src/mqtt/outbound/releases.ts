@@ -4,20 +4,19 @@
  * one if it comes again. So the mark also names the message's acknowledgement, and that is stored before PUBREL.
  * If the store is full, the exchange goes on without a mark: it is what makes room.
  *
- * Many clients take a message at its PUBREL, so PUBRELs keep the order of their PUBRECs, also when another server fails. No mark is
- * sent before those of earlier turns are stored, and a mark whose delivery was lost is released when the next one arrives.
+ * Many clients take a message at its PUBREL, so PUBRELs keep the order of their PUBRECs, also when another server fails
+ * (release-marks.ts).
  */
 
 import { AckSubject } from '../../jetstream/consumer/leader/ack-subject.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { afterDeliveryOn, sendAck } from '../channel.ts';
-import { isSendable, line, lineValue } from '../message/headers.ts';
-import { nothing } from '../message/msg-writer.ts';
-import { tolerateLimit } from '../stored/js-error.ts';
-import { prefixes, streams } from '../stored/names.ts';
+import { isSendable, lineValue } from '../message/headers.ts';
+import { streams } from '../stored/names.ts';
 import { packetTypes, reasons } from '../wire/codes.ts';
 import type { InFlightMessage } from './in-flight-messages.ts';
 import type { MqttSubscriptions } from './mqtt-subscriptions.ts';
+import { ReleaseMarks } from './release-marks.ts';
 import type { Window } from './window.ts';
 
 const ack = new AckSubject();
@@ -25,19 +24,14 @@ const ack = new AckSubject();
 export class Releases {
   private readonly window: Window;
   private readonly subscriptions: MqttSubscriptions;
-  private readonly hash: string;
+  private readonly marks: ReleaseMarks;
   /** PUBRELs leave in the order of their marks. */
   private last: Promise<unknown> | undefined;
-  /** Messages whose marks wait to be sent. */
-  private readonly unmarked: InFlightMessage[] = [];
-  private isMarking = false;
-  /** Marks that are stored and may not have been delivered yet, in their order. */
-  private readonly stored: { readonly inFlight: InFlightMessage; readonly sequence: number }[] = [];
 
   constructor(window: Window, subscriptions: MqttSubscriptions, hash: string) {
     this.window = window;
     this.subscriptions = subscriptions;
-    this.hash = hash;
+    this.marks = new ReleaseMarks(window, hash, this.onUndelivered.bind(this));
   }
 
   processPubRec(packetId: number, reason: number): void {
@@ -74,57 +68,24 @@ export class Releases {
       msg.reply(),
       ack.sequence,
     ];
-    afterDeliveryOn(this.window.parts.channel, () => this.onMark(header, ackSubject, sequence));
+    afterDeliveryOn(this.window.parts.channel, () =>
+      this.marks.inTurn(sequence, () => this.onMark(header, ackSubject, sequence)),
+    );
   }
 
   private mark(inFlight: InFlightMessage): void {
     inFlight.state = 'received';
     this.window.forgetMessage(inFlight);
-    this.unmarked.push(inFlight);
-    if (this.isMarking) return;
-    this.isMarking = true;
-    this.storeMarks().catch((error: unknown) => this.window.parts.channel.fail(error));
+    this.marks.add(inFlight);
   }
 
-  /**
-   * Marks that are sent together take the same way, so a failure loses none before one that is stored. If the connection ends, the
-   * messages without a mark are sent again, as if their PUBRECs were lost.
-   */
-  private async storeMarks(): Promise<void> {
-    const { unmarked, window } = this;
-    // The other PUBRECs of the same read join the first one.
-    await Promise.resolve();
-    do await Promise.all(unmarked.splice(0).map((inFlight) => this.storeMark(inFlight)));
-    while (unmarked.length > 0 && !window.parts.channel.connection.closed);
-    this.isMarking = false;
-  }
-
-  private async storeMark(inFlight: InFlightMessage): Promise<void> {
-    const { js, channel } = this.window.parts;
-    const { packetId, ackSubject } = inFlight;
-    const lines =
-      line('Nmqtt-PubRel', packetId) + (ackSubject === '' ? '' : line('Nmqtt-Ack', ackSubject));
-    const sequence = await js
-      .put(prefixes.releases + this.hash, lines, nothing)
-      .catch(tolerateLimit);
-    if (channel.connection.closed) return;
-    if (sequence === undefined) this.release(packetId, { ackSubject: '', sequence: 0 }, ackSubject);
-    else this.stored.push({ inFlight, sequence });
-  }
-
-  private releasePassedOver(delivered: number): void {
-    const { stored, window } = this;
-    while (stored.length > 0 && stored[0]!.sequence < delivered) {
-      const { inFlight, sequence } = stored.shift()!;
-      if (inFlight.state === 'received' && !window.releases.has(inFlight.packetId))
-        this.release(inFlight.packetId, { ackSubject: '', sequence }, inFlight.ackSubject);
-    }
+  private onUndelivered(inFlight: InFlightMessage, sequence: number): void {
+    if (inFlight.state === 'received' && !this.window.releases.has(inFlight.packetId))
+      this.release(inFlight.packetId, { ackSubject: '', sequence }, inFlight.ackSubject);
   }
 
   private onMark(header: string, ackSubject: string, sequence: number): void {
     const { js, channel } = this.window.parts;
-    if (channel.connection.closed) return;
-    this.releasePassedOver(sequence);
     const packetId = Number(lineValue(header, 'Nmqtt-PubRel'));
     const known = this.window.releases.get(packetId);
     if (known?.sequence === sequence) {

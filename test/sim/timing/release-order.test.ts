@@ -58,3 +58,30 @@ test('no PUBREL passes one whose mark was lost on its way from the stream, and n
   await server.run(40_000);
   assert.deepEqual([idsOf(device), idsOf(device, 'pubrel')], [ids, ids]);
 });
+
+test('no PUBREL passes one whose mark lost both its confirmation and its delivery', async (t) => {
+  const { server, device, ids, answer } = await start();
+  const { put } = JsClient.prototype;
+  let confirmFirst = (): void => {};
+  let timeOut = (_: Error): void => {};
+  // The second and third marks are sent together, because the first one is confirmed late.
+  const delays = [
+    new Promise<void>((resolve) => (confirmFirst = resolve)),
+    new Promise<void>((_, reject) => (timeOut = reject)),
+  ];
+  function putLate(this: JsClient, ...args: Parameters<typeof put>) {
+    return Promise.all([put.apply(this, args), delays.shift()]).then(([sequence]) => sequence);
+  }
+  t.mock.method(JsClient.prototype, 'put', putLate, { times: 2 });
+  await answer(device, 'pubrec');
+  t.mock.method(Releases.prototype, 'deliver', () => {}, { times: 1 });
+  confirmFirst();
+  await server.run(1000);
+  timeOut(new JsError('no response'));
+  await server.run(1000);
+  assert.deepEqual(idsOf(device, 'pubrel'), ids.slice(0, 1));
+
+  const again = await TimedDevice.connect(server, kept('device', 9999));
+  await server.run(1000);
+  assert.deepEqual(idsOf(again, 'pubrel'), ids);
+});

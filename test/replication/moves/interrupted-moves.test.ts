@@ -165,3 +165,20 @@ for (const [what, from, to, restarted] of restarts) {
         assert.equal((await client.fetch('S', name, 20)).at(-1)?.payload.toString(), 'new', name);
     }));
 }
+
+test('a memory stream is not lost if its new server restarts right after it has removed the old one', async () => {
+  const { cluster, client } = await begin(inMemory(on('n1')), on('n2'));
+  const [old, next] = [cluster.node('n1'), cluster.node('n2')];
+  const isRemoved = (): boolean =>
+    [...clusterOf(old.jetstream)!.assets.all()].some(
+      ({ consumer, replica }) =>
+        consumer === undefined &&
+        replica?.group.core.members.peers.includes(clusterOf(old.jetstream)!.self) === false,
+    );
+  await cluster.until('the removal', isRemoved, 10_000, 0.05);
+  await next.kill();
+  assert.ok(isOnOld(cluster));
+  await cluster.startAll();
+  await settled(cluster, 'S', ['n2']);
+  assert.equal((await client.api('STREAM.INFO.S')).state.messages, 12);
+});

@@ -3,6 +3,7 @@
  * removes what is below it and excludes `keep`.
  */
 
+import { parseObject, textOf } from '../../base/foreign-json.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { sharedKey } from '../context/change-queue.ts';
 import { apiError } from '../errors/error-table.ts';
@@ -41,7 +42,6 @@ export const streamPurge: ApiHandler = {
 
 /** Purges by subject share a sync, and the store keeps them in order. A purge of everything would overtake them there. */
 function besideOtherPurges(tokens: readonly string[], body: Buffer): string | undefined {
-  return /"filter": ?"[^">]/.test(body.toString('latin1', 0, 64))
-    ? sharedKey(tokens[2]!)
-    : undefined;
+  const filter = textOf(parseObject(body.toString())?.filter);
+  return filter === '' || filter === '>' ? undefined : sharedKey(tokens[2]!);
 }

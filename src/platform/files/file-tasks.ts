@@ -29,19 +29,13 @@ export const fileTasks = {
   },
   open: (path: string, flags: string, mode: number): number => fs.openSync(path, flags, mode),
   close: (fd: number): void => fs.closeSync(fd),
-  /** The bytes of this and the next two are latin1 text, which passes between threads faster than a buffer. */
+  /** The bytes of this and the next one are latin1 text, which passes between threads faster than a buffer. */
   readStart(fd: number, length: number): string {
     const bytes = Buffer.allocUnsafe(length);
     return bytes.toString('latin1', 0, fs.readSync(fd, bytes, 0, length, 0));
   },
   write: (fd: number, text: string, position: number): number =>
     fs.writeSync(fd, text, position, 'latin1'),
-  writeAndNote(fd: number, text: string, position: number, noteFd: number, note: string): void {
-    for (let done = 0; done < text.length;)
-      done += fs.writeSync(fd, text.slice(done), position + done, 'latin1');
-    // Its failure is not one of the write.
-    runFileTask(['write', noteFd, note, 0]);
-  },
   datasync: (fd: number): void => fs.fdatasyncSync(fd),
   syncDirectory(path: string): void {
     const fd = fs.openSync(path, 'r');

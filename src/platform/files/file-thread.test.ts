@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeDisk } from '../node/node-disk.ts';
 import type { WorkerHandler } from '../worker.ts';
 import { taskBytesMax } from './file-tasks.ts';
-import { FileThread, fileThreadPace } from './file-thread.ts';
+import { FileThread } from './file-thread.ts';
+import { fileThreadPace } from './on-demand-thread.ts';
 
 function rig() {
   const world = {

@@ -1,6 +1,7 @@
 /** The threads of this process for small work on many files (files/file-thread.ts). */
 import type { FileTasks } from '../files/file-tasks.ts';
 import { FileThread } from '../files/file-thread.ts';
+import { JournalThread } from '../files/journal-thread.ts';
 import { isRealNode } from './is-node.ts';
 import { afterIfAlive, nodeScheduler } from './node-timers.ts';
 import { nodeWorkers } from './node-worker.ts';
@@ -17,7 +18,7 @@ export const fileThread = new FileThread(parts);
 /** Syncs have their own, so that nothing else waits behind them. */
 export const syncThread = new FileThread(parts);
 /** A busy server in a cluster writes its journal and the journal's witness here. */
-export const journalThread = new FileThread(parts);
+export const journalThread = new JournalThread(parts);
 
 /** A single call is cheaper by Node's way. */
 const aloneMax = 2;

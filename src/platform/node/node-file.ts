@@ -4,7 +4,6 @@ import { promisify } from 'node:util';
 import { fileErrorText } from '../../base/error-text.ts';
 import { activity } from '../activity.ts';
 import type { FileHandle, FileNote } from '../disk.ts';
-import { taskBytesMax } from '../files/file-tasks.ts';
 import { isRealNode } from './is-node.ts';
 import { inBatchIfCrowded, journalThread, syncThread } from './node-file-threads.ts';
 import { performance } from './real-time.ts';
@@ -139,17 +138,8 @@ export class NodeFile implements FileHandle {
     position: number,
     note: FileNote,
   ): Promise<void> | undefined {
-    const length = buffers.reduce((sum, one) => sum + one.length, 0);
-    if (this.fd < 0 || !isRealNode || length > taskBytesMax) return undefined;
-    const text = Buffer.concat(buffers, length).latin1Slice();
-    const task = journalThread.runIfFree(
-      'writeAndNote',
-      this.fd,
-      text,
-      position,
-      note.descriptor,
-      note.bytes.latin1Slice(),
-    );
+    if (this.fd < 0 || !isRealNode) return undefined;
+    const task = journalThread.writeAndNote(this.fd, buffers, position, note);
     if (task !== undefined) activity.syncs += this.syncsPerWrite;
     return task && this.call(() => task);
   }

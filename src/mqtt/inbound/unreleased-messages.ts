@@ -21,6 +21,7 @@ import {
 } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { percentEncoded } from '../message/property-lines.ts';
+import { InRounds } from '../stored/in-rounds.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { JsError } from '../stored/js-error.ts';
 import { streams, unreleasedSubject } from '../stored/names.ts';
@@ -67,6 +68,7 @@ export class UnreleasedMessages {
   /** By packet identifier, as is `releasing`. */
   private readonly open = new Map<number, Unreleased>();
   private readonly releasing = new Map<number, Promise<unknown>>();
+  private readonly rounds = new InRounds();
   private keptBytes = 0;
 
   constructor(channel: Channel, { js }: AccountView, clientId: string, publisher: Publisher) {
@@ -199,9 +201,13 @@ export class UnreleasedMessages {
     { sequence, id = this.idOf(sequence) }: Omit<Unreleased, 'message'>,
     response: PendingAck,
   ): void {
-    const released = PendingAck.awaited((stored) => {
-      if (message !== undefined) this.publisher.publish(message, stored, line('Nats-Msg-Id', id));
-    }).then(() => this.js.remove(streams.unreleased, sequence));
+    const publish = (): Promise<void> =>
+      PendingAck.awaited((stored) => {
+        if (message !== undefined) this.publisher.publish(message, stored, line('Nats-Msg-Id', id));
+      });
+    // A message that passed a lost one would stay in front of it, because its repetition is a duplicate.
+    const published = isAlone(this.js.host.options) ? publish() : this.rounds.run(publish);
+    const released = published.then(() => this.js.remove(streams.unreleased, sequence));
     const onFailure = (): void => {
       this.mayHaveMore = true;
     };

@@ -15,8 +15,6 @@ export const holdLimits = {
   impatientMs: 1500,
   /** For published messages without a reply subject, which nobody would send again. Their publishers are paused meanwhile. */
   overtimeMs: 60_000,
-  /** For a request that comes in overtime while another server listens. A new leader says so only when it is asked next. */
-  lateRequestMs: 500,
   /** A client is not read while a hold that it sends to has this much, or while all holds have half of their limit. */
   pauseBytes: 4 << 20,
   /** For all holds of a server. It is half of what a route can have unsent by default. */
@@ -42,7 +40,7 @@ export class Hold {
   endMs = 0;
   /** Messages without a reply subject that it has given up. */
   dropped = 0;
-  /** Its time is up. It now keeps published messages without a reply subject, and new requests only for a moment. */
+  /** Its time is up. It now keeps published messages without a reply subject, and new requests if another server listens, which may be the leader. */
   isInOvertime = false;
   private mayHaveOvertime = false;
   private firstMessageMs: number | undefined;
@@ -96,11 +94,12 @@ export class Hold {
 
   /** Takes out the messages that cannot wait any longer, and calls `giveUp` before their clients are read again. */
   removeOverdue(nowMs: number, giveUp: (message: HeldMessage) => void): void {
+    const hasWaited = ({ sinceMs, isImpatient }: HeldMessage): boolean =>
+      nowMs - sinceMs >= (isImpatient ? holdLimits.impatientMs : holdLimits.ms);
     const isOverdue = (message: HeldMessage): boolean =>
       this.isInOvertime
-        ? !isUnanswered(message) &&
-          (!message.isLate || nowMs - message.sinceMs >= holdLimits.lateRequestMs)
-        : message.isImpatient && nowMs - message.sinceMs >= holdLimits.impatientMs;
+        ? !isUnanswered(message) && (!message.isLate || hasWaited(message))
+        : message.isImpatient && hasWaited(message);
     const overdue = this.messages.filter(isOverdue);
     if (overdue.length === 0) return;
     this.messages = this.messages.filter((message) => !isOverdue(message));

@@ -38,11 +38,11 @@ test('changes of different keys run together, those of one key in their order', 
   works.add('b1', 'b');
   works.add('a2', 'a');
   works.add('c1', 'c');
-  assert.equal(works.take(), 'a1 b1');
+  assert.equal(works.take(), 'a1 b1 c1');
   await works.end('b1');
   assert.equal(works.take(), '');
   await works.end('a1');
-  assert.equal(works.take(), 'a2 c1');
+  assert.equal(works.take(), 'a2');
   let idle = false;
   void works.lane.idle().then(() => {
     idle = true;
@@ -128,4 +128,27 @@ test('changes with a shared key run beside each other, and beside no other chang
   assert.equal(works.take(), 'consumer');
   await works.end('consumer');
   assert.equal(works.take(), 'purge3');
+});
+
+test('a change that waits for its stream holds up no other stream, and nothing passes it that must not', async () => {
+  const works = new Works();
+  works.lane.open();
+  works.add('purge', 'a');
+  works.add('consumer', 'a c');
+  works.add('other', 'b c');
+  works.add('all', undefined);
+  assert.deepEqual([works.take(), works.lane.length], ['purge other', 2]);
+  await works.end('other');
+  await works.end('purge');
+  assert.equal(works.take(), 'consumer');
+  await works.end('consumer');
+  assert.equal(works.take(), 'all');
+});
+
+test('many purges of one stream leave room for another stream', () => {
+  const works = new Works();
+  works.lane.open();
+  for (let i = 0; i < 250; i++) works.add(`purge${i}`, sharedKey('a'));
+  works.add('other', 'b c');
+  assert.match(works.take(), / other$/);
 });

@@ -10,11 +10,14 @@
 
 /** So many at a time. */
 const togetherMax = 128;
+/** With one shared key, so that room is left for other streams. */
+const sharedMax = 96;
 
 /** Changes with this key run beside each other. For all others it is like `key`. No name has an asterisk. */
 export const sharedKey = (key: string): string => `${key}*`;
 const isShared = (key: string): boolean => key.endsWith('*');
 const plainKey = (key: string): string => (isShared(key) ? key.slice(0, -1) : key);
+const streamOf = (key: string): string => plainKey(key).split(' ', 1)[0]!;
 
 type Work = () => Promise<void>;
 
@@ -31,6 +34,8 @@ export class ChangeQueue {
   private waiting: Change[] = [];
   /** The changes with a key that have begun. */
   private readonly underWay = new Set<Change>();
+  /** Changes that wait for another one of their stream, by its name. They are kept apart, so that other streams do not wait. */
+  private readonly lanes = new Map<string, Change[]>();
   private alone = false;
   private isOpen = false;
   /** The last reads that have not begun. */
@@ -45,7 +50,9 @@ export class ChangeQueue {
   }
 
   get length(): number {
-    return this.waiting.length;
+    let { length } = this.waiting;
+    for (const lane of this.lanes.values()) length += lane.length;
+    return length;
   }
 
   /** Who reads now would pass others who came before. */
@@ -83,15 +90,21 @@ export class ChangeQueue {
 
   /** Forgets what may be dropped; returns how many that were. */
   drop(): number {
-    const { length } = this.waiting;
-    this.waiting = this.waiting.filter(({ mayDrop }) => !mayDrop);
-    return length - this.waiting.length;
+    const all = this.takeAll();
+    this.waiting = all.filter(({ mayDrop }) => !mayDrop);
+    return all.length - this.waiting.length;
   }
 
   /** Everything that waits begins, whatever is under way: nothing of it will change anything. */
   flush(): void {
     this.isOpen = true;
-    for (const { work } of this.waiting.splice(0)) void work();
+    for (const { work } of this.takeAll()) void work();
+  }
+
+  private takeAll(): Change[] {
+    const all = [...this.lanes.values(), this.waiting.splice(0)].flat();
+    this.lanes.clear();
+    return all;
   }
 
   /** Resolves when nothing is under way and nothing waits. */
@@ -102,34 +115,54 @@ export class ChangeQueue {
   }
 
   private next(): void {
-    while (this.waiting.length > 0 && this.mayBegin(this.waiting[0] as Change)) {
-      const change = this.waiting.shift() as Change;
-      if (change.key === undefined) this.alone = true;
-      else this.underWay.add(change);
-      this.pace(() => void this.run(change));
+    while (this.waiting.length > 0 && this.hasRoomFor(this.waiting[0]!)) {
+      const change = this.waiting.shift()!;
+      const { key } = change;
+      const lane = key === undefined ? undefined : this.lanes.get(streamOf(key));
+      if (lane !== undefined) lane.push(change);
+      else if (key !== undefined && this.meets(key)) this.lanes.set(streamOf(key), [change]);
+      else this.begin(change);
     }
   }
 
-  private mayBegin({ key }: Change): boolean {
+  /** A stream has a lane only while one of its changes is under way. Call this when one has ended. */
+  private nextOf(stream: string): void {
+    const lane = this.lanes.get(stream) ?? [];
+    while (lane.length > 0 && this.hasRoomFor(lane[0]!) && !this.meets(lane[0]!.key!)) {
+      if (lane.length === 1) this.lanes.delete(stream);
+      this.begin(lane.shift()!);
+    }
+  }
+
+  private hasRoomFor({ key }: Change): boolean {
     if (this.alone || !this.isOpen) return false;
-    if (key === undefined) return this.underWay.size === 0;
-    return this.underWay.size < togetherMax && !this.meets(key);
+    return this.underWay.size < (key === undefined ? 1 : togetherMax);
   }
 
   private meets(key: string): boolean {
     const own = plainKey(key);
+    let sharing = 0;
     for (const change of this.underWay) {
-      if (change.key === key && isShared(key)) continue;
+      if (change.key === key && isShared(key) && ++sharing < sharedMax) continue;
       const other = plainKey(change.key!);
       if (other === own || other.startsWith(`${own} `) || own.startsWith(`${other} `)) return true;
     }
     return false;
   }
 
+  private begin(change: Change): void {
+    if (change.key === undefined) this.alone = true;
+    else this.underWay.add(change);
+    this.pace(() => void this.run(change));
+  }
+
   private async run(change: Change): Promise<void> {
     await change.work();
     if (change.key === undefined) this.alone = false;
-    else this.underWay.delete(change);
+    else {
+      this.underWay.delete(change);
+      this.nextOf(streamOf(change.key));
+    }
     this.next();
     for (const resolve of this.onIdle.splice(0)) resolve();
   }

@@ -86,7 +86,11 @@ export class AppliedBlocks implements AppliedMessages {
     }
     const size = sequence >= from ? subjects.sizeOf(entry, sequence) : 0;
     if (size > 0) return this.found.set(sequence, subject, size, 0, 0);
-    return this.take(reader.next(Math.max(from, sequence), reader.filterSets.ofOne(subject)));
+    const floor = sequence || Math.max(subjects.floorOf(entry), this.core.firstSequence);
+    const result = this.take(reader.next(Math.max(from, floor), reader.filterSets.ofOne(subject)));
+    if (sequence === 0 && from <= floor && result !== 'none')
+      subjects.setFloor(entry, this.found.sequence);
+    return result;
   }
 
   /** Sets `found` to the reader's result. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FilterSet } from '../filter-set.ts';
 import { bench, into, msg, openBench, runUntil } from '../test-support/store-testing.ts';
+import { Segment } from './segment.ts';
 
 const total = 120_000;
 const filters = ['s.*.rare'];
@@ -46,4 +47,17 @@ test('it is not put off again when another reader with its filters came in betwe
   await until(store.warmNext(1, filters));
   assert.equal(store.readNext(total + 302, filters, into), 'none');
   assert.deepEqual([store.readNext(1, filters, into), into.sequence], ['ok', total + 1]);
+});
+
+test('a purge of a subject begins where the last one has left off', async (t) => {
+  const { store, until } = await filled(t);
+  const purge = (keep: number) => until(store.purge({ filter: 's.hot', below: 0, keep }));
+  const searches = t.mock.method(Segment.prototype, 'nextMatch');
+  for (let round = 0; round < 3; round++) {
+    for (let n = 0; n < 40; n++) store.stage(msg('s.hot', ''));
+    await until(store.settled());
+    assert.equal(await purge(20), round === 0 ? 20 : 40);
+  }
+  const segments = new Set(searches.mock.calls.map((call) => call.this));
+  assert.ok(segments.size <= 2, `${segments.size} segments`);
 });

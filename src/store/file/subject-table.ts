@@ -28,6 +28,8 @@ const unnamed = -1;
 const bucketHistoryMax = 64;
 /** Longer lists would take too long to search. */
 const historyMax = 1024;
+/** Without its floor, a subject is searched from the beginning of its first block. */
+const floorsMax = 1024;
 
 export class SubjectTable {
   readonly index: SubjectIndex;
@@ -35,6 +37,8 @@ export class SubjectTable {
   private readonly stream: { readonly config: StoreConfig };
   /** The subjects whose last message has to be searched for, and the sequence from which the search continues downwards. */
   readonly withoutLast = new Map<number, number>();
+  /** For some subjects whose first message has to be searched for: they have none below this sequence. */
+  private readonly floors = new Map<number, number>();
   /** It exists while the subjects are counted again. */
   tally: SubjectTally | undefined = undefined;
 
@@ -69,6 +73,7 @@ export class SubjectTable {
     this.index.clear(kept);
     this.lists.clear();
     this.withoutLast.clear();
+    this.floors.clear();
     this.tally?.onCleared();
   }
 
@@ -91,6 +96,17 @@ export class SubjectTable {
   setFirst(entry: number, sequence: number, size: number): void {
     this.index.setFirstSequence(entry, sequence);
     this.index.setOwn(entry, own.firstSize, size);
+    if (this.floors.size > 0) this.floors.delete(entry);
+  }
+
+  /** Of a subject whose first message is not known: the sequence at which a search for it may begin, or 0. */
+  floorOf(entry: number): number {
+    return this.floors.get(entry) ?? 0;
+  }
+
+  setFloor(entry: number, sequence: number): void {
+    if (this.floors.size >= floorsMax) this.floors.clear();
+    this.floors.set(entry, sequence);
   }
 
   setLast(entry: number, sequence: number, size: number): void {
@@ -236,6 +252,7 @@ export class SubjectTable {
     const { index } = this;
     const total = index.total(entry);
     index.setTotal(entry, total + 1);
+    if (this.floors.size > 0) this.floors.delete(entry);
     if (total === 0 || block < index.firstBlock(entry)) index.setFirstBlock(entry, block);
     if (block > index.lastBlock(entry)) index.setLastBlock(entry, block);
     if (total > 0 && index.lastSequence(entry) === 0) this.setLast(entry, sequence, size);
@@ -358,7 +375,10 @@ export class SubjectTable {
 
   private removeUnknown(entry: number, sequence: number, left: number): void {
     const { index } = this;
-    if (index.firstSequence(entry) === sequence) this.setFirst(entry, 0, 0);
+    if (index.firstSequence(entry) === sequence) {
+      this.setFirst(entry, 0, 0);
+      this.setFloor(entry, sequence + 1);
+    }
     if (index.lastSequence(entry) === sequence) {
       this.setLast(entry, 0, 0);
       this.withoutLast.set(entry, sequence - 1);

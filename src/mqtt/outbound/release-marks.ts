@@ -25,7 +25,7 @@ export class ReleaseMarks {
   /** All marks up to this sequence are confirmed. */
   private confirmedThrough = 0;
   /** Deliveries wait here until the marks before them are confirmed. */
-  private readonly delivered: { readonly sequence: number; release(): void }[] = [];
+  private readonly delivered: { readonly sequence: number; readonly release: () => void }[] = [];
 
   constructor(window: Window, hash: string, onUndelivered: Undelivered) {
     this.window = window;

@@ -16,7 +16,7 @@ export class InRounds {
     const { last } = this;
     if (last === undefined) {
       this.isOpen = true;
-      queueMicrotask(() => (this.isOpen = false));
+      void Promise.resolve().then(() => (this.isOpen = false));
     } else if (!this.isOpen) this.nextRound ??= last.then(() => (this.nextRound = undefined));
     const sent = this.nextRound?.then(send) ?? send();
     const result = Promise.all([sent, last]).then(([value]) => value);

@@ -22,7 +22,9 @@ test('no released message passes a lost one', async (t) => {
       await cluster.sleep(100);
     }
   };
-  t.mock.method(JsClient.prototype, 'send', () => true, { times: 1 });
+  t.mock.method(JsClient.prototype as unknown as { send(): boolean }, 'send', () => true, {
+    times: 1,
+  });
   await release(sensor);
   await cluster.until('the close', () => isClosed(sensor), 30_000);
   await release(await devices.connect(node, kept('sensor')));

@@ -71,6 +71,8 @@ export class Publisher {
   private imported: { router: Router; subject: string }[] | undefined;
   /** Marks stored copies as this client's. */
   private ownLine = '';
+  /** Set while a message waits for a subscriber. Those that are released meanwhile wait too, to keep their order. */
+  private subscribed: Promise<void> | undefined;
   private retainedCount = 0;
   private waitedMs = Number.NEGATIVE_INFINITY;
 
@@ -145,8 +147,9 @@ export class Publisher {
     this.retains = false;
     if (message.qos === 0) return;
     const subscribing = router.takeSubscribing();
-    if (subscribing !== undefined && this.mayWait())
-      this.storeBehind(subscribing, message.copy(), lines, response);
+    if (subscribing !== undefined && this.mayWait()) this.awaitSubscriber(subscribing);
+    if (this.subscribed !== undefined)
+      this.storeBehind(this.subscribed, message.copy(), lines, response);
     else router.store(message, lines + this.ownLine, response);
     this.storeImported(message, response);
   }
@@ -160,17 +163,20 @@ export class Publisher {
   }
 
   /** Programs subscribe on one connection and publish on another without waiting for SUBACK, and expect the message. */
+  private awaitSubscriber(subscribing: Promise<unknown>): void {
+    const onEnd = (): void => void (this.subscribed = undefined);
+    const limit = sleep(this.channel.host.timers, subscribeWait.msMax);
+    this.subscribed ??= Promise.race([subscribing, limit]).then(onEnd, onEnd);
+  }
+
   private storeBehind(
-    subscribing: Promise<unknown>,
+    subscribed: Promise<void>,
     message: Message,
     lines: string,
     response: PendingAck,
   ): void {
-    const store = (): void => this.account.router.store(message, lines + this.ownLine, response);
-    const stored = Promise.race([
-      subscribing,
-      sleep(this.channel.host.timers, subscribeWait.msMax),
-    ]).then(store, store);
+    const { router } = this.account;
+    const stored = subscribed.then(() => router.store(message, lines + this.ownLine, response));
     response.waitFor(stored);
     this.channel.waitFor(stored);
   }

@@ -122,6 +122,23 @@ test('a changed and paused reader stays so after a crash', async () => {
   assert.deepEqual([config.description, paused], ['changed', true]);
 });
 
+test("an info request gets a response if it arrives before the crash of the reader's server is noticed", async () => {
+  const { cluster, follower, client } = await start();
+  await add(await cluster.connect(follower), 'R');
+  await cluster.sleep(500);
+  cluster.partition(follower);
+  const responses = client.collect('info');
+  client.publish('$JS.API.CONSUMER.INFO.S.R', '', {}, 'info');
+  await cluster.sleep(100);
+  cluster.cut(follower);
+  await follower.kill();
+  await cluster.sleep(2000);
+  assert.deepEqual(
+    responses.map(({ payload }) => JSON.parse(`${payload}`).name),
+    ['R'],
+  );
+});
+
 test('a name stays unique, also in a race with a durable consumer', async () => {
   const { cluster } = await start();
   const clients = await Promise.all(cluster.nodes.map((node) => cluster.connect(node)));

@@ -38,7 +38,7 @@ import type { Readers } from './readers.ts';
 
 type ClusterView = Pick<
   ClusterContext,
-  'js' | 'host' | 'self' | 'meta' | 'assets' | 'peers' | 'changes' | 'isStopped'
+  'js' | 'host' | 'self' | 'meta' | 'assets' | 'peers' | 'changes' | 'delays' | 'isStopped'
 > & { readonly readers: Readers };
 
 /** Returns what to call when the request waits no longer, or undefined if too many wait already. */
@@ -57,6 +57,8 @@ interface Asked {
 
 /** How long a request waits for a takeover. Clients wait five seconds. */
 const takeoverMs = 4000;
+/** How much later than a request the crash of its reader's host may be noticed. */
+const standByMs = 1000;
 const hasAcks = /"ack_policy":\s*"(?:explicit|all)"/;
 
 export class ReaderRequests {
@@ -292,6 +294,19 @@ export class ReaderRequests {
     const entry = this.entryOf(asked);
     const reader = entry && readers.hosted.get(entry);
     if (reader !== undefined) this.start(asked, (call) => this.carryOut(asked, call, reader));
+    else if (entry !== undefined && asked.handler.reads && asked.stream.group.peers.includes(self))
+      await this.standBy(asked, entry);
+  }
+
+  /**
+   * A client whose server has crashed can reconnect and ask before this server has noticed the crash. JavaScript's client asks again only
+   * after half a minute. If the host has responded after all, a second response does no harm.
+   */
+  private async standBy(asked: Asked, { host, run }: ReaderEntry): Promise<void> {
+    const { cluster } = this;
+    await cluster.delays.wait(standByMs);
+    if (!cluster.isStopped && cluster.readers.directory.channel.isGone(host, run))
+      await this.passToHost(asked);
   }
 
   private respondForUnhosted(asked: Asked): void {

@@ -47,6 +47,7 @@ type ClusterView = Pick<
   | 'creations'
   | 'losses'
   | 'changes'
+  | 'delays'
   | 'responses'
   | 'isStopped'
 > & { readonly readers: Readers };

@@ -49,14 +49,24 @@ export const fileTasks = {
 
 export type FileTasks = typeof fileTasks;
 export type FileTask = readonly [name: keyof FileTasks, ...args: unknown[]];
-/** Of an error the fields that Node gives it; a message to another thread would lose them. */
-export type TaskOutcome =
-  { readonly value: unknown } | { readonly error: { readonly message: string } };
+export type TaskOutcome = { readonly value: unknown } | { readonly error: PlainError };
+
+/** An error with the fields that Node gives it, which would otherwise be lost on the way to another thread. */
+export interface PlainError {
+  readonly message: string;
+}
+
+export const toPlainError = (error: unknown): PlainError => ({
+  ...(error as Error),
+  message: (error as Error).message,
+});
+export const fromPlainError = (plain: PlainError): Error =>
+  Object.assign(new Error(plain.message), plain);
 
 export function runFileTask([name, ...args]: FileTask): TaskOutcome {
   try {
     return { value: (fileTasks[name] as (...args: unknown[]) => unknown)(...args) };
   } catch (error) {
-    return { error: { ...(error as Error), message: (error as Error).message } };
+    return { error: toPlainError(error) };
   }
 }

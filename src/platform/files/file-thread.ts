@@ -5,7 +5,7 @@
  */
 import source from 'worker:./file-worker.ts';
 import type { Scheduler } from '../clock.ts';
-import type { FileTask, FileTasks, TaskOutcome } from './file-tasks.ts';
+import { type FileTask, type FileTasks, fromPlainError, type TaskOutcome } from './file-tasks.ts';
 import { OnDemandThread, type ThreadParts } from './on-demand-thread.ts';
 
 /** Of one message, so that the first are answered soon. */
@@ -59,7 +59,7 @@ export class FileThread {
     this.callers.splice(0, outcomes.length).forEach((caller, i) => {
       const outcome = outcomes[i]!;
       if ('value' in outcome) caller.resolve(outcome.value);
-      else caller.reject(Object.assign(new Error(outcome.error.message), outcome.error));
+      else caller.reject(fromPlainError(outcome.error));
     });
     if (this.callers.length === 0) this.thread.onIdle();
   }

@@ -1,6 +1,7 @@
 /** The shared memory through which the thread for the journal gets one write at a time, and reports how it went. */
 import * as fs from 'node:fs';
 import type { FileNote } from '../disk.ts';
+import { fromPlainError, type PlainError, toPlainError } from './file-tasks.ts';
 
 const states = { done: 0, asked: 1, failed: 2 } as const;
 const fields = { fd: 0, position: 1, length: 2, noteFd: 3, noteLength: 4 } as const;
@@ -50,8 +51,8 @@ export class JournalSlot {
     while (Atomics.load(state, 0) === states.asked)
       await Atomics.waitAsync(state, 0, states.asked).value;
     if (Atomics.load(state, 0) === states.done) return undefined;
-    const error = JSON.parse(bytes.toString('utf8', 0, numbers[fields.length])) as Error;
-    return Object.assign(new Error(error.message), error);
+    const text = bytes.toString('utf8', 0, numbers[fields.length]);
+    return fromPlainError(JSON.parse(text) as PlainError);
   }
 
   /** On the thread for the journal, which sleeps between the writes. */
@@ -79,8 +80,7 @@ export class JournalSlot {
           numbers[fields.position]! + done,
         );
     } catch (error) {
-      const text = JSON.stringify({ ...(error as Error), message: (error as Error).message });
-      numbers[fields.length] = bytes.write(text);
+      numbers[fields.length] = bytes.write(JSON.stringify(toPlainError(error)));
       return states.failed;
     }
     try {

@@ -34,6 +34,7 @@ import { accountOf } from './group/assignment.ts';
 import { ReaderRequests } from './readers/reader-requests.ts';
 import type { Readers } from './readers/readers.ts';
 import { recoveryViewOf } from './recovery-view.ts';
+import { WaitingRequests } from './waiting-requests.ts';
 
 type ClusterView = Pick<
   ClusterContext,
@@ -68,8 +69,6 @@ const infos: readonly ApiHandler[] = [streamInfoApi, consumerInfoApi];
 const repeatable: readonly ApiHandler[] = [...infos, msgGet, directCreate];
 const consumerPrefix = `${apiPrefix}CONSUMER.`;
 const electionMs = 2000;
-/** Of requests that wait for a leader, an account, or the time to refuse them. More get no answer from here. */
-const waitingMax = { count: 10_000, bytes: 16 << 20 } as const;
 
 export class ClusterApi {
   readonly dispatch: ApiDispatch;
@@ -77,7 +76,8 @@ export class ClusterApi {
   private readonly fullDisks: FullDisks;
   private readonly system: SystemApi;
   private readonly readers: ReaderRequests;
-  private readonly waiting = { count: 0, bytes: 0 };
+  /** They wait for a leader, an account, or the time to refuse them. */
+  private readonly waiting = new WaitingRequests();
 
   /** `peerApis` take the place of those with which a single server refuses. */
   constructor(cluster: ClusterView, peerApis: readonly ApiHandler[], fullDisks: FullDisks) {
@@ -88,7 +88,7 @@ export class ClusterApi {
       ...apiHandlers,
     ]);
     this.system = new SystemApi(cluster.js, this.dispatch);
-    this.readers = new ReaderRequests(cluster, this.dispatch, (one) => this.countWait(one));
+    this.readers = new ReaderRequests(cluster, this.dispatch, this.waiting);
     localResponders.set(cluster.js.host.deliverer, (request, from) => this.takes(request, from));
   }
 
@@ -162,24 +162,11 @@ export class ClusterApi {
 
   private async beginAfterTakeover(asked: AddressedRequest): Promise<void> {
     const { cluster } = this;
-    const endWait = this.countWait(asked.request);
+    const endWait = this.waiting.add(asked.request);
     if (endWait === undefined) return;
     await cluster.changes.until(() => !this.isTakingOver, electionMs);
     endWait();
     if (!cluster.isStopped && cluster.meta.leads) this.begin(asked);
-  }
-
-  /** Returns what to call when the request waits no longer, or undefined if too many wait already. */
-  private countWait({ payload, header }: ApiRequest): (() => void) | undefined {
-    const { waiting } = this;
-    const bytes = payload.length + (header?.length ?? 0);
-    if (waiting.count >= waitingMax.count || waiting.bytes >= waitingMax.bytes) return undefined;
-    waiting.count++;
-    waiting.bytes += bytes;
-    return () => {
-      waiting.count--;
-      waiting.bytes -= bytes;
-    };
   }
 
   /** Such an info must not overtake the leader's subscriptions, because clients take it as the end of a failover. */
@@ -232,7 +219,7 @@ export class ClusterApi {
   private async processLater(asked: AddressedRequest, isSure: boolean): Promise<void> {
     const { cluster } = this;
     const { client } = asked.request;
-    const endWait = this.countWait(asked.request);
+    const endWait = this.waiting.add(asked.request);
     if (endWait === undefined) return;
     const disposition = (): Disposition => dispositionFor(cluster, asked.to);
     const first = disposition();

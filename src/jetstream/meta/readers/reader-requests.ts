@@ -29,6 +29,7 @@ import type { ClusterContext } from '../cluster-context.ts';
 import { dispositionFor, isOffline, suspicionMs } from '../disposition.ts';
 import { accountOf, isBeingRestored, type StreamAssignment } from '../group/assignment.ts';
 import { targetPeers } from '../place/peer-sets.ts';
+import { WaitingRequests } from '../waiting-requests.ts';
 import type { HostedReader } from './hosted-reader.ts';
 import { nameFor } from './reader-creation.ts';
 import { anyEpoch } from './reader-directory.ts';
@@ -40,9 +41,6 @@ type ClusterView = Pick<
   ClusterContext,
   'js' | 'host' | 'self' | 'meta' | 'assets' | 'peers' | 'changes' | 'delays' | 'isStopped'
 > & { readonly readers: Readers };
-
-/** Returns what to call when the request waits no longer, or undefined if too many wait already. */
-type CountWait = (request: ApiRequest) => (() => void) | undefined;
 
 /** For a request that has been decoded already. */
 const decodedCreate: ApiHandler = { ...consumerCreate, before() {} };
@@ -64,12 +62,14 @@ const hasAcks = /"ack_policy":\s*"(?:explicit|all)"/;
 export class ReaderRequests {
   private readonly cluster: ClusterView;
   private readonly dispatch: ApiDispatch;
-  private readonly countWait: CountWait;
+  private readonly waiting: WaitingRequests;
+  /** They are counted separately, because they also wait while all is well, and must not crowd out the others. */
+  private readonly standingBy = new WaitingRequests();
 
-  constructor(cluster: ClusterView, dispatch: ApiDispatch, countWait: CountWait) {
+  constructor(cluster: ClusterView, dispatch: ApiDispatch, waiting: WaitingRequests) {
     this.cluster = cluster;
     this.dispatch = dispatch;
-    this.countWait = countWait;
+    this.waiting = waiting;
   }
 
   /** For a request that every server hears. False: it is not for a reader. */
@@ -165,7 +165,7 @@ export class ReaderRequests {
 
   /** Resolves with whether the request has waited, which it does not if too many wait. */
   private async wait({ request }: Asked, isOver: () => boolean, ms: number): Promise<boolean> {
-    const endWait = this.countWait(request);
+    const endWait = this.waiting.add(request);
     if (endWait === undefined) return false;
     await this.cluster.changes.until(isOver, ms);
     endWait();
@@ -303,10 +303,12 @@ export class ReaderRequests {
    * after half a minute. If the host has responded after all, a second response does no harm.
    */
   private async standBy(asked: Asked, { host, run }: ReaderEntry): Promise<void> {
-    const { cluster } = this;
-    await cluster.delays.wait(standByMs);
-    if (!cluster.isStopped && cluster.readers.directory.channel.isGone(host, run))
-      await this.passToHost(asked);
+    const { delays, readers } = this.cluster;
+    const endWait = this.standingBy.add(asked.request);
+    if (endWait === undefined) return;
+    const isRunning = await delays.wait(standByMs);
+    endWait();
+    if (isRunning && readers.directory.channel.isGone(host, run)) await this.passToHost(asked);
   }
 
   private respondForUnhosted(asked: Asked): void {

@@ -360,11 +360,16 @@ export class StreamConsumers implements StreamPart {
     if (!quietly) consumer.events.deleted();
     this.forget(consumer);
     const livesOn = quietly && (consumer.isAssigned || consumer.keeper !== undefined);
-    consumer.stop(!livesOn);
+    consumer.stop(!livesOn && !this.isReplaced(consumer));
     const ended = this.remove(consumer, livesOn || keepsMessages);
     const settled = ended.catch(() => {});
     this.ending.set(name, settled);
     await ended.finally(() => this.ending.delete(name));
+  }
+
+  /** A leader that learns of its deletion late also has pull requests for the new consumer of that name, and must not end them. */
+  private isReplaced(consumer: Consumer): boolean {
+    return consumer.isAssigned && this.cluster?.isReplaced?.(consumer) === true;
   }
 
   private async remove(consumer: Consumer, keepsMessages: boolean): Promise<void> {
@@ -539,7 +544,7 @@ export class StreamConsumers implements StreamPart {
     yield* eachInPieces(consumers, pieceConsumers, (consumer) => {
       if (deleted) consumer.events.deleted();
       else if (this.stream.account.life.isClosed) consumer.leader?.pull?.sayShutdown();
-      consumer.stop(deleted);
+      consumer.stop(deleted && !this.isReplaced(consumer));
     });
     this.audiences.dismissAll();
     yield* eachInPieces(consumers, pieceConsumers, (consumer) => this.forget(consumer));

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { firstSeed as seed } from '../../../src/base/test-support/seeds.ts';
 import { ApiCall } from '../../../src/jetstream/api/api-call.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../harness/sim-js-node.ts';
-import { ConsumedStream } from '../steps/consumed-stream.ts';
+import { ConsumedStream, seconds, shown } from '../steps/consumed-stream.ts';
+import { serversOf } from '../steps/peers-world.ts';
 
 async function interestStream(replicas: number) {
   const cluster = await SimJsCluster.start();
@@ -85,3 +87,30 @@ test('a stream info also waits for a deletion that is applied while the info is 
   const { consumer_count, messages } = (await info).state;
   assert.deepEqual({ consumer_count, messages }, { consumer_count: 0, messages: 0 });
 });
+
+for (const [what, subject] of [
+  ['consumer', 'CONSUMER.DELETE.S.C'],
+  ['stream', 'STREAM.DELETE.S'],
+] as const) {
+  test(`a leader that learns late that its ${what} was deleted does not end a pull for the new consumer`, async () => {
+    const cluster = await SimJsCluster.start({ seed, servers: 5 });
+    const s = await new ConsumedStream(cluster, 'S').create();
+    const busy = [await cluster.metaLeader(), await s.leader('')];
+    const members = serversOf(await s.info()).map((name) => cluster.node(name));
+    const leader = members.find((node) => !busy.includes(node))!;
+    await s.leadBy(leader);
+    s.use(busy[0]);
+    cluster.partition(leader);
+    s.client.publish(`$JS.API.${subject}`, '', {}, 'nobody');
+    await cluster.sleep(200);
+    await s.create();
+    const got = s.pull({ batch: 2, expires: 60 * seconds });
+    await cluster.sleep(100);
+    cluster.heal();
+    await cluster.sleep(3000);
+    assert.deepEqual(got.map(shown), []);
+    await s.store(1);
+    await cluster.sleep(1000);
+    assert.deepEqual(got.map(shown), ['1']);
+  });
+}

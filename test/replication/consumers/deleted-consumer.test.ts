@@ -88,13 +88,16 @@ test('a stream info also waits for a deletion that is applied while the info is 
   assert.deepEqual({ consumer_count, messages }, { consumer_count: 0, messages: 0 });
 });
 
-for (const [what, subject] of [
-  ['consumer', 'CONSUMER.DELETE.S.C'],
-  ['stream', 'STREAM.DELETE.S'],
+const own = (index: number): string => `server_tags: [${index < 3 ? 'first' : 'second'}]`;
+const on = (tag: string): object => ({ placement: { tags: [tag] } });
+
+for (const [what, subject, tag] of [
+  ['consumer', 'CONSUMER.DELETE.S.C', 'first'],
+  ['stream', 'STREAM.DELETE.S', 'second'],
 ] as const) {
   test(`a leader that learns late that its ${what} was deleted does not end a pull for the new consumer`, async () => {
-    const cluster = await SimJsCluster.start({ seed, servers: 5 });
-    const s = await new ConsumedStream(cluster, 'S').create();
+    const cluster = await SimJsCluster.start({ seed, servers: 6, own });
+    const s = await new ConsumedStream(cluster, 'S').create({}, on('first'));
     const busy = [await cluster.metaLeader(), await s.leader('')];
     const members = serversOf(await s.info()).map((name) => cluster.node(name));
     const leader = members.find((node) => !busy.includes(node))!;
@@ -103,7 +106,7 @@ for (const [what, subject] of [
     cluster.partition(leader);
     s.client.publish(`$JS.API.${subject}`, '', {}, 'nobody');
     await cluster.sleep(200);
-    await s.create();
+    await s.create({}, on(tag));
     const got = s.pull({ batch: 2, expires: 60 * seconds });
     await cluster.sleep(100);
     cluster.heal();

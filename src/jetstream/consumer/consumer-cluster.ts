@@ -25,8 +25,8 @@ export interface ConsumerCluster {
   createdNs?(stream: StreamContext): bigint;
   /** Resolves when the stream's replica on this server is recent enough for a new consumer to choose its start. */
   streamCaughtUp(consumer: NewConsumer): Promise<void>;
-  /** Another consumer has been created under its name. */
-  isReplaced?(consumer: Pick<Member, 'stream' | 'name'> & { readonly createdNs: bigint }): boolean;
+  /** When another consumer was created under its name, if one was. */
+  replacedMs?(consumer: NewConsumer & Pick<Member, 'name'>): number | undefined;
   /** On its leader, again and again while nobody uses it. */
   onUnused(consumer: Pick<Member, 'stream' | 'name'>): void;
 }

@@ -360,7 +360,7 @@ export class StreamConsumers implements StreamPart {
     if (!quietly) consumer.events.deleted();
     this.forget(consumer);
     const livesOn = quietly && (consumer.isAssigned || consumer.keeper !== undefined);
-    consumer.stop(!livesOn && !this.isReplaced(consumer));
+    this.stopOne(consumer, !livesOn);
     const ended = this.remove(consumer, livesOn || keepsMessages);
     const settled = ended.catch(() => {});
     this.ending.set(name, settled);
@@ -368,8 +368,12 @@ export class StreamConsumers implements StreamPart {
   }
 
   /** A leader that learns of its deletion late also has pull requests for the new consumer of that name, and must not end them. */
-  private isReplaced(consumer: Consumer): boolean {
-    return consumer.isAssigned && this.cluster?.isReplaced?.(consumer) === true;
+  private stopOne(consumer: Consumer, deleted: boolean): void {
+    const { isAssigned, leader, steadyMs, nowMs } = consumer;
+    const replacedMs = deleted && isAssigned ? this.cluster?.replacedMs?.(consumer) : undefined;
+    if (replacedMs !== undefined)
+      leader?.pull?.waiting.removeReceivedAfter(steadyMs - (nowMs - replacedMs));
+    consumer.stop(deleted);
   }
 
   private async remove(consumer: Consumer, keepsMessages: boolean): Promise<void> {
@@ -544,7 +548,7 @@ export class StreamConsumers implements StreamPart {
     yield* eachInPieces(consumers, pieceConsumers, (consumer) => {
       if (deleted) consumer.events.deleted();
       else if (this.stream.account.life.isClosed) consumer.leader?.pull?.sayShutdown();
-      consumer.stop(deleted && !this.isReplaced(consumer));
+      this.stopOne(consumer, deleted);
     });
     this.audiences.dismissAll();
     yield* eachInPieces(consumers, pieceConsumers, (consumer) => this.forget(consumer));

@@ -292,9 +292,10 @@ function hooksOf(cluster: JetStreamCluster): ClusterHooks {
       return assignment === undefined ? 0n : createdNsOf(assignment);
     },
     streamCaughtUp: (consumer) => streamCaughtUp(cluster, consumer),
-    isReplaced({ stream, name, createdNs }) {
+    replacedMs({ stream, name, createdNs }) {
       const assignment = meta.applied.consumer(stream.account.name, stream.name, name);
-      return assignment !== undefined && createdNsOf(assignment) !== createdNs;
+      const assignedNs = assignment === undefined ? createdNs : createdNsOf(assignment);
+      return assignedNs === createdNs ? undefined : Number(assignedNs / 1_000_000n);
     },
     onUnused: (consumer) => assets.onUnused(consumer),
     streamConfig: (account, stream) => meta.proposed.stream(account, stream)?.config,

@@ -95,7 +95,7 @@ for (const [what, subject, tag] of [
   ['consumer', 'CONSUMER.DELETE.S.C', 'first'],
   ['stream', 'STREAM.DELETE.S', 'second'],
 ] as const) {
-  test(`a leader that learns late that its ${what} was deleted does not end a pull for the new consumer`, async () => {
+  test(`a leader that learns late that its ${what} was deleted ends its own pulls, but none for the new consumer`, async () => {
     const cluster = await SimJsCluster.start({ seed, servers: 6, own });
     const s = await new ConsumedStream(cluster, 'S').create({}, on('first'));
     const busy = [await cluster.metaLeader(), await s.leader('')];
@@ -103,6 +103,8 @@ for (const [what, subject, tag] of [
     const leader = members.find((node) => !busy.includes(node))!;
     await s.leadBy(leader);
     s.use(busy[0]);
+    const earlier = s.pull({ batch: 1, expires: 60 * seconds }, 'earlier');
+    await cluster.sleep(100);
     cluster.partition(leader);
     s.client.publish(`$JS.API.${subject}`, '', {}, 'nobody');
     await cluster.sleep(200);
@@ -111,7 +113,7 @@ for (const [what, subject, tag] of [
     await cluster.sleep(100);
     cluster.heal();
     await cluster.sleep(3000);
-    assert.deepEqual(got.map(shown), []);
+    assert.deepEqual([earlier.map(shown), got.map(shown)], [['409 Consumer Deleted'], []]);
     await s.store(1);
     await cluster.sleep(1000);
     assert.deepEqual(got.map(shown), ['1']);

@@ -11,6 +11,7 @@ export class WaitingRequest {
   delivered = 0;
   /** Bytes still to come; 0: any number, or none any more. */
   bytesLeft: number;
+  readonly receivedMs: number;
   /** 0: never. */
   readonly expiresMs: number;
   readonly noWait: boolean;
@@ -34,6 +35,7 @@ export class WaitingRequest {
     this.reply = fields.reply;
     this.left = fields.batch;
     this.bytesLeft = fields.maxBytes;
+    this.receivedMs = fields.receivedMs;
     this.expiresMs = fields.expiresMs;
     this.noWait = fields.noWait;
     this.heartbeatMs = fields.heartbeatMs;
@@ -114,6 +116,16 @@ export class WaitQueue {
     if (this.tail === request) this.tail = before;
     request.next = null;
     this.count(request, -1);
+  }
+
+  removeReceivedAfter(ms: number): void {
+    let before: WaitingRequest | null = null;
+    for (let request = this.head; request !== null;) {
+      const { next } = request;
+      if (request.receivedMs > ms) this.remove(before, request);
+      else before = request;
+      request = next;
+    }
   }
 
   /** The head goes to the end. */

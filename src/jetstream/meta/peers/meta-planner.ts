@@ -18,8 +18,12 @@ import type { Peer } from '../place/peer.ts';
 import { PeerLoads } from '../place/peer-loads.ts';
 import type { PeerTable } from '../place/peer-table.ts';
 import type { Planner } from '../place/place-group.ts';
+import { isReachable } from '../place/reachable.ts';
 
-type ClusterView = Pick<ClusterContext, 'js' | 'name' | 'meta' | 'groups'>;
+type ClusterView = Pick<
+  ClusterContext,
+  'js' | 'host' | 'name' | 'self' | 'meta' | 'groups' | 'peers'
+>;
 
 export class MetaPlanner implements Planner, ClusterPart {
   readonly random: Random;
@@ -59,8 +63,11 @@ export class MetaPlanner implements Planner, ClusterPart {
     return this.table.isOnline(id) && !this.table.isLeaving(id);
   }
 
+  /** The routes show a crash at once, and the meta group only after some seconds. */
   isCaughtUp(id: PeerId): boolean {
-    return this.cluster.meta.group.core.isCaughtUp(id, this.cluster.js.host.clock.monotonicMs());
+    const { cluster } = this;
+    const nowMs = cluster.js.host.clock.monotonicMs();
+    return cluster.meta.group.core.isCaughtUp(id, nowMs) && isReachable(cluster, id);
   }
 
   isBehind(id: PeerId): boolean {

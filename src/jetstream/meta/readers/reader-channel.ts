@@ -7,10 +7,10 @@
  *     JSON: [sender, its run, number, record…]
  */
 import { countOf, listOf, parseJson, textOf } from '../../../base/foreign-json.ts';
-import { nameHash } from '../../../base/name-hash.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { scopes } from '../../../subject/subscription.ts';
 import type { ClusterContext } from '../cluster-context.ts';
+import { isReachable } from '../place/reachable.ts';
 
 type ClusterView = Pick<ClusterContext, 'js' | 'host' | 'name' | 'self' | 'system' | 'peers'>;
 
@@ -115,15 +115,8 @@ export class ReaderChannel {
     return sender;
   }
 
-  /** A route leads to it, or it is in another cluster and was heard lately. */
   isReachable(peer: PeerId): boolean {
-    const { self, host, name, peers } = this.cluster;
-    // A message may arrive while the cluster is being opened.
-    const known = peers?.table.get(peer);
-    if (peer === self) return true;
-    if (known !== undefined && known.cluster !== name) return peers.table.isOnline(peer);
-    const routed = host.routedServers();
-    return routed.some((one) => (known ? one.name === known.name : nameHash(one.name) === peer));
+    return isReachable(this.cluster, peer);
   }
 
   /** Whether that run has ended, or cannot be heard. */

@@ -289,6 +289,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['The meta leader responds to a', 'test/replication/consumers/many-groups.test.ts', 'to create again what is there proposes nothing, and is answered like the first time'],
   ['A request to move a stream', 'test/replication/moves/balance.test.ts', 'a move to a named server is checked, and that server succeeds the leader'],
   ['From 30 seconds after its start,', 'test/replication/moves/peers-leaders.test.ts', 'a server that was restarted gets its share of leaders, and a step-down is not undone'],
+  ['Placement avoids a server as soon as', 'test/replication/meta/create-after-crash.test.ts', 'streams with ${num_replicas} replicas are created at once after a crash'],
   ['For placement, amounts of free space', 'src/jetstream/meta/place/choose-peers.test.ts', 'among servers with nearly the same room the one with the fewest streams is chosen'],
   ["A consumer's new leader counts `ack_wait`", 'test/replication/consumers/consumers.test.ts', 'the next leader counts ack_wait from the delivery, however old the message is'],
   ['After a failover, a `last_per_subject` consumer', 'test/jetstream/option-effects/in-the-middle.test.ts', 'last_per_subject goes on after a failover'],

@@ -5,20 +5,35 @@ import { type WorkerSizes, workerSizes } from '../../src/io/sizes.ts';
 import { SocketHost } from '../../src/io/socket-host.ts';
 import type { StartThread } from '../../src/io/worker-link.ts';
 import { silentLogger } from '../../src/platform/logger.ts';
+import type { Stream } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { frameBytesMaxOf } from '../../src/platform/threads/ring.ts';
+
+/** A network that adds each stream that it opens to `opened`. */
+function noting(network: ServerNetwork, opened: Stream[]): ServerNetwork {
+  const noted = <T extends { readonly stream: Stream }>(connection: T): T => {
+    opened.push(connection.stream);
+    return connection;
+  };
+  return {
+    ...network,
+    listen: (where, tls, onAccepted) => network.listen(where, tls, (one) => onAccepted(noted(one))),
+    dial: (target) => network.dial!(target).then(noted),
+  };
+}
 
 /** Most delays are a fraction of a millisecond. One in fifty is long, as when a thread waits for a core. */
 export function simThreads(network: ServerNetwork, { timers, random }: Platform): StartThread {
   return (setup, onBell) => {
     let isRunning = true;
+    const opened: Stream[] = [];
     const soon = (callback: () => void): void => {
       const ms = random.below(50) === 0 ? random.below(5) : random.below(200) / 1000;
       timers.after(ms, () => isRunning && callback());
     };
     const host = new SocketHost({
-      network: { ...network },
+      network: noting(network, opened),
       scheduler: { endOfTurn: soon, yieldThen: soon },
       timers: { ...timers, after: (ms, run) => timers.after(ms, () => isRunning && run()) },
       setup,
@@ -30,7 +45,11 @@ export function simThreads(network: ServerNetwork, { timers, random }: Platform)
         throw new Error('simulated sockets stay in their thread');
       },
       busyMs: () => 0,
-      stop: () => (isRunning = false),
+      // Node closes the sockets of a thread that is terminated.
+      stop() {
+        isRunning = false;
+        for (const stream of opened.splice(0)) stream.destroy();
+      },
     };
   };
 }

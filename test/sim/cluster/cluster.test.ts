@@ -8,7 +8,7 @@ const runs: readonly (readonly [Topology, readonly number[]])[] = [
   ['cluster', [1, 2]],
   ['gateways', [1, 2]],
   ['leafnodes', [400785138, 1094761545, 217929257, 1214414432]],
-  ['all', [2, 5]],
+  ['all', [2, 5, 27206004]],
 ];
 
 for (const [topology, seeds] of runs) {

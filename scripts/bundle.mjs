@@ -37,7 +37,7 @@ export const workerPlugin = {
         write: false,
         platform: 'node',
         format: 'cjs',
-        target: 'node20',
+        target: 'node26',
         minify: true,
       });
       return { contents: result.outputFiles[0].text, loader: 'text' };
@@ -49,7 +49,7 @@ const common = {
   absWorkingDir: root,
   bundle: true,
   platform: 'node',
-  target: 'node20.19',
+  target: 'node26',
   plugins: [workerPlugin, pagePlugin],
   loader: { '.html': 'text' },
   legalComments: 'none',
@@ -61,27 +61,6 @@ const libraryBeside = {
   name: 'library-beside',
   setup(build) {
     build.onResolve({ filter: /^\.\/index\.ts$/ }, () => ({ path: './index.cjs', external: true }));
-  },
-};
-
-/** Property tests begin with the seed of all others, and try as much: src/base/test-support/seeds.ts. */
-const seededProperties = {
-  name: 'seeded-properties',
-  setup(build) {
-    build.onResolve({ filter: /^fast-check$/ }, ({ namespace }) =>
-      namespace === 'seeded'
-        ? { path: 'fast-check', external: true }
-        : { path: 'fast-check', namespace: 'seeded' },
-    );
-    build.onLoad({ filter: /.*/, namespace: 'seeded' }, () => ({
-      resolveDir: root,
-      contents: `import * as all from 'fast-check';
-        import { firstSeed as seed, times } from './src/base/test-support/seeds.ts';
-        const seeded = (rules = {}) => ({ seed, ...rules, numRuns: (rules.numRuns ?? 100) * times });
-        export const assert = (property, rules) => all.assert(property, seeded(rules));
-        export default { ...all, assert };
-        export * from 'fast-check';`,
-    }));
   },
 };
 
@@ -217,8 +196,8 @@ export async function bundleTests(files) {
     sourcemap: 'linked',
     sourcesContent: false,
     packages: 'external',
-    plugins: [...common.plugins, seededProperties, nothingLate],
-    define: { __PROJECT_ROOT__: JSON.stringify(root) },
+    plugins: [...common.plugins, nothingLate],
+    define: { 'import.meta.dirname': JSON.stringify(join(root, 'src/base/test-support')) },
   });
   const pathOf = (file) => join(outdir, file.replace(/\.ts$/, '.mjs'));
   return { pathOf, inputs: metafile.inputs };

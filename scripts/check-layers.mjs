@@ -167,7 +167,7 @@ for (const path of walk(src)) {
   for (const [i, line] of text.split('\n').entries()) {
     const spec = importPattern.exec(line)?.[1].replace(/^worker:/, '');
     const found = [...determinismErrors(file, line, spec)];
-    if (isProduct && spec?.startsWith('.')) {
+    if (isProduct && spec?.startsWith('.') && !spec.includes('/node_modules/')) {
       const target = posix.join(posix.dirname(file), spec);
       imports.get(file).push(target);
       found.push(importError(file, target));

@@ -12,8 +12,6 @@ declare module '*.html' {
   const text: string;
   export default text;
 }
-/** The project's folder; defined in tests only. */
-declare const __PROJECT_ROOT__: string;
 /** Fast forms that every Node version has and the types leave out. */
 interface Buffer {
   latin1Slice(start?: number, end?: number): string;

@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { build } from 'esbuild';
+import { projectRoot } from '../src/base/test-support/project-root.ts';
 import { flagRows } from '../src/options/flags.ts';
 import { commandsOf, documents, read } from './documents/blocks.ts';
 import { differenceTests } from './documents/difference-tests.ts';
@@ -14,7 +15,7 @@ import { titlesOf } from './documents/test-titles.ts';
 const skipped = new Set(['node_modules', '.git', 'build', '.cache', 'dist', 'results']);
 
 function* walk(folder: string): Generator<string> {
-  for (const entry of readdirSync(join(__PROJECT_ROOT__, folder), { withFileTypes: true })) {
+  for (const entry of readdirSync(join(projectRoot, folder), { withFileTypes: true })) {
     if (skipped.has(entry.name)) continue;
     const path = join(folder, entry.name);
     yield path;
@@ -66,7 +67,7 @@ test('each difference from nats-server has its test', () => {
 
 test('the architecture has a row for each folder of src/', () => {
   const rows = read('ARCHITECTURE.md').matchAll(/^\| \d+ \| `([\w-]+)` \|/gm);
-  const folders = readdirSync(join(__PROJECT_ROOT__, 'src'), { withFileTypes: true });
+  const folders = readdirSync(join(projectRoot, 'src'), { withFileTypes: true });
   assert.deepEqual(
     [...rows].map(([, name]) => name).sort(),
     folders
@@ -80,7 +81,7 @@ test('the architecture has a row for each folder of src/', () => {
 async function librariesInside(): Promise<Set<string>> {
   const workers = paths.filter((path) => /^src\/.*-worker\.ts$/.test(path));
   const { metafile } = await build({
-    absWorkingDir: __PROJECT_ROOT__,
+    absWorkingDir: projectRoot,
     entryPoints: [
       'src/cli/main.ts',
       'src/index.ts',
@@ -109,7 +110,7 @@ test('NOTICE has the license of each library that is built into dist/', async ()
   assert.ok(libraries.size > 0);
   for (const name of libraries) {
     const file = `node_modules/${name}/LICENSE`;
-    const license = flat(read(existsSync(join(__PROJECT_ROOT__, file)) ? file : `${file}.md`));
+    const license = flat(read(existsSync(join(projectRoot, file)) ? file : `${file}.md`));
     // That text is in LICENSE already.
     const isApache = license.startsWith('Apache License Version 2.0');
     assert.ok(flat(read('NOTICE')).includes(isApache ? `- ${name},` : license), name);
@@ -130,7 +131,7 @@ test('links lead to files and headings that exist', () => {
       /\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g,
     )) {
       const path = target === '' ? document : join(dirname(document), target);
-      assert.ok(existsSync(join(__PROJECT_ROOT__, path)), `${document}: ${target}`);
+      assert.ok(existsSync(join(projectRoot, path)), `${document}: ${target}`);
       if (anchor === undefined) continue;
       const headings = [...read(path).matchAll(/^#+ (.*)$/gm)].map(([, text = '']) => text);
       assert.ok(headings.map(anchorOf).includes(anchor), `${document}: ${target}#${anchor}`);
@@ -140,7 +141,7 @@ test('links lead to files and headings that exist', () => {
 
 test('the index of the manual has every page, and long pages begin with their contents', () => {
   const index = read('docs/README.md');
-  for (const name of readdirSync(join(__PROJECT_ROOT__, 'docs'))) {
+  for (const name of readdirSync(join(projectRoot, 'docs'))) {
     if (!name.endsWith('.md') || name === 'README.md') continue;
     assert.ok(index.includes(`](${name})`), `docs/README.md lacks ${name}`);
     const page = read(`docs/${name}`);

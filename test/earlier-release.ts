@@ -1,8 +1,8 @@
 /** Earlier releases, built from the history. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempDisposableSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Cleanup, temporaryFolder } from './conformance/spawned-server.ts';
+import { projectRoot } from '../src/base/test-support/project-root.ts';
 
 export const firstRelease = '686b493';
 export const secondRelease = 'c15bc64';
@@ -27,25 +27,38 @@ export const allReleases = [
   previousRelease,
 ];
 export const hasHistory =
-  spawnSync('git', ['cat-file', '-e', firstRelease], { cwd: __PROJECT_ROOT__ }).status === 0;
+  spawnSync('git', ['cat-file', '-e', firstRelease], { cwd: projectRoot }).status === 0;
 
-/** Builds a release, and returns the command that runs it. */
-export function releasedProgram(t: Cleanup, commit: string): [node: string, script: string] {
-  const cwd = temporaryFolder(t);
-  const input = execFileSync('git', ['archive', commit], {
-    cwd: __PROJECT_ROOT__,
+const releases = join(projectRoot, '.cache/releases');
+
+/** Each release is built once, with the packages of its own lock file. Test files that run side by side may both do that. */
+function build(commit: string, target: string): void {
+  mkdirSync(releases, { recursive: true });
+  using scratch = mkdtempDisposableSync(join(releases, 'new-'));
+  const cwd = join(scratch.path, commit);
+  const input = execFileSync('git', ['archive', `--prefix=${commit}/`, commit], {
+    cwd: projectRoot,
     maxBuffer: 1 << 30,
   });
-  execFileSync('tar', ['-x'], { cwd, input });
-  symlinkSync(join(__PROJECT_ROOT__, 'node_modules'), join(cwd, 'node_modules'));
-  // The build script would install packages again, and so empty the directory behind the link.
-  const build = "import('./scripts/bundle.mjs').then(({ buildDist }) => buildDist())";
-  execFileSync(process.execPath, ['-e', build], { cwd });
-  return [process.execPath, join(cwd, 'bin/nats-server.cjs')];
+  execFileSync('tar', ['-x'], { cwd: scratch.path, input });
+  execFileSync(process.execPath, ['scripts/build.mjs'], { cwd, stdio: 'pipe' });
+  for (const name of ['node_modules', 'src', 'test']) rmSync(join(cwd, name), { recursive: true });
+  try {
+    renameSync(cwd, target);
+  } catch (error) {
+    if (!existsSync(target)) throw error;
+  }
+}
+
+/** The command that runs a release. */
+export function releasedProgram(commit: string): [node: string, script: string] {
+  const folder = join(releases, commit);
+  if (!existsSync(folder)) build(commit, folder);
+  return [process.execPath, join(folder, 'bin/nats-server.cjs')];
 }
 
 /** Returns what runs it in the place of this version, with the same arguments. */
-export function buildRelease(t: Cleanup, commit = previousRelease): string[] {
-  const [, script] = releasedProgram(t, commit);
+export function buildRelease(commit = previousRelease): string[] {
+  const [, script] = releasedProgram(commit);
   return ['sh', '-c', 'node=$1; shift 2; exec "$node" "$0" "$@"', script];
 }

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { projectRoot } from '../src/base/test-support/project-root.ts';
 
 /** What scripts/run-tests.mjs prints for a test file with this text. */
 function outputFor(text: string): string {
@@ -13,7 +14,7 @@ function outputFor(text: string): string {
     const head = `import assert from 'node:assert'; import fs from 'node:fs'; import net from 'node:net';
       import { after, describe, test } from 'node:test';`;
     writeFileSync(join(cwd, 'one.mjs'), `${head}\n${text}`);
-    const runner = pathToFileURL(join(__PROJECT_ROOT__, 'scripts/run-tests.mjs'));
+    const runner = pathToFileURL(join(projectRoot, 'scripts/run-tests.mjs'));
     const program = `import { runTests } from '${runner.href}';
       const { failed } = await runTests([{ name: 'one', path: 'one.mjs' }], { cwd: '.' });
       console.log('failed files:', ...failed);`;

@@ -4,8 +4,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { projectRoot } from '../src/base/test-support/project-root.ts';
 
-const inProject = (path: string): string => join(__PROJECT_ROOT__, path);
+const inProject = (path: string): string => join(projectRoot, path);
 const script = (name: string) => import(pathToFileURL(inProject(`scripts/${name}.mjs`)).href);
 const { findTests, isInShortTier, suiteOf, suites } = await script('find-tests');
 const { slowTests } = await script('slow-tests');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { KeyPair } from '../auth/nkeys.ts';
+import * as fc from '../base/test-support/fast-check.ts';
 import { type SimPlatform, simPlatform } from '../platform/sim/sim.ts';
 import {
   type JwtFacts,
@@ -355,5 +355,5 @@ test('whatever is asked at once, folder, index and hash agree afterwards', async
     assert.deepEqual(again.store.hash, made.store.hash);
     assert.deepEqual(await again.done(again.store.keys()), await made.done(made.store.keys()));
   };
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 12 }), property), { numRuns: 60 });
+  await fc.assert(fc.property(fc.array(step, { maxLength: 12 }), property), { numRuns: 60 });
 });

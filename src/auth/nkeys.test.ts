@@ -9,7 +9,7 @@ import {
   createUser,
   fromSeed,
 } from '@nats-io/nkeys';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import {
   decodeSeed,
   encodePublicKey,
@@ -52,7 +52,7 @@ test('public keys and seeds are known by their kind', () => {
 });
 
 // GHSA-g33f-6538-grxh: a shortened key of an issuer stopped nats-server.
-test('no mutation of a key is a key, and none throws', () => {
+test('no mutation of a key is a key, and none throws', async () => {
   const pair = createUser();
   const text = pair.getPublicKey();
   const data = Buffer.from('nonce');
@@ -73,7 +73,7 @@ test('no mutation of a key is a key, and none throws', () => {
   }
   for (const tail of ['A', 'AA', '=', '0', ' ', '\n', 'é']) refuse(text + tail);
   refuse(text.toLowerCase());
-  fc.assert(fc.property(fc.string({ maxLength: 80 }), refuse));
+  await fc.assert(fc.property(fc.string({ maxLength: 80 }), refuse));
 });
 
 test('keys of another length with a right checksum are refused', () => {
@@ -83,10 +83,10 @@ test('keys of another length with a right checksum are refused', () => {
   assert.equal(nkeyKind('AAAAAAAAAA'), undefined);
 });
 
-test('signatures are those of the official library', () => {
+test('signatures are those of the official library', async () => {
   const official = createUser();
   const ours = KeyPair.fromSeedBytes('user', decodeSeed(text(official.getSeed()))!.bytes);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), (data) => {
       const signature = ours.sign(data);
       assert.ok(official.verify(data, signature));

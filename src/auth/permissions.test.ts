@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { isSubsetMatch, matchesSubject } from '../subject/match.ts';
 import {
   clientMaySubscribe,
@@ -65,10 +65,10 @@ function listed(list: readonly string[], subject: string, queueName: string): bo
   });
 }
 
-test('CVE-2022-29946, GHSA-wh7g-5m82-pmhr, GHSA-jx8g-9g95-6322: delivered is allow without deny', () => {
+test('CVE-2022-29946, GHSA-wh7g-5m82-pmhr, GHSA-jx8g-9g95-6322: delivered is allow without deny', async () => {
   let delivered = 0;
   let heldBack = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       entries,
       entries,
@@ -92,9 +92,9 @@ test('CVE-2022-29946, GHSA-wh7g-5m82-pmhr, GHSA-jx8g-9g95-6322: delivered is all
   assert.ok(delivered > 300 && heldBack > 30, `both sides were tried: ${delivered}, ${heldBack}`);
 });
 
-test('publishing follows the lists, by string and by bytes, first time and cached', () => {
+test('publishing follows the lists, by string and by bytes, first time and cached', async () => {
   const patterns = fc.option(fc.array(pattern, { maxLength: 4 }), { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(
       patterns,
       patterns,
@@ -199,7 +199,7 @@ test('entries are subjects with an optional queue, in wire form', () => {
   assert.throws(() => build({ subscribe: { deny: ['a..b'] } }), InvalidPermission);
 });
 
-test('the bytes of a subject get the same verdict as its text, also with empty tokens and wildcards', () => {
+test('the bytes of a subject get the same verdict as its text, also with empty tokens and wildcards', async () => {
   const joined = (...words: string[]) =>
     fc.array(fc.constantFrom(...words), { minLength: 1, maxLength: 4 }).map((all) => all.join('.'));
   const entry = fc
@@ -209,7 +209,7 @@ test('the bytes of a subject get the same verdict as its text, also with empty t
   const subjects = fc.array(joined('a', 'ab', 'abc', 'abd', 'b', '*a', '*', '>', ''), {
     minLength: 50,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(list, list, subjects, (allow, deny, all) => {
       const permissions = build({ publish: { allow, deny } });
       for (const subject of all) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { allocate, arenaCopy, arenaSlack } from './arena.ts';
+import * as fc from './test-support/fast-check.ts';
 
 const size = 4096;
 const from = allocate(size + arenaSlack);
@@ -12,10 +12,10 @@ test('pieces lie in the arena, apart from each other', () => {
   assert.ok(to.base >= from.base + size + arenaSlack);
 });
 
-test('arenaCopy copies what Buffer.copy copies, and no more than the slack behind it', () => {
+test('arenaCopy copies what Buffer.copy copies, and no more than the slack behind it', async () => {
   for (let i = 0; i < size + arenaSlack; i++) from.buffer[i] = (i * 31 + 7) & 0xff;
   const range = fc.tuple(fc.nat(size - 1), fc.nat(size - 1), fc.integer({ min: 1, max: size }));
-  fc.assert(
+  await fc.assert(
     fc.property(range, ([source, target, wanted]) => {
       const length = Math.min(wanted, size - source, size - target);
       to.buffer.fill(0xee);

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { parseDuration } from './duration.ts';
 import { parseFreeDuration } from './free-duration.ts';
+import * as fc from './test-support/fast-check.ts';
 
-test("each of Go's durations means the same", () => {
+test("each of Go's durations means the same", async () => {
   const texts = fc.stringMatching(
     /^[+-]?((\d{1,4}|\d{0,3}\.\d{1,12}|\d\.)(ns|us|µs|μs|ms|s|m|h)){1,4}$/,
   );
-  fc.assert(fc.property(texts, (text) => parseFreeDuration(text) === parseDuration(text)));
+  await fc.assert(fc.property(texts, (text) => parseFreeDuration(text) === parseDuration(text)));
   for (const text of ['0', '-0', '+0', '-9223372036854775808ns'])
     assert.equal(parseFreeDuration(text), parseDuration(text));
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import { decodeGoStruct, GoDecodeError, goStruct } from './go-json-decode.ts';
+import * as fc from './test-support/fast-check.ts';
 
 const struct = goStruct('ConnzEventOptions', {
   limit: 'int',
@@ -67,8 +67,8 @@ test('refuses what Go refuses, in its words', () => {
   for (const [text, message] of refused) assert.throws(() => decode(text), { message }, text);
 });
 
-test('every JSON value is taken or refused, and strings and integers survive', () => {
-  fc.assert(
+test('every JSON value is taken or refused, and strings and integers survive', async () => {
+  await fc.assert(
     fc.property(fc.json(), (text) => {
       try {
         decode(text);
@@ -77,7 +77,7 @@ test('every JSON value is taken or refused, and strings and integers survive', (
       }
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), fc.bigInt(-(1n << 63n), (1n << 63n) - 1n), (sort, limit) => {
       const record = decode(`{"sort":${JSON.stringify(sort)},"limit":${limit}}`);
       assert.equal(record.text('sort'), Buffer.from(sort).toString());

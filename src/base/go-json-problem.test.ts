@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { goJsonProblem, scanGoJsonValue } from './go-json-problem.ts';
+import * as fc from './test-support/fast-check.ts';
 
 describe('goJsonProblem', () => {
   // Each pair as Go 1.27 answers it.
@@ -37,7 +37,7 @@ describe('goJsonProblem', () => {
     assert.equal(goJsonProblem(nested(10_000)), undefined);
     assert.equal(goJsonProblem(nested(10_001)), 'exceeded max depth');
   });
-  test('accepts exactly what JSON.parse accepts', () => {
+  test('accepts exactly what JSON.parse accepts', async () => {
     const pieces = [
       '{',
       '}',
@@ -57,7 +57,7 @@ describe('goJsonProblem', () => {
       fc.array(fc.constantFrom(...pieces), { maxLength: 12 }).map((parts) => parts.join('')),
       fc.json(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (json) => {
         // Behind another value, only the scanner looks at it.
         const scanned = scanGoJsonValue(`0 ${json}`, 1);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import { goJson, utf8FromLatin1 } from './go-json.ts';
+import * as fc from './test-support/fast-check.ts';
 
 test('escapes what Go escapes and nothing else', () => {
   assert.equal(
@@ -29,8 +29,8 @@ test('a text that looks like a marked number stays a text', () => {
   assert.equal(goJson({ name: '\u0000n:5' }), '{"name":"\\u0000n:5"}');
 });
 
-test('indents as JSON.stringify does', () => {
-  fc.assert(
+test('indents as JSON.stringify does', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.constantFrom(0, 2, 3), (value, indent) => {
       assert.deepEqual(JSON.parse(goJson(value, indent)), JSON.parse(JSON.stringify(value)));
     }),
@@ -39,14 +39,14 @@ test('indents as JSON.stringify does', () => {
   assert.equal(goJson(value, 2), JSON.stringify(value, null, 2));
 });
 
-test('an ordinary value is printed as the same one with 64-bit integers, at any depth', () => {
+test('an ordinary value is printed as the same one with 64-bit integers, at any depth', async () => {
   const widened = (value: unknown): unknown =>
     JSON.parse(JSON.stringify(value), (_key, one) =>
       Number.isSafeInteger(one) ? BigInt(one) : one,
     );
   const texts = fc.string({ unit: fc.constantFrom(...'a<&\n"\\ud8\u2028é', '\udc80') });
   const values = fc.array(fc.tuple(fc.integer(), fc.dictionary(texts, fc.oneof(texts, fc.nat()))));
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.constantFrom(0, 2), (value, indent) => {
       assert.equal(goJson([1n, { value }], indent), goJson(widened([1, { value }]), indent));
     }),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import { goJson } from './go-json.ts';
 import { JsonLater, jsonBody, jsonList, jsonPieces } from './json-pieces.ts';
+import * as fc from './test-support/fast-check.ts';
 
-test('pieces together are the text of the whole document', () => {
+test('pieces together are the text of the whole document', async () => {
   const members = fc.dictionary(fc.string(), fc.jsonValue());
   const property = fc.property(
     ...[fc.nat(300), fc.nat(2), members, fc.jsonValue(), fc.constantFrom(0, 2)],
@@ -26,16 +26,16 @@ test('pieces together are the text of the whole document', () => {
       assert.equal(goJson(document, indent), whole);
     },
   );
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });
 
-test('items with and without lists may follow each other in any order', () => {
+test('items with and without lists may follow each other in any order', async () => {
   const property = fc.property(fc.array(fc.nat(2)), fc.constantFrom(0, 2), (kinds, indent) => {
     const itemOf = (kind: number) => [undefined, { a: 1n }, { b: jsonList([1], String) }][kind];
     const document = { list: jsonList([...kinds, ...kinds, 0], itemOf) };
     assert.equal([...jsonPieces(document, indent)].join(''), goJson(document, indent));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('an item is made when its piece is asked for', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import {
   JsonNumber,
   JsonObject,
@@ -8,6 +7,7 @@ import {
   JsonTreeError,
   parseJsonTree,
 } from './json-tree.ts';
+import * as fc from './test-support/fast-check.ts';
 
 const parse = (text: string) => parseJsonTree(Buffer.from(text));
 
@@ -19,8 +19,8 @@ function plain(tree: JsonTree): unknown {
   return Object.fromEntries(tree.members.map(([name, value]) => [name, plain(value)]));
 }
 
-test('every JSON reads as JSON.parse reads it', () => {
-  fc.assert(
+test('every JSON reads as JSON.parse reads it', async () => {
+  await fc.assert(
     fc.property(fc.json(), fc.constantFrom(undefined, 1), (text, indent) => {
       const spaced = JSON.stringify(JSON.parse(text), null, indent);
       assert.deepEqual(plain(parse(spaced)), JSON.parse(spaced));

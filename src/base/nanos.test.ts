@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import {
   decimalOf,
   millisOf,
@@ -10,6 +9,7 @@ import {
   setNanos,
   setNanosFromBigInt,
 } from './nanos.ts';
+import * as fc from './test-support/fast-check.ts';
 
 const times = fc.oneof(
   fc.bigInt({ min: 0n, max: 2n ** 63n - 1n }),
@@ -18,8 +18,8 @@ const times = fc.oneof(
     .map(([s, n]) => BigInt(s) * 1_000_000_000n + BigInt(n)),
 );
 
-test('halves, seconds, nanoseconds and decimals agree with BigInt', () => {
-  fc.assert(
+test('halves, seconds, nanoseconds and decimals agree with BigInt', async () => {
+  await fc.assert(
     fc.property(times, (ns) => {
       const at = { hi: 0, lo: 0 };
       setNanosFromBigInt(at, ns);

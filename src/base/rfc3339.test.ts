@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { parseRfc3339, rfc3339, zeroTimeText } from './rfc3339.ts';
+import * as fc from './test-support/fast-check.ts';
 
-test('what is printed is read back', () => {
+test('what is printed is read back', async () => {
   const times = fc.bigInt({ min: -62_135_596_800_000_000_000n, max: 2n ** 63n - 1n });
-  fc.assert(fc.property(times, (ns) => assert.equal(parseRfc3339(rfc3339(ns)), ns)));
+  await fc.assert(fc.property(times, (ns) => assert.equal(parseRfc3339(rfc3339(ns)), ns)));
   assert.equal(rfc3339(-62_135_596_800_000_000_000n), zeroTimeText);
 });
 

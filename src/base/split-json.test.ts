@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { splitJson } from './split-json.ts';
+import * as fc from './test-support/fast-check.ts';
 
 function split(text: string) {
   const pieces = splitJson(text);
@@ -11,8 +11,8 @@ function split(text: string) {
   }
 }
 
-test('gives the elements of a list and the members of an object', () => {
-  fc.assert(
+test('gives the elements of a list and the members of an object', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.json()), fc.string(), (values, key) => {
       assert.deepEqual(split(` [${values.join()}]\n`).parts, values);
       const members = values.map((value) => `${JSON.stringify(key)}: ${value}`);

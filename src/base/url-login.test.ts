@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { parseGoUrl, redactUrl } from './go-url.ts';
+import * as fc from './test-support/fast-check.ts';
 import { loginProblem, withoutLogin } from './url-login.ts';
 
 const one = (escaped: string) =>
@@ -28,8 +28,8 @@ test('a character that a URL cannot have in a password is named by its escape', 
   }
 });
 
-test('what is written as the message says is read as it was meant', () => {
-  fc.assert(
+test('what is written as the message says is read as it was meant', async () => {
+  await fc.assert(
     fc.property(fc.string({ minLength: 1, unit: 'grapheme' }), (password) => {
       const url = `nats://u:${encodeURIComponent(password)}@h:1`;
       assert.equal(loginProblem(url), undefined);

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { tnatsdVersion } from '../base/version.ts';
 import { defaultOptions } from '../options/default-options.ts';
 import { flagRows } from '../options/flags.ts';
@@ -158,7 +159,7 @@ test('the program answers under the name it was started as', () => {
   assert.equal(programName('/x/bin/tnatsd.cjs'), 'tnatsd');
   assert.equal(programName('/usr/bin/gnatsd'), 'nats-server');
   assert.equal(versionLine('tnatsd'), `tnatsd: v${tnatsdVersion} (nats-server v2.15.4)`);
-  const manifest = JSON.parse(fs.readFileSync(join(__PROJECT_ROOT__, 'package.json'), 'utf8'));
+  const manifest = JSON.parse(fs.readFileSync(join(projectRoot, 'package.json'), 'utf8'));
   assert.equal(tnatsdVersion, manifest.version);
 });
 
@@ -251,7 +252,7 @@ test('--cluster replaces what the file says, an empty one switches it off', (t) 
 });
 
 test('-tls=false removes the tls block of the file', (t) => {
-  const certs = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+  const certs = join(projectRoot, 'test/fixtures/tls');
   const [cert, key] = ['server.pem', 'server-key.pem'];
   const path = configFile(t, `tls { cert_file: "${certs}/${cert}", key_file: "${certs}/${key}" }`);
   assert.ok(optionsOf('-c', path).tls !== undefined);

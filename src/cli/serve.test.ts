@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
+import { projectRoot } from '../base/test-support/project-root.ts';
 
 /*
  * The program around a server that does nothing: what the process does on signals, on faults and at its
@@ -59,9 +60,9 @@ const source = (root: string) => `
 before(async () => {
   dir = fs.mkdtempSync(join(tmpdir(), 'tnatsd-serve-'));
   program = join(dir, 'program.cjs');
-  fs.writeFileSync(join(dir, 'program.ts'), source(__PROJECT_ROOT__));
+  fs.writeFileSync(join(dir, 'program.ts'), source(projectRoot));
   const { workerPlugin } = await import(
-    pathToFileURL(join(__PROJECT_ROOT__, 'scripts/bundle.mjs')).href
+    pathToFileURL(join(projectRoot, 'scripts/bundle.mjs')).href
   );
   await build({
     plugins: [workerPlugin],

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import {
   checkRecord,
   HighwayKey,
@@ -21,7 +22,7 @@ interface Vector {
   output: string;
 }
 
-const file = join(__PROJECT_ROOT__, 'test/fixtures/store/hh64.json');
+const file = join(projectRoot, 'test/fixtures/store/hh64.json');
 const vectors = JSON.parse(readFileSync(file, 'utf8')) as Vector[];
 
 test('HighwayHash-64: every vector, fast and plain', () => {
@@ -33,8 +34,8 @@ test('HighwayHash-64: every vector, fast and plain', () => {
   }
 });
 
-test('HighwayHash-64: however it is cut into parts, the hash is the plain one', () => {
-  fc.assert(
+test('HighwayHash-64: however it is cut into parts, the hash is the plain one', async () => {
+  await fc.assert(
     fc.property(
       fc.string(),
       fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 6 }),
@@ -78,8 +79,8 @@ function record(subject: Buffer, header: Buffer | undefined, payload: Buffer, at
 const bytesOf = (max: number) => fc.uint8Array({ maxLength: max }).map((a) => Buffer.from(a));
 
 // The length words are not covered: the format has it so.
-test('records: sealed with the plain hash of what counts, checked, and a changed bit is found', () => {
-  fc.assert(
+test('records: sealed with the plain hash of what counts, checked, and a changed bit is found', async () => {
+  await fc.assert(
     fc.property(
       bytesOf(70),
       fc.option(bytesOf(90), { nil: undefined }),
@@ -168,10 +169,10 @@ test('records: what sealing costs', (t) => {
   }
 });
 
-test('a running hash is the hash of its parts, whatever is hashed between them', () => {
+test('a running hash is the hash of its parts, whatever is hashed between them', async () => {
   const [key, other] = [HighwayKey.from('one'), HighwayKey.from('other')];
   const lengths = fc.oneof(fc.nat(70), fc.integer({ min: 180_000, max: 400_000 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(lengths, { maxLength: 5 }), (sizes) => {
       const parts = sizes.map((size, i) => Buffer.alloc(size, `part ${i} of ${size}`));
       const [running, disturbing] = [new RunningHash(key), new RunningHash(other)];

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { crc32c, plainCrc32c } from './crc32c.ts';
 import {
   decodeS2Block,
@@ -28,8 +29,8 @@ const bytes = fc
     }),
   );
 
-test('S2 in WebAssembly: the same bytes as in JavaScript, and back', () => {
-  fc.assert(
+test('S2 in WebAssembly: the same bytes as in JavaScript, and back', async () => {
+  await fc.assert(
     fc.property(bytes, (input) => {
       const block = encodeS2Block(input);
       assert.deepEqual(block, plainEncodeBlock(input, true));
@@ -45,8 +46,8 @@ test('S2 in WebAssembly: the same bytes as in JavaScript, and back', () => {
   );
 });
 
-test('S2, the thorough encoder: the same bytes in WebAssembly and JavaScript, and back', () => {
-  fc.assert(
+test('S2, the thorough encoder: the same bytes in WebAssembly and JavaScript, and back', async () => {
+  await fc.assert(
     fc.property(bytes, fc.constantFrom(1, 3, 16), (input, steps) => {
       const block = encodeS2BlockThoroughly(input, steps);
       assert.deepEqual(block, new ThoroughEncoder(input, steps).run());
@@ -77,8 +78,8 @@ test('s2_better is smaller than s2_fast, and s2_best smaller still', () => {
   assert.ok(sizes[1]! < sizes[0]! * 0.92 && sizes[2]! < sizes[1]! * 0.95, sizes.join());
 });
 
-test('S2 in WebAssembly: damaged blocks are judged as in JavaScript', () => {
-  fc.assert(
+test('S2 in WebAssembly: damaged blocks are judged as in JavaScript', async () => {
+  await fc.assert(
     fc.property(
       bytes,
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }),
@@ -136,7 +137,7 @@ interface Vector {
 }
 
 test("S2: what klauspost's library made decodes", () => {
-  const file = join(__PROJECT_ROOT__, 'test/fixtures/store/s2.json');
+  const file = join(projectRoot, 'test/fixtures/store/s2.json');
   let seen = 0;
   for (const { name, input, stream_hex, blocks } of JSON.parse(
     readFileSync(file, 'utf8'),

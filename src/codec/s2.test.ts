@@ -3,7 +3,8 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { crc32c } from './crc32c.ts';
 import { decodeS2Block, encodeS2Block, S2Error, s2EncodedBytesMax } from './s2-block.ts';
 import { decodeS2Stream, encodeS2Stream, encodeSnappyStream } from './s2-stream.ts';
@@ -18,7 +19,7 @@ interface Fixture {
   stream: string;
 }
 
-const file = join(__PROJECT_ROOT__, 'test/fixtures/s2/klauspost.json');
+const file = join(projectRoot, 'test/fixtures/s2/klauspost.json');
 const fixtures = JSON.parse(readFileSync(file, 'utf8')) as Fixture[];
 const max = 1 << 20;
 const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex');
@@ -53,8 +54,8 @@ test('compresses what repeats', () => {
   }
 });
 
-test('what was encoded is decoded, as block and as stream', () => {
-  fc.assert(
+test('what was encoded is decoded, as block and as stream', async () => {
+  await fc.assert(
     fc.property(inputs, (bytes) => {
       const block = encodeS2Block(bytes);
       assert.ok(block.length <= s2EncodedBytesMax(bytes.length));
@@ -79,14 +80,14 @@ test('long runs, far offsets and several chunks', () => {
   assert.ok(decodeS2Stream(encodeS2Stream(far), far.length).equals(far));
 });
 
-test('broken input is an S2Error or other bytes, never another failure', () => {
+test('broken input is an S2Error or other bytes, never another failure', async () => {
   const text = Buffer.from('PUB orders.new 5 hello PUB orders.new 5 hello PUB orders'.repeat(4));
   const change = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
   for (const [whole, decode] of [
     [encodeS2Block(text), decodeS2Block],
     [encodeS2Stream(text), decodeS2Stream],
   ] as const) {
-    fc.assert(
+    await fc.assert(
       fc.property(change, fc.nat(whole.length), (changes, cut) => {
         const bad = Buffer.from(whole.subarray(0, cut));
         for (const [at, value] of changes) if (cut > 0) bad[at % cut] = value;
@@ -148,9 +149,9 @@ function decodeSnappyBlock(block: Uint8Array): Buffer {
   return Buffer.from(output);
 }
 
-test('a Snappy stream is read by a reader that knows no S2', () => {
+test('a Snappy stream is read by a reader that knows no S2', async () => {
   const long = Buffer.from('abcdefgh'.repeat(20_000));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(inputs, fc.constant(long)), (bytes) => {
       const stream = encodeSnappyStream(bytes);
       if (bytes.length === 0) return assert.equal(stream.length, 0);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { atOnce } from '../platform/work-turns.ts';
 import { ConfError } from './errors.ts';
 import { type ConfMap, type ConfNode, type ConfValue, isConfArray, isConfMap } from './node.ts';
@@ -254,23 +254,23 @@ describe('any text', () => {
     }
   }
 
-  test('gives values or a ConfError, the same each time', () => {
-    fc.assert(
+  test('gives values or a ConfError, the same each time', async () => {
+    await fc.assert(
       fc.property(text, (input) => assert.equal(outcome(input), outcome(input))),
       {
         numRuns: 2000,
       },
     );
   });
-  test('so do any bytes', () => {
-    fc.assert(
+  test('so do any bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (input) => void outcome(input)),
       {
         numRuns: 1000,
       },
     );
   });
-  test('JSON text means what JSON.parse says', () => {
+  test('JSON text means what JSON.parse says', async () => {
     const leaf = fc.oneof(fc.string(), fc.boolean(), fc.integer());
     const letters = fc.stringMatching(/^[a-z_]{1,9}$/);
     const json = fc.letrec((tie) => ({
@@ -278,7 +278,7 @@ describe('any text', () => {
       list: fc.array(tie('any'), { maxLength: 4 }),
       map: fc.dictionary(letters, tie('any'), { maxKeys: 4 }),
     })).map;
-    fc.assert(
+    await fc.assert(
       fc.property(json, (document) => {
         const parsed = plain(parse(jsonText(document)));
         assert.deepEqual(parsed, expected(document));

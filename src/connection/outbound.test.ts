@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import type { Scheduler } from '../platform/clock.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
 import { FlushQueue } from './flush-queue.ts';
@@ -147,8 +147,8 @@ function append(outbound: Outbound, kind: 'text' | 'bytes' | 'direct', bytes: Bu
   }
 }
 
-test('whatever the stream takes and when, it gets the appended bytes in order', () => {
-  fc.assert(
+test('whatever the stream takes and when, it gets the appended bytes in order', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.boolean(), (steps, eager) => {
       const { scheduler, outbound, stream, events } = rig();
       if (eager) stream.room = 1e9;
@@ -180,8 +180,8 @@ test('whatever the stream takes and when, it gets the appended bytes in order', 
   );
 });
 
-test('connections that share the pool never see each other in their bytes', () => {
-  fc.assert(
+test('connections that share the pool never see each other in their bytes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(3), step), { maxLength: 80 }), (steps) => {
       const scheduler = new ManualScheduler();
       const queue = new FlushQueue(scheduler);

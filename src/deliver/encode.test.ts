@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import type { Account } from '../account/account.ts';
+import * as fc from '../base/test-support/fast-check.ts';
 import { connectionKinds } from '../connection/connection.ts';
 import { FlushQueue } from '../connection/flush-queue.ts';
 import { Outbound } from '../connection/outbound.ts';
@@ -120,8 +120,8 @@ const sids = fc.array(fc.string({ unit: anyByte, minLength: 1, maxLength: 12 }),
   maxLength: 5,
 });
 
-test('the fast paths and the general encoder give the bytes of the obvious one', () => {
-  fc.assert(
+test('the fast paths and the general encoder give the bytes of the obvious one', async () => {
+  await fc.assert(
     fc.property(published, sids, fc.nat(4090), (message, list, before) => {
       const members = new Members();
       for (const sid of list) members.add(new Subscription({}, message.subject, '', sid));
@@ -147,11 +147,11 @@ test('the fast paths and the general encoder give the bytes of the obvious one',
   );
 });
 
-test('a message for another server has the line that its trace shows', () => {
+test('a message for another server has the line that its trace shows', async () => {
   const kind = fc.constantFrom(connectionKinds.route, connectionKinds.leaf);
   const queues = fc.array(token, { maxLength: 200, size: 'max' });
   const some = fc.oneof(fc.constant([]), fc.tuple(token), queues);
-  fc.assert(
+  await fc.assert(
     fc.property(
       published,
       kind,
@@ -181,8 +181,8 @@ test('a message for another server has the line that its trace shows', () => {
   );
 });
 
-test('a receiver without headers gets the payload alone', () => {
-  fc.assert(
+test('a receiver without headers gets the payload alone', async () => {
+  await fc.assert(
     fc.property(published, (message) => {
       withMessage(message, (msg) => {
         const { out, bytes } = outbound(0);
@@ -243,8 +243,8 @@ test('a message that the server builds is canonical', () => {
   }
 });
 
-test('short copies move any bytes between any offsets and harm nothing before the place', () => {
-  fc.assert(
+test('short copies move any bytes between any offsets and harm nothing before the place', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(9), fc.nat(9), (bytes, fromAt, toAt) => {
       const from = new DataView(new ArrayBuffer(fromAt + bytes.length + 3));
       new Uint8Array(from.buffer).set(bytes, fromAt);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { headerEntries, headerValue, withHeader } from './message-header.ts';
 
 const block = (...lines: string[]): Buffer =>
@@ -36,12 +36,12 @@ test('CVE-2026-33246, CVE-2026-33223: a forged header is stripped in every disgu
   }
 });
 
-test('other headers stay as they are, whatever they hold', () => {
+test('other headers stay as they are, whatever they hold', async () => {
   const value = fc.string({
     unit: fc.integer({ min: 0x20, max: 0xff }).map((n) => String.fromCharCode(n)),
     maxLength: 20,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value, { maxLength: 6 }), (values) => {
       const lines = values.map((v, i) => `k${i}: ${v}`);
       const before = Buffer.from(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { buildMsg } from './build-msg.ts';
 import { withSender } from './sender-headers.ts';
 
@@ -49,7 +49,7 @@ function sendersIn(block: string, lineEnd: RegExp): string[] {
   });
 }
 
-test('no spelling lets a sender through', () => {
+test('no spelling lets a sender through', async () => {
   const piece = fc.constantFrom(
     ...[
       'NATS/1.0',
@@ -77,7 +77,7 @@ test('no spelling lets a sender through', () => {
     ],
   );
   const header = fc.array(piece, { minLength: 1, maxLength: 12 }).map((pieces) => pieces.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(header, fc.boolean(), (text, isWellFormed) => {
       const block = isWellFormed ? `NATS/1.0\r\n${text}\r\n\r\n` : text;
       for (const lineEnd of [/\r\n/, /\r?\n/, /\r\n|\r|\n/]) {

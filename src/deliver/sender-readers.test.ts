@@ -1,7 +1,7 @@
 /** The guarantee of `sender_header`, as the official clients read headers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { firstSeed, times } from '../base/test-support/seeds.ts';
 import { blockWith } from './sender-headers.ts';
 import { headerReaders } from './test-support/header-readers.ts';
@@ -55,13 +55,13 @@ test('every client reads the sender of an ordinary message', () => {
     assert.deepEqual(sendersIn(block, reader), ours.trim().split('\r\n'), reader);
 });
 
-test('no client reads a forged sender in a generated block', () => {
+test('no client reads a forged sender in a generated block', async () => {
   const separators = ['\r\n', '\r\n', '\r\n', '\n', '\r', ' ', '\t', '\0', '\x1c', '\xc2\x85'];
   const words = [':', 'x', 'xx', 'Sender-User', 'Sender-User:', 'Sender-Account', 'Nats-Expected-'];
   const pieces = fc.array(fc.constantFrom(...separators, ...words), { maxLength: 8 });
   const beginning = fc.constantFrom('NATS/1.0', 'NATS/1.0 ', 'NATS/1.0\r\n', 'NATS/1.0\r\n', '');
   const ending = fc.constantFrom('\r\n\r\n', '\r\n\r\n', '');
-  fc.assert(
+  await fc.assert(
     fc.property(beginning, pieces, ending, (first, middle, last) =>
       assertNoForgery(first + middle.join('') + last),
     ),

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import { plainUser } from '../auth/auth-user.ts';
 import { goJson } from '../base/go-json.ts';
+import * as fc from '../base/test-support/fast-check.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import { closedConnection } from '../connection/closed-connections.ts';
 import { buildConnz } from './connz.ts';
@@ -150,10 +150,10 @@ test('refuses bad sorts', () => {
   }
 });
 
-test('no offset and limit leads outside the list (GHSA-q59r-vq66-pxc2)', () => {
+test('no offset and limit leads outside the list (GHSA-q59r-vq66-pxc2)', async () => {
   const context = withThree();
   const edges = [0n, 1n, 2n, 3n, -1n, 2n ** 31n, 2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...edges), fc.constantFrom(...edges), (offset, limit) => {
       const document = buildConnz(context, { ...connzOptions(new Query('')), offset, limit });
       const from = Number(offset < 0n ? 0n : offset > 3n ? 3n : offset);

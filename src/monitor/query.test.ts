@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { BadArgumentError, Query } from './query.ts';
 
 const refused = (run: () => unknown, message: string): void => {
@@ -60,8 +60,8 @@ test('bytes that are no UTF-8 are kept for the refusal', () => {
   assert.equal(new Query('a=%FF').latin1('a'), '\xff');
 });
 
-test('any query either answers or is refused', () => {
-  fc.assert(
+test('any query either answers or is refused', async () => {
+  await fc.assert(
     fc.property(fc.string(), (raw) => {
       const query = new Query(raw);
       for (const read of [() => query.int('a'), () => query.state(), () => query.subs()]) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { endpoints } from './endpoints.ts';
 import { createRouter } from './router.ts';
 import { FakeContext } from './test-support/fake-context.ts';
@@ -123,7 +123,7 @@ test('JSONP only with the option, only for documents, only for names', () => {
   assert.equal(get('/connz?limit=x&callback=cb').status, 400);
 });
 
-test('any target is answered', () => {
+test('any target is answered', async () => {
   const { get } = router();
   const piece = fc.constantFrom(
     '/',
@@ -139,7 +139,7 @@ test('any target is answered', () => {
     '#',
     'é',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(piece, fc.string())), (pieces) => {
       const { status, headers } = get(`/${pieces.join('')}`);
       assert.ok([200, 307, 400, 404].includes(status));

@@ -6,12 +6,12 @@ import * as https from 'node:https';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import test from 'node:test';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { monitorProblem } from './monitor-problem.ts';
 import { type MonitorServer, startMonitoring } from './start-monitoring.ts';
 import { FakeContext } from './test-support/fake-context.ts';
 
-declare const __PROJECT_ROOT__: string;
-const pem = (name: string) => readFileSync(join(__PROJECT_ROOT__, 'test/fixtures/tls', name));
+const pem = (name: string) => readFileSync(join(projectRoot, 'test/fixtures/tls', name));
 
 async function withMonitor(
   run: (monitor: MonitorServer, context: FakeContext) => Promise<void>,

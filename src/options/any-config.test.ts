@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { atOnce } from '../platform/work-turns.ts';
 import { setBaselineOptions } from './baseline-options.ts';
 import { defaultOptions } from './default-options.ts';
@@ -82,9 +82,9 @@ function read(text: string): Options | undefined {
   }
 }
 
-test('any file is accepted, or refused with an error of ours', () => {
+test('any file is accepted, or refused with an error of ours', async () => {
   let accepted = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(files, files, (one, other) => {
       const before = read(one);
       const after = read(other);

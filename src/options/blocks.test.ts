@@ -2,14 +2,15 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { defaultOptions } from './default-options.ts';
 import { second } from './duration.ts';
 import { ConfigFileError } from './option-errors.ts';
 import { processConfigString } from './process-config.ts';
 import type { Options } from './types.ts';
 
-const fixtures = join(__PROJECT_ROOT__, 'test/conformance/conf/fixtures');
+const fixtures = join(projectRoot, 'test/conformance/conf/fixtures');
 const io = {
   readFile: (path: string): Uint8Array => readFileSync(join(fixtures, path)),
   env: (name: string): string | undefined => (name === 'HOME' ? '/home/me' : undefined),
@@ -355,7 +356,7 @@ test('ocsp, ocsp_cache and proxies', () => {
 });
 
 describe('mutilated files', () => {
-  const path = join(__PROJECT_ROOT__, 'test/conformance/recorded/conf.jsonl');
+  const path = join(projectRoot, 'test/conformance/recorded/conf.jsonl');
   const lines = readFileSync(path, 'utf8').trimEnd().split('\n').slice(1);
   const texts = lines
     .map((line) => JSON.parse(line) as { name: string; text: string })
@@ -381,8 +382,8 @@ describe('mutilated files', () => {
       return `${text.slice(0, start)} ${piece} ${text.slice(start + length)}`;
     });
 
-  test('are read or refused, and touch no prototype', () => {
-    fc.assert(
+  test('are read or refused, and touch no prototype', async () => {
+    await fc.assert(
       fc.property(file, (text) => {
         try {
           read(text);

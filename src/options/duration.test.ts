@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { DurationError, formatDuration, hour, minute, parseDuration, second } from './duration.ts';
 
 test('durations are read as Go reads them', () => {
@@ -54,7 +54,7 @@ test('durations are printed as Go prints them', () => {
   for (const [ns, text] of cases) assert.equal(formatDuration(ns), text);
 });
 
-test('what is printed is read back', () => {
+test('what is printed is read back', async () => {
   const any = fc.bigInt({ min: -(1n << 63n), max: (1n << 63n) - 1n });
-  fc.assert(fc.property(any, (ns) => parseDuration(formatDuration(ns)) === ns));
+  await fc.assert(fc.property(any, (ns) => parseDuration(formatDuration(ns)) === ns));
 });

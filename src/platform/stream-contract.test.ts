@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import type { Stream, StreamHandler } from './network.ts';
 import { SimNetwork } from './sim/sim-network.ts';
 import { SimRandom } from './sim/sim-random.ts';
@@ -199,7 +199,7 @@ for (const kind of ['pipe', 'network'] as const) {
     assert.equal(atB.closes.length, 1);
   });
 
-  test(`${kind}: whatever is written, read and paused, the bytes are the same`, () => {
+  test(`${kind}: whatever is written, read and paused, the bytes are the same`, async () => {
     const step = fc.oneof(
       fc.record({
         what: fc.constant('write' as const),
@@ -217,7 +217,7 @@ for (const kind of ['pipe', 'network'] as const) {
         end: fc.boolean(),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), (steps, seed) => {
         const r = rig(kind, seed);
         const sent = ['', ''];

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Recorded, readRecording, recordings } from '../../test/sim/raft/recorded.ts';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { eachSeed } from '../base/test-support/seeds.ts';
 import { HighwayKey } from '../codec/highway-hash.ts';
 import { SimRandom } from '../platform/sim/sim-random.ts';
@@ -143,7 +144,7 @@ const snapshots = {
 for (const [group, name] of Object.entries(snapshots)) {
   test(`the snapshot ${name} of ${group} decodes and encodes to the same bytes`, () => {
     const path = `test/fixtures/store/raft/SYS/_js_/${group}/snapshots/${name}`;
-    const file = readFileSync(join(__PROJECT_ROOT__, path));
+    const file = readFileSync(join(projectRoot, path));
     const key = HighwayKey.from(group);
     const snapshot = decodeSnapshot(key, file);
     assert.equal(`snap.${snapshot.term}.${snapshot.index}`, name);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import { goJson } from '../base/go-json.ts';
 import { GoRecord } from '../base/go-json-decode.ts';
 import { jsonPieces } from '../base/json-pieces.ts';
+import * as fc from '../base/test-support/fast-check.ts';
 import { closeExcess } from '../client/account-changes.ts';
 import { connectionKinds } from '../connection/connection.ts';
 import { type DocumentName, noAnswer, RefusedDocument } from '../events/events-host.ts';
@@ -81,7 +81,7 @@ test('the command line in a document has no secrets', () => {
   assert.ok(!JSON.stringify(build('EXPVARZ').cmdline).includes('canary'));
 });
 
-test('no options make a document fail otherwise than by refusing', () => {
+test('no options make a document fail otherwise than by refusing', async () => {
   const names: DocumentName[] = ['CONNZ', 'SUBSZ', 'ACCOUNTZ', 'ACCSTATZ', 'GATEWAYZ', 'HEALTHZ'];
   const context = new FakeContext();
   context.connect(['foo.*', 'bar q']);
@@ -90,7 +90,7 @@ test('no options make a document fail otherwise than by refusing', () => {
   const value = fc.oneof(integer, fc.string(), fc.boolean(), fc.array(fc.string()));
   const keys = 'limit offset cid state sort acc account user filter_subject test auth details name';
   const options = fc.dictionary(fc.constantFrom(...keys.split(' ')), value);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...names), options, (name, values) => {
       const record = new GoRecord();
       for (const [key, one] of Object.entries(values)) record.set(key, one);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { nextSchedule } from './schedule-time.ts';
 import { findZone } from './time-zone.ts';
 
@@ -16,7 +17,7 @@ interface Vector {
 }
 
 const vectors = JSON.parse(
-  readFileSync(join(__PROJECT_ROOT__, 'test/fixtures/schedules.json'), 'utf8'),
+  readFileSync(join(projectRoot, 'test/fixtures/schedules.json'), 'utf8'),
 ) as Vector[];
 
 test('schedules are due when nats-server finds them due, also where clocks change', () => {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../base/test-support/project-root.ts';
 import { storeNames } from './format/meta-files.ts';
 import { kindOfPath, type StoreFile, storeFiles, storeFolders } from './store-files.ts';
 
@@ -30,7 +31,7 @@ for (const [path, kind] of paths) {
 function namesInSource(): Set<string> {
   const names = new Set<string>();
   for (const folder of ['src/store', 'src/jetstream', 'src/server/jetstream']) {
-    const root = join(__PROJECT_ROOT__, folder);
+    const root = join(projectRoot, folder);
     for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' })) {
       if (!file.endsWith('.ts') || /\.test\.ts$|test-support|store-files/.test(file)) continue;
       const code = readFileSync(join(root, file), 'utf8').replace(/^\s*(\/\/|\/?\*).*$/gm, '');
@@ -76,7 +77,7 @@ function manualTables(): string {
 }
 
 test('the page of store files ends with this table; REWRITE=1 npm test -- store-files writes it there', () => {
-  const path = join(__PROJECT_ROOT__, 'docs/STORE-FILES.md');
+  const path = join(projectRoot, 'docs/STORE-FILES.md');
   const page = readFileSync(path, 'utf8');
   const expected = page.slice(0, page.indexOf('### In `jetstream/`')) + manualTables();
   if (process.env['REWRITE'] === '1') writeFileSync(path, expected);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { ClaimedSubjects } from './claimed-subjects.ts';
 import { subjectsCollide } from './match.ts';
 
@@ -13,9 +13,9 @@ const filter = fc
   .map(([head, tokens, hasTail]) => head + (hasTail ? tokens.with(-1, '>') : tokens).join('.'));
 const owner = fc.constantFrom('A', 'B', 'C', 'D');
 
-test('finds the same overlaps as a comparison with every claim', () => {
+test('finds the same overlaps as a comparison with every claim', async () => {
   const step = fc.tuple(owner, fc.array(filter, { maxLength: 3 }), filter, fc.option(owner));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const claimed = new ClaimedSubjects();
       const model = new Map<string, string[]>();

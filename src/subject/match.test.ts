@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { isSubsetMatch, matchesSubject, subjectsCollide } from './match.ts';
 
 const pattern = fc
@@ -40,8 +40,8 @@ test('matching knows wildcards as whole tokens', () => {
   }
 });
 
-test('a subset matches nothing that its superset does not', () => {
-  fc.assert(
+test('a subset matches nothing that its superset does not', async () => {
+  await fc.assert(
     fc.property(pattern, pattern, (a, b) => {
       const obvious = literals.every((l) => !matchesSubject(a, l) || matchesSubject(b, l));
       assert.equal(isSubsetMatch(a, b), obvious, `${a} ⊆ ${b}`);
@@ -50,8 +50,8 @@ test('a subset matches nothing that its superset does not', () => {
   );
 });
 
-test('two patterns collide exactly when a literal matches both', () => {
-  fc.assert(
+test('two patterns collide exactly when a literal matches both', async () => {
+  await fc.assert(
     fc.property(pattern, pattern, (a, b) => {
       const obvious = literals.some((l) => matchesSubject(a, l) && matchesSubject(b, l));
       assert.equal(subjectsCollide(a, b), obvious, `${a} and ${b}`);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { matchesSubject, subjectsCollide } from './match.ts';
 import type { MatchResult } from './match-result.ts';
 import { InvalidSubjectError, Sublist } from './sublist.ts';
@@ -123,8 +123,8 @@ const setup: fc.Arbitrary<Setup> = fc.record({
   routesMax: fc.constantFrom(4, 8, 8192),
 });
 
-test('any insert, remove and match gives the answers of the obvious matcher', () => {
-  fc.assert(
+test('any insert, remove and match gives the answers of the obvious matcher', async () => {
+  await fc.assert(
     fc.property(
       setup,
       fc.array(step, { maxLength: 60 }),
@@ -135,12 +135,12 @@ test('any insert, remove and match gives the answers of the obvious matcher', ()
   );
 });
 
-test('every byte value may stand in a token', () => {
+test('every byte value may stand in a token', async () => {
   const bytePattern = fc
     .array(fc.oneof(byteToken, fc.constant('*')), { minLength: 1, maxLength: 3 })
     .filter((tokens) => !tokens.slice(0, -1).includes('>'))
     .map((tokens) => tokens.join('.'));
-  fc.assert(
+  await fc.assert(
     fc.property(
       setup,
       fc.array(fc.tuple(bytePattern, queue), { minLength: 1, maxLength: 20 }),
@@ -178,8 +178,8 @@ test('a subject with an empty token has no receivers, also when interest comes l
   for (const subject of subjects) checkMatch(list, subs, subject);
 });
 
-test('reverse match finds the subscriptions that could share a message with the pattern', () => {
-  fc.assert(
+test('reverse match finds the subscriptions that could share a message with the pattern', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(pattern, queue), { maxLength: 20 }), pattern, (list, asked) => {
       const sublist = new Sublist(1);
       const subs = list.map(([subject, q], i) => new Subscription({}, subject, q, String(i)));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import {
   partitionOf,
   SubjectTransform,
@@ -276,21 +276,26 @@ test('a partition is FNV-1a over bytes', () => {
   assert.equal(partitionOf('foobar', 2 ** 31 - 1), 0xbf9cf968 % (2 ** 31 - 1));
 });
 
-test('a strict transform reverses', () => {
+test('a strict transform reverses', async () => {
   const token = fc.constantFrom('a', 'b', 'x1');
   const shape = fc.array(fc.constantFrom('*', 'foo', 'bar'), { minLength: 1, maxLength: 5 });
-  fc.assert(
-    fc.property(shape, fc.infiniteStream(token), fc.boolean(), (shapeTokens, stream, full) => {
-      const source = [...shapeTokens, ...(full ? ['>'] : [])].join('.');
-      const wildcards = shapeTokens.filter((t) => t === '*').length;
-      const places = Array.from({ length: wildcards }, (_, i) => `$${wildcards - i}`);
-      const dest = ['to', ...places, ...(full ? ['>'] : [])].join('.');
-      const forward = SubjectTransform.create(source, dest, { strict: true, random });
-      const subject = shapeTokens.map((t) => (t === '*' ? stream.next().value : t)).join('.');
-      const literal = full ? `${subject}.rest.of.it` : subject;
-      const there = forward?.match(literal) as string;
-      assert.equal(forward?.reverse()?.match(there), literal, `${source} -> ${dest}`);
-    }),
+  await fc.assert(
+    fc.property(
+      shape,
+      fc.iterator(token, { minLength: Infinity }),
+      fc.boolean(),
+      (shapeTokens, stream, full) => {
+        const source = [...shapeTokens, ...(full ? ['>'] : [])].join('.');
+        const wildcards = shapeTokens.filter((t) => t === '*').length;
+        const places = Array.from({ length: wildcards }, (_, i) => `$${wildcards - i}`);
+        const dest = ['to', ...places, ...(full ? ['>'] : [])].join('.');
+        const forward = SubjectTransform.create(source, dest, { strict: true, random });
+        const subject = shapeTokens.map((t) => (t === '*' ? stream.next().value : t)).join('.');
+        const literal = full ? `${subject}.rest.of.it` : subject;
+        const there = forward?.match(literal) as string;
+        assert.equal(forward?.reverse()?.match(there), literal, `${source} -> ${dest}`);
+      },
+    ),
   );
 });
 

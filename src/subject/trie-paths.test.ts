@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { firstSeed, times } from '../base/test-support/seeds.ts';
 import { matchesSubject, subjectsCollide } from './match.ts';
 import { Sublist } from './sublist.ts';
@@ -52,9 +52,9 @@ function bareTrie() {
   return { root, insert, remove };
 }
 
-test('deep subjects are matched, and found in reverse, as the obvious matcher does it', () => {
+test('deep subjects are matched, and found in reverse, as the obvious matcher does it', async () => {
   const probes = fc.array(subjectOf('ab', '*a', '*'), { minLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, probes, pattern, (all, subjects, asked) => {
       const [sublist, subs] = [new Sublist(1, false), [] as Subscription[]];
       for (const [i, change] of all.entries()) apply(sublist, subs, change, i);
@@ -72,8 +72,8 @@ test('deep subjects are matched, and found in reverse, as the obvious matcher do
   );
 });
 
-test('a subscription has at most three nodes, whatever has come and gone', () => {
-  fc.assert(
+test('a subscription has at most three nodes, whatever has come and gone', async () => {
+  await fc.assert(
     fc.property(changes, (all) => {
       const [trie, subs] = [bareTrie(), [] as Subscription[]];
       for (const [i, change] of all.entries()) apply(trie, subs, change, i);
@@ -87,8 +87,8 @@ test('a subscription has at most three nodes, whatever has come and gone', () =>
   );
 });
 
-test('a walk that pauses while the trie changes meets what stays exactly once', () => {
-  fc.assert(
+test('a walk that pauses while the trie changes meets what stays exactly once', async () => {
+  await fc.assert(
     fc.property(changes, changes, (before, meanwhile) => {
       const [trie, subs] = [bareTrie(), [] as Subscription[]];
       for (const [i, change] of before.entries()) apply(trie, subs, change, i);

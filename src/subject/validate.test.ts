@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import * as tokens from './tokens.ts';
 import * as validate from './validate.ts';
 
@@ -45,8 +45,8 @@ test('each rule answers as nats-server does', () => {
   }
 });
 
-test('the byte range forms agree with the string forms at any offset', () => {
-  fc.assert(
+test('the byte range forms agree with the string forms at any offset', async () => {
+  await fc.assert(
     fc.property(subjectLike, subjectLike, subjectLike, (before, subject, after) => {
       const buf = Buffer.from(before + subject + after, 'latin1');
       const start = before.length;
@@ -61,8 +61,8 @@ test('the byte range forms agree with the string forms at any offset', () => {
   );
 });
 
-test('validity follows from the tokens', () => {
-  fc.assert(
+test('validity follows from the tokens', async () => {
+  await fc.assert(
     fc.property(subjectLike, (subject) => {
       const list = tokens.splitTokens(subject);
       const full = list.indexOf('>');

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { firstSeed, times } from '../base/test-support/seeds.ts';
 import { isSubsetMatch } from './match.ts';
 import { widestFilters } from './widest-filters.ts';
 
-test('the widest filters are those that are no subset of another', () => {
+test('the widest filters are those that are no subset of another', async () => {
   const tokens = fc.array(fc.constantFrom('a', 'b', '*'), { maxLength: 3 });
   const filter = fc
     .tuple(tokens, fc.constantFrom('a', '*', '>'))
     .map(([first, last]) => [...first, last].join('.'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(filter), (filters) => {
       const isWidest = (one: string) =>
         !filters.some((other) => other !== one && isSubsetMatch(one, other));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import type { S2Mode } from '../codec/s2-stream.ts';
 import { decodeS2Stream, encodeS2Stream } from '../codec/s2-stream.ts';
 import type { Stream, StreamHandler } from '../platform/network.ts';
@@ -88,8 +88,8 @@ test('each write is a whole stream, in every mode', () => {
   }
 });
 
-test('reads the same wherever the stream is cut', () => {
-  fc.assert(
+test('reads the same wherever the stream is cut', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.uint8Array({ minLength: 1, maxLength: 300 }), fc.nat(9))),
       fc.array(fc.integer({ min: 1, max: 999 }), { minLength: 1 }),

@@ -270,7 +270,7 @@ function readDirectly(accepted: net.Socket): SocketStream | undefined {
     readable: true,
     writable: true,
   };
-  const socket = new net.Socket(options as net.SocketConstructorOpts);
+  const socket = new net.Socket(options as unknown as net.SocketConstructorOpts);
   stream = new PlainStream(socket);
   return stream;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import {
   type ClientOperations,
   ClientParser,
@@ -304,8 +304,8 @@ for (const [name, stream] of [
   ['mutated sessions', mutated],
   ['junk', junk],
 ] as const) {
-  test(`${name}: any cut gives the same operations and errors`, () => {
-    fc.assert(fc.property(stream, settings, cuts, sameUnderAnyCut), { numRuns: 500 });
+  test(`${name}: any cut gives the same operations and errors`, async () => {
+    await fc.assert(fc.property(stream, settings, cuts, sameUnderAnyCut), { numRuns: 500 });
   });
 }
 

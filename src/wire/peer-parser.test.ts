@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import type { InboundMsg } from './inbound-msg.ts';
 import type { MessageForm, PeerArguments } from './peer-line.ts';
 import {
@@ -91,8 +91,8 @@ const cuts = fc.array(
   },
 );
 
-test('what is said does not depend on where the stream is cut', () => {
-  fc.assert(
+test('what is said does not depend on where the stream is cut', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof(message, line), { maxLength: 12 }), cuts, (parts, sizes) => {
       const bytes = Buffer.from(parts.join(''), 'latin1');
       const whole = new Listener().read(bytes, [64 * 1024]);
@@ -112,12 +112,12 @@ test('every form of a message is understood', () => {
   assert.deepEqual(read('LMSG leaf A foo 0 2\r\nhi\r\n'), ['leaf|A|foo|||-|hi']);
 });
 
-test('hostile input is refused, never thrown at, and holds no memory', () => {
+test('hostile input is refused, never thrown at, and holds no memory', async () => {
   const noise = fc.oneof(fc.string({ unit: 'binary-ascii', maxLength: 60 }), message, line);
   const sizes = fc.constantFrom('-1', '99999999999', '1 0', '+ 1', 'x', '1048577', '3 2');
   const bad = fc.tuple(fc.constantFrom('RMSG', 'HMSG', 'LMSG'), sizes);
   const broken = bad.map(([operation, size]) => `${operation} A foo ${size}\r\n`);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(noise, broken), { maxLength: 9 }), cuts, (parts, at) => {
       const bytes = Buffer.from(parts.join(''), 'latin1');
       const said = new Listener().read(bytes, at);

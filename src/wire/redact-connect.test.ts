@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../base/test-support/fast-check.ts';
 import { decodeConnect, defaultConnectOptions } from './connect.ts';
 import { redactConnect } from './redact-connect.ts';
 
@@ -18,11 +18,11 @@ test('what nats-server hides in a trace is hidden as there', () => {
   }
 });
 
-test('CVE-2026-33216: no secret stays in a trace, however its member is written', () => {
+test('CVE-2026-33216: no secret stays in a trace, however its member is written', async () => {
   const field = fc.constantFrom('pass', 'auth_token', 'jwt', 'sig', 'proxy_sig', 'nkey');
   const letter = fc.tuple(fc.boolean(), fc.boolean());
   // Any text may stand around the canary: quotes, commas, braces, line breaks.
-  fc.assert(
+  await fc.assert(
     fc.property(field, fc.array(letter), fc.string(), fc.string(), (name, forms, before, after) => {
       const written = [...name].map((char, i) => {
         const [upper, escaped] = forms[i % Math.max(1, forms.length)] ?? [false, false];

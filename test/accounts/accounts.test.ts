@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Duplex } from 'node:stream';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../../src/base/test-support/fast-check.ts';
 import { createServer } from '../../src/index.ts';
 import { type Delivery, deliveries, type ModelAccount, type ModelImport } from './model.ts';
 
@@ -190,7 +190,7 @@ test('everybody gets what exports, imports and mappings say, and nothing else', 
   let crossed = 0;
   const publication = fc.tuple(fc.nat(2), literal, fc.nat(11));
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       world,
       fc.array(publication, { minLength: 1, maxLength: 8 }),
       async (accounts, chosen) => {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { referenceVersion } from '../conformance/versions.ts';
 import type { Verdicts } from './run-matrix.ts';
 
@@ -14,7 +15,7 @@ interface Recorded {
   cells: Record<string, number[]>;
 }
 
-const file = join(__PROJECT_ROOT__, 'test/auth-matrix/recorded.json');
+const file = join(projectRoot, 'test/auth-matrix/recorded.json');
 
 export function readRecorded(): Verdicts {
   const { cells, lines } = JSON.parse(readFileSync(file, 'utf8')) as Recorded;

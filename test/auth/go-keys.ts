@@ -2,10 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 
-const binary = join(__PROJECT_ROOT__, '.cache/go-keys');
+const binary = join(projectRoot, '.cache/go-keys');
 execFileSync('go', ['build', '-o', binary, '.'], {
-  cwd: join(__PROJECT_ROOT__, 'test/auth/go-keys'),
+  cwd: join(projectRoot, 'test/auth/go-keys'),
   env: { ...process.env, GOTOOLCHAIN: 'go1.27.5' },
 });
 

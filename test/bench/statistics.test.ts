@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { memoryGrowth } from '../../bench/growth.mjs';
 import { fitLine, quartiles, ratios, roundOrder } from '../../bench/statistics.mjs';
+import * as fc from '../../src/base/test-support/fast-check.ts';
 
 const MiB = 1024 * 1024;
 
@@ -17,9 +17,9 @@ test('a ratio above 1 is better for us, and a pair with a missing half is left o
   assert.deepEqual(ratios([50, 100], [100, Number.NaN], false), [2]);
 });
 
-test('a line is fitted exactly through points that lie on one', () => {
+test('a line is fitted exactly through points that lie on one', async () => {
   const number = fc.integer({ min: -1000, max: 1000 });
-  fc.assert(
+  await fc.assert(
     fc.property(number, number, fc.uniqueArray(number, { minLength: 2 }), (a, b, xs) => {
       const { slope, intercept } = fitLine(xs.map((x) => [x, a * x + b] as const));
       assert.ok(Math.abs(slope - a) < 1e-6);

@@ -158,7 +158,7 @@ test('of a WebSocket whole frames are compressed, not what is in them', async (t
   const socket = connect(web, '127.0.0.1');
   t.after(() => socket.destroy());
   let bytes = Buffer.alloc(0);
-  socket.on('data', (chunk) => (bytes = Buffer.concat([bytes, chunk])));
+  socket.on('data', (chunk: Buffer) => (bytes = Buffer.concat([bytes, chunk])));
   const key = 'Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13';
   const upgrade = 'Connection: Upgrade\r\nUpgrade: websocket';
   socket.write(`GET /leafnode HTTP/1.1\r\nHost: h\r\n${upgrade}\r\n${key}\r\n\r\n`);

@@ -3,12 +3,11 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { deliberate } from './deliberate.ts';
 import { features } from './features.ts';
 import { pending } from './pending.ts';
 import type { RecordedGroup } from './session.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 /** Features that need no session here, and where they are shown instead. */
 const elsewhere: Record<string, string> = {
@@ -44,7 +43,7 @@ const elsewhere: Record<string, string> = {
   T18: 'the server writes headers only with tracing and JetStream',
 };
 
-const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded');
+const dir = join(projectRoot, 'test/conformance/recorded');
 const sessions = readdirSync(dir)
   .filter((name) => name.endsWith('.json'))
   .flatMap((name) => (JSON.parse(readFileSync(join(dir, name), 'utf8')) as RecordedGroup).sessions);

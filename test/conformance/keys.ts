@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { fromSeed, type KeyPair, Prefix } from '@nats-io/nkeys';
-import { Codec } from '@nats-io/nkeys/lib/codec.js';
+import { encodeChecked } from '../../src/auth/key-text.ts';
 import { type NkeyKind, KeyPair as OwnKeyPair } from '../../src/auth/nkeys.ts';
 
 const prefixes: Record<string, Prefix> = {
@@ -28,7 +28,9 @@ function kindOf(name: string): NkeyKind {
 export function keyPairOf(name: string): KeyPair {
   const known = pairs.get(name);
   if (known) return known;
-  const pair = fromSeed(Codec.encodeSeed(prefixes[kindOf(name)]!, seedOf(name)));
+  const prefix = prefixes[kindOf(name)]!;
+  const head = Buffer.of(Prefix.Seed | (prefix >> 5), prefix << 3);
+  const pair = fromSeed(Buffer.from(encodeChecked(head, seedOf(name))));
   pairs.set(name, quick(pair));
   return pair;
 }

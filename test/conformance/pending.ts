@@ -5,8 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-
-declare const __PROJECT_ROOT__: string;
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 
 /** By the group of the recording. */
 export interface PendingTopic {
@@ -14,7 +13,7 @@ export interface PendingTopic {
   sessions: string[];
 }
 
-export const pendingFile = join(__PROJECT_ROOT__, 'test/conformance/pending.json');
+export const pendingFile = join(projectRoot, 'test/conformance/pending.json');
 
 export function readPending(): Record<string, PendingTopic> {
   return JSON.parse(readFileSync(pendingFile, 'utf8')) as Record<string, PendingTopic>;

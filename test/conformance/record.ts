@@ -6,6 +6,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { configs } from './configs.ts';
 import { visitSessions } from './pool.ts';
 import { recordSession } from './run.ts';
@@ -13,8 +14,6 @@ import type { RecordedGroup, Session, Step } from './session.ts';
 import { groups } from './sessions/index.ts';
 import type { TargetConfig } from './target.ts';
 import { referenceVersion } from './versions.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 function checkNames(): void {
   const seen = new Set<string>();
@@ -67,7 +66,7 @@ function write(name: string, sessions: Session[]): void {
   const used: Record<string, TargetConfig> = {};
   for (const { config } of sessions) used[config] = configs[config] ?? { text: '' };
   const group: RecordedGroup = { reference: referenceVersion, configs: used, sessions };
-  const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded');
+  const dir = join(projectRoot, 'test/conformance/recorded');
   mkdirSync(dir, { recursive: true });
   writeFileSync(join(dir, `${name}.json`), `${JSON.stringify(group, undefined, 1)}\n`);
 }

@@ -4,18 +4,17 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { deliberate } from './deliberate.ts';
 import { type PendingTopic, pendingFile, readPending } from './pending.ts';
 import { visitSessions } from './pool.ts';
 import { replaySession } from './run.ts';
 import type { RecordedGroup } from './session.ts';
 
-declare const __PROJECT_ROOT__: string;
-
 const patienceMs = 3_000;
 
 function readGroup(name: string): RecordedGroup {
-  const file = join(__PROJECT_ROOT__, 'test/conformance/recorded', `${name}.json`);
+  const file = join(projectRoot, 'test/conformance/recorded', `${name}.json`);
   return JSON.parse(readFileSync(file, 'utf8')) as RecordedGroup;
 }
 

@@ -12,6 +12,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { sample } from '../../src/base/test-support/sample.ts';
 import { firstSeed } from '../../src/base/test-support/seeds.ts';
 import { byteByByte, type Cut, randomCut, seededBelow, whole } from './chunking.ts';
@@ -22,12 +23,10 @@ import { type Difference, replaySession } from './run.ts';
 import type { RecordedGroup, Session } from './session.ts';
 import type { TargetKind } from './target.ts';
 
-declare const __PROJECT_ROOT__: string;
-
 const kind: TargetKind =
   process.env.CONFORMANCE_TARGET === 'nats-server' ? 'nats-server' : 'tnatsd';
 const only = process.env.CONFORMANCE_ONLY ?? '';
-const recordedDir = join(__PROJECT_ROOT__, 'test/conformance/recorded');
+const recordedDir = join(projectRoot, 'test/conformance/recorded');
 const shownDifferences = 12;
 
 function readGroup(file: string): RecordedGroup {

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { freePort } from '../free-port.ts';
 import { pause, until } from '../patience.ts';
 import {
@@ -270,7 +271,7 @@ test('nats.py: flags combine with a file and win over it', async (t) => {
 });
 
 test('nats.py: TLS flags', async (t) => {
-  const certs = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+  const certs = join(projectRoot, 'test/fixtures/tls');
   const args = ['-a', '127.0.0.1', '-p', '-1', '--tls', '--tlscert', join(certs, 'server.pem')];
   const server = SpawnedServer.start(t, [...args, '--tlskey', join(certs, 'server-key.pem')]);
   await server.logs(/\[INF\] TLS required for client connections\n/);

@@ -6,12 +6,11 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { patienceMs } from '../patience.ts';
 import { stopProcess } from '../stop-process.ts';
 import { fillFixtures } from './placeholders.ts';
 import { referenceVersion } from './versions.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 // TNATSD_PROGRAM and TNATSD_NODE name another build of our program, or another Node to run it; SPAWN_PROGRAM an executable.
 
@@ -57,13 +56,13 @@ export interface Target {
   stop(): Promise<void>;
 }
 
-export const certsDir = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+export const certsDir = join(projectRoot, 'test/fixtures/tls');
 
 function candidates(): string[] {
   const named = process.env.NATS_SERVER;
   return [
     ...(named ? [named] : []),
-    join(__PROJECT_ROOT__, '.cache/go-bin/nats-server'),
+    join(projectRoot, '.cache/go-bin/nats-server'),
     join(homedir(), 'go/bin/nats-server'),
   ];
 }
@@ -82,7 +81,7 @@ export function program(kind: TargetKind): string[] {
   if (kind === 'tnatsd')
     return [
       process.env.TNATSD_NODE ?? process.execPath,
-      process.env.TNATSD_PROGRAM ?? join(__PROJECT_ROOT__, 'bin', 'nats-server.cjs'),
+      process.env.TNATSD_PROGRAM ?? join(projectRoot, 'bin', 'nats-server.cjs'),
     ];
   const path = findReference();
   if (!path) throw new Error(`nats-server ${referenceVersion} not found: set NATS_SERVER`);

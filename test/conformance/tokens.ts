@@ -4,9 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { signWith } from './keys.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 interface Entry {
   token: string;
@@ -17,7 +16,7 @@ interface Entry {
 let entries: Record<string, Entry> | undefined;
 
 function entryOf(name: string): Entry {
-  const file = join(__PROJECT_ROOT__, 'test/conformance/tokens/tokens.json');
+  const file = join(projectRoot, 'test/conformance/tokens/tokens.json');
   entries ??= JSON.parse(readFileSync(file, 'utf8')) as Record<string, Entry>;
   const entry = entries[name];
   if (!entry) throw new Error(`no token ${name}`);

@@ -11,6 +11,7 @@ import {
   type Locator,
   type Page,
 } from 'playwright-core';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { patienceMs, until } from '../patience.ts';
 
 /** Pictures are made: those of manual-pictures.ts go to docs/pictures/, the others to .cache/pictures/. */
@@ -177,7 +178,7 @@ export class Tab {
 
   async picture(name: string, folder = '.cache/pictures'): Promise<void> {
     if (!makesManual) return;
-    const path = join(__PROJECT_ROOT__, folder, `${name}.webp`);
+    const path = join(projectRoot, folder, `${name}.webp`);
     const { width, height } = (await this.page.locator('body').boundingBox())!;
     await this.page.mouse.move(0, 0);
     const clip = { x: 0, y: 0, width, height: Math.min(height, 1100), scale: 1 };

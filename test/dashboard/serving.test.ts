@@ -7,12 +7,13 @@ import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import type { Documents } from '../../src/monitor/dashboard/documents.ts';
 import type * as testing from '../../src/testing.ts';
 import { pause, until } from '../patience.ts';
 
 /** As it is built, so that the page is known to be inside. */
-const built: typeof testing = createRequire(join(__PROJECT_ROOT__, 'package.json'))(
+const built: typeof testing = createRequire(join(projectRoot, 'package.json'))(
   './dist/testing.cjs',
 );
 
@@ -49,9 +50,7 @@ test('/ui is one small page with a strict policy, linked from the root', async (
 });
 
 test('a start of the program does not read the page', () => {
-  assert.ok(
-    !readFileSync(join(__PROJECT_ROOT__, 'dist/tnatsd.cjs'), 'latin1').includes('H4sIAAAA'),
-  );
+  assert.ok(!readFileSync(join(projectRoot, 'dist/tnatsd.cjs'), 'latin1').includes('H4sIAAAA'));
 });
 
 test('it stands below http_base_path', async (t) => {

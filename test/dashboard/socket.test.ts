@@ -9,6 +9,7 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { wsconnect } from '@nats-io/nats-core';
 import { WebSocket } from 'ws';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import {
   type TicketUse,
   ticketOutcomes,
@@ -18,7 +19,7 @@ import { type CreateServerOptions, startTestServer } from '../../src/testing.ts'
 import { upgradedMax } from '../../src/transport/http/http-upgrades.ts';
 import { until } from '../patience.ts';
 
-const pem = (name: string) => join(__PROJECT_ROOT__, 'test/fixtures/tls', `${name}.pem`);
+const pem = (name: string) => join(projectRoot, 'test/fixtures/tls', `${name}.pem`);
 const pair = `cert_file: "${pem('server')}", key_file: "${pem('server-key')}"`;
 
 async function start(t: TestContext, options: CreateServerOptions = { http: -1 }) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../src/base/test-support/fast-check.ts';
 import { formattedJson } from '../../src/dashboard/client/json-text.ts';
 import {
   durationText,
@@ -44,14 +44,14 @@ test('durations, sizes and counts are read as people write them, or refused', ()
   ]);
 });
 
-test('what a form shows is read back as the same number', () => {
+test('what a form shows is read back as the same number', async () => {
   assert.deepEqual(
     [durationText(129_600e9), sizeText(2 ** 26), sizeText(5e9)],
     ['1d 12h', '64 MiB', '5 G'],
   );
   const isKept = (n: number) =>
     parseDuration(durationText(n)) === n && parseSize(sizeText(n)) === n;
-  fc.assert(fc.property(fc.maxSafeNat(), isKept), seed);
+  await fc.assert(fc.property(fc.maxSafeNat(), isKept), seed);
 });
 
 test('a time is a span before now, a time of today, or a date', () => {
@@ -71,7 +71,7 @@ test('a time is a span before now, a time of today, or a date', () => {
   );
 });
 
-test('JSON is laid out, and nothing but its white space changes', () => {
+test('JSON is laid out, and nothing but its white space changes', async () => {
   assert.equal(
     formattedJson('{"b":12345678901234567890,"1":[ ],"b":"\\" {,"}'),
     '{\n  "b": 12345678901234567890,\n  "1": [],\n  "b": "\\" {,"\n}',
@@ -79,6 +79,6 @@ test('JSON is laid out, and nothing but its white space changes', () => {
   for (const text of ['{"a":', '12', 'plain', '']) assert.equal(formattedJson(text), undefined);
   const isAsUsual = (value: unknown) =>
     formattedJson(JSON.stringify([value])) === JSON.stringify([value], null, 2);
-  fc.assert(fc.property(fc.jsonValue({ maxDepth: 5 }), isAsUsual), seed);
+  await fc.assert(fc.property(fc.jsonValue({ maxDepth: 5 }), isAsUsual), seed);
   assert.ok(formattedJson('['.repeat(3000) + ']'.repeat(3000))!.length < 6000 * 40);
 });

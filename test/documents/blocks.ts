@@ -1,16 +1,17 @@
 /** The documents of the project as a reader sees them: prose, and blocks of code with their language. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { freePort } from '../free-port.ts';
 
-export const read = (path: string): string => readFileSync(join(__PROJECT_ROOT__, path), 'utf8');
+export const read = (path: string): string => readFileSync(join(projectRoot, path), 'utf8');
 
 const pagesIn = (folder: string): string[] =>
-  readdirSync(join(__PROJECT_ROOT__, folder))
+  readdirSync(join(projectRoot, folder))
     .filter((name) => name.endsWith('.md'))
     .map((name) => join(folder, name));
 
-const besideCode = (readdirSync(join(__PROJECT_ROOT__, 'src'), { recursive: true }) as string[])
+const besideCode = (readdirSync(join(projectRoot, 'src'), { recursive: true }) as string[])
   .filter((name) => name.endsWith('.md'))
   .map((name) => join('src', name));
 
@@ -62,7 +63,7 @@ export const httpPage = 'docs/HTTP.md';
 /** test/http/proxies.interop.test.ts runs its configurations. */
 export const loadBalancersPage = 'docs/LOAD-BALANCERS.md';
 
-export const certificates = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+export const certificates = join(projectRoot, 'test/fixtures/tls');
 
 /** A configuration of the manual, with certificates that exist. */
 export const withCertificates = (text: string): string =>

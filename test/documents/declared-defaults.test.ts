@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { startTestServer } from '../../src/testing.ts';
 
-const page = readFileSync(join(__PROJECT_ROOT__, 'docs/DECLARED.md'), 'utf8');
+const page = readFileSync(join(projectRoot, 'docs/DECLARED.md'), 'utf8');
 
 test('declared streams and consumers get the defaults that the manual lists', async (t) => {
   const streams = [{ name: 'S', consumers: [{ durableName: 'C' }] }];

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { transform } from 'esbuild';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
@@ -41,8 +42,8 @@ test('a server starts with each configuration that the manual shows', () => {
 });
 
 // Inside the project: there the package finds itself by its name, as it is built.
-mkdirSync(join(__PROJECT_ROOT__, 'build'), { recursive: true });
-const folder = mkdtempSync(join(__PROJECT_ROOT__, 'build', 'examples-'));
+mkdirSync(join(projectRoot, 'build'), { recursive: true });
+const folder = mkdtempSync(join(projectRoot, 'build', 'examples-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
 function runNode(args: readonly string[], place: string): void {
@@ -76,15 +77,15 @@ test('the TypeScript of the manual has the right types', () => {
     writeFileSync(join(folder, `example-${i}.mts`), text);
     return `example-${i}.mts`;
   });
-  const source = (name: string): string[] => [join(__PROJECT_ROOT__, 'src', name)];
+  const source = (name: string): string[] => [join(projectRoot, 'src', name)];
   const compilerOptions = {
     paths: { tnatsd: source('index.ts'), 'tnatsd/testing': source('testing.ts') },
     noUnusedLocals: false,
   };
-  files.push(join(__PROJECT_ROOT__, 'src/modules.d.ts'));
+  files.push(join(projectRoot, 'src/modules.d.ts'));
   const config = { extends: '../../tsconfig.json', compilerOptions, include: [], files };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(config));
-  const compiler = join(__PROJECT_ROOT__, 'node_modules/typescript/bin/tsc');
+  const compiler = join(projectRoot, 'node_modules/typescript/bin/tsc');
   const places = programs.map(({ place }, i) => `example-${i}: ${place}`).join('\n');
   runNode([compiler, '-p', 'tsconfig.json'], places);
 });

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { findReference } from '../conformance/target.ts';
 import { firstRelease, hasHistory, releasedProgram } from '../earlier-release.ts';
 import { PackageUser } from '../embed/package-user.ts';
@@ -143,7 +144,7 @@ describe('the pages for operators', { concurrency: 3 }, () => {
   });
 
   test('a single server of 0.4.0 is upgraded, and goes back', { skip: !hasHistory }, async (t) => {
-    const released = releasedProgram(t, firstRelease);
+    const released = releasedProgram(firstRelease);
     let ours: readonly string[] = [];
     const [site, n1] = await single(t, (machine) => {
       [ours, machine.program] = [machine.program, released];
@@ -238,7 +239,7 @@ test('the test of the README runs in a new project, after the commands before it
   t.after(() => user.remove());
   for (const { text, comment } of commandsOf('README.md')) {
     if (!/^npm (pack|install) /.test(text)) continue;
-    const cwd = comment === 'in the clone' ? __PROJECT_ROOT__ : user.directory;
+    const cwd = comment === 'in the clone' ? projectRoot : user.directory;
     user.run('sh', ['-c', text.replace('~', user.directory)], cwd);
   }
   writeFileSync(

@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect } from '@nats-io/transport-node';
 import { WebSocket } from 'ws';
 import { parse } from 'yaml';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { freePort } from '../free-port.ts';
 import { optionsOf } from '../options/sample-configs.ts';
@@ -137,7 +138,7 @@ test('the monitoring port shows names to programs, no secret, and nothing to for
   assert.equal((await load('/ui')).status, 404);
 });
 
-const deployed = readdirSync(join(__PROJECT_ROOT__, 'deploy'), {
+const deployed = readdirSync(join(projectRoot, 'deploy'), {
   recursive: true,
   encoding: 'utf8',
 })

@@ -7,6 +7,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { SpawnedServer } from '../conformance/spawned-server.ts';
 import { freePortsInARow } from '../free-port.ts';
 import { eventually } from '../patience.ts';
@@ -42,7 +43,7 @@ test('the walk-through: three servers, a killed leader, its return, and Ctrl-C',
   await eventually('the cluster', () => demo.stdout.includes('Ctrl-C'), waitMs);
   const pids = () => [...demo.stdout.matchAll(/process (\d+)/g)].map(([, pid]) => Number(pid));
   const env: NodeJS.ProcessEnv = {
-    PATH: `${join(__PROJECT_ROOT__, '.cache/go-bin')}:${process.env.PATH}`,
+    PATH: `${join(projectRoot, '.cache/go-bin')}:${process.env.PATH}`,
   };
   let leader = -1;
   const findings = async () => page(`http://127.0.0.1:${http + ((leader + 1) % 3)}/findings`);

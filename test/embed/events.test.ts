@@ -31,7 +31,7 @@ test(
 test('a listener that throws does not harm the server', async () => {
   const { server, url, close } = await startTestServer();
   const thrown = new Promise<Error>((resolve) => {
-    process.setUncaughtExceptionCaptureCallback(resolve);
+    process.setUncaughtExceptionCaptureCallback((error) => resolve(error as Error));
   });
   try {
     server.once('connect', () => {

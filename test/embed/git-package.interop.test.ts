@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { filesIn, PackageUser } from './package-user.ts';
 
 /* The package as `npm install git+…` makes it: in a clone of its own, with packages from the registry. */
@@ -14,8 +15,8 @@ function makeRepository(name = 'repository'): string {
   const path = join(user.directory, name);
   user.run('git', ['init', '--quiet', path]);
   const git = (...args: readonly string[]) =>
-    user.run('git', [`--git-dir=${path}/.git`, `--work-tree=${__PROJECT_ROOT__}`, ...args]);
-  git('-C', __PROJECT_ROOT__, 'add', '--all');
+    user.run('git', [`--git-dir=${path}/.git`, `--work-tree=${projectRoot}`, ...args]);
+  git('-C', projectRoot, 'add', '--all');
   git('-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '-qm', 'All of it');
   return path;
 }

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { PackageUser } from './package-user.ts';
 
 /*
@@ -114,13 +115,13 @@ function installNodeTypes(): void {
   const modules = join(user.directory, 'node_modules');
   mkdirSync(join(modules, '@types'), { recursive: true });
   for (const name of ['@types/node', 'undici-types']) {
-    symlinkSync(join(__PROJECT_ROOT__, 'node_modules', name), join(modules, name));
+    symlinkSync(join(projectRoot, 'node_modules', name), join(modules, name));
   }
 }
 installNodeTypes();
 
 function checkTypes(compiler: string, files: readonly string[], flags: string): void {
-  const tsc = join(__PROJECT_ROOT__, 'node_modules', compiler, 'bin/tsc');
+  const tsc = join(projectRoot, 'node_modules', compiler, 'bin/tsc');
   const always = '--strict --exactOptionalPropertyTypes --types node --target es2022';
   const lib = '--lib es2022,esnext.disposable';
   const args = `${always} ${lib} ${flags}`.split(' ');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../../src/base/test-support/fast-check.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
 import type { Options } from '../../src/options/types.ts';
@@ -201,7 +201,7 @@ test('every typed option is an option of the configuration file', () => {
   );
 });
 
-test('any text survives, whatever the configuration language means by its characters', () => {
+test('any text survives, whatever the configuration language means by its characters', async () => {
   const text = fc.oneof(
     fc.string({ unit: 'binary', minLength: 1 }),
     fc.constantFrom(
@@ -219,7 +219,7 @@ test('any text survives, whatever the configuration language means by its charac
       '{',
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (serverName, password) => {
       const options = read({ serverName, authorization: { user: 'u', password } });
       assert.equal(options.serverName, serverName);

@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { type CoreServer, eventually, hello, pause, RawClient, withCore } from './raw-client.ts';
 
 /*
@@ -12,7 +13,7 @@ import { type CoreServer, eventually, hello, pause, RawClient, withCore } from '
  */
 
 const password = 'authorization { user: u, password: p, timeout: 3 }\n';
-const folder = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+const folder = join(projectRoot, 'test/fixtures/tls');
 const tls = (more = '') =>
   `tls { cert_file: "${folder}/server.pem", key_file: "${folder}/server-key.pem", timeout: 3${more} }\n`;
 

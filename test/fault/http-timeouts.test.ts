@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, pause, RawClient, startCore } from './raw-client.ts';
 
@@ -39,7 +40,7 @@ describe('a connection to the monitoring port', { concurrency: true }, () => {
   });
 
   test('with HTTPS has 5 s for its handshake', async (t) => {
-    const folder = `${__PROJECT_ROOT__}/test/fixtures/tls`;
+    const folder = `${projectRoot}/test/fixtures/tls`;
     const tls = `tls { cert_file: "${folder}/server.pem", key_file: "${folder}/server-key.pem" }`;
     const port = await freePort();
     const core = await startCore(`https: "127.0.0.1:${port}"\n${tls}`);

@@ -2,9 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { eventually, patienceMs, type RawClient } from './raw-client.ts';
 
-export const folder = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+export const folder = join(projectRoot, 'test/fixtures/tls');
 
 /** A `tls {}` block with the server's certificate. */
 export function tlsBlock(more = ''): string {

@@ -9,18 +9,17 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { describeStep } from '../sim/admin/act.ts';
 import { Administration } from '../sim/admin/administration.ts';
 import { planOf } from '../sim/admin/plan.ts';
 import { mountSmall, ProcessGround } from '../sim/admin/process-ground.ts';
 
-declare const __PROJECT_ROOT__: string;
-
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '1' },
     seed: { type: 'string', default: String(Date.now() % 2 ** 31) },
-    server: { type: 'string', default: join(__PROJECT_ROOT__, 'bin/nats-server.cjs') },
+    server: { type: 'string', default: join(projectRoot, 'bin/nats-server.cjs') },
     node: { type: 'string', default: process.execPath },
     log: { type: 'string' },
   },

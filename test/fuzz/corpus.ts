@@ -1,12 +1,11 @@
 /** What the fuzzer starts from: everything that the recorded sessions send. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import type { RecordedScenario } from '../conformance/monitor/scenario.ts';
 import type { RecordedGroup } from '../conformance/session.ts';
 
-declare const __PROJECT_ROOT__: string;
-
-const recordedDir = join(__PROJECT_ROOT__, 'test/conformance/recorded');
+const recordedDir = join(projectRoot, 'test/conformance/recorded');
 
 function readAll<T>(dir: string): T[] {
   const files = readdirSync(dir).filter((name) => name.endsWith('.json'));

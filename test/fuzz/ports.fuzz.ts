@@ -19,6 +19,7 @@ import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { type Below, randomCut, seededBelow } from '../conformance/chunking.ts';
 import { startTarget, type Target, type TargetKind } from '../conformance/target.ts';
 import { freePort } from '../free-port.ts';
@@ -40,8 +41,6 @@ import { illegalMqtt, mqttStream } from './mqtt.ts';
 import { mutate, mutateBodies } from './mutate.ts';
 import { dashboardUpgrade, oddRequests } from './odd-http.ts';
 import { illegalWebSocket, upgradeRequest, webSocketStream } from './websocket.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 const { values } = parseArgs({
   options: {
@@ -229,7 +228,7 @@ class Fuzzer {
   }
 
   private keep(iteration: number, data: Buffer): void {
-    const dir = join(__PROJECT_ROOT__, 'build/fuzz');
+    const dir = join(projectRoot, 'build/fuzz');
     mkdirSync(dir, { recursive: true });
     appendFileSync(join(dir, `${seed}-${iteration}.bin`), data);
   }

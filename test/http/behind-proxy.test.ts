@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { usualSpelling } from '../../src/http/header-names.ts';
 import { eventually } from '../patience.ts';
 import { Api, basic, collect, jetStream, nats, startApi } from './api.ts';
@@ -25,7 +26,7 @@ test("JetStream's headers work in lower case", async (t) => {
 });
 
 test('every header that a stream acts on gets its spelling back', () => {
-  const folder = join(__PROJECT_ROOT__, 'src/jetstream/stream');
+  const folder = join(projectRoot, 'src/jetstream/stream');
   const files = readdirSync(folder, { recursive: true }) as string[];
   const names = files
     .filter((name) => /(?<!\.test)\.ts$/.test(name))

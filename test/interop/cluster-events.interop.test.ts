@@ -6,16 +6,15 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { startCluster } from '../cluster/mixed.ts';
 import { OldServer, traceToOldServer } from '../cluster/old-server.ts';
 import { config, enter, play, stories } from '../cluster/system-stories.ts';
 import type { TargetKind } from '../conformance/target.ts';
 
-declare const __PROJECT_ROOT__: string;
-
 const real = 'nats-server';
 const ours = 'tnatsd';
-const recordFile = join(__PROJECT_ROOT__, 'test/cluster/system-stories.json');
+const recordFile = join(projectRoot, 'test/cluster/system-stories.json');
 
 /** What a server tells a route about its interest, without its id. */
 async function announced(t: TestContext, kind: TargetKind): Promise<string[]> {

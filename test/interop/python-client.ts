@@ -2,9 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 
 const version = 'nats-py==2.17.0';
-const packages = join(__PROJECT_ROOT__, '.cache/python', version);
+const packages = join(projectRoot, '.cache/python', version);
 
 function python(args: string[], env: NodeJS.ProcessEnv = {}): string | undefined {
   const result = spawnSync('python3', args, { encoding: 'utf8', env: { ...process.env, ...env } });

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { type JsMsg, jetstream } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import mqtt from 'mqtt';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { type Cleanup, temporaryFolder } from '../conformance/spawned-server.ts';
 import { pythonWithClient } from '../interop/python-client.ts';
 import { pause } from '../patience.ts';
@@ -160,7 +161,7 @@ function go(app: Application): Promise<void> {
   if (path === undefined) {
     goWorkers.set(app.t, (path = join(temporaryFolder(app.t), 'worker')));
     execFileSync('go', ['build', '-o', path, './worker'], {
-      cwd: join(__PROJECT_ROOT__, 'test/interop/go'),
+      cwd: join(projectRoot, 'test/interop/go'),
     });
   }
   return runWorker(app, [path]);
@@ -171,7 +172,7 @@ function python(app: Application): Promise<void> {
   if ('missing' in found) throw new Error(found.missing);
   return runWorker(
     app,
-    ['python3', '-u', join(__PROJECT_ROOT__, 'test/interop/python/worker.py')],
+    ['python3', '-u', join(projectRoot, 'test/interop/python/worker.py')],
     found.env,
   );
 }

@@ -41,7 +41,7 @@ async function restartAsThis(bucket: WatchedBucket, node: ProcessJsNode): Promis
 test('watchers go on through a rolling upgrade from 0.9.0, and through a restart of its stores', {
   skip: !hasHistory,
 }, async (t) => {
-  const asRelease = buildRelease(t, releaseWithoutReaders);
+  const asRelease = buildRelease(releaseWithoutReaders);
   const bucket = await WatchedBucket.start(t, ['tnatsd', 'tnatsd', 'tnatsd'], asRelease);
   const { cluster } = bucket;
   const add = async (name: string): Promise<boolean> => {

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { jetstream } from '@nats-io/jetstream';
 import { Kvm } from '@nats-io/kv';
 import { connect } from '@nats-io/transport-node';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { type Cleanup, temporaryFolder } from '../conformance/spawned-server.ts';
 import type { TargetKind } from '../conformance/target.ts';
 import { pythonWithClient } from '../interop/python-client.ts';
@@ -84,7 +85,7 @@ export class WatchedBucket {
     const python = pythonWithClient();
     if ('missing' in python) throw new Error(python.missing);
     const go = join(temporaryFolder(t), 'watcher');
-    const interop = join(__PROJECT_ROOT__, 'test/interop');
+    const interop = join(projectRoot, 'test/interop');
     execFileSync('go', ['build', '-o', go, './watcher'], { cwd: join(interop, 'go') });
     run(t, [go, url], this.reportOf('Go'));
     const script = join(interop, 'python/watcher.py');

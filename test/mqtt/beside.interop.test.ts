@@ -54,10 +54,7 @@ describe('beside nats-server', { concurrency: 3 }, () => {
   it(`what ${secondRelease} has stored goes on, with further filters`, {
     skip: !hasHistory,
   }, async (t) => {
-    const w = new World(
-      t,
-      await Broker.start(t, 'tnatsd', { under: buildRelease(t, secondRelease) }),
-    );
+    const w = new World(t, await Broker.start(t, 'tnatsd', { under: buildRelease(secondRelease) }));
     const released = await leaveWork(w);
     await (await w.connect({ ...kept('p'), version: 5 })).leave();
     await w.publish('x', 'job', 1);

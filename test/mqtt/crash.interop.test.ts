@@ -51,7 +51,7 @@ test('the streams of 0.9.0 get three replicas during its upgrade, and wills are 
   const ports = [await freePort(), await freePort(), await freePort()];
   const own = (index: number): string => `mqtt { listen: "127.0.0.1:${ports[index]}" }`;
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd'], { own });
-  const older = buildRelease(t, releaseWithoutStoredWills);
+  const older = buildRelease(releaseWithoutStoredWills);
   for (const [index, node] of cluster.nodes.entries()) {
     const other = /^listen: "(.*)"/m.exec(cluster.nodes[index === 1 ? 0 : 1]!.config)![1];
     node.config = node.config.replace(/^routes: .*/m, `routes: ["nats://${other}"]`);

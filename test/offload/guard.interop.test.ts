@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import {
   firstRelease,
   hasHistory,
@@ -32,9 +33,9 @@ test('offloaded streams outlive other servers that create and delete streams of 
     : [];
   const programs = [
     ...['2.9.25', '2.10.29', '2.11.17', '2.12.15', '2.14.11', ''].map((version) => [
-      join(__PROJECT_ROOT__, '.cache/go-bin', version, 'nats-server'),
+      join(projectRoot, '.cache/go-bin', version, 'nats-server'),
     ]),
-    ...releases.map((commit) => releasedProgram(t, commit)),
+    ...releases.map((commit) => releasedProgram(commit)),
   ];
   for (const program of programs) {
     await server.run(program, ['-js']);

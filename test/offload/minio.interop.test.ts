@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { eventually } from '../patience.ts';
 import { assertBucketContract, listedKeys } from './bucket-contract.ts';
 import { openBucket, runCheck, settingsFor } from './client.ts';
@@ -64,7 +65,7 @@ test('MinIO', async (t) => {
   });
 
   await t.test('accepts the lifecycle rule of the manual', async () => {
-    const manual = readFileSync(join(__PROJECT_ROOT__, 'docs/OFFLOAD.md'), 'utf8');
+    const manual = readFileSync(join(projectRoot, 'docs/OFFLOAD.md'), 'utf8');
     await minio.send('PUT', 'lifecycle', /```xml\n(.*?)```/s.exec(manual)![1]!);
     assert.match(await minio.send('GET', 'lifecycle'), /<NoncurrentDays>30</);
   });

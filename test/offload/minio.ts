@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { atOnce } from '../../src/platform/work-turns.ts';
 import { hashBody, signRequest } from '../../src/s3/sign-request.ts';
 import type { Cleanup } from '../conformance/spawned-server.ts';
@@ -12,7 +13,7 @@ import { freePort } from '../free-port.ts';
 import { eventually, patienceMs, pause } from '../patience.ts';
 import { credentials, hostFor, settingsFor } from './client.ts';
 
-const program = join(__PROJECT_ROOT__, '.cache/minio/bin/minio');
+const program = join(projectRoot, '.cache/minio/bin/minio');
 /** The name of the one key of its key management. */
 export const kmsKey = 'of-the-bucket';
 

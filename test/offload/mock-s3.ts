@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import type { Cleanup } from '../conformance/spawned-server.ts';
 import { credentials } from './client.ts';
 import {
@@ -15,8 +16,7 @@ import {
   sendReply,
 } from './loopback.ts';
 
-export const pem = (name: string): string =>
-  join(__PROJECT_ROOT__, 'test/fixtures/tls', `${name}.pem`);
+export const pem = (name: string): string => join(projectRoot, 'test/fixtures/tls', `${name}.pem`);
 
 const sha256 = (data: Buffer | string): string => createHash('sha256').update(data).digest('hex');
 const hmac = (key: Buffer | string, text: string): Buffer =>

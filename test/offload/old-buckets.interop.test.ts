@@ -52,7 +52,7 @@ async function startOld(t: TestContext, asRelease: string[], stream: object) {
 }
 
 test('clusters of 0.8.0', { skip: !hasHistory }, async (t) => {
-  const asRelease = buildRelease(t, 'fc1ec379');
+  const asRelease = buildRelease('fc1ec379');
 
   await t.test('after the upgrade, only recorded removals delete objects', async (t) => {
     const { world, cluster, keys, publish, upgradeAll, finding } = await startOld(t, asRelease, {});
@@ -121,7 +121,7 @@ test('clusters of 0.8.0', { skip: !hasHistory }, async (t) => {
 test('an upgrade from the previous release under load loses nothing', {
   skip: !hasHistory,
 }, async (t) => {
-  const { world, cluster, publish, restart } = await startOld(t, buildRelease(t), {});
+  const { world, cluster, publish, restart } = await startOld(t, buildRelease(), {});
   await addConsumer(world.client, 'S', 'busy', { ack_wait: 2e9 });
   const done = new Set<string>();
   const work = async () => {

@@ -5,13 +5,14 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { signRequest } from '../../src/s3/sign-request.ts';
 import type { Cleanup } from '../conformance/spawned-server.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, patienceMs, pause } from '../patience.ts';
 import { credentials, hostFor, settingsFor } from './client.ts';
 
-export const weed = join(__PROJECT_ROOT__, '.cache/seaweedfs/bin/weed');
+export const weed = join(projectRoot, '.cache/seaweedfs/bin/weed');
 /** The server takes the bucket from host names below this one. */
 export const domain = 's3.test';
 /** Access keys with fewer permissions than `credentials`. They have the same secret. */

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { eventually } from '../patience.ts';
 import { assertNoSecret, openBucket, settingsFor } from './client.ts';
 import { FaultProxy } from './fault-proxy.ts';
@@ -13,7 +14,7 @@ import { s3Error } from './loopback.ts';
 import { contentOf, metadata, OffloadServer } from './offload-server.ts';
 import { SeaweedFs } from './seaweedfs.ts';
 
-const goBin = join(__PROJECT_ROOT__, '.cache/go-bin');
+const goBin = join(projectRoot, '.cache/go-bin');
 
 test('the life of offloaded streams', async (t) => {
   const weed = await SeaweedFs.start(t);

@@ -14,7 +14,7 @@ test('an upgrade under load, offloading on and off, and nats-server on the same 
   const s3 = await MockS3.start(t);
   const world = await OffloadProcesses.prepare(t, '#offload');
   const { cluster } = world;
-  const asRelease = buildRelease(t);
+  const asRelease = buildRelease();
   const plain = new Map(cluster.nodes.map((node) => [node, node.config]));
   const [first, , last] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
   const restart = async (node: ProcessJsNode, version: 'old' | 'new'): Promise<void> => {

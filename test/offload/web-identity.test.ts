@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { inspect } from 'node:util';
 import { parse } from 'yaml';
 import { errorText } from '../../src/base/error-text.ts';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { S3Bucket } from '../../src/s3/s3-bucket.ts';
 import type { WebIdentity } from '../../src/s3/s3-settings.ts';
 import { read } from '../documents/blocks.ts';
@@ -175,7 +176,7 @@ test('a wrong block is refused without a request, and without its values', async
   for (const [more, expected] of [
     [{ tokenFile: '' }, /web_identity\.token_file is required/],
     [{ tokenFile: sts.token }, /token_file must be a readable file: ENOENT/],
-    [{ tokenFile: `${__PROJECT_ROOT__}/NOTICE` }, /token_file must contain only a token/],
+    [{ tokenFile: `${projectRoot}/NOTICE` }, /token_file must contain only a token/],
     [{ roleArn: '' }, /role_arn is required/],
     [{ roleArn: sts.token }, /role_arn must be the ARN/],
     [{ stsUrl: '' }, /sts_url is required/],

@@ -4,6 +4,7 @@ import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { patienceMs } from '../patience.ts';
 
@@ -354,7 +355,7 @@ test('lame_duck_duration and lame_duck_grace_period: clients are told, then clos
 });
 
 test('allow_non_tls: clients with and without TLS', async () => {
-  const tls = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+  const tls = join(projectRoot, 'test/fixtures/tls');
   const block = `tls { cert_file: "${tls}/server.pem", key_file: "${tls}/server-key.pem" }`;
   await withServer(block, async (server) => {
     const client = await Client.open(server.port);

@@ -9,6 +9,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { defaultThresholdMs } from '../../src/account/accounts.ts';
 import { oidcAlgorithms } from '../../src/auth/oidc/oidc-options.ts';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { Remote } from '../../src/cluster/leafnode/remote.ts';
 import { Connection } from '../../src/connection/connection.ts';
 import { connectionKinds } from '../../src/connection/kinds.ts';
@@ -290,7 +291,7 @@ test('what is unlimited by default takes very much', async (t) => {
 });
 
 test('a remote gateway with a tls block of its own has time for its handshake', async (t) => {
-  const pem = (name: string): string => `"${__PROJECT_ROOT__}/test/fixtures/tls/${name}.pem"`;
+  const pem = (name: string): string => `"${projectRoot}/test/fixtures/tls/${name}.pem"`;
   const tls = `tls { cert_file: ${pem('server')}, key_file: ${pem('server-key')}, ca_file: ${pem('ca')} }`;
   const port = await freePort();
   const west = await startTestServer({

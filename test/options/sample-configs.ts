@@ -1,6 +1,7 @@
 /** For each place of each row of the table, a small configuration in which it can stand. */
 import { join } from 'node:path';
 import { createAccount, createCurve, createOperator, createUser } from '@nats-io/nkeys';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { OptionsError } from '../../src/options/option-errors.ts';
@@ -16,9 +17,9 @@ const shapes = new Map(places.map(({ path, row }) => [path, row.shape]));
 
 type Entries = Record<string, string>;
 
-const pem = (name: string): string => `"${join(__PROJECT_ROOT__, 'test/fixtures/tls', name)}.pem"`;
+const pem = (name: string): string => `"${join(projectRoot, 'test/fixtures/tls', name)}.pem"`;
 const pair = { cert_file: pem('server'), key_file: pem('server-key') };
-const tokenFile = `"${join(__PROJECT_ROOT__, 'test/fixtures/web-identity-token')}"`;
+const tokenFile = `"${join(projectRoot, 'test/fixtures/web-identity-token')}"`;
 const accountKey = createAccount().getPublicKey();
 const login = { user: 'u', password: 'p' };
 const exporter = 'B { exports: [ { stream: s }, { service: v }, { stream: w }, { service: w } ] }';
@@ -137,7 +138,7 @@ const values: Entries = {
   role_arn: '"arn:b"',
   sts_url: '"https://127.0.0.1:2"',
   jwks_url: '"https://127.0.0.1:2"',
-  jwks_file: `"${join(__PROJECT_ROOT__, 'test/fixtures/jwks.json')}"`,
+  jwks_file: `"${join(projectRoot, 'test/fixtures/jwks.json')}"`,
   token_file: pem('ca'),
   algorithms: 'ES256',
   match: '{ a: b }',
@@ -165,7 +166,7 @@ const values: Entries = {
   'default_permissions.consumers': '{ "S.C": work }',
   'default_permissions.buckets': '{ B: read }',
   'default_permissions.object_stores': '{ O: read }',
-  declarations: `"${join(__PROJECT_ROOT__, 'test/fixtures/declarations/shop.conf')}"`,
+  declarations: `"${join(projectRoot, 'test/fixtures/declarations/shop.conf')}"`,
   'exports.accounts': '[B]',
   account_token_position: '0',
   'imports.stream.subject': 'w',

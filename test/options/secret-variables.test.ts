@@ -4,7 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../src/base/test-support/fast-check.ts';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigFile } from '../../src/options/process-config.ts';
 import { memoryIo } from '../../src/options/test-support/memory-io.ts';
@@ -67,7 +68,7 @@ test('every secret is checked for being cut, changed or empty', () => {
   assert.match(warningsOf('jetstream { key: "$V" }', 'Xk'), /name of a variable/);
 });
 
-test('any text is used whole, warned of or refused, and is never shown', () => {
+test('any text is used whole, warned of or refused, and is never shown', async () => {
   const pieces = [...';,\'"\\$#{}[]()=: \n/-.', 'QZ', 'QZ', 'QZ', '777', 'include '];
   const texts = fc.array(fc.constantFrom(...pieces), { maxLength: 7 }).map((all) => all.join(''));
   const files = fc.constantFrom('jetstream { key: $V }', 'X: $MY_KEY\njetstream { key: $X }');
@@ -82,7 +83,7 @@ test('any text is used whole, warned of or refused, and is never shown', () => {
     const isQuoted = /^\s*["'(].*["')]\s*$/s.test(V);
     if (options.slips === undefined && !isQuoted) assert.equal(options.jetstream.key, V.trimEnd());
   });
-  fc.assert(property, { numRuns: 5000 });
+  await fc.assert(property, { numRuns: 5000 });
 });
 
 test('a check, a start and a reload warn, and a store moves from a shortened key to the whole one', async (t) => {
@@ -92,7 +93,7 @@ test('a check, a start and a reload warn, and a store moves from a shortened key
   const keys = ['key: Xk', 'key: $OLD', 'key: $NEW, prev_key: $OLD', 'key: $NEW'];
   for (const [index, key] of keys.entries()) {
     writeFileSync(file, `listen: "127.0.0.1:-1"\njetstream { store_dir: "${folder}", ${key} }`);
-    const args = [join(__PROJECT_ROOT__, 'bin/tnatsd.cjs'), '-t', '-c', file, '--auth', ''];
+    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', file, '--auth', ''];
     const check = spawnSync(process.execPath, args, {
       env: { ...process.env, ...env },
       encoding: 'utf8',

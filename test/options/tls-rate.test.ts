@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import * as net from 'node:net';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { createServer } from '../../src/index.ts';
 
-const certificates = `${__PROJECT_ROOT__}/test/fixtures/tls`;
+const certificates = `${projectRoot}/test/fixtures/tls`;
 
 /** Everything a client that stays silent is sent until it is closed, or for `ms` after the INFO. */
 async function silentClient(port: number, ms: number): Promise<string> {

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { hour, millisecond, minute, second } from '../../src/base/duration.ts';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { takesGoDuration } from '../../src/options/read/value-words.ts';
 import type { Definition } from '../../src/options/types.ts';
 import { optionWarnings } from '../../src/options/validate/option-warnings.ts';
@@ -13,7 +14,7 @@ import { startTestServer } from '../../src/testing.ts';
 import { configWith, optionsOf, places } from './sample-configs.ts';
 
 const day = 24n * hour;
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/declarations');
+const fixtures = join(projectRoot, 'test/fixtures/declarations');
 const inStream = (fields: string): string => `jetstream { streams: [{ name: S, ${fields} }] }`;
 const streamOf = (fields: string) => optionsOf(inStream(fields)).options.jetstream.declared[0]!;
 

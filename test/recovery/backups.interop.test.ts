@@ -28,7 +28,7 @@ for (const [saver, restorer] of [
 test('a backup of 0.9.0 is verified, restored, copied and appended', {
   skip: !hasHistory,
 }, async (t) => {
-  const [program, script] = releasedProgram(t, releaseWithoutLossRecords);
+  const [program, script] = releasedProgram(releaseWithoutLossRecords);
   const rig = await Rig.start(t, { servers: 1 });
   const node = rig.nodes[0]!;
   await rig.restart('wipe', () => {

@@ -8,13 +8,14 @@ import { describe, test } from 'node:test';
 import { encodeAccount, encodeOperator, encodeUser, fmtCreds } from '@nats-io/jwt';
 import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
 import { parse, parseAllDocuments } from 'yaml';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { read } from '../documents/blocks.ts';
 import { tnatsd } from '../offload/offload-server.ts';
 import { Rig } from './recovery-rig.ts';
 
 const complete = /is complete\.\nexit 0$/;
 const loggedIn = /^No server has a copy.*\nexit 0$/;
-const pem = (name: string): string => `${__PROJECT_ROOT__}/test/fixtures/tls/${name}.pem`;
+const pem = (name: string): string => `${projectRoot}/test/fixtures/tls/${name}.pem`;
 
 function addContext({ folder, nodes }: Rig, name: string, settings: object): void {
   const contexts = `${folder}/.config/nats/context`;

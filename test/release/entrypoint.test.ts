@@ -3,12 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 
 test('the image opens the cluster port for --routes with a login, and for nothing else', (t) => {
   const folder = temporaryFolder(t);
   writeFileSync(join(folder, 'nats-server'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
-  const script = join(__PROJECT_ROOT__, 'deploy/image/docker-entrypoint.sh');
+  const script = join(projectRoot, 'deploy/image/docker-entrypoint.sh');
   const env = { PATH: `${folder}:${process.env.PATH}` };
   const added = (command: string): string =>
     execFileSync('sh', [script, ...command.split(' ')], { env, encoding: 'utf8' })

@@ -8,12 +8,11 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { createAccount, createUser, encodeUser } from '@nats-io/jwt';
 import { connect, jwtAuthenticator, type NatsConnection } from '@nats-io/transport-node';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { accountJwt, type Keys, makeTrust, type Trust, userSigner } from './world.ts';
 
-declare const __PROJECT_ROOT__: string;
-
-const certs = join(__PROJECT_ROOT__, 'test/fixtures/tls');
+const certs = join(projectRoot, 'test/fixtures/tls');
 const refused = /Authorization Violation/;
 
 function newFolder(t: TestContext): string {

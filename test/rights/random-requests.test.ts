@@ -1,7 +1,7 @@
 /** Denied messages carry a mark in their subject, headers and payload. Whatever a restricted user asks for, no mark may reach it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../src/base/test-support/fast-check.ts';
 import { startWorld, type User } from './world.ts';
 
 const users = {
@@ -156,7 +156,7 @@ for (const name of Object.keys(users)) {
   test(`no marked byte reaches the user "${name}"`, async () => {
     let harmless = 0;
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 80, maxLength: 80 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 80, maxLength: 80 }), async (steps) => {
         const seen = await play(name, steps);
         assert.doesNotMatch(seen, marks);
         if (seen.includes('HARMLESS')) harmless++;
@@ -168,7 +168,7 @@ for (const name of Object.keys(users)) {
 }
 
 test('the same requests do reach the marks of a user without restrictions', async () => {
-  const [steps] = fc.sample(fc.array(step, { minLength: 80, maxLength: 80 }), {
+  const [steps] = await fc.sample(fc.array(step, { minLength: 80, maxLength: 80 }), {
     numRuns: 1,
     seed: 1,
   });

@@ -1,9 +1,9 @@
 /** The code on the hot path, against the plain code that it stands for. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { type Json, objectOf } from '../../src/base/foreign-json.ts';
 import { decodeRequest, GoDecodeError } from '../../src/base/go-struct-decode.ts';
+import * as fc from '../../src/base/test-support/fast-check.ts';
 import { buildMsg } from '../../src/deliver/build-msg.ts';
 import { consumerRequestShape } from '../../src/jetstream/config/config-shapes.ts';
 import {
@@ -25,9 +25,9 @@ const pattern = fc
   .tuple(tokens('a', 'ab', '\xe9', '*'), fc.constantFrom('', '.>'))
   .map((two) => two.join(''));
 
-test('a set of subjects matches bytes as the plain matcher does', () => {
+test('a set of subjects matches bytes as the plain matcher does', async () => {
   const patterns = fc.array(pattern, { maxLength: 40, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(patterns, literal, (all, subject) => {
       for (const some of [all, all.slice(0, 1)]) {
         const set = new SubjectSet(some.map((one) => ({ subject: one, rule: '' })));
@@ -40,8 +40,8 @@ test('a set of subjects matches bytes as the plain matcher does', () => {
   );
 });
 
-test('the intersection of two filters matches what both match', () => {
-  fc.assert(
+test('the intersection of two filters matches what both match', async () => {
+  await fc.assert(
     fc.property(pattern, pattern, literal, (a, b, subject) => {
       const both = intersection(a, b);
       const expected = matchesSubject(a, subject) && matchesSubject(b, subject);
@@ -51,7 +51,7 @@ test('the intersection of two filters matches what both match', () => {
   );
 });
 
-test('a lane passes only what the table allows', () => {
+test('a lane passes only what the table allows', async () => {
   const allow = [
     '$RIGHT.buckets.b.write.k',
     '$RIGHT.buckets.b.read.x.>',
@@ -91,7 +91,7 @@ test('a lane passes only what the table allows', () => {
     )
     .map(([parts, body, reply]) => requestTo(parts.join(''), body, reply));
   let passed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...policies),
       fc.array(request, { minLength: 60, maxLength: 60 }),
@@ -132,7 +132,7 @@ test('the sequence of a get is the one that JetStream reads', () => {
     assert.equal(of(body), 0, body);
 });
 
-test('a flat request for a consumer has the filter and the deliver subject that JetStream reads', () => {
+test('a flat request for a consumer has the filter and the deliver subject that JetStream reads', async () => {
   const usual = fc.constantFrom(
     '"filter_subject":"a.>"',
     '"filter_subject":""',
@@ -169,7 +169,7 @@ test('a flat request for a consumer has the filter and the deliver subject that 
     }
   };
   let compared = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(members, members, members, (before, inside, after) => {
       const payload = Buffer.from(`{${[...before, `"config":{${inside}}`, ...after]}}`);
       const [flat, config] = [flatConfigIn(payload), decoded(payload)];

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { apiHandlers } from '../../src/jetstream/api/api-table.ts';
 import { locate, unknownRow } from '../../src/rights/decide.ts';
 import { apiRows, otherRows } from '../../src/rights/request-table.ts';
@@ -129,7 +130,7 @@ test('every row has a case, and every request of the server has a row', () => {
   for (const row of [...apiRows, ...otherRows]) assert.ok(tested.has(row), row.pattern);
   const served = apiHandlers.flatMap(({ subjects }) => subjects);
   // Those of clusters, and those that streams and consumers answer themselves.
-  const root = join(__PROJECT_ROOT__, 'src/jetstream');
+  const root = join(projectRoot, 'src/jetstream');
   const files = readdirSync(root, { recursive: true, encoding: 'utf8' });
   for (const file of files.filter((name) => /(?<!\.test)\.ts$/.test(name))) {
     const text = readFileSync(join(root, file), 'utf8');

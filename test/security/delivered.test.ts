@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../../src/base/test-support/fast-check.ts';
 import { createServer } from '../../src/index.ts';
 import { isSubsetMatch, matchesSubject } from '../../src/subject/match.ts';
 import { LocalClient } from './local-client.ts';
@@ -47,7 +47,7 @@ test('nothing is delivered but what is allowed and not denied, over stream impor
   let imported = 0;
   let heldBack = 0;
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       list,
       list,
       fc.array(subscription, { minLength: 1, maxLength: 4 }),

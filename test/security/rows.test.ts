@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 
 /*
  * Every advisory published for NATS, and what can go wrong on Node only: which tests show that tnatsd
@@ -481,7 +482,7 @@ const rows: Readonly<Record<string, Row>> = {
 
 /** What a test file passes to test() and it() as names. */
 function titlesOf(file: string): Set<string> {
-  const text = readFileSync(join(__PROJECT_ROOT__, file), 'utf8');
+  const text = readFileSync(join(projectRoot, file), 'utf8');
   const calls = text.matchAll(/\b(?:test|it)(?:\.\w+)?\(\s*(['"`])((?:\\.|(?!\1).)*)\1/gs);
   return new Set([...calls].map(([, , title = '']) => title.replace(/\$\{[^}]*\}/g, '…')));
 }
@@ -499,7 +500,7 @@ test('every advisory has its tests, or the feature that brings them', () => {
 });
 
 test('every advisory is listed once', () => {
-  const source = readFileSync(join(__PROJECT_ROOT__, 'test/security/rows.test.ts'), 'utf8');
+  const source = readFileSync(join(projectRoot, 'test/security/rows.test.ts'), 'utf8');
   const ids = [...source.matchAll(/^ {2}'((?:CVE|GHSA)-[\w-]+)': \{/gm)].map(([, id]) => id);
   assert.equal(new Set(ids).size, ids.length, 'an id is there twice');
   assert.equal(ids.length, 43);

@@ -77,7 +77,7 @@ test('a large stream is the same after each handover', { skip: !hasHistory }, as
   const stream = new Stream();
   const commands = {
     'this version': program('tnatsd'),
-    'the last release': releasedProgram(t, previousRelease),
+    'the last release': releasedProgram(previousRelease),
     'nats-server': program('nats-server'),
   };
   const turns = [

@@ -35,7 +35,7 @@ async function lossesOf({ nodes }: Cluster): Promise<string[]> {
 }
 
 test('the stores of 0.9.0 get the records about losses', { skip: !hasHistory }, async (t) => {
-  const asRelease = buildRelease(t, releaseWithoutLossRecords);
+  const asRelease = buildRelease(releaseWithoutLossRecords);
   const prepare = async (t: Parameters<typeof ProcessJsCluster.prepare>[0], servers: number) => {
     const kinds = Array.from({ length: servers }, () => 'tnatsd' as const);
     const own = (index: number) => `server_tags: [n${index + 1}]`;

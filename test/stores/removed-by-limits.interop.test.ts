@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { hasHistory, releasedProgram } from '../earlier-release.ts';
 import { StoreClient } from './store-client.ts';
 import { StoreServer } from './store-server.ts';
 
-const thisVersion = [process.execPath, join(__PROJECT_ROOT__, 'bin/nats-server.cjs')];
-const natsServer = [join(__PROJECT_ROOT__, '.cache/go-bin/nats-server')];
+const thisVersion = [process.execPath, join(projectRoot, 'bin/nats-server.cjs')];
+const natsServer = [join(projectRoot, '.cache/go-bin/nats-server')];
 /** Its tombstones imply what limits have removed. */
 const releaseWithFloors = '2c89d6b2';
 
@@ -57,7 +58,7 @@ const stream = { name: 'S', subjects: ['s.*'] };
 test('the removals that a release has implied are kept, and it opens the store again', {
   skip: !hasHistory,
 }, async (t) => {
-  const released = releasedProgram(t, releaseWithFloors);
+  const released = releasedProgram(releaseWithFloors);
   const run = serversOn(temporaryFolder(t));
   await run(released, 'SIGKILL', async (client) => {
     await api(client, 'STREAM.CREATE.S', { ...stream, max_msgs_per_subject: 2 });

@@ -47,5 +47,5 @@ test('tnatsd and nats-server take turns on the state files', { skip }, (t) =>
 );
 
 test('tnatsd and 0.8.0 take turns on the state files', { skip: !hasHistory }, (t) =>
-  takeTurns(t, releasedProgram(t, releaseWithoutTrailers)),
+  takeTurns(t, releasedProgram(releaseWithoutTrailers)),
 );

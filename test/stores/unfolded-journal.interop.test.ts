@@ -150,14 +150,14 @@ for (const key of ['', 'key: secret']) {
 test(
   'a journal of 0.8.0 is not replayed over messages of nats-server',
   { skip: skip || !hasHistory },
-  (t) => play(t, { isBehind: true, crashing: releasedProgram(t, releaseWithoutTrailers) }),
+  (t) => play(t, { isBehind: true, crashing: releasedProgram(releaseWithoutTrailers) }),
 );
 
 test('this version and 0.8.0 replay the journals of each other', {
   skip: !hasHistory,
 }, async (t) => {
   const store = temporaryFolder(t);
-  const older = releasedProgram(t, releaseWithoutTrailers);
+  const older = releasedProgram(releaseWithoutTrailers);
   for (const [count, command] of [older, tnatsd, older, tnatsd].entries()) {
     const log = await visit(
       { command, store },

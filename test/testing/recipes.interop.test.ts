@@ -6,6 +6,7 @@ import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { after, test } from 'node:test';
 import { buildSync, transformSync } from 'esbuild';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { times } from '../../src/base/test-support/seeds.ts';
 import { blocksOf } from '../documents/blocks.ts';
 import { PackageUser } from '../embed/package-user.ts';
@@ -13,11 +14,11 @@ import { pythonWithClient } from '../interop/python-client.ts';
 
 const user = new PackageUser();
 after(() => user.remove());
-user.run('bash', ['.ci/install', 'runners'], __PROJECT_ROOT__);
+user.run('bash', ['.ci/install', 'runners'], projectRoot);
 user.install('--offline', `./${user.pack().filename}`);
-const runners = join(__PROJECT_ROOT__, '.cache/runners/node_modules');
+const runners = join(projectRoot, '.cache/runners/node_modules');
 symlinkSync(
-  join(__PROJECT_ROOT__, 'node_modules/@nats-io'),
+  join(projectRoot, 'node_modules/@nats-io'),
   join(user.directory, 'node_modules/@nats-io'),
 );
 symlinkSync(join(runners, 'vitest'), join(user.directory, 'node_modules/vitest'));

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { startNode } from '../cluster/leaf-servers.ts';
 import { RawWebSocket } from '../fault/raw-websocket.ts';
 import { eventually } from '../patience.ts';
@@ -40,7 +41,7 @@ test('NATS, WebSocket and MQTT clients are held to 1,000 messages a second, and 
     device.publishAsync('device', 'x', { qos: 1 }),
   );
   const words = `-s nats://u:p@127.0.0.1:${server.port} bench pub cli --msgs ${count} --no-progress`;
-  await promisify(execFile)(join(__PROJECT_ROOT__, '.cache/go-bin/nats'), words.split(' '));
+  await promisify(execFile)(join(projectRoot, '.cache/go-bin/nats'), words.split(' '));
   await Promise.all(published);
   await eventually('all messages', () =>
     Object.values(times).every(({ length }) => length === count),

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { jetstream } from '@nats-io/jetstream';
+import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { startNode } from '../cluster/leaf-servers.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { natsAs, senderSeen } from './clients.ts';
@@ -40,7 +41,7 @@ test('a backup with a message as large as max_payload can be restored', async (t
   );
   const nats = (words: string) =>
     promisify(execFile)(
-      join(__PROJECT_ROOT__, '.cache/go-bin/nats'),
+      join(projectRoot, '.cache/go-bin/nats'),
       `-s nats://alice:p@127.0.0.1:${port} stream ${words}`.split(' '),
     );
   const folder = join(temporaryFolder(t), 'backup');

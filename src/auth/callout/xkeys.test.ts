@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createCurve, createUser } from '@nats-io/nkeys';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { decodeSeed, encodePublicKey } from '../nkeys.ts';
 import { nonceBytes, XKey } from './xkeys.ts';
 
@@ -27,9 +27,9 @@ test('a box is what the C implementation of NaCl makes', () => {
 });
 
 // CVE-2023-46129: what was sealed to one key could be opened with any.
-test('only the two keys of a box open it', () => {
+test('only the two keys of a box open it', async () => {
   const [a, b, c] = [official(), official(), official()];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (data) => {
       const sealed = a.ours.seal(data, b.name, filled(nonceBytes, 9))!;
       assert.deepEqual(b.ours.open(sealed, a.name), Buffer.from(data));
@@ -49,7 +49,7 @@ test('only the two keys of a box open it', () => {
   );
 });
 
-test('nothing is sealed to what is no key', () => {
+test('nothing is sealed to what is no key', async () => {
   const { ours } = official();
   const nonce = filled(nonceBytes, 1);
   const zero = encodePublicKey('curve', filled(32, 0));
@@ -58,7 +58,7 @@ test('nothing is sealed to what is no key', () => {
     assert.equal(ours.open(filled(60, 1), recipient), undefined);
   }
   assert.equal(ours.seal(Buffer.from('x'), ours.publicKey, filled(8, 1)), undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
       assert.equal(ours.open(bytes, ours.publicKey), undefined);
     }),

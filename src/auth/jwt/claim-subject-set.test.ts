@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { isContainedIn } from './claim-subject.ts';
 import { ClaimSubjectSet } from './claim-subject-set.ts';
 
 const token = fc.constantFrom('a', 'b', '*', '>', '');
 const subject = fc.array(token, { minLength: 1, maxLength: 4 }).map((tokens) => tokens.join('.'));
 
-test('the set finds what comparing each with each finds', () => {
-  fc.assert(
+test('the set finds what comparing each with each finds', async () => {
+  await fc.assert(
     fc.property(fc.array(subject), subject, (subjects, one) => {
       const set = new ClaimSubjectSet();
       for (const other of subjects) set.add(other);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { recorded } from '../../../test/fixtures/jwt/recorded.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { isFromSource, parseNetwork } from '../../platform/sockets/source-networks.ts';
 import { isKnownZone, parseTimeOfDay, userMayConnectNow } from './connect-times.ts';
 import { isRevoked } from './revocations.ts';
@@ -21,12 +21,12 @@ test('connect times are those of nats-server, through changes of the clock', () 
   }
 });
 
-test('a window has an end after now, and no time outside it is in it', () => {
+test('a window has an end after now, and no time outside it is in it', async () => {
   const time = fc
     .tuple(fc.nat(23), fc.nat(59), fc.nat(59))
     .map((parts) => parts.map((part) => String(part).padStart(2, '0')).join(':'));
   const zone = fc.constantFrom('', 'UTC', 'Europe/Berlin', 'America/St_Johns', 'Pacific/Apia');
-  fc.assert(
+  await fc.assert(
     fc.property(time, time, zone, fc.nat(4e12), (start, end, times_location, nowMs) => {
       const limits = { src: [], times: [{ start, end }], times_location };
       const { allowed, endsMs } = userMayConnectNow(limits, nowMs);
@@ -68,9 +68,9 @@ test('an IPv4 address is in no IPv6 network, however it is written', () => {
   assert.ok(!isFromSource(['fe80::/10'], 'fe80::1%eth0'));
 });
 
-test('any text is a network or none', () => {
+test('any text is a network or none', async () => {
   const octets = fc.tuple(fc.nat(255), fc.nat(255), fc.nat(255), fc.nat(255));
-  fc.assert(
+  await fc.assert(
     fc.property(octets, fc.nat(40), (bytes, bits) => {
       const network = parseNetwork(`${bytes.join('.')}/${bits}`);
       assert.equal(network !== undefined, bits <= 32);
@@ -78,7 +78,7 @@ test('any text is a network or none', () => {
         assert.ok(isFromSource([`${bytes.join('.')}/${bits}`], bytes.join('.')));
     }),
   );
-  fc.assert(fc.property(fc.string(), (text) => void isFromSource([text], text)));
+  await fc.assert(fc.property(fc.string(), (text) => void isFromSource([text], text)));
 });
 
 test('revocations are those of nats-server', () => {

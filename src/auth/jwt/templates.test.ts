@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { pairs, type RecordedPermission, recorded } from '../../../test/fixtures/jwt/recorded.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { JwtError } from './shape.ts';
 import { expandTemplates, expansionsMax, type TemplateSubject } from './templates.ts';
 import type { ClaimPermission } from './user-claims.ts';
@@ -55,8 +55,8 @@ test('templates become what nats-server makes of them', () => {
   }
 });
 
-test('nothing of a user breaks out of a template', () => {
-  fc.assert(
+test('nothing of a user breaks out of a template', async () => {
+  await fc.assert(
     fc.property(fc.string(), (userName) => {
       const permissions = { pub: { allow: ['a.{{name()}}.z'], deny: [] }, sub: full({}) };
       const { pub } = expandTemplates(permissions, { ...subject, userName });

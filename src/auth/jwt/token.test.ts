@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeAccount, encodeOperator, encodeUser, newScopedSigner } from '@nats-io/jwt';
 import { createAccount, createOperator, createUser } from '@nats-io/nkeys';
-import fc from 'fast-check';
 import { pairs, type RecordedJwt, recorded } from '../../../test/fixtures/jwt/recorded.ts';
 import { goJson } from '../../base/go-json.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { newUserClaims } from '../test-support/user-claims.ts';
 import { accountShape } from './account-claims.ts';
 import { validateAccountClaims } from './account-validation.ts';
@@ -183,14 +183,14 @@ test('nobody encodes claims of a kind that his key may not sign', () => {
   assert.throws(() => encodeJwt('user', wrong, pairs.account, 0), JwtError);
 });
 
-test('every mutation of the issuer key is refused (GHSA-g33f-6538-grxh)', () => {
+test('every mutation of the issuer key is refused (GHSA-g33f-6538-grxh)', async () => {
   const key = pairs.account.publicKey;
   const cut = fc.nat({ max: key.length - 1 }).map((length) => key.slice(0, length));
   const longer = fc.string({ minLength: 1 }).map((tail) => key + tail);
   const changed = fc
     .tuple(fc.nat({ max: key.length - 1 }), fc.constantFrom(...'ABCXYZ27a1=é\0'))
     .map(([at, char]) => key.slice(0, at) + char + key.slice(at + 1));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(cut, longer, changed, fc.string()), (iss) => {
       fc.pre(iss !== key);
       const nats = { type: 'user', version: 2 };
@@ -200,7 +200,7 @@ test('every mutation of the issuer key is refused (GHSA-g33f-6538-grxh)', () => 
   );
 });
 
-test('claims of any form give claims or a JwtError, and can be judged (CVE-2020-26521)', () => {
+test('claims of any form give claims or a JwtError, and can be judged (CVE-2020-26521)', async () => {
   const names = ['imports', 'exports', 'limits', 'signing_keys', 'mappings', 'trace', 'times'];
   const more = ['src', 'pub', 'sub', 'resp', 'allow', 'type', 'subject', 'token', 'revocations'];
   const last = ['kind', 'template', 'key', 'tiered_limits', '__proto__', 'authorization', 'subs'];
@@ -229,7 +229,7 @@ test('claims of any form give claims or a JwtError, and can be judged (CVE-2020-
   }));
   const body = fc.dictionary(fc.constantFrom(...names, ...more, ...last), value, { maxKeys: 6 });
   const type = fc.constantFrom('operator', 'account', 'user', 'activation', 'odd');
-  fc.assert(
+  await fc.assert(
     fc.property(type, body, (kind, nats) => {
       const pair = kind === 'operator' ? pairs.operator : pairs.account;
       const claims = { iss: pair.publicKey, sub: 'x', nats: { ...nats, type: kind, version: 2 } };
@@ -240,13 +240,13 @@ test('claims of any form give claims or a JwtError, and can be judged (CVE-2020-
   );
 });
 
-test('any text is no JWT, and only that', () => {
+test('any text is no JWT, and only that', async () => {
   const chunk = fc.string().map((one) => Buffer.from(one).toString('base64url'));
   const any = fc.oneof(
     fc.string(),
     fc.array(fc.oneof(chunk, fc.string())).map((a) => a.join('.')),
   );
-  fc.assert(fc.property(any, (token) => assert.throws(() => decodeJwt(token), JwtError)));
+  await fc.assert(fc.property(any, (token) => assert.throws(() => decodeJwt(token), JwtError)));
 });
 
 test('JWTs of the official JavaScript library are taken', async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import type { Json } from '../../base/foreign-json.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { PermissionSet } from '../permissions.ts';
 import { expandClaims, TemplateError } from './claim-templates.ts';
 import { conditionHolds } from './claims.ts';
@@ -78,11 +78,11 @@ test('the number of subjects is limited', () => {
   assert.throws(() => expand({ a: list, b: [...list, 'x'] }, entry), /more than 4096/);
 });
 
-test('no value of a claim reaches the subjects of another user', () => {
+test('no value of a claim reaches the subjects of another user', async () => {
   const unit = fc.constantFrom(...'.*> \t\r\n\v\f{}$_ab\u00a0\u2028');
   const text = fc.string({ unit, maxLength: 4 });
   const publish = { allow: ['u.{{claim(sub)}}.in'], deny: undefined };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(text, fc.array(text), fc.jsonValue()), (sub) => {
       const given = { publish, subscribe: publish, response: undefined };
       const set = new PermissionSet(expandClaims(given, { sub }));

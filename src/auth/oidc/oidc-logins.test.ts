@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
 import type { Json } from '../../base/foreign-json.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { silentLogger } from '../../platform/logger.ts';
 import { nodePlatform } from '../../platform/node/node.ts';
 import type { AuthRequest } from '../auth-user.ts';
@@ -266,10 +266,10 @@ test('tokens that wait for a key have a memory limit, which does not affect know
   assert.match(await verdict(unknown), /no key/);
 });
 
-test('fuzzing: the reader takes any text without an exception', () => {
+test('fuzzing: the reader takes any text without an exception', async () => {
   const part = fc.oneof(fc.jsonValue().map(encodePart), fc.base64String(), fc.string());
   const text = fc.array(part, { maxLength: 5 }).map((parts) => parts.join('.'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(text, fc.string({ unit: 'binary' })), (sent) => void readToken(sent)),
     { numRuns: 5000 },
   );
@@ -290,7 +290,7 @@ test('fuzzing: a changed token is never accepted', async (t) => {
   const at = fc.integer({ min: token.indexOf('.'), max: token.length });
   const insert = fc.string({ unit: fc.constantFrom(...'Aa0_-.= \n\0é'), maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(at, fc.nat(4), insert, async (start, removed, inserted) => {
+    fc.property(at, fc.nat(4), insert, async (start, removed, inserted) => {
       const changed = token.slice(0, start) + inserted + token.slice(start + removed);
       if ((await verdict(changed)) === 'ok') assert.equal(meaning(changed), meaning(token));
     }),
@@ -316,7 +316,7 @@ test('fuzzing: signed headers and claims of any shape get a verdict', async (t) 
   const header = members('alg', 'typ', 'crit', 'b64', 'jwk', 'x5c', '__proto__');
   const payload = members('aud', 'sub', 'exp', 'nbf', 'groups', 'scope', '__proto__');
   await fc.assert(
-    fc.asyncProperty(header, payload, async (inHeader, inClaims) => {
+    fc.property(header, payload, async (inHeader, inClaims) => {
       const token = key.sign({ ...claims, groups: ['g'], scope: 's', ...inClaims }, inHeader);
       assert.match(await verdict(token), /^ok$|^Token of the OIDC issuer "issuer" refused: .+$/);
     }),

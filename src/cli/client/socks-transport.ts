@@ -1,12 +1,14 @@
 /** Connects the official client through a SOCKS 5 proxy. The client has no option for that, so its way of dialing is replaced. */
 import type { Socket } from 'node:net';
-import type { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 import {
+  type ConnectionOptions,
+  type NatsConnection,
   NatsConnectionImpl,
   setTransportFactory,
-} from '@nats-io/transport-node/lib/nats-base-client.js';
-import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
+} from '@nats-io/transport-node';
 import { SocksClient, type SocksProxy } from 'socks';
+// The package does not export this class. Its version is locked, and it is part of the bundle.
+import { NodeTransport } from '../../../node_modules/@nats-io/transport-node/lib/esm/node_transport.js';
 
 const unbracketed = (host: string): string => host.replace(/^\[|\]$/g, '');
 

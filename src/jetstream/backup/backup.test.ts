@@ -4,12 +4,11 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 
 import { encodeS2Stream } from '../../codec/s2-stream.ts';
 import { type ApiReply, ApiWorld } from '../test-support/api-world.ts';
 import { backUp, begin, fill, restore } from '../test-support/backup-testing.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 async function everything(world: ApiWorld): Promise<unknown> {
   const { state } = await world.ask('STREAM.INFO.S', { deleted_details: true });
@@ -168,10 +167,7 @@ test('a stream that is made while a restore ends does not get between it and its
 
 test('a backup of an older server, the files of the stream in a tar', (t) =>
   new ApiWorld().run(async (world) => {
-    const directory = join(
-      __PROJECT_ROOT__,
-      'test/fixtures/store/consumers/jetstream/$G/streams/CONS',
-    );
+    const directory = join(projectRoot, 'test/fixtures/store/consumers/jetstream/$G/streams/CONS');
     const made = spawnSync('tar', ['-cf', '-', 'meta.inf', 'meta.sum', 'msgs', 'obs'], {
       cwd: directory,
     });
@@ -198,7 +194,7 @@ test('a backup of a busy older server, whose index and consumers are newer than 
     const cwd = mkdtempSync(join(tmpdir(), 'tnatsd-busy-'));
     t.after(() => rmSync(cwd, { recursive: true }));
     const fixture = 'test/fixtures/store/consumers/jetstream/$G/streams/CONS';
-    cpSync(join(__PROJECT_ROOT__, fixture), cwd, { recursive: true });
+    cpSync(join(projectRoot, fixture), cwd, { recursive: true });
     const block = readFileSync(join(cwd, 'msgs/1.blk'));
     let end = 0;
     for (let n = 0; n < 19; n++) end += block.readUInt32LE(end) & 0x7fffffff;

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { ConsumerWorld, type Got } from '../test-support/consumer-world.ts';
 import type { Consumer } from './consumer.ts';
@@ -180,7 +180,7 @@ class Run {
 
 test('a consumer does what the model does', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(step, { minLength: 1, maxLength: 60 }),
       fc.constantFrom<string[]>(['>'], ['a.*'], ['a.1', 'c']),
       fc.constantFrom(0, 1, 2, 3),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { SubjectsJson } from './subjects-json.ts';
 
-test('subjects are printed as goJson prints a Map of them', () => {
+test('subjects are printed as goJson prints a Map of them', async () => {
   const char = fc.oneof(
     fc.constantFrom('a', '.', '"', '\\', '<', '>', '&', '\x7f', '\x01', '\xc3\xa4', '\xe2\x80\xa8'),
     fc.integer({ min: 1, max: 255 }).map((code) => String.fromCharCode(code)),
@@ -24,5 +24,5 @@ test('subjects are printed as goJson prints a Map of them', () => {
       assert.equal(goJson({ all: json.end() }), `{"all":{${expected}}}`);
     },
   );
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { DedupeWindow } from './dedupe-window.ts';
 
 const step = fc.oneof(
@@ -15,8 +15,8 @@ interface Entry {
   readonly atMs: number;
 }
 
-test('ids are found within the window and nowhere else', () => {
-  fc.assert(
+test('ids are found within the window and nowhere else', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const window = new DedupeWindow(100);
       let entries: Entry[] = [];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { HeaderScan, type HeaderSlot, headerNames, headers, statusFound } from './header-scan.ts';
 
 /** The obvious way: the first line that is `name:`, blanks before the value cut. */
@@ -28,9 +28,9 @@ const block = fc
   .tuple(fc.constantFrom('', ' 100', ' 404 No'), fc.array(line, { maxLength: 6 }))
   .map(([status, lines]) => `NATS/1.0${status}\r\n${lines.join('\r\n')}\r\n\r\n`);
 
-test('a scan finds what a search by name finds', () => {
+test('a scan finds what a search by name finds', async () => {
   const scan = new HeaderScan();
-  fc.assert(
+  await fc.assert(
     fc.property(block, fc.nat(9), (written, offset) => {
       const bytes = Buffer.from(
         `${'x'.repeat(offset)}${written}Nats-Msg-Id: payload\r\n`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { IngestFixture } from '../test-support/ingest-fixture.ts';
 
 /** What a publisher may do in one step; `turn` lets the loop go on, `fail` makes the next commit fail. */
@@ -77,7 +77,7 @@ interface Ack {
 
 test('what is acknowledged is stored, what is refused is not, and each hears once', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (list) => {
+    fc.property(steps, async (list) => {
       const [f, sent] = await play(list);
       assert.deepEqual(
         f.replies.map(({ subject }) => subject).sort(),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import type { Piece, ReplyWriter } from '../context/reply-writer.ts';
 import { ReplyQueue, replyKinds } from './reply-queue.ts';
 
@@ -111,8 +111,8 @@ class Model {
   }
 }
 
-test('everything leaves once, in order, as what became of it', () => {
-  fc.assert(
+test('everything leaves once, in order, as what became of it', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const model = new Model();
       for (const one of steps) model.run(one);

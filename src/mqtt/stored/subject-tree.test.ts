@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { firstSeed, times } from '../../base/test-support/seeds.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { SubjectTree } from './subject-tree.ts';
@@ -10,13 +10,13 @@ const subjectOf = (...tokens: string[]) =>
     .array(fc.constantFrom(...tokens), { minLength: 1, maxLength: 3 })
     .map((list) => list.join('.'));
 
-test('a filter finds what a list would, also in subjects of many tokens', () => {
+test('a filter finds what a list would, also in subjects of many tokens', async () => {
   const changes = fc.array(
     fc.tuple(subjectOf('a', 'b', 'ab', 'a.a.a'), fc.integer({ min: 1, max: 5 }), fc.boolean()),
     { minLength: 30 },
   );
   const prefixes = fc.constantFrom('', 'x.'.repeat(15));
-  fc.assert(
+  await fc.assert(
     fc.property(
       prefixes,
       changes,

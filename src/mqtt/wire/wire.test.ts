@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { generate } from 'mqtt-packet';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { firstSeed, times } from '../../base/test-support/seeds.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isInsertableSubject } from '../../subject/validate.ts';
@@ -14,8 +14,8 @@ const runs = { seed: firstSeed, numRuns: 300 * times };
 const textOf = (...pieces: string[]) =>
   fc.array(fc.constantFrom(...pieces)).map((list) => wireSubject(list.join('')));
 
-test('every topic comes back from its subject', () => {
-  fc.assert(
+test('every topic comes back from its subject', async () => {
+  await fc.assert(
     fc.property(textOf(...'/.aü$ \t\r\n\f\x7f%', '%20').filter(Boolean), (topic) => {
       const subject = subjectOfTopic(topic);
       assert.doesNotMatch(subject, /[ \t\r\n\f\x7f]/);
@@ -26,7 +26,7 @@ test('every topic comes back from its subject', () => {
   );
 });
 
-test('properties come back from their headers, and none becomes a header that steers the server', () => {
+test('properties come back from their headers, and none becomes a header that steers the server', async () => {
   const text = textOf(
     'Nats-TTL',
     'nmqtt-pub',
@@ -40,7 +40,7 @@ test('properties come back from their headers, and none becomes a header that st
     'à',
   );
   const user = fc.array(fc.tuple(text, text), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(user, text, text, (user, contentType, correlationData) => {
       const lines = linesOfProperties({ user, contentType, correlationData });
       assert.doesNotMatch(lines, /^(nats-|nmqtt-pub)|\r\n\r\n/im);
@@ -50,10 +50,12 @@ test('properties come back from their headers, and none becomes a header that st
   );
 });
 
-test('packets do not depend on how the bytes arrive, nor on pauses', () => {
+test('packets do not depend on how the bytes arrive, nor on pauses', async () => {
   const payloads = fc.array(fc.string({ maxLength: 300, size: 'max' }));
-  const steps = fc.infiniteStream(fc.tuple(fc.integer({ min: 1, max: 200 }), fc.boolean()));
-  fc.assert(
+  const steps = fc.iterator(fc.tuple(fc.integer({ min: 1, max: 200 }), fc.boolean()), {
+    minLength: Infinity,
+  });
+  await fc.assert(
     fc.property(payloads, steps, (payloads, steps) => {
       const got: string[] = [];
       const target = {
@@ -63,7 +65,7 @@ test('packets do not depend on how the bytes arrive, nor on pauses', () => {
         beginDrop: () => () => {},
         processPacket(_: number, body: { rest: { text(): string } }) {
           got.push(body.rest.text().slice(3));
-          target.takesPackets = steps.next().value[1];
+          target.takesPackets = steps.next().value![1];
         },
       };
       const framer = new Framer(target);
@@ -78,7 +80,7 @@ test('packets do not depend on how the bytes arrive, nor on pauses', () => {
         ),
       );
       for (let at = 0; at < bytes.length;) {
-        const [size, resumes] = steps.next().value;
+        const [size, resumes] = steps.next().value!;
         framer.parse(area, bytes.copy(area.buffer, 64, at, (at += size)));
         area.buffer.fill(0xff);
         if (resumes) resume();

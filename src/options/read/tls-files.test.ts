@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { defaultOptions, emptyTls } from '../default-options.ts';
 import { processConfigString } from '../process-config.ts';
 import { memoryIo } from '../test-support/memory-io.ts';
@@ -9,7 +10,7 @@ import { pemBlocks } from './pem.ts';
 import { tlsFilesProblem } from './tls-files.ts';
 
 const fixture = (name: string) =>
-  readFileSync(join(__PROJECT_ROOT__, 'test/fixtures/tls', name), 'latin1');
+  readFileSync(join(projectRoot, 'test/fixtures/tls', name), 'latin1');
 const cert = fixture('server.pem');
 const key = fixture('server-key.pem');
 const ecKey = fixture('server-ecdsa-key.pem');

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { buildSync } from 'esbuild';
 import { eventually } from '../../../test/patience.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import type { Clock } from '../clock.ts';
 import { NodeClock } from '../node/node-clock.ts';
 import { LineFormatter, oneLine } from './log-format.ts';
@@ -234,7 +235,7 @@ test('syslog failures have the texts of nats-server', async () => {
 function runChild(dir: string, script: string, shell: string) {
   const entry = join(dir, 'child.ts');
   const program = join(dir, 'child.cjs');
-  const from = join(__PROJECT_ROOT__, 'src/platform');
+  const from = join(projectRoot, 'src/platform');
   fs.writeFileSync(
     entry,
     `import { openLog } from '${from}/log/open-log.ts';

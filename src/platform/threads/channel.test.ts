@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { Calls, callFrame } from './calls.ts';
 import { Channel, type ChannelParts, createChannelMemory } from './channel.ts';
 
@@ -39,7 +39,7 @@ function pair(onFrame: (end: number, ...frame: Parameters<ChannelParts['onFrame'
 
 const pattern = Buffer.from(Array.from({ length: frameBytesMax + 300 }, (_, i) => (i * 7) % 251));
 
-test('frames arrive whole and in order, however the turns of both threads interleave', () => {
+test('frames arrive whole and in order, however the turns of both threads interleave', async () => {
   const length = fc.oneof(fc.nat(100), fc.nat(frameBytesMax), fc.constant(frameBytesMax));
   const action = fc.record({
     from: fc.nat(1),
@@ -47,7 +47,7 @@ test('frames arrive whole and in order, however the turns of both threads interl
     steps: fc.array(fc.nat(), { maxLength: 1 }),
   });
   let wasFull = false;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 200, size: 'max' }), (actions) => {
       const expected: number[][] = [[], []];
       const { ends, step, settle } = pair((end, type, id, bytes, start, stop) => {

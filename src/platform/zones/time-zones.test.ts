@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { findIntlZone } from './intl-zone.ts';
 import { TimeZones, type ZoneSources } from './time-zones.ts';
 import { readZoneFile } from './zone-file.ts';
@@ -99,7 +99,7 @@ test('names are those of zone files, to the letter', (t) => {
   }
 });
 
-test('before, between and behind the changes of a file', () => {
+test('before, between and behind the changes of a file', async () => {
   for (const version of ['2', '3', '\0']) {
     const zone = readZoneFile(zoneFile(version));
     assert.equal(hours(zone, '1990-07-01T00:00:00Z'), -5);
@@ -113,7 +113,7 @@ test('before, between and behind the changes of a file', () => {
   for (let length = 0; length < whole.length - 30; length++) {
     assert.equal(readZoneFile(whole.subarray(0, length)), undefined, String(length));
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(whole.length - 1), fc.nat(255), (at, byte) => {
       const bad = Buffer.from(whole);
       bad[at] = byte;
@@ -136,7 +136,7 @@ test('rules: days of every kind, both halves of the earth', () => {
   }
 });
 
-test('zone files and Intl agree on the years that both know', (t) => {
+test('zone files and Intl agree on the years that both know', async (t) => {
   const folder = '/usr/share/zoneinfo';
   if (!existsSync(join(folder, 'Europe/Berlin'))) return t.skip('no zone files here');
   const { root } = machine(t);
@@ -147,7 +147,7 @@ test('zone files and Intl agree on the years that both know', (t) => {
   );
   pairs.push([zones.find('Local')!, findIntlZone('Europe/Berlin')!]);
   const [from, to] = [seconds('1990-01-01'), seconds('2060-01-01')];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: from, max: to }), (time) => {
       for (const [file, intl] of pairs) assert.equal(file.offsetAt(time), intl.offsetAt(time));
     }),

@@ -24,6 +24,6 @@ const server = new JobServer({
       undefined,
       connectionsMax,
     ),
-  post: (message, transfer) => port.postMessage(message, transfer),
+  post: (message, transfer = []) => port.postMessage(message, transfer),
 });
 port.on('message', (message: ToWorker) => server.onMessage(message));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { setNanos } from '../../base/nanos.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import type { ConsumerDelta } from '../consumer-store.ts';
 import { type ConsumerState, untouchedConsumer } from '../format/consumer-state.ts';
 import { applyConsumerDelta, decodeDeltas, encodeDeltas, sortPending } from './consumer-delta.ts';
@@ -105,8 +105,8 @@ function history(list: readonly [number, number][], all: boolean) {
   return { states, deltas };
 }
 
-test('changes applied to any earlier state give the last one, however many it has already', () => {
-  fc.assert(
+test('changes applied to any earlier state give the last one, however many it has already', async () => {
+  await fc.assert(
     fc.property(steps, fc.boolean(), fc.nat(), fc.nat(), (list, all, a, b) => {
       const { states, deltas } = history(list, all);
       const from = a % states.length;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import type { ConsumerDelta } from '../consumer-store.ts';
 import {
   type ConsumerState,
@@ -127,7 +127,7 @@ async function lives(world: ConsumerFilesWorld, list: readonly (readonly Act[])[
 
 test('whenever the power goes, what was promised holds', async () => {
   const acts = fc.array(fc.tuple(fc.nat(14), fc.nat(40)), { maxLength: 40, size: 'max' });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.nat(),
     fc.array(acts, { minLength: 1, maxLength: 3 }),
     (seed, list) => new ConsumerFilesWorld(seed).run((world) => lives(world, list)),

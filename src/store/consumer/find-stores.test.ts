@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { StoreEncryption } from '../file/store-parts.ts';
 import { ConsumerFilesWorld, streamDirectory } from '../test-support/consumer-world.ts';
@@ -29,7 +30,7 @@ interface VectorStream {
   }[];
 }
 
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
+const fixtures = join(projectRoot, 'test/fixtures/store');
 const vectors = JSON.parse(readFileSync(join(fixtures, 'vectors.json'), 'utf8')) as Vectors;
 
 async function copy(from: string, disk: Disk, to: string): Promise<void> {

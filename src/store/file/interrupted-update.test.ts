@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { diskOfProcess } from '../../platform/files/disk-of-process.ts';
 import { simPlatform } from '../../platform/sim/sim.ts';
 import { findConsumers, findStreams } from '../consumer/find-stores.ts';
@@ -21,7 +22,7 @@ import {
 } from '../test-support/keys-world.ts';
 
 const stream = '$G/streams/ENC';
-const fixture = join(__PROJECT_ROOT__, 'test/fixtures/store/s2/jetstream', stream);
+const fixture = join(projectRoot, 'test/fixtures/store/s2/jetstream', stream);
 const plain: Files = new Map(
   readdirSync(fixture, { recursive: true, encoding: 'utf8' })
     .filter((path) => statSync(join(fixture, path)).isFile())

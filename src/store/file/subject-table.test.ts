@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { plainConfig } from '../test-support/plain-config.ts';
 import { SubjectTable } from './subject-table.ts';
 
@@ -57,7 +57,7 @@ function check(table: SubjectTable, name: string, there: readonly Message[]): vo
   }
 }
 
-test('of a subject with few messages each is known, whichever come and go', () => {
+test('of a subject with few messages each is known, whichever come and go', async () => {
   let lists = 0;
   const property = fc.property(fc.constantFrom(-1, 5), steps, (maxMsgsPerSubject, list) => {
     const table = new SubjectTable(1, { config: { ...plainConfig, maxMsgsPerSubject } });
@@ -83,11 +83,11 @@ test('of a subject with few messages each is known, whichever come and go', () =
       }
     }
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
   assert.ok(lists > 0, 'no list was ever looked at');
 });
 
-test('a recovery finds the messages of a subject in any order', () => {
+test('a recovery finds the messages of a subject in any order', async () => {
   const sequences = fc.uniqueArray(fc.integer({ min: 1, max: 2 ** 34 }), { maxLength: 20 });
   const property = fc.property(sequences, (list) => {
     const table = new SubjectTable(1, { config: plainConfig });
@@ -103,5 +103,5 @@ test('a recovery finds the messages of a subject in any order', () => {
       there.sort((a, b) => a.sequence - b.sequence),
     );
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });

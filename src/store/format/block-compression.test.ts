@@ -2,14 +2,15 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { checkRecord, HighwayKey } from '../../codec/highway-hash.ts';
 import { compressBlock, decompressBlock } from '../test-support/whole-blocks.ts';
 import { compressBlockInSteps, isCompressedBlock } from './block-compression.ts';
 import { keyContexts, keyEncryptingKey, openKeyFile } from './cipher.ts';
 import { StoreFormatError } from './format-error.ts';
 
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
+const fixtures = join(projectRoot, 'test/fixtures/store');
 const max = 64 << 20;
 
 function vector(dir: string): Buffer {
@@ -67,8 +68,8 @@ test('compressed blocks: damage is found', () => {
   assert.throws(() => decompressBlock(longer, max), /wrong length/);
 });
 
-test('compressed blocks: what is compressed decompresses, in steps as well', () => {
-  fc.assert(
+test('compressed blocks: what is compressed decompresses, in steps as well', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { minLength: 1, maxLength: 20 }),
       fc.integer({ min: 1, max: 60 }),

@@ -2,7 +2,7 @@
  * The stream ciphers of blocks: XChaCha20 and AES-256-CTR whose position is the offset in the file. The same
  * keystream is used whenever a block is rewritten: the format has it so.
  */
-import { type Cipher, createCipheriv, getCiphers } from 'node:crypto';
+import { type Cipheriv, createCipheriv, getCiphers } from 'node:crypto';
 import { hchacha, xchacha20 } from '@noble/ciphers/chacha.js';
 
 export type StoreCipherName = 'chacha' | 'aes';
@@ -47,7 +47,7 @@ export class BlockStream {
   private readonly slow: boolean;
   /** Where `running` goes on: blocks are mostly read and written from front to end. */
   private position = -1;
-  private running: Cipher | undefined;
+  private running: Cipheriv | undefined;
 
   /** `nonce`: 24 bytes for chacha, 16 for aes. */
   constructor(cipher: StoreCipherName, key: Buffer, nonce: Buffer, native = hasChaCha()) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import { nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { StoreFormatError } from './format-error.ts';
@@ -20,8 +20,8 @@ const goVarint = (value: bigint) => goUvarint(BigInt.asUintN(64, (value << 1n) ^
 const whole = fc.oneof(fc.nat(300), fc.bigInt(0n, 2n ** 53n - 1n).map(Number));
 const long = fc.oneof(fc.bigInt(-300n, 300n), fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n));
 
-test('fields of store files are those of Go, in both directions', () => {
-  fc.assert(
+test('fields of store files are those of Go, in both directions', async () => {
+  await fc.assert(
     fc.property(whole, long, fc.uint8Array({ maxLength: 70 }), (n, ns, some) => {
       const to = new ByteWriter(64);
       const time = { hi: 0, lo: 0 };

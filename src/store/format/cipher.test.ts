@@ -3,7 +3,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
 import { xchacha20, xchacha20poly1305 } from '@noble/ciphers/chacha.js';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { checkRecord, HighwayKey, hash64 } from '../../codec/highway-hash.ts';
 import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { decodeIndexDb } from '../test-support/decode-index-db.ts';
@@ -20,7 +21,7 @@ import { decodeConsumerState } from './consumer-state.ts';
 import { StoreFormatError } from './format-error.ts';
 import { openIndexDb } from './index-db.ts';
 
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
+const fixtures = join(projectRoot, 'test/fixtures/store');
 const streams = (dir: string) => join(fixtures, dir, 'jetstream/$G/streams');
 const configured = 'vector-store-key';
 const kek = (context: string) => keyEncryptingKey(configured, '$G', context);
@@ -89,7 +90,7 @@ test('the worked example of a block', () => {
   assert.equal(bytes.toString('hex'), '250000000100000000000000d4c5977594eae9180400736d2e616f6e');
 });
 
-test('key files and sealed files: what is sealed opens, and nothing else does', () => {
+test('key files and sealed files: what is sealed opens, and nothing else does', async () => {
   const random = new SimRandom(3);
   for (const cipher of ciphers) {
     const { key, file } = createKeyFile(cipher, kek('S'), random);
@@ -97,7 +98,7 @@ test('key files and sealed files: what is sealed opens, and nothing else does', 
     assert.equal(cipherOfKeyFile(file), cipher);
     const again = openKeyFile(kek('S'), file);
     assert.deepEqual(again, key);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(), (plain, flip) => {
         const sealed = key.seal(plain, random);
         assert.deepEqual(again.open(sealed), Buffer.from(plain));
@@ -132,8 +133,8 @@ test('XChaCha20 and its seal are those of another implementation', () => {
   assert.deepEqual(bytes, Buffer.from(xchacha20(key.seed, key.nonce, new Uint8Array(1000))));
 });
 
-test('blocks: however they are cut, the stream is the same; counters carry', () => {
-  fc.assert(
+test('blocks: however they are cut, the stream is the same; counters carry', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(...ciphers),
       fc.array(fc.tuple(fc.nat(700), fc.nat(300)), { maxLength: 12 }),

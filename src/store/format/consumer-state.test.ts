@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import {
   type ConsumerState,
   decodeConsumerState,
@@ -31,7 +32,7 @@ interface Vectors {
     }[];
   }[];
 }
-const file = join(__PROJECT_ROOT__, 'test/fixtures/store/vectors.json');
+const file = join(projectRoot, 'test/fixtures/store/vectors.json');
 const vectors = JSON.parse(readFileSync(file, 'utf8')) as Vectors;
 const big = (text: string) => BigInt(text) >= 2n ** 53n;
 
@@ -84,8 +85,8 @@ function writtenAtMs(bytes: Buffer): number {
 
 const high = fc.oneof(fc.nat(1000), fc.integer({ min: 0, max: 2 ** 52 }));
 
-test('o.dat: what is written is read, times to the second', () => {
-  fc.assert(
+test('o.dat: what is written is read, times to the second', async () => {
+  await fc.assert(
     fc.property(
       ...[high, high, high, high],
       fc.array(fc.tuple(fc.nat(5000), fc.nat(5000), fc.nat(2 ** 31)), { maxLength: 30 }),

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
 import { nanosToBigInt } from '../../base/nanos.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { HighwayKey } from '../../codec/highway-hash.ts';
 import { decodeIndexDb } from '../test-support/decode-index-db.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -51,7 +52,7 @@ interface Vectors {
   cases: { dir: string; encryption: unknown; streams: VectorStream[] }[];
 }
 
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
+const fixtures = join(projectRoot, 'test/fixtures/store');
 const vectors = JSON.parse(readFileSync(join(fixtures, 'vectors.json'), 'utf8')) as Vectors;
 /** Times that were never set are 0 here. */
 const zero = -6795364578871345152n;
@@ -187,8 +188,8 @@ const row: fc.Arbitrary<Row> = fc.tuple(
   ...([sequence, fc.nat(2 ** 31), fc.nat(2 ** 31)] as const),
 );
 
-test('index.db: what is written is read', () => {
-  fc.assert(
+test('index.db: what is written is read', async () => {
+  await fc.assert(
     fc.property(
       fc.array(row, { maxLength: 30 }),
       fc.array(block, { maxLength: 8 }),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { createKeyFile, keyEncryptingKey } from './cipher.ts';
 import { StoreFormatError } from './format-error.ts';
@@ -14,7 +15,7 @@ import {
   storeNames,
 } from './meta-files.ts';
 
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
+const fixtures = join(projectRoot, 'test/fixtures/store');
 
 test("meta.inf and meta.sum: nats-server's agree, of streams and consumers", () => {
   for (const dir of ['plain', 'consumers', 'aes']) {

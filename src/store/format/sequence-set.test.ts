@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { StoreFormatError } from './format-error.ts';
@@ -39,8 +39,8 @@ const steps = fc.array(
   { maxLength: 60 },
 );
 
-test('a sequence set does what a Set does, whatever is done to it', () => {
-  fc.assert(
+test('a sequence set does what a Set does, whatever is done to it', async () => {
+  await fc.assert(
     fc.property(steps, sequences, (all, probe) => {
       const set = new SequenceSet();
       const model = new Set<number>();

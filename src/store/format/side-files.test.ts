@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
 import { nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { decodeHashWheel, encodeHashWheel, HashWheel } from './hash-wheel.ts';
 import { decodeSchedulesDb, encodeSchedulesDb } from './schedules.ts';
 import { decodeSourcesDb, encodeSourcesDb } from './sources-db.ts';
@@ -18,7 +19,7 @@ interface Vectors {
     streams: { name: string; thw_db?: SideFile; sched_db?: SideFile; sources_db?: SideFile }[];
   }[];
 }
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
+const fixtures = join(projectRoot, 'test/fixtures/store');
 const vectors = JSON.parse(readFileSync(join(fixtures, 'vectors.json'), 'utf8')) as Vectors;
 
 const halves = (ns: bigint) => {
@@ -104,8 +105,8 @@ const steps = fc.array(
   { maxLength: 200 },
 );
 
-test('the hash wheel does what a sorted list does', () => {
-  fc.assert(
+test('the hash wheel does what a sorted list does', async () => {
+  await fc.assert(
     fc.property(steps, fc.constantFrom(0, 2 ** 40), (all, offset) => {
       const wheel = new HashWheel();
       const model = new Map<number, bigint>();
@@ -139,10 +140,10 @@ test('the hash wheel does what a sorted list does', () => {
   );
 });
 
-test('schedules and sources: what is written is read', () => {
+test('schedules and sources: what is written is read', async () => {
   const text = fc.uint8Array({ maxLength: 40 }).map((b) => Buffer.from(b).toString('latin1'));
   const sequence = fc.nat();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(text, text, sequence, time), { maxLength: 20 }),
       sequence,

@@ -4,8 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'node:test';
-import fc from 'fast-check';
 import { nanosToBigInt } from '../../base/nanos.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { S2Error } from '../../codec/s2-block.ts';
 import {
   decodeS2Stream,
@@ -29,7 +30,7 @@ interface Vectors {
     }[];
   }[];
 }
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures/store');
+const fixtures = join(projectRoot, 'test/fixtures/store');
 const vectors = JSON.parse(readFileSync(join(fixtures, 'vectors.json'), 'utf8')) as Vectors;
 
 interface Read {
@@ -110,8 +111,8 @@ const entry: fc.Arbitrary<ArchiveEntry> = fc.record({
     .map(([b, n]) => Buffer.concat(Array(n).fill(b))),
 });
 
-test('snapshots: what is written is read, however it is cut', () => {
-  fc.assert(
+test('snapshots: what is written is read, however it is cut', async () => {
+  await fc.assert(
     fc.property(
       fc.array(entry, { maxLength: 12 }),
       fc.array(fc.integer({ min: 1, max: 100_000 }), { minLength: 1, maxLength: 5 }),
@@ -128,8 +129,8 @@ test('snapshots: what is written is read, however it is cut', () => {
   );
 });
 
-test('snapshots: entries may begin and end anywhere in the chunks of the stream', () => {
-  fc.assert(
+test('snapshots: entries may begin and end anywhere in the chunks of the stream', async () => {
+  await fc.assert(
     fc.property(
       fc.array(entry, { maxLength: 6 }),
       fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1, maxLength: 9 }),

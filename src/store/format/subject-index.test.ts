@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import type { SubjectCursor } from './subject-cursor.ts';
 import { SubjectFilter } from './subject-filter.ts';
@@ -33,8 +33,8 @@ function nextMatch(cursor: SubjectCursor): number {
   }
 }
 
-test('a subject filter matches what the matcher for strings does', () => {
-  fc.assert(
+test('a subject filter matches what the matcher for strings does', async () => {
+  await fc.assert(
     fc.property(filters, subjects, (filter, subject) => {
       const padded = bytesOf(`x${subject}y`);
       const found = new SubjectFilter(filter).matches(padded, 1, padded.length - 1);
@@ -44,8 +44,8 @@ test('a subject filter matches what the matcher for strings does', () => {
   );
 });
 
-test('a subject index does what a Map does, in the order of bytes', () => {
-  fc.assert(
+test('a subject index does what a Map does, in the order of bytes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.boolean(), subjects), { maxLength: 300 }),
       filters,
@@ -106,8 +106,8 @@ test('a subject index does what a Map does, in the order of bytes', () => {
   );
 });
 
-test('a cursor goes on where it was, whatever is added and removed meanwhile', () => {
-  fc.assert(
+test('a cursor goes on where it was, whatever is added and removed meanwhile', async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(subjects, { maxLength: 60 }),
       fc.array(fc.tuple(fc.boolean(), subjects, fc.boolean()), { maxLength: 80 }),
@@ -149,9 +149,9 @@ test('a cursor goes on where it was, whatever is added and removed meanwhile', (
   );
 });
 
-test('a sum over subjects is right at its end, whatever changes while it is made', () => {
+test('a sum over subjects is right at its end, whatever changes while it is made', async () => {
   const changes = fc.array(fc.tuple(subjects, fc.integer({ min: -3, max: 5 })), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(subjects), changes, filters, (start, list, filter) => {
       const index = new SubjectIndex(1);
       const model = new Map<string, number>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { matchesSubject } from '../../subject/match.ts';
 import { SubjectFilter } from './subject-filter.ts';
 import { SubjectIndex } from './subject-index.ts';
@@ -21,8 +21,8 @@ function indexOf(all: Iterable<string>): SubjectIndex {
   return index;
 }
 
-test('a cursor passes over no match, and a walk visits each one once', () => {
-  fc.assert(
+test('a cursor passes over no match, and a walk visits each one once', async () => {
+  await fc.assert(
     fc.property(many, filters, (all, text) => {
       const [index, filter] = [indexOf(all), new SubjectFilter(text)];
       const expected = [...new Set(all)].filter((one) => matchesSubject(text, one)).sort();
@@ -41,8 +41,8 @@ test('a cursor passes over no match, and a walk visits each one once', () => {
   );
 });
 
-test('a sum that begins in order is right, whatever comes and goes meanwhile', () => {
-  fc.assert(
+test('a sum that begins in order is right, whatever comes and goes meanwhile', async () => {
+  await fc.assert(
     fc.property(many, many, filters, (start, changes, text) => {
       const [index, filter, there] = [indexOf(start), new SubjectFilter(text), new Set(start)];
       const toggle = (subject: string): void => {

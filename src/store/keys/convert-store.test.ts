@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { atOnce } from '../../platform/work-turns.ts';
 import { findStreams } from '../consumer/find-stores.ts';
 import { encodeMsgIds } from '../format/msg-ids-db.ts';
@@ -19,11 +20,9 @@ import { convertFolder } from './folder-conversion.ts';
 import { findKeyedFolders, type KeyedFolder } from './keyed-folder.ts';
 import type { ConfiguredKeys } from './keyring.ts';
 
-declare const __PROJECT_ROOT__: string;
-
 /** What nats-server wrote below `from`, as files below `to`. */
 function fixture(from: string, to: string): Files {
-  const directory = join(__PROJECT_ROOT__, 'test/fixtures/store', from);
+  const directory = join(projectRoot, 'test/fixtures/store', from);
   const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' });
   return new Map(
     paths

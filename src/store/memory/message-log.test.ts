@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import { MessageLog } from './message-log.ts';
@@ -69,9 +69,9 @@ function compare(log: MessageLog, model: Map<number, string>, last: number, into
   assert.ok(log.bytes < 4 * bytes + 800_000, `${log.bytes} bytes for ${bytes}`);
 }
 
-test('the log keeps what is not removed, in memory that follows it', () => {
+test('the log keeps what is not removed, in memory that follows it', async () => {
   const parameters = fc.tuple(fc.nat(), fc.constantFrom(8, 300, 3000), fc.constantFrom(2, 5, 400));
-  fc.assert(
+  await fc.assert(
     fc.property(parameters, ([seed, payloadMax, keepOneIn]) => {
       exercise(seed, payloadMax, keepOneIn);
     }),

@@ -9,8 +9,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { nanosToBigInt, setNanosFromBigInt } from '../../base/nanos.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { isLiteral } from '../../subject/tokens.ts';
 import { StoredMsg } from '../stored-msg.ts';
 import {
@@ -556,7 +556,7 @@ function assertOnlyOvertaken(heard: readonly string[], expected: readonly string
 export function testStreamStore(kind: StoreKind): void {
   test(`${kind.name}: any mutations leave what the obvious store has`, async () => {
     const steps = fc.array(step, { maxLength: 50, size: 'max' });
-    const property = fc.asyncProperty(limits, steps, fc.nat(), async (changes, list, seed) => {
+    const property = fc.property(limits, steps, fc.nat(), async (changes, list, seed) => {
       const config = { ...contractConfig, ...changes };
       const calls = new RecordedCalls();
       const rig = await kind.open(config, calls, seed);

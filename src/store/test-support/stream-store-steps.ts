@@ -2,7 +2,7 @@
  * What the contract of stream stores plays (stream-store-contract.ts): subjects, filters, random steps and limits, and
  * the runs that found something.
  */
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import type { StoreConfig } from '../stream-store.ts';
 
 export const subjects = ['a', 'a.b', 'a.b.c', 'a.c', 'b.b', 'b.c.d', 'kv.x', 'kv.y'];

@@ -6,10 +6,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { Worker } from 'node:worker_threads';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { reachingAll } from './http-agents.ts';
 import { exchange } from './http-exchange.ts';
 
-const read = (name: string) => readFileSync(join(__PROJECT_ROOT__, 'test/fixtures/tls', name));
+const read = (name: string) => readFileSync(join(projectRoot, 'test/fixtures/tls', name));
 
 /** It has its own thread, so that it sends while the client is busy. */
 const serverSource = `

@@ -5,11 +5,12 @@ import * as https from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import type { TlsOptions } from '../../options/types.ts';
 import { NodeHttpClient } from './http-client.ts';
 
-const at = (name: string) => join(__PROJECT_ROOT__, 'test/fixtures/tls', name);
+const at = (name: string) => join(projectRoot, 'test/fixtures/tls', name);
 const limits = { timeoutMs: 5_000, bytesMax: 1_000 };
 
 const noTls: TlsOptions = { ...emptyTls(), timeoutSeconds: 2 };

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import {
   type AnswerWish,
   makeAnswer,
   makeCertificate,
   makeRefusal,
 } from '../../../test/ocsp/authority.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { encodeOcspRequest, readOcspResponse, validDelegation } from './response.ts';
 
 const ca = makeCertificate({ name: 'ca', ca: true });
@@ -62,9 +62,9 @@ test('critical extensions and refusals', () => {
   assert.throws(() => read(makeRefusal(9)), /unknown OCSP status: 9/);
 });
 
-test('a changed byte never makes another good answer', () => {
+test('a changed byte never makes another good answer', async () => {
   const raw = answer({ status: 'revoked' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(raw.length - 1), fc.nat(255), fc.nat(raw.length), (at, value, cut) => {
       const bad = Buffer.from(raw);
       bad[at] = value;

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { type ProxyHeader, ProxyHeaderReader, ProxyProtocolError } from './proxy-protocol.ts';
 
 interface Recorded {
@@ -17,7 +18,7 @@ interface Recorded {
 }
 
 const recorded: readonly Recorded[] = JSON.parse(
-  readFileSync(join(__PROJECT_ROOT__, 'test/fixtures/proxy/proxy-headers.json'), 'utf8'),
+  readFileSync(join(projectRoot, 'test/fixtures/proxy/proxy-headers.json'), 'utf8'),
 );
 const protocol = Buffer.from('CONNECT {}\r\nPING\r\n');
 
@@ -80,7 +81,7 @@ test('who ends in the middle is told where, as nats-server tells it', () => {
   }
 });
 
-test('a verdict does not depend on how bytes come, and none of them is lost', () => {
+test('a verdict does not depend on how bytes come, and none of them is lost', async () => {
   const start = fc.constantFrom(
     'PROXY ',
     '\r\n\r\n\0\r\nQUIT\n!\x11\0\x0c',
@@ -88,7 +89,7 @@ test('a verdict does not depend on how bytes come, and none of them is lost', ()
     '',
   );
   const tail = fc.uint8Array({ maxLength: 300 });
-  fc.assert(
+  await fc.assert(
     fc.property(start, tail, fc.array(fc.nat(320), { maxLength: 8 }), (first, more, cuts) => {
       const bytes = Buffer.concat([Buffer.from(first, 'latin1'), more]);
       const whole = verdict([bytes]);

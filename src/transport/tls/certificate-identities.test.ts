@@ -4,7 +4,8 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { certificateIdentities, matchCertificateUser } from './certificate-identities.ts';
 import {
   type DistinguishedName,
@@ -31,7 +32,7 @@ interface Recorded {
   readonly names: readonly { text: string; rdns: Recorded['identities'][number]['rdns'] }[];
 }
 
-const fixtures = join(__PROJECT_ROOT__, 'test/fixtures');
+const fixtures = join(projectRoot, 'test/fixtures');
 const recorded: Recorded = JSON.parse(
   readFileSync(join(fixtures, 'dn/certificate-identities.json'), 'utf8'),
 );
@@ -82,12 +83,12 @@ test('names of users are read as nats-server reads them', () => {
   }
 });
 
-test('a certificate that is cut or has a wrong byte stands for what it says or for nobody', () => {
+test('a certificate that is cut or has a wrong byte stands for what it says or for nobody', async () => {
   const good = Buffer.from(recorded.identities[1]!.der, 'base64');
   for (let end = 0; end < good.length; end++) {
     assert.equal(certificateIdentities(good.subarray(0, end)), undefined);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(good.length - 1), fc.nat(255), (at, byte) => {
       const bad = Buffer.from(good);
       bad[at] = byte;
@@ -113,8 +114,8 @@ function text(parts: readonly (readonly { type: string; value: string }[])[]): s
     .join(',');
 }
 
-test('a name is equal to itself written in any way, and to no other order', () => {
-  fc.assert(
+test('a name is equal to itself written in any way, and to no other order', async () => {
+  await fc.assert(
     fc.property(name, (parts) => {
       const read = parseDistinguishedName(text(parts))!;
       assert.equal(read.length, parts.length);
@@ -130,8 +131,8 @@ test('a name is equal to itself written in any way, and to no other order', () =
   );
 });
 
-test('any text is a URI or none, and a printed one stays as it is', () => {
-  fc.assert(
+test('any text is a URI or none, and a printed one stays as it is', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme-ascii' }), (tail) => {
       const printed = sanUriText(`spiffe://host/${tail}`);
       if (printed !== undefined) assert.equal(sanUriText(printed), printed);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import * as tls from 'node:tls';
 import { patienceMs } from '../../../test/patience.ts';
+import { projectRoot } from '../../base/test-support/project-root.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import type { TlsOptions } from '../../options/types.ts';
 import { selectCiphers, selectCurves, tlsVersionText } from './cipher-suites.ts';
@@ -20,7 +21,7 @@ import {
 } from './tls-context.ts';
 import { connectSecure } from './tls-dial.ts';
 
-const at = (name: string) => join(__PROJECT_ROOT__, 'test/fixtures/tls', name);
+const at = (name: string) => join(projectRoot, 'test/fixtures/tls', name);
 const pair = (name: string) => ({ certFile: at(`${name}.pem`), keyFile: at(`${name}-key.pem`) });
 const pem = (name: string) => readFileSync(at(name));
 const ca = pem('ca.pem');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
 import { makeCertificate } from '../../../test/ocsp/authority.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { readCertificate } from './certificate.ts';
 import {
   DerError,
@@ -52,13 +52,13 @@ test('times', () => {
   }
 });
 
-test('bytes that are no DER are a DerError and nothing else', () => {
+test('bytes that are no DER are a DerError and nothing else', async () => {
   const walk = (reader: DerReader, depth: number): void => {
     for (const value of reader.rest()) {
       if (value.tag & 0x20 && depth > 0) walk(new DerReader(value.content), depth - 1);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         walk(new DerReader(bytes), 5);
@@ -70,10 +70,10 @@ test('bytes that are no DER are a DerError and nothing else', () => {
   );
 });
 
-test('a broken certificate is an error', () => {
+test('a broken certificate is an error', async () => {
   const { raw } = makeCertificate({ name: 'a', ca: true, ocspUrls: ['http://x'] }).certificate;
   const change = fc.tuple(fc.nat(raw.length - 1), fc.nat(255));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 3 }), (changes) => {
       const bad = Buffer.from(raw);
       for (const [at, value] of changes) bad[at] = value;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { encodeFrame, type TestFrame } from '../test-support/test-frames.ts';
 import { FrameReader, found } from './frame-reader.ts';
 import { unmaskInto } from './unmask.ts';
@@ -98,8 +98,8 @@ const control = fc
   })
   .map((frame): TestFrame[] => [{ ...frame, payload: Buffer.from(frame.payload) }]);
 
-test('any frames, cut anywhere, say what they say', () => {
-  fc.assert(
+test('any frames, cut anywhere, say what they say', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(message, control), { maxLength: 12 }),
       fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as fc from 'fast-check';
 import { allocate } from '../../base/arena.ts';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { turnKey, unmaskInto, unmaskWords } from './unmask.ts';
 
 /** The obvious version: one byte at a time, the key as bytes. */
@@ -18,8 +18,8 @@ const ways = {
 };
 
 for (const [name, { area, unmask }] of Object.entries(ways)) {
-  test(`${name}: moves and unmasks exactly the range, also onto itself`, () => {
-    fc.assert(
+  test(`${name}: moves and unmasks exactly the range, also onto itself`, async () => {
+    await fc.assert(
       fc.property(
         fc.nat(40),
         fc.nat(20),
@@ -40,8 +40,8 @@ for (const [name, { area, unmask }] of Object.entries(ways)) {
   });
 }
 
-test('a turned key goes on where the last run ended', () => {
-  fc.assert(
+test('a turned key goes on where the last run ended', async () => {
+  await fc.assert(
     fc.property(fc.integer(), fc.nat(50), fc.nat(50), (key, first, second) => {
       const bytes = Buffer.alloc(first + second, 7);
       const halves = Buffer.alloc(first + second);

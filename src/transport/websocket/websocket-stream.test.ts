@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { constants, deflateRawSync, inflateRawSync } from 'node:zlib';
-import * as fc from 'fast-check';
+import * as fc from '../../base/test-support/fast-check.ts';
 import { SimRandom } from '../../platform/sim/sim-random.ts';
 import { SimTime } from '../../platform/sim/sim-time.ts';
 import { SimTrace } from '../../platform/sim/sim-trace.ts';
@@ -125,13 +125,13 @@ test('payloads arrive gapless, in one call per chunk, whatever the frames', () =
 });
 
 for (const compression of [false, true]) {
-  test(`any messages, cut anywhere, arrive as they were (compression ${compression})`, () => {
+  test(`any messages, cut anywhere, arrive as they were (compression ${compression})`, async () => {
     const message = fc.record({
       text: fc.string({ maxLength: 300, unit: fc.constantFrom('a', 'b', '\r', '\n', 'é') }),
       pack: fc.boolean(),
       cuts: fc.array(fc.nat(60), { maxLength: 3 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 8 }), fc.array(fc.nat(50)), (messages, cuts) => {
         const rig = new Rig({ compression });
         const frames: Buffer[] = [];

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { setBaselineOptions } from '../../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../../src/options/default-options.ts';
 import { ConfigFileError, type ReportedProblem } from '../../../src/options/option-errors.ts';
@@ -12,7 +13,7 @@ import { isReadOtherwise, type RecordedCase, readRecorded, worldOf } from './rec
 const recorded = readRecorded();
 
 function problemsOf(one: RecordedCase, options = defaultOptions()): readonly ReportedProblem[] {
-  const fixtures = join(__PROJECT_ROOT__, 'test/conformance/conf/fixtures');
+  const fixtures = join(projectRoot, 'test/conformance/conf/fixtures');
   const io = {
     ...worldOf(one, recorded),
     stat: (path: string) => statOf(join(fixtures, path)),

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 
 /** One configuration file and what nats-server printed for it with `-t`. */
 export interface RecordedCase {
@@ -24,7 +25,7 @@ export interface Recorded {
 }
 
 export function readRecorded(): Recorded {
-  const path = join(__PROJECT_ROOT__, 'test/conformance/recorded/conf.jsonl');
+  const path = join(projectRoot, 'test/conformance/recorded/conf.jsonl');
   const [head, ...lines] = readFileSync(path, 'utf8').trimEnd().split('\n');
   const { surroundings } = JSON.parse(head ?? '{}') as { surroundings: Recorded['surroundings'] };
   return { surroundings, cases: lines.map((line) => JSON.parse(line) as RecordedCase) };
@@ -50,7 +51,7 @@ export function worldOf(one: RecordedCase, recorded: Recorded) {
   const around = recorded.surroundings[one.surroundings ?? ''] ?? {};
   const files = new Map(Object.entries(around.files ?? {}));
   files.set('main.conf', one.text);
-  const fixtures = join(__PROJECT_ROOT__, 'test/conformance/conf/fixtures');
+  const fixtures = join(projectRoot, 'test/conformance/conf/fixtures');
   return {
     readFile(path: string): Uint8Array {
       const text = files.get(path);

@@ -5,10 +5,9 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 
-declare const __PROJECT_ROOT__: string;
-
-const file = join(__PROJECT_ROOT__, 'test/conformance/jetstream/pending.json');
+const file = join(projectRoot, 'test/conformance/jetstream/pending.json');
 
 export interface PendingSteps {
   failing: string;

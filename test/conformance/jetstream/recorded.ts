@@ -1,11 +1,10 @@
 /** The files of the recorded corpus: one step per line, and what came of it. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import type { RecordedScenario, Step } from './step.ts';
 
-declare const __PROJECT_ROOT__: string;
-
-const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded/jetstream');
+const dir = join(projectRoot, 'test/conformance/recorded/jetstream');
 
 interface File {
   reference: string;

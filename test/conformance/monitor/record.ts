@@ -2,12 +2,11 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { startTarget } from '../target.ts';
 import { referenceVersion } from '../versions.ts';
 import { type Answer, askAll, type RecordedScenario, type Scenario } from './scenario.ts';
 import { scenarios } from './scenarios.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 async function ask(scenario: Scenario): Promise<Record<string, Answer>> {
   const target = await startTarget('nats-server', scenario.config);
@@ -36,7 +35,7 @@ function agreed(first: Record<string, Answer>, second: Record<string, Answer>) {
 }
 
 async function main(): Promise<void> {
-  const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded/monitor');
+  const dir = join(projectRoot, 'test/conformance/recorded/monitor');
   mkdirSync(dir, { recursive: true });
   for (const scenario of scenarios) {
     const answers = agreed(await ask(scenario), await ask(scenario));

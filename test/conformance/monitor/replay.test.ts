@@ -6,16 +6,15 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { pendingDocuments } from '../pending.ts';
 import { startTarget, type TargetKind } from '../target.ts';
 import { type Answer, askAll, type RecordedScenario } from './scenario.ts';
 
-declare const __PROJECT_ROOT__: string;
-
 const kind: TargetKind =
   process.env.CONFORMANCE_TARGET === 'nats-server' ? 'nats-server' : 'tnatsd';
 const only = process.env.CONFORMANCE_ONLY ?? '';
-const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded/monitor');
+const dir = join(projectRoot, 'test/conformance/recorded/monitor');
 
 /** The first line in which two texts part, from both. */
 function firstDifference(expected: string, got: string): string {

@@ -2,12 +2,11 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { startTarget } from '../target.ts';
 import { referenceVersion } from '../versions.ts';
 import { type Outcome, type RecordedScenario, type Scenario, ScenarioRun } from './scenario.ts';
 import { scenarios } from './scenarios.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 async function play({ config, steps }: Scenario): Promise<Outcome[]> {
   const target = await startTarget('nats-server', config);
@@ -31,7 +30,7 @@ function report(scenario: Scenario, first: Outcome[], second: Outcome[]): void {
 }
 
 async function main(): Promise<void> {
-  const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded/system');
+  const dir = join(projectRoot, 'test/conformance/recorded/system');
   mkdirSync(dir, { recursive: true });
   const only = process.env.CONFORMANCE_ONLY ?? '';
   for (const scenario of scenarios.filter(({ name }) => name.includes(only))) {

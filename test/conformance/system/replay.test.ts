@@ -6,14 +6,13 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { startTarget, type TargetKind } from '../target.ts';
 import { type Outcome, type RecordedScenario, ScenarioRun } from './scenario.ts';
 
-declare const __PROJECT_ROOT__: string;
-
 const kind: TargetKind =
   process.env.CONFORMANCE_TARGET === 'nats-server' ? 'nats-server' : 'tnatsd';
-const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded/system');
+const dir = join(projectRoot, 'test/conformance/recorded/system');
 
 /** Where two texts part, with a little of both. */
 function difference(expected: string, got: string): string {

@@ -1,11 +1,10 @@
 /** Records what the real server answers to the requests of requests.ts. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { startTarget } from '../target.ts';
 import { exchange, type UpgradeOutcome } from './exchange.ts';
 import { configs, upgradeCases } from './requests.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 const outcomes: Record<string, UpgradeOutcome> = {};
 for (const [config, text] of Object.entries(configs)) {
@@ -20,6 +19,6 @@ for (const [config, text] of Object.entries(configs)) {
   await target.stop();
 }
 const ordered = Object.fromEntries(upgradeCases.map(({ name }) => [name, outcomes[name]]));
-const path = join(__PROJECT_ROOT__, 'test/conformance/recorded/websocket/upgrades.json');
+const path = join(projectRoot, 'test/conformance/recorded/websocket/upgrades.json');
 writeFileSync(path, `${JSON.stringify(ordered, undefined, 1)}\n`);
 console.log(`${upgradeCases.length} upgrades recorded`);

@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { startCore } from '../../fault/raw-client.ts';
 import { exchange, type UpgradeOutcome } from './exchange.ts';
 import { configs, upgradeCases } from './requests.ts';
 
 /* Requests to upgrade are answered as nats-server was recorded to answer them. */
 
-const path = join(__PROJECT_ROOT__, 'test/conformance/recorded/websocket/upgrades.json');
+const path = join(projectRoot, 'test/conformance/recorded/websocket/upgrades.json');
 const recorded = JSON.parse(readFileSync(path, 'utf8')) as Record<string, UpgradeOutcome>;
 
 /** Cases where the answer is another on purpose: rows of DIFFERENCES.md. */

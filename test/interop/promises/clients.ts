@@ -5,10 +5,11 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { temporaryFolder } from '../../conformance/spawned-server.ts';
 
-const folder = join(__PROJECT_ROOT__, 'test/interop/promises');
-const binary = join(__PROJECT_ROOT__, '.cache', 'interop-promises');
+const folder = join(projectRoot, 'test/interop/promises');
+const binary = join(projectRoot, '.cache', 'interop-promises');
 const commands = { go: [binary], js: [process.execPath, join(folder, 'client.mjs')] } as const;
 
 export type Language = keyof typeof commands;

@@ -3,11 +3,12 @@ import { execFile } from 'node:child_process';
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 
-export const sources = join(__PROJECT_ROOT__, 'test/mqtt/clients');
+export const sources = join(projectRoot, 'test/mqtt/clients');
 const paho = 'paho-mqtt==2.2.0';
-const packages = join(__PROJECT_ROOT__, '.cache/python', paho);
-export const goClient = join(__PROJECT_ROOT__, '.cache/interop-mqtt-go');
+const packages = join(projectRoot, '.cache/python', paho);
+export const goClient = join(projectRoot, '.cache/interop-mqtt-go');
 export const env = { ...process.env, PYTHONPATH: packages };
 
 export async function run(program: string, args: string[], timeout = 60_000): Promise<string> {

@@ -1,6 +1,7 @@
 /** A JetStream cluster of processes on the loopback address. Each is tnatsd or nats-server, and may come back as the other. */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
 import { startTarget, type Target, type TargetKind } from '../../conformance/target.ts';
 import { freePort } from '../../free-port.ts';
@@ -61,7 +62,7 @@ export class ProcessJsNode implements JsNode {
 
   /** Starts an older nats-server, which .ci/install builds. */
   async startVersion(version: string): Promise<void> {
-    const path = join(__PROJECT_ROOT__, '.cache/go-bin', version, 'nats-server');
+    const path = join(projectRoot, '.cache/go-bin', version, 'nats-server');
     if (!existsSync(path))
       throw new Error(`nats-server ${version} is missing: run .ci/install more_go`);
     this.kind = 'nats-server';

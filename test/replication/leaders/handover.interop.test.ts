@@ -37,7 +37,7 @@ test('beside a nats-server, this version and the previous release hand a pull re
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, kinds);
-  cluster.node('n1').under = buildRelease(t);
+  cluster.node('n1').under = buildRelease();
   await cluster.startAll();
   await cluster.ready();
   const client = await cluster.connect(cluster.node('n2'));

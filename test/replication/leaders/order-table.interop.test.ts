@@ -23,7 +23,7 @@ test('clients of a hub notice no handover while half of the servers run 0.9.0', 
       .replaceAll('jetstream: enabled, ', '')
       .replace('name: C', 'name: HUB');
   // The old leaf node n1 has a new hub, the new n2 an old one, and the new n3 a new one.
-  const old = buildRelease(t, releaseWithoutLossRecords);
+  const old = buildRelease(releaseWithoutLossRecords);
   for (const node of [edge.node('n1'), hub.node('n2')]) node.under = old;
   await hub.startAll();
   await hub.routed();

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { HoldExchange } from '../../../src/cluster/holds/hold-exchange.ts';
 import { LeafBorder } from '../../../src/cluster/holds/leaf-border.ts';
 import { readsOrders } from '../../../src/cluster/holds/leaf-lines.ts';
@@ -19,7 +20,7 @@ import { create, lead, messagesOf } from '../steps/stream-works.ts';
 import { superCluster } from '../steps/super-cluster.ts';
 
 const kinds = ['route', 'gateway', 'leaf'] as const;
-const page = readFileSync(join(__PROJECT_ROOT__, 'src/cluster/holds/README.md'), 'utf8');
+const page = readFileSync(join(projectRoot, 'src/cluster/holds/README.md'), 'utf8');
 const rows = [...page.matchAll(/^\| `(\w+)` \|.*\| (yes|no) \| (yes|no) \| (yes|no) \|$/gm)];
 const listed = rows.flatMap(([, order, ...crosses]) =>
   kinds.filter((_, i) => crosses[i] === 'yes').map((kind) => `${order} over ${kind}`),

@@ -61,7 +61,7 @@ test(`it does so when ${releaseWithoutWitnesses} was killed, and this version st
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
-  const asRelease = buildRelease(t, releaseWithoutWitnesses);
+  const asRelease = buildRelease(releaseWithoutWitnesses);
   for (const node of cluster.nodes) node.under = asRelease;
   await killWhileScaledDown(cluster);
 });

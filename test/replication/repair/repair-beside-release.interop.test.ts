@@ -28,7 +28,7 @@ function emptyJournal({ storeDir }: ProcessJsNode): void {
 test('copies are repaired beside 0.9.0', { skip: !hasHistory }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
   const [older, newer] = [cluster.node('n1'), cluster.node('n2')];
-  older.under = buildRelease(t, previousRelease);
+  older.under = buildRelease(previousRelease);
   await cluster.startAll();
   await cluster.ready();
   await create(cluster.client(), 'S');

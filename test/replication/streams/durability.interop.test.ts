@@ -115,7 +115,7 @@ test('the option is switched under load beside nats-server and the previous rele
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'nats-server']);
   const [ours, older, theirs] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
-  older.under = buildRelease(t);
+  older.under = buildRelease();
   await cluster.startAll();
   await cluster.ready();
   await create(cluster.client(), 'S');

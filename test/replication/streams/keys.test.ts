@@ -4,14 +4,13 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { encodeS2Stream } from '../../../src/codec/s2-stream.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import { type SimJsNode, simStoreDir } from '../harness/sim-js-node.ts';
 import { restore } from '../steps/meta-steps.ts';
 import { create, lead, sameEverywhere } from '../steps/stream-works.ts';
 import { lifeOfKeys, SecretStream, secret, setKeys } from './key-changes.ts';
-
-declare const __PROJECT_ROOT__: string;
 
 const streamDirectory = `${simStoreDir}/jetstream/A/streams/S`;
 
@@ -181,7 +180,7 @@ test('definitions are encrypted too, also of a stream that is offline', async ()
 });
 
 test('the plain files of an old backup are encrypted when it is restored', async (t) => {
-  const cwd = join(__PROJECT_ROOT__, 'test/fixtures/store/consumers/jetstream/$G/streams/CONS');
+  const cwd = join(projectRoot, 'test/fixtures/store/consumers/jetstream/$G/streams/CONS');
   const made = spawnSync('tar', ['-cf', '-', 'meta.inf', 'meta.sum', 'msgs', 'obs'], { cwd });
   if (made.status !== 0) return t.skip('no tar here');
   const { cluster, node, restart } = await alone('key: one');

@@ -78,7 +78,7 @@ test(`a cluster of ${previousRelease} is upgraded server by server, whoever lead
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
-  const asRelease = buildRelease(t);
+  const asRelease = buildRelease();
   for (const node of cluster.nodes) node.under = asRelease;
   await prepare(cluster);
   await cluster.client().api('STREAM.CREATE.LOAD', { name: 'LOAD', num_replicas: 3 });
@@ -102,7 +102,7 @@ test(`the stores of ${releaseWithoutWitnesses} get the files that witness damage
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
-  const asRelease = buildRelease(t, releaseWithoutWitnesses);
+  const asRelease = buildRelease(releaseWithoutWitnesses);
   const witnessesOf = ({ storeDir }: ProcessJsNode): string[] => {
     const names = readdirSync(storeDir, { recursive: true }).map((path) => basename(`${path}`));
     return ['journal.tnatsd', 'members.tnatsd', 'promises.tnatsd'].filter((name) =>
@@ -136,7 +136,7 @@ test(`the small files of ${releaseWithoutChecksums} get checksums, and that vers
   skip: !hasHistory,
 }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
-  const asRelease = buildRelease(t, releaseWithoutChecksums);
+  const asRelease = buildRelease(releaseWithoutChecksums);
   const [first, , last] = cluster.nodes as [ProcessJsNode, ProcessJsNode, ProcessJsNode];
   const haveChecksums = (): boolean[] =>
     ['owner.tnatsd', 'config.tnatsd'].map((name) =>

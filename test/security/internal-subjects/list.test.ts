@@ -5,6 +5,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { InternalClient } from '../../../src/deliver/internal-client.ts';
 import { dashboardSubject } from '../../../src/monitor/dashboard/documents.ts';
 import { internalRowOf } from '../../../src/subject/find-internal.ts';
@@ -82,7 +83,7 @@ const notInternal =
   /^src\/(?:dashboard\/|cli\/|client\/subscriptions|rights\/connection-guard|http\/(?:inbox|routes\/subjects)\.ts|mqtt\/session\/(?:session|subscribe-packets)\.ts)/;
 
 function filesThatSubscribe(): string[] {
-  return readdirSync(join(__PROJECT_ROOT__, 'src'), { recursive: true, encoding: 'utf8' })
+  return readdirSync(join(projectRoot, 'src'), { recursive: true, encoding: 'utf8' })
     .map((path) => `src/${path}`)
     .filter(
       (path) =>
@@ -99,7 +100,7 @@ function callersIn(stack: string): string[] {
 }
 
 test('every subscription of a server has a row', async (t) => {
-  const script = pathToFileURL(join(__PROJECT_ROOT__, 'scripts/source-positions.mjs'));
+  const script = pathToFileURL(join(projectRoot, 'scripts/source-positions.mjs'));
   const { withSourcePositions } = await import(script.href);
   const patches = new Patches();
   t.after(() => patches.undo());

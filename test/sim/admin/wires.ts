@@ -26,7 +26,7 @@ export function simWire(
 export function socketWire(port: number, handler: WireHandler, host = '127.0.0.1'): Wire {
   const socket = connect(port, host);
   socket.setNoDelay(true);
-  socket.on('data', (bytes) => handler.onBytes(bytes));
+  socket.on('data', (bytes: Buffer) => handler.onBytes(bytes));
   socket.on('close', () => handler.onClose());
   // The end follows.
   socket.on('error', () => {});

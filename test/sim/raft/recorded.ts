@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 
 export interface Recorded {
   readonly seconds: number;
@@ -14,7 +15,7 @@ export interface Recorded {
   readonly where: string;
 }
 
-const folder = join(__PROJECT_ROOT__, 'test/fixtures/raft');
+const folder = join(projectRoot, 'test/fixtures/raft');
 
 export const recordings: readonly string[] = readdirSync(folder).sort();
 

@@ -6,9 +6,10 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { Stage } from './stage.ts';
 
-const folder = join(__PROJECT_ROOT__, 'test/sim/raft/scripts');
+const folder = join(projectRoot, 'test/sim/raft/scripts');
 
 /** Blocks are parted by empty lines; one that begins with `#` is a comment. */
 function play(script: string): string {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../../base/test-support/fast-check.ts';
 import { PendingRing } from './pending-ring.ts';
 
 function entries(ring: PendingRing): number[][] {
@@ -11,13 +11,13 @@ function entries(ring: PendingRing): number[][] {
   return all;
 }
 
-test('a ring holds what a sorted map holds', () => {
+test('a ring holds what a sorted map holds', async () => {
   const step = fc.record({
     add: fc.boolean(),
     by: fc.integer({ min: -3, max: 40 }),
     which: fc.nat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const ring = new PendingRing();
       const model = new Map<number, number[]>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from '../../../base/test-support/fast-check.ts';
 import { firstSeed } from '../../../base/test-support/seeds.ts';
 import type { AssetId } from '../../context/owner-file.ts';
 import { isSameId } from '../group/asset-id.ts';
@@ -165,7 +165,7 @@ for (const [what, step, stored, assigned, tenures, more] of cases) {
   });
 }
 
-test('no stream is deleted without an op that says so, and none begins over files', () => {
+test('no stream is deleted without an op that says so, and none begins over files', async () => {
   const oneOf = <T>(all: readonly T[]): fc.Arbitrary<T> => fc.constantFrom(...all);
   const facts = fc.record({
     stored: oneOf(
@@ -181,5 +181,5 @@ test('no stream is deleted without an op that says so, and none begins over file
   });
   const isHarmless = (some: Partial<Facts>): boolean =>
     !['delete', 'create'].includes(plan({ ...nothing, ...some }).action);
-  fc.assert(fc.property(facts, isHarmless), { seed: firstSeed, numRuns: 5000 });
+  await fc.assert(fc.property(facts, isHarmless), { seed: firstSeed, numRuns: 5000 });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
 import { readRecording, recordings } from '../../../../test/sim/raft/recorded.ts';
+import * as fc from '../../../base/test-support/fast-check.ts';
 import { decodeAppendEntry } from '../../../raft/append-entry.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import { DeliveryState } from '../../consumer/state/delivery-state.ts';
@@ -83,7 +83,7 @@ function apply(state: DeliveryState, log: readonly Buffer[]): void {
   }
 }
 
-test('ops give a follower what the leader has, also when it gets a part of them twice', () => {
+test('ops give a follower what the leader has, also when it gets a part of them twice', async () => {
   const acts = fc.array(fc.tuple(fc.nat(12), fc.nat(99)), { maxLength: 60, size: 'max' });
   const policies = fc.constantFrom('explicit', 'all', 'none');
   const property = fc.property(policies, acts, fc.nat(60), (policy, list, written) => {
@@ -107,5 +107,5 @@ test('ops give a follower what the leader has, also when it gets a part of them 
     );
     for (const sequence of encodedState(leader).pending.keys()) assert.ok(follower.needs(sequence));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

@@ -5,14 +5,13 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { projectRoot } from '../../../../src/base/test-support/project-root.ts';
 import { formatRanges, parseRanges } from '../pending.ts';
 import { readRecorded } from '../recorded.ts';
 import type { RecordedScenario, Step } from '../step.ts';
 import { type Edit, editsBetween, withEdits } from './edits.ts';
 
-declare const __PROJECT_ROOT__: string;
-
-const dir = join(__PROJECT_ROOT__, 'test/conformance/recorded/jetstream-cluster');
+const dir = join(projectRoot, 'test/conformance/recorded/jetstream-cluster');
 /** What other scenarios show nearly as well; configurations are judged alike for any number of replicas. */
 const leftOut =
   /-pairs$|^r1-.*-memory$|^r1-consumers-(?!update).*-[06]$|^r3-(api-odd|api-paging|consumers-fields|\w+-update-[1-9])/;

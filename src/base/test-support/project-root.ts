@@ -1,0 +1,3 @@
+import { resolve } from 'node:path';
+
+export const projectRoot: string = resolve(import.meta.dirname, '../../..');

@@ -3,11 +3,10 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
 import { root } from './setup.mjs';
 import { shortTier } from './short-tier.mjs';
-import { slowTests } from './slow-tests.mjs';
 
 export const suites = ['quick', 'slow', 'simulated', 'cluster', 'interop'];
 
-/** They begin right after the slow ones. */
+/** They begin before the other files of their suite. */
 const longer =
   /^test\/(conformance|crash|sim|replication|release|embed|auth-matrix|mqtt)\/|^test\/interop\/(python|javascript|go)\./;
 
@@ -53,31 +52,16 @@ function importsOf(name, isFollowed = isTestCode) {
 /** Whether a test imports a whole server. */
 export const loadsServer = (name) => importsOf(name, () => true).has('src/server/server.ts');
 
-/** Signs that a test depends on the machine's time: sockets, processes, threads, the official clients, clocks and timers. */
-const realTime =
-  /'node:(net|tls|https?|child_process|worker_threads|timers)\b|'@nats-io\/transport|performance\.now|Date\.now|setTimeout|\btimeout: \d+_/;
-/** It has a real socket beside the simulated one, for harnesses that show other signs too. */
-const bothKinds = 'test/sim/admin/wires.ts';
-
-/** It runs on simulated time alone, so it does not matter how long it waits for the processor. */
-function isSimulated(name) {
-  const all = [...importsOf(name)];
-  const own = all.filter((one) => isTestCode(one) && one !== bothKinds);
-  return (
-    all.some((one) => one.startsWith('src/platform/sim/')) &&
-    !own.some((one) => realTime.test(textOf(one)))
-  );
-}
+/** The file and its harnesses. */
+export const testCodeOf = (name) => [...importsOf(name)].filter(isTestCode);
 
 /** Whether a test plays only a part of its tables unless WHOLE=1 is set. */
 export const isSampled = (name) => importsOf(name).has('src/base/test-support/sample.ts');
 
-/** Every file is in exactly one. */
+/** The word before `.test.ts` names the suite. */
 export function suiteOf(name) {
-  if (name.endsWith('.interop.test.ts')) return 'interop';
-  if (endsWith(name, 'jetstream/replay-cluster.test.ts')) return 'cluster';
-  if (!slowTests.some((end) => endsWith(name, end))) return 'quick';
-  return isSimulated(name) ? 'simulated' : 'slow';
+  const [, word = 'quick'] = /\.(slow|sim|cluster|interop)\.test\.ts$/.exec(name) ?? [];
+  return word === 'sim' ? 'simulated' : word;
 }
 
 /** Whether .ci/run plays a file. The others are left to .ci/full. */
@@ -94,7 +78,7 @@ export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
   // Installing from git is one command with a minute of processor time, which exceeds its time limit beside twenty other processes.
   // The pairs of operations keep five servers busy, under applications that wait only four seconds.
   const alone = [
-    'leaders/process-pairs.test.ts',
+    'leaders/process-pairs.slow.test.ts',
     'dashboard/large-cluster.interop.test.ts',
     'embed/git-package.interop.test.ts',
   ];
@@ -102,24 +86,17 @@ export function limitsOf(name, isWhole = process.env.WHOLE === '1') {
   return { isAlone, msMax: isLong ? 4_800_000 : 600_000 };
 }
 
-function placeOf(name) {
-  const place = slowTests.findIndex((end) => endsWith(name, end));
-  return place >= 0 ? place : slowTests.length + Number(!longer.test(name));
-}
-
 /** The paths of all of them in the project, in the order in which they should begin. */
 export function findTests() {
   const names = [...walk(join(root, 'test')), ...walk(join(root, 'src'))].map((path) =>
     relative(root, path).replaceAll('\\', '/'),
   );
-  for (const [file, list] of Object.entries({ 'slow-tests': slowTests, 'short-tier': shortTier })) {
-    for (const end of list) {
-      const { length } = names.filter((name) => endsWith(name, end));
-      if (length !== 1) throw new Error(`scripts/${file}.mjs: ${length} files end with ${end}`);
-    }
+  for (const end of shortTier) {
+    const { length } = names.filter((name) => endsWith(name, end));
+    if (length !== 1) throw new Error(`scripts/short-tier.mjs: ${length} files end with ${end}`);
   }
-  const places = new Map(names.map((name) => [name, placeOf(name)]));
-  return names.sort((a, b) => places.get(a) - places.get(b));
+  const placeOf = (name) => 2 * Number(suiteOf(name) === 'quick') + Number(!longer.test(name));
+  return names.sort((a, b) => placeOf(a) - placeOf(b));
 }
 
 /** Whether a test takes its seed from src/base/test-support/seeds.ts, by itself or by what it imports. */

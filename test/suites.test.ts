@@ -8,20 +8,31 @@ import { projectRoot } from '../src/base/test-support/project-root.ts';
 
 const inProject = (path: string): string => join(projectRoot, path);
 const script = (name: string) => import(pathToFileURL(inProject(`scripts/${name}.mjs`)).href);
-const { findTests, isInShortTier, suiteOf, suites } = await script('find-tests');
-const { slowTests } = await script('slow-tests');
+const { findTests, isInShortTier, suiteOf, suites, testCodeOf } = await script('find-tests');
+const { shortTier } = await script('short-tier');
 
-test('a new file is quick, and no suite is empty', () => {
+test('the name of a file says its suite, and no suite is empty', () => {
   assert.equal(suiteOf('src/new/thing.test.ts'), 'quick');
+  assert.equal(suiteOf('src/new/slow.test.ts'), 'quick');
+  assert.equal(suiteOf('src/new/thing.slow.test.ts'), 'slow');
+  assert.equal(suiteOf('src/new/thing.sim.test.ts'), 'simulated');
   assert.equal(suiteOf('src/new/thing.interop.test.ts'), 'interop');
   assert.deepEqual(new Set(findTests().map(suiteOf)), new Set(suites));
 });
 
-test('a slow file is simulated only if nothing in it or its harness uses the time of the machine', () => {
-  assert.equal(suiteOf('test/replication/moves/crash-while-moving.test.ts'), 'simulated');
-  assert.equal(suiteOf('test/mqtt/across-servers.test.ts'), 'slow');
-  // It has both simulated servers and real processes.
-  assert.equal(suiteOf('test/jetstream/held-limit.test.ts'), 'slow');
+/** Sockets, processes, threads, the official clients, clocks and timers. */
+const realTime =
+  /'node:(net|tls|https?|child_process|worker_threads|timers)\b|'@nats-io\/transport|performance\.now|Date\.now|setTimeout|\btimeout: \d+_/;
+/** It has a real socket beside the simulated one, for harnesses that show other signs too. */
+const bothKinds = 'test/sim/admin/wires.ts';
+
+test('no simulated test uses the time of the machine, because it runs at the lowest priority', () => {
+  const simulated = findTests().filter((name: string) => suiteOf(name) === 'simulated');
+  const code = new Set<string>(simulated.flatMap(testCodeOf));
+  code.delete(bothKinds);
+  assert.ok(code.size > simulated.length);
+  const usesRealTime = (name: string) => realTime.test(readFileSync(inProject(name), 'utf8'));
+  assert.deepEqual([...code].filter(usesRealTime), []);
 });
 
 for (const [file, flag] of Object.entries({ '.ci/run': ' --short', '.ci/full': '' })) {
@@ -41,14 +52,14 @@ test('the short tier has files of every suite, and no browser', () => {
   assert.equal(isInShortTier('test/http/browser.interop.test.ts'), false);
 });
 
-test('an entry among the slow tests must name exactly one file', () => {
+test('an entry of the short tier must name exactly one file', () => {
   for (const [entry, problem] of [
     ['gone.test.ts', /: 0 files end with gone/],
-    ['replay.test.ts', /: \d+ files end with replay/],
+    ['replay.slow.test.ts', /: \d+ files end with replay/],
   ] as const) {
-    slowTests.push(entry);
+    shortTier.push(entry);
     assert.throws(findTests, problem);
-    slowTests.pop();
+    shortTier.pop();
   }
 });
 

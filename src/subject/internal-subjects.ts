@@ -1,6 +1,6 @@
 /**
  * Every subject on which the server listens for itself, and who may send there. docs/INTERNAL-SUBJECTS.md has the same list,
- * and test/security/internal-subjects/list.test.ts fails when the two differ, or when a subscription has no row.
+ * and test/security/internal-subjects/list.slow.test.ts fails when the two differ, or when a subscription has no row.
  *
  * A server cannot tell who is behind a message that comes over a route. So each server checks a message where it enters:
  * - what clients and devices publish, and their reply subjects: client/reserved.ts;

@@ -1,4 +1,4 @@
-/** The recording, with which matrix.test.ts compares tnatsd, is what nats-server answers. */
+/** The recording, with which matrix.slow.test.ts compares tnatsd, is what nats-server answers. */
 
 import { test } from 'node:test';
 import { sample } from '../../src/base/test-support/sample.ts';

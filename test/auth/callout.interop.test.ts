@@ -2,7 +2,7 @@ import { test } from 'node:test';
 import { startTarget } from '../conformance/target.ts';
 import { scenarios } from './callout-scenarios.ts';
 
-/** The same scenarios as callout.test.ts, so that they say what nats-server does. */
+/** The same scenarios as callout.slow.test.ts, so that they say what nats-server does. */
 for (const [name, scenario] of Object.entries(scenarios)) {
   test(`nats-server, auth callout, ${name}`, () =>
     scenario(async (text, body) => {

@@ -7,7 +7,7 @@ import type { JsClient } from '../replication/harness/js-client.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
 import { openTab } from './browser.ts';
 
-/** A server that stands still so long is taken for lost. That the work is cut into turns is counted in fetch-report.test.ts. */
+/** A server that stands still so long is taken for lost. That the work is cut into turns is counted in fetch-report.slow.test.ts. */
 const frozenMs = 2000;
 const streams = sampleCount(2000, 5000);
 /** The stream with the most messages. */

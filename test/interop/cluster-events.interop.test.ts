@@ -1,6 +1,6 @@
 /**
  * The system account and services of mixed clusters against those of real servers. `RECORD=1` writes anew what real
- * servers tell, which `test/cluster/system.test.ts` compares with.
+ * servers tell, which `test/cluster/system.slow.test.ts` compares with.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';

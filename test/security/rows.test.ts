@@ -19,7 +19,7 @@ interface Row {
 }
 
 const canary = {
-  'test/security/canary.test.ts': [
+  'test/security/canary.slow.test.ts': [
     'CVE-2026-33216, CVE-2026-33247: no secret of users, tokens, keys or proxies leaves a server',
     'CVE-2026-33247: no secret of the command line leaves a server',
     'no bearer JWT, seed or password of a URL leaves a server in operator mode',
@@ -27,15 +27,15 @@ const canary = {
   ],
 };
 const delivered = {
-  'src/auth/permissions.test.ts': [
+  'src/auth/permissions.slow.test.ts': [
     'CVE-2022-29946, GHSA-wh7g-5m82-pmhr, GHSA-jx8g-9g95-6322: delivered is allow without deny',
   ],
-  'test/security/delivered.test.ts': [
+  'test/security/delivered.slow.test.ts': [
     'nothing is delivered but what is allowed and not denied, over stream imports too',
   ],
 };
 const cycles = {
-  'test/security/cycles.test.ts': [
+  'test/security/cycles.slow.test.ts': [
     'CVE-2020-28466, CVE-2022-42709: circles of imports in a configuration',
     'CVE-2020-28466, CVE-2022-42709: circles of imports in the JWTs of accounts',
   ],
@@ -54,7 +54,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-27571': {
     what: 'a compressed WebSocket message inflates without bound',
     tests: {
-      'test/fault/websocket.test.ts': [
+      'test/fault/websocket.slow.test.ts': [
         'CVE-2026-27571: a message that inflates to a gigabyte is refused early, with 1009',
         'CVE-2026-27571: before CONNECT a message may inflate to 32 KiB, afterwards to max_payload',
       ],
@@ -63,7 +63,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-27889': {
     what: 'a malformed WebSocket frame crashes',
     tests: {
-      'test/fault/websocket.test.ts': [
+      'test/fault/websocket.slow.test.ts': [
         'CVE-2026-27889: no malformed frame harms the server',
         'CVE-2026-27889: random bytes behind the upgrade',
       ],
@@ -72,7 +72,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-33219': {
     what: 'WebSocket fragments are gathered without bound',
     tests: {
-      'test/fault/websocket.test.ts': [
+      'test/fault/websocket.slow.test.ts': [
         'CVE-2026-33219: endless fragments before CONNECT hold nothing',
         'CVE-2026-33219: endless fragments of a compressed message are collected up to 32 KiB',
       ],
@@ -81,7 +81,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-29785': {
     what: 'the negotiation of compression with a leaf node crashes',
     tests: {
-      'test/security/leaf-nodes.test.ts': [
+      'test/security/leaf-nodes.slow.test.ts': [
         'CVE-2026-29785: no offer of compression harms the server',
       ],
     },
@@ -89,7 +89,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-33218': {
     what: 'a malformed leaf node message crashes',
     tests: {
-      'test/security/leaf-nodes.test.ts': [
+      'test/security/leaf-nodes.slow.test.ts': [
         'CVE-2026-33218, GHSA-3g5q-cfh2-cq67: lines of leaf nodes in any order and form, before and after CONNECT',
       ],
     },
@@ -97,7 +97,7 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-3g5q-cfh2-cq67': {
     what: 'a leaf node that sends INFO twice crashes',
     tests: {
-      'test/security/leaf-nodes.test.ts': [
+      'test/security/leaf-nodes.slow.test.ts': [
         'CVE-2026-33218, GHSA-3g5q-cfh2-cq67: lines of leaf nodes in any order and form, before and after CONNECT',
       ],
     },
@@ -106,11 +106,11 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-g33f-6538-grxh': {
     what: 'a cut issuer key in a JWT crashes',
     tests: {
-      'src/auth/jwt/token.test.ts': [
+      'src/auth/jwt/token.slow.test.ts': [
         'every mutation of the issuer key is refused (GHSA-g33f-6538-grxh)',
         'sizes and depths have a maximum',
       ],
-      'src/auth/nkeys.test.ts': [
+      'src/auth/nkeys.slow.test.ts': [
         'no mutation of a key is a key, and none throws',
         'keys of another length with a right checksum are refused',
       ],
@@ -119,17 +119,19 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-r72h-j7qq-v6qg': {
     what: 'a partial MQTT CONNECT holds memory',
     tests: {
-      'test/mqtt/connect.test.ts': [
+      'test/mqtt/connect.slow.test.ts': [
         'GHSA-r72h-j7qq-v6qg: a packet that is too long is refused by its length field',
         'a half-sent CONNECT times out also where nobody has to log in',
       ],
-      'test/mqtt/limits.test.ts': ['unfinished CONNECTs together hold no more than their bound'],
+      'test/mqtt/limits.slow.test.ts': [
+        'unfinished CONNECTs together hold no more than their bound',
+      ],
     },
   },
   'GHSA-p957-7v2w-g93g': {
     what: '/mqtt over WebSocket crashes without MQTT',
     tests: {
-      'test/fault/websocket.test.ts': [
+      'test/fault/websocket.slow.test.ts': [
         'GHSA-p957-7v2w-g93g: /mqtt and /leafnode where neither is spoken',
       ],
     },
@@ -152,13 +154,15 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2022-24450': {
     what: 'a client chooses its account',
     tests: {
-      'test/fault/advisories.test.ts': ['CVE-2022-24450: no field of CONNECT chooses an account'],
+      'test/fault/advisories.slow.test.ts': [
+        'CVE-2022-24450: no field of CONNECT chooses an account',
+      ],
     },
   },
   'CVE-2023-47090': {
     what: 'users of the system account alone open the global account',
     tests: {
-      'test/security/guests.test.ts': [
+      'test/security/guests.slow.test.ts': [
         'CVE-2023-47090: who gets in without credentials, by configuration',
       ],
       'src/auth/users.test.ts': ['who gets in when only the system account has users'],
@@ -167,8 +171,8 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-38x3-76xf-cq45': {
     what: 'the guest is let in on listeners of other kinds',
     tests: {
-      'test/security/guests.test.ts': ['GHSA-38x3-76xf-cq45: what comes before CONNECT, …'],
-      'test/security/leaf-nodes.test.ts': [
+      'test/security/guests.slow.test.ts': ['GHSA-38x3-76xf-cq45: what comes before CONNECT, …'],
+      'test/security/leaf-nodes.slow.test.ts': [
         'GHSA-38x3-76xf-cq45: no guest is let in as a leaf node without CONNECT',
       ],
     },
@@ -177,7 +181,7 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-hmmp-q8cx-v964': {
     what: 'the guest is let in against its connection types and proxies',
     tests: {
-      'test/security/guests.test.ts': [
+      'test/security/guests.slow.test.ts': [
         'GHSA-hmmp-q8cx-v964: a guest keeps to its connection types and proxies, …',
         'GHSA-hmmp-q8cx-v964: the guest of the WebSocket port is none elsewhere',
       ],
@@ -190,7 +194,7 @@ const rows: Readonly<Record<string, Row>> = {
         'CVE-2026-33248: a certificate is mapped to the user that nats-server maps it to',
         'a name is equal to itself written in any way, and to no other order',
       ],
-      'test/fault/tls-clients.test.ts': [
+      'test/fault/tls-clients.slow.test.ts': [
         'verify_and_map: the certificate is the user, and no other can be claimed',
       ],
     },
@@ -198,7 +202,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2020-26892': {
     what: 'expired and revoked JWTs are taken',
     tests: {
-      'test/security/ends.test.ts': [
+      'test/security/ends.slow.test.ts': [
         'CVE-2020-26892: expiry and revocations, by key and for all, end who is connected',
       ],
       'src/auth/jwt/limits.test.ts': ['revocations are those of nats-server'],
@@ -217,10 +221,10 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-33215': {
     what: 'a client ID takes over a session',
     tests: {
-      'test/mqtt/records.test.ts': [
+      'test/mqtt/records.slow.test.ts': [
         'CVE-2026-33215: a client id with the hash of another does not get its session',
       ],
-      'test/mqtt/permissions.test.ts': [
+      'test/mqtt/permissions.slow.test.ts': [
         'CVE-2026-33215: a client cannot evict a device by a forged acknowledgement',
       ],
     },
@@ -229,7 +233,7 @@ const rows: Readonly<Record<string, Row>> = {
     what: 'a leaf node forges who asks',
     tests: {
       ...requestInfo,
-      'test/security/leaf-nodes.test.ts': ['CVE-2026-33246: a leaf node cannot say who asks'],
+      'test/security/leaf-nodes.slow.test.ts': ['CVE-2026-33246: a leaf node cannot say who asks'],
     },
   },
   'CVE-2026-33223': { what: 'a client forges who asks', tests: requestInfo },
@@ -240,7 +244,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2026-33217': {
     what: 'subjects of MQTT are not checked',
     tests: {
-      'test/mqtt/permissions.test.ts': [
+      'test/mqtt/permissions.slow.test.ts': [
         'CVE-2026-33217: permissions hold below $MQTT. too',
         'no device publishes below $MQTT/, whatever it may do',
       ],
@@ -249,7 +253,7 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-4g68-3pwx-5vfj': {
     what: 'replies of MQTT are not checked',
     tests: {
-      'test/mqtt/permissions.test.ts': [
+      'test/mqtt/permissions.slow.test.ts': [
         'GHSA-4g68-3pwx-5vfj: no filter reaches the subjects of the server',
       ],
     },
@@ -257,7 +261,7 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-7qmq-8cc4-hxwg': {
     what: 'retained messages are not checked',
     tests: {
-      'test/mqtt/permissions.test.ts': [
+      'test/mqtt/permissions.slow.test.ts': [
         'GHSA-7qmq-8cc4-hxwg: deny rules hold for retained and stored messages',
         'who resumes the session of another user gets only what is allowed now',
       ],
@@ -274,7 +278,7 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-p3j5-5hrq-p75h': {
     what: 'the same, by way of a leaf node',
     tests: {
-      'test/security/leaf-nodes.test.ts': [
+      'test/security/leaf-nodes.slow.test.ts': [
         'GHSA-p3j5-5hrq-p75h: a trace goes only where its leaf node may publish',
       ],
     },
@@ -286,7 +290,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2022-28357': {
     what: 'an account JWT writes anywhere',
     tests: {
-      'test/resolver/claims.test.ts': [
+      'test/resolver/claims.sim.test.ts': [
         'no request makes a file outside the folder or under a foreign name',
       ],
       'src/account/resolver-store.test.ts': [
@@ -297,15 +301,15 @@ const rows: Readonly<Record<string, Row>> = {
   'GHSA-qrcv-3558-gj4f': {
     what: 'line breaks become protocol of others',
     tests: {
-      'test/fault/advisories.test.ts': [
+      'test/fault/advisories.slow.test.ts': [
         'no line break gets from a client into a line of the log or of another client',
       ],
-      'test/cluster/leafnode.test.ts': ['who is at the wrong place hears why'],
-      'test/mqtt/topics.test.ts': [
+      'test/cluster/leafnode.slow.test.ts': ['who is at the wrong place hears why'],
+      'test/mqtt/topics.slow.test.ts': [
         'GHSA-qrcv-3558-gj4f: no blank or line break of a topic or filter reaches NATS',
       ],
-      'test/mqtt/connect.test.ts': ['client ids that are no text are refused'],
-      'test/mqtt/edges.test.ts': [
+      'test/mqtt/connect.slow.test.ts': ['client ids that are no text are refused'],
+      'test/mqtt/edges.slow.test.ts': [
         'any client id is taken, and the QoS 2 messages of each are kept apart',
       ],
     },
@@ -319,7 +323,7 @@ const rows: Readonly<Record<string, Row>> = {
       'src/wire/redact-connect.test.ts': [
         'CVE-2026-33216: no secret stays in a trace, however its member is written',
       ],
-      'test/mqtt/operation.test.ts': [
+      'test/mqtt/operation.slow.test.ts': [
         'CVE-2026-33216: the password of a device is in no page, event or log',
       ],
     },
@@ -330,7 +334,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2020-26521': {
     what: 'odd claims crash',
     tests: {
-      'src/auth/jwt/token.test.ts': [
+      'src/auth/jwt/token.slow.test.ts': [
         'claims of any form give claims or a JwtError, and can be judged (CVE-2020-26521)',
       ],
     },
@@ -342,7 +346,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2021-32026': {
     what: 'TLS by flags loses the list of ciphers',
     tests: {
-      'test/fault/tls-clients.test.ts': [
+      'test/fault/tls-clients.slow.test.ts': [
         'CVE-2021-32026: TLS from flags follows the policy of TLS from a file',
       ],
     },
@@ -360,7 +364,7 @@ const rows: Readonly<Record<string, Row>> = {
   'CVE-2025-68121': {
     what: 'sessions of one listener are resumed at another',
     tests: {
-      'test/fault/tls-clients.test.ts': [
+      'test/fault/tls-clients.slow.test.ts': [
         'CVE-2025-68121: a session of one listener is not resumed at another',
         'a session from before a reload is not resumed behind it',
       ],
@@ -370,30 +374,32 @@ const rows: Readonly<Record<string, Row>> = {
   'prototype pollution': {
     what: 'keys of JSON reach prototypes',
     tests: {
-      'test/fault/advisories.test.ts': ['names of object prototypes are names like others'],
-      'test/security/node.test.ts': [
+      'test/fault/advisories.slow.test.ts': ['names of object prototypes are names like others'],
+      'test/security/node.slow.test.ts': [
         'no JSON of a client reaches a prototype: CONNECT, requests of the system account',
         'no claim of a JWT reaches a prototype',
       ],
       'src/options/process-config.test.ts': ['names from outside never reach a prototype'],
-      'src/conf/parse.test.ts': ['keys of the prototype are only keys'],
+      'src/conf/parse.slow.test.ts': ['keys of the prototype are only keys'],
     },
   },
   'integers beyond 2^53': {
     what: 'numbers lose their last digits',
     tests: {
-      'test/fault/advisories.test.ts': ['numbers beyond their size are refused or mean nothing'],
-      'src/auth/jwt/token.test.ts': ['integers beyond 2^53 are not rounded'],
+      'test/fault/advisories.slow.test.ts': [
+        'numbers beyond their size are refused or mean nothing',
+      ],
+      'src/auth/jwt/token.slow.test.ts': ['integers beyond 2^53 are not rounded'],
       'src/monitor/query.test.ts': [
         'integers keep 64 bits and refuse the rest with the texts of strconv',
       ],
-      'src/conf/parse.test.ts': ['integers keep 64 bits and take units'],
+      'src/conf/parse.slow.test.ts': ['integers keep 64 bits and take units'],
     },
   },
   'memory that is not cleared': {
     what: 'what was in a buffer before goes over the wire',
     tests: {
-      'test/security/node.test.ts': [
+      'test/security/node.slow.test.ts': [
         'what is delivered is what was published, never memory that was used before',
       ],
       'src/connection/outbound.test.ts': [
@@ -404,20 +410,24 @@ const rows: Readonly<Record<string, Row>> = {
   'errors that nobody handles': {
     what: 'an error event or a rejected promise ends the process',
     tests: {
-      'test/security/node.test.ts': [
+      'test/security/node.slow.test.ts': [
         'connections that die at any stage, abruptly or not, take nothing along',
       ],
-      'test/fault/before-authentication.test.ts': ['peers that reset at any moment do no harm'],
+      'test/fault/before-authentication.slow.test.ts': [
+        'peers that reset at any moment do no harm',
+      ],
     },
   },
   'a busy event loop': {
     what: 'hashes, long JSON, patterns or deep subjects hold up everybody',
     tests: {
-      'src/auth/bcrypt-checker.test.ts': ['the event loop is free while a password is compared'],
-      'test/security/node.test.ts': [
+      'src/auth/bcrypt-checker.slow.test.ts': [
+        'the event loop is free while a password is compared',
+      ],
+      'test/security/node.slow.test.ts': [
         'no text of a client keeps the event loop busy: CONNECT, subjects, headers',
       ],
-      'test/fault/advisories.test.ts': [
+      'test/fault/advisories.slow.test.ts': [
         'thousands of operations in one chunk do not hold up other clients',
       ],
       'src/events/system-events.test.ts': ['a request that is too long is not parsed'],
@@ -426,10 +436,10 @@ const rows: Readonly<Record<string, Row>> = {
   'slow consumers': {
     what: 'who does not read fills the memory',
     tests: {
-      'test/fault/back-pressure.test.ts': [
+      'test/fault/back-pressure.slow.test.ts': [
         '4 publishers, 100 subscribers, one stalled: bounded, and only that one is closed',
       ],
-      'test/fault/websocket.test.ts': [
+      'test/fault/websocket.slow.test.ts': [
         'who does not read is a slow consumer alone, with and without compression',
       ],
     },
@@ -437,28 +447,28 @@ const rows: Readonly<Record<string, Row>> = {
   'texts as keys': {
     what: 'names from outside fill or slow down tables',
     tests: {
-      'src/auth/permissions.test.ts': [
+      'src/auth/permissions.slow.test.ts': [
         'filters are bounded although queue names are the client’s',
         'many subjects in a small cache never give a wrong verdict',
       ],
-      'src/subject/sublist.test.ts': ['subjects seen once do not push out those that repeat'],
+      'src/subject/sublist.slow.test.ts': ['subjects seen once do not push out those that repeat'],
     },
   },
   'HTTP pipelining': {
     what: 'requests behind each other on one port confuse it',
     tests: {
-      'test/fault/websocket.test.ts': ['a thousand wasted requests end the connection'],
+      'test/fault/websocket.slow.test.ts': ['a thousand wasted requests end the connection'],
       'src/monitor/start-monitoring.test.ts': ['a body is read past, the connection goes on'],
     },
   },
   'the border of TLS': {
     what: 'what came in the clear is done as if it had come secured',
     tests: {
-      'test/security/upgrade.test.ts': [
+      'test/security/upgrade.slow.test.ts': [
         'a ClientHello cut anywhere: …',
         'what is glued in front of a ClientHello is never done: …',
       ],
-      'test/fault/proxy-protocol.test.ts': [
+      'test/fault/proxy-protocol.slow.test.ts': [
         'commands in the clear before the handshake are never executed',
       ],
     },
@@ -466,16 +476,16 @@ const rows: Readonly<Record<string, Row>> = {
   'memory before authentication': {
     what: 'connections that say nothing cost much',
     tests: {
-      'test/security/idle-memory.test.ts': ['who says nothing costs little memory: …'],
-      'test/fault/tls-memory.test.ts': [
+      'test/security/idle-memory.slow.test.ts': ['who says nothing costs little memory: …'],
+      'test/fault/tls-memory.slow.test.ts': [
         'an idle TLS connection costs at most 250 KiB',
         'a handshake that is not finished costs at most 250 KiB',
       ],
-      'test/fault/before-authentication.test.ts': [
+      'test/fault/before-authentication.slow.test.ts': [
         'streams that never get anywhere hold no more than a control line',
         'all of them together hold no more than their bound: the oldest must go',
       ],
-      'test/fault/proxy-protocol.test.ts': ['a ClientHello cut anywhere behind a header, …'],
+      'test/fault/proxy-protocol.slow.test.ts': ['a ClientHello cut anywhere behind a header, …'],
     },
   },
 };

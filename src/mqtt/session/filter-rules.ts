@@ -16,7 +16,7 @@ const bytesMax = { here: 4 * 1024 * 1024, elsewhere: 512 * 1024 };
 
 /** What they may take in memory. */
 const memoryMax = 32 * 1024 * 1024;
-/** Measured: a subscription with its nodes in the sublist and its entries in the session. test/mqtt/memory.test.ts checks it. */
+/** Measured: a subscription with its nodes in the sublist and its entries in the session. test/mqtt/memory.slow.test.ts checks it. */
 const subscriptionBytes = 950;
 
 const consumersOf = (filter?: Filter): number =>

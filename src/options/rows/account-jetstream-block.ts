@@ -98,7 +98,7 @@ export const accountJetStreamRows: OptionRow<Limits>[] = [
     ...factsOf({
       doc: 'Account in which replication traffic runs.',
       byDefault: 'system',
-      shownBy: 'test/replication/meta/meta-api.test.ts: cluster_traffic',
+      shownBy: 'test/replication/meta/meta-api.sim.test.ts: cluster_traffic',
     }),
     read: (_context, node, limits, key) => {
       if (typeof node.value !== 'string') {

@@ -199,7 +199,7 @@ export const accountRows: OptionRow<Reading>[] = [
     shape: { oneOf: ['boolean', 'string', 'block'] },
     children: asChildren(accountJetStreamRows),
     ...factsOf({
-      shownBy: 'test/jetstream/options.test.ts: jetstream of an account',
+      shownBy: 'test/jetstream/options.slow.test.ts: jetstream of an account',
       doc: 'JetStream of the account: enabled, disabled or its limits.',
     }),
     read: (context, node, { account }) => readAccountJetStream(context, node, account),
@@ -344,7 +344,7 @@ export const accountOptionRows: OptionRow<Options>[] = [
       reload: 'hot',
       fields: ['accounts'],
       shownBy:
-        'test/accounts/accounts.test.ts: everybody gets what exports, imports and mappings say',
+        'test/accounts/accounts.slow.test.ts: everybody gets what exports, imports and mappings say',
     }),
     read: readAccounts,
   },
@@ -371,7 +371,7 @@ export const accountOptionRows: OptionRow<Options>[] = [
       byDefault: '$SYS',
       reload: 'partly',
       fields: ['systemAccount'],
-      shownBy: 'test/resolver/options.test.ts: operator, system_account and resolver_preload',
+      shownBy: 'test/resolver/options.slow.test.ts: operator, system_account and resolver_preload',
     }),
     // Read before all others: see process-config.ts.
     read: () => {},

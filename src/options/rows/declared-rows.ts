@@ -176,7 +176,7 @@ export function declaredRows<Target>(
     shape: 'block array',
     children: asChildren(fields),
     ...factsOf({
-      shownBy: 'test/jetstream/declared.test.ts: streams, consumers and buckets are there',
+      shownBy: 'test/jetstream/declared.slow.test.ts: streams, consumers and buckets are there',
       doc: `[${what} that are created](DECLARED.md) where they are missing.`,
     }),
     read(context, node, target) {

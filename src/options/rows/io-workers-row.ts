@@ -13,7 +13,7 @@ export const ioWorkersRow: OptionRow<Options> = {
     reload: 'refused',
     flags: ['io_workers'],
     fields: ['ioWorkers'],
-    shownBy: 'test/workers/io-workers.test.ts: io_workers',
+    shownBy: 'test/workers/io-workers.slow.test.ts: io_workers',
   }),
   read(_context, node, options) {
     if (typeof node.value === 'boolean') {

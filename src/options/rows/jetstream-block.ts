@@ -26,8 +26,8 @@ type Tpm = NonNullable<JetStreamOptions['tpm']>;
 type Row = OptionRow<Options>;
 
 /** Names the test that covers a row, by the beginning of its name. */
-const shows = (name: string) => `test/jetstream/options.test.ts: ${name}`;
-const compacts = 'test/replication/meta/meta-life.test.ts: meta_compact and meta_compact_size';
+const shows = (name: string) => `test/jetstream/options.slow.test.ts: ${name}`;
+const compacts = 'test/replication/meta/meta-life.sim.test.ts: meta_compact and meta_compact_size';
 
 const DEFAULT_SYNC_NS = 2n * minute;
 const IOS_MIN = 4n;
@@ -152,7 +152,7 @@ const limitsRows: OptionRow<Limits>[] = [
     'max_ha_assets',
     'maxHaAssets',
     'Maximum number of replicated streams and consumers per server.',
-    'test/replication/moves/peers-change.test.ts: max_ha_assets',
+    'test/replication/moves/peers-change.sim.test.ts: max_ha_assets',
   ),
   limit('max_request_batch', 'maxRequestBatch', 'Largest batch of a pull request.'),
   {
@@ -377,7 +377,8 @@ export const jetstreamRows: Row[] = [
     keys: ['durability'],
     shape: { values: ['synced', 'replicated'] },
     ...factsOf({
-      shownBy: 'test/replication/streams/durability.test.ts: a publisher does not wait for a sync',
+      shownBy:
+        'test/replication/streams/durability.sim.test.ts: a publisher does not wait for a sync',
       doc: 'When a stream or consumer with three or more replicas acknowledges. With `synced`, a majority of its servers has synced the change. With `replicated`, it is also enough that all of them have written it ([what that promises](SAFETY.md#choosing-the-durability-of-a-cluster)). Only tnatsd has this option.',
       byDefault: 'synced',
     }),
@@ -387,7 +388,7 @@ export const jetstreamRows: Row[] = [
     keys: ['balance'],
     shape: { values: ['manual', 'auto'] },
     ...factsOf({
-      shownBy: 'test/replication/moves/balance.test.ts: by default no data moves',
+      shownBy: 'test/replication/moves/balance.slow.test.ts: by default no data moves',
       doc: 'With `auto`, the meta leader moves leaders and replicas to [spread the load](BALANCE.md). With `manual`, a finding shows the plan. Only tnatsd has this option.',
       byDefault: 'manual',
     }),
@@ -397,7 +398,7 @@ export const jetstreamRows: Row[] = [
     keys: ['drain'],
     shape: 'strings',
     ...factsOf({
-      shownBy: 'test/replication/leaders/drain.test.ts: a drained server',
+      shownBy: 'test/replication/leaders/drain.sim.test.ts: a drained server',
       doc: 'Names of servers. A server that finds its own name here [gives all its streams to other servers](BALANCE.md#emptying-a-server). Only tnatsd has this option.',
     }),
     read: readDrain,
@@ -406,7 +407,7 @@ export const jetstreamRows: Row[] = [
     keys: ['keep_deleted'],
     shape: 'free duration',
     ...factsOf({
-      shownBy: 'test/recovery/undelete.test.ts: with keep_deleted it comes back',
+      shownBy: 'test/recovery/undelete.slow.test.ts: with keep_deleted it comes back',
       doc: 'How long a deleted stream stays in [quarantine](QUARANTINE.md) while the disk has space, so that you can undelete it. With 0, its files are removed at once. Only tnatsd has this option.',
       byDefault: '0',
     }),
@@ -474,7 +475,7 @@ export const jetstreamRows: Row[] = [
   text(
     ['extension_hint'],
     'For a leaf node that shares the system account with its hub. `will_extend`: one without a cluster joins the JetStream of the hub. `no_extend`: a cluster never does.',
-    'test/replication/links/hub-extension.test.ts: a leaf node joins the meta group of its hub',
+    'test/replication/links/hub-extension.sim.test.ts: a leaf node joins the meta group of its hub',
     (jetstream, value) => {
       jetstream.extensionHint = value;
     },
@@ -517,7 +518,7 @@ export const jetstreamRows: Row[] = [
     ['max_outstanding_catchup'],
     'Maximum bytes in flight to replicas that are catching up. At most half of `max_pending` is used.',
     '64MB',
-    'test/replication/streams/streams.test.ts: max_outstanding_catchup',
+    'test/replication/streams/streams.sim.test.ts: max_outstanding_catchup',
     (jetstream, value) => {
       jetstream.maxCatchup = value;
     },

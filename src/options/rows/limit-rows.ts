@@ -89,7 +89,7 @@ export const limitRows: OptionRow<Options>[] = [
       byDefault: 'as `max_control_line`; 64KB with operators, a callout or `oidc`',
       reload: 'hot',
       fields: ['maxConnectLine'],
-      shownBy: 'test/options/newer-options.test.ts: max_connect_line',
+      shownBy: 'test/options/newer-options.slow.test.ts: max_connect_line',
     }),
     read: (_context, node, options, written) => {
       const value = asInt64(node);

@@ -186,7 +186,8 @@ export const loggingRows: OptionRow<Options>[] = [
       byDefault: '3600',
       reload: 'hot',
       fields: ['connectErrorReports'],
-      shownBy: 'test/cluster/gateway-options.test.ts: connect_error_reports and connect_backoff',
+      shownBy:
+        'test/cluster/gateway-options.slow.test.ts: connect_error_reports and connect_backoff',
     },
     (options, value) => {
       options.connectErrorReports = value;

@@ -79,7 +79,8 @@ const webIdentityRow: Row = {
   children: asChildren(identityRows),
   ...factsOf({
     doc: 'Exchanges a token, such as that of a Kubernetes service account, for the temporary credentials of a role.',
-    shownBy: 'test/offload/web-identity.test.ts: a server offloads with the credentials of a role',
+    shownBy:
+      'test/offload/web-identity.slow.test.ts: a server offloads with the credentials of a role',
   }),
   read(context, node, settings) {
     const identity = { tokenFile: '', roleArn: '', stsUrl: '' };
@@ -225,7 +226,8 @@ export const offloadRow: OptionRow<Options> = {
   children: asChildren(offloadRows),
   ...factsOf({
     doc: 'The S3 bucket for [offloading](OFFLOAD.md), which is a preview. A reload changes everything but `endpoint`, `bucket` and `prefix`. Only tnatsd has this option.',
-    shownBy: 'test/offload/check.test.ts: the check writes, reads, lists and deletes an object',
+    shownBy:
+      'test/offload/check.slow.test.ts: the check writes, reads, lists and deletes an object',
   }),
   read: readOffload,
 };

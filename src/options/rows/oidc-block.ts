@@ -211,7 +211,7 @@ export const oidcRow: OptionRow<Options> = {
     doc: 'OpenID Connect providers whose tokens are accepted as logins. Only tnatsd has this option.',
     reload: 'hot',
     fields: ['oidc'],
-    shownBy: 'test/oidc/login.test.ts: rules give a token its account and permissions',
+    shownBy: 'test/oidc/login.slow.test.ts: rules give a token its account and permissions',
   }),
   read: (context, node, options) => {
     const issuers = new Set<string>();

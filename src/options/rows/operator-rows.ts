@@ -130,7 +130,7 @@ export const operatorRows: OptionRow<Options>[] = [
       doc: 'JWTs of trusted operators: files, or the JWTs themselves. A reload accepts newer JWTs of the same operators.',
       reload: 'partly',
       fields: ['operatorJwts'],
-      shownBy: 'test/resolver/options.test.ts: operator, system_account and resolver_preload',
+      shownBy: 'test/resolver/options.slow.test.ts: operator, system_account and resolver_preload',
     }),
     read: readOperators,
   },
@@ -142,7 +142,7 @@ export const operatorRows: OptionRow<Options>[] = [
       byDefault: 'all',
       reload: 'hot',
       fields: ['allowedAlgorithms'],
-      shownBy: 'test/options/newer-options.test.ts: allowed_algorithms',
+      shownBy: 'test/options/newer-options.slow.test.ts: allowed_algorithms',
     }),
     read: readAlgorithms,
   },
@@ -153,7 +153,7 @@ export const operatorRows: OptionRow<Options>[] = [
       doc: 'Where account JWTs come from: MEMORY, URL("…"), or { type: full | cache, dir: … }.',
       reload: 'partly',
       fields: ['resolver'],
-      shownBy: 'test/resolver/options.test.ts: resolver full: what the system account pushes',
+      shownBy: 'test/resolver/options.slow.test.ts: resolver full: what the system account pushes',
     }),
     read: readResolver,
   },
@@ -166,7 +166,8 @@ export const operatorRows: OptionRow<Options>[] = [
       doc: 'TLS of the connection to a URL resolver.',
       reload: 'partly',
       fields: ['resolverTls'],
-      shownBy: 'test/resolver/options.test.ts: resolver and resolver_tls: accounts come from a URL',
+      shownBy:
+        'test/resolver/options.slow.test.ts: resolver and resolver_tls: accounts come from a URL',
     }),
   },
   {
@@ -176,7 +177,7 @@ export const operatorRows: OptionRow<Options>[] = [
       doc: 'Account JWTs that are known from the start, by account key.',
       reload: 'partly',
       fields: ['resolverPreloads'],
-      shownBy: 'test/resolver/options.test.ts: operator, system_account and resolver_preload',
+      shownBy: 'test/resolver/options.slow.test.ts: operator, system_account and resolver_preload',
     }),
     read: readPreloads,
   },
@@ -188,7 +189,8 @@ export const operatorRows: OptionRow<Options>[] = [
       byDefault: 'all',
       reload: 'partly',
       fields: ['resolverPinnedAccounts'],
-      shownBy: 'test/resolver/options.test.ts: resolver_pinned_accounts: users of other accounts',
+      shownBy:
+        'test/resolver/options.slow.test.ts: resolver_pinned_accounts: users of other accounts',
     }),
     read: (context, node, options) => {
       const keys = readStrings(context, node, 'resolver_pinned_accounts');

@@ -55,7 +55,7 @@ export interface OptionRow<Target> {
   readonly shape: ValueShape;
   /**
    * The value that holds when the key is absent, as a reader of the documentation writes it.
-   * test/options/defaults.test.ts compares it with what the server uses.
+   * test/options/defaults.slow.test.ts compares it with what the server uses.
    */
   readonly byDefault: string;
   readonly doc: string;

@@ -57,7 +57,7 @@ export const proxiesRow: OptionRow<Options> = {
     doc: 'Trusted proxies: clients with proxy_required must come through one.',
     reload: 'hot',
     fields: ['proxies'],
-    shownBy: 'test/auth/login.test.ts: proxies: who must come through one shows its signature',
+    shownBy: 'test/auth/login.slow.test.ts: proxies: who must come through one shows its signature',
   }),
   read: (context, node, options) => {
     const map = expectMap(node, 'expected proxies to be a map/struct, got ');

@@ -33,7 +33,7 @@ function rightsRow(kind: RightKind, doc: string): OptionRow<RightsTarget> {
   return {
     keys: [kind],
     shape: 'map',
-    ...factsOf({ doc, shownBy: 'test/rights/rights.test.ts: each right grants its job' }),
+    ...factsOf({ doc, shownBy: 'test/rights/rights.sim.test.ts: each right grants its job' }),
     read: (_context, node, target) => {
       target.rights ??= [];
       for (const [name, value] of asMap(node).entries)

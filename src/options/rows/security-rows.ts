@@ -44,7 +44,7 @@ export const securityRows: OptionRow<Options>[] = [
       doc: 'User JWT of clients without credentials, in operator mode.',
       reload: 'hot',
       fields: ['defaultSentinel'],
-      shownBy: 'test/auth/login.test.ts: default_sentinel is the JWT of who shows none',
+      shownBy: 'test/auth/login.slow.test.ts: default_sentinel is the JWT of who shows none',
     },
     (options, value) => {
       options.defaultSentinel = value;
@@ -57,7 +57,8 @@ export const securityRows: OptionRow<Options>[] = [
       doc: 'Public operator nkeys whose JWTs are trusted.',
       reload: 'refused',
       fields: ['trustedKeys'],
-      shownBy: 'test/resolver/options.test.ts: trusted_keys: accounts that one of the keys signed',
+      shownBy:
+        'test/resolver/options.slow.test.ts: trusted_keys: accounts that one of the keys signed',
     }),
     read: readTrustedKeys,
   },
@@ -98,7 +99,7 @@ export const securityRows: OptionRow<Options>[] = [
       byDefault: 'false',
       reload: 'refused',
       fields: ['proxyProtocol'],
-      shownBy: 'test/fault/proxy-protocol.test.ts: a header tells whom a client comes from',
+      shownBy: 'test/fault/proxy-protocol.slow.test.ts: a header tells whom a client comes from',
     },
     (options, value) => {
       options.proxyProtocol = value;
@@ -111,7 +112,7 @@ export const securityRows: OptionRow<Options>[] = [
       doc: 'JetStream domain to which an account without JetStream sends its API requests.',
       reload: 'refused',
       fields: ['jsAccDefaultDomain'],
-      shownBy: 'test/jetstream/options.test.ts: default_js_domain',
+      shownBy: 'test/jetstream/options.slow.test.ts: default_js_domain',
     }),
     read: readDefaultDomains,
   },

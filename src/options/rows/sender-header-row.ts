@@ -28,7 +28,8 @@ export const senderHeaderRow: OptionRow<Options> = {
     doc: 'Messages that clients publish to these subjects get the headers `Sender-Account` and `Sender-User`, which no client can set itself. Only tnatsd has this option.',
     reload: 'hot',
     fields: ['senderHeader'],
-    shownBy: 'test/untrusted/sender.test.ts: the server names the sender on the listed subjects',
+    shownBy:
+      'test/untrusted/sender.slow.test.ts: the server names the sender on the listed subjects',
   }),
   read(context, node, options) {
     if (typeof node.value === 'boolean') {

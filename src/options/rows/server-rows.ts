@@ -105,7 +105,7 @@ export const serverRows: OptionRow<Options>[] = [
       reload: 'refused',
       flags: ['m', 'http_port'],
       fields: ['httpPort'],
-      shownBy: 'test/conformance/spawn.test.ts: nats.py: fixed ports',
+      shownBy: 'test/conformance/spawn.slow.test.ts: nats.py: fixed ports',
     },
     (options, value) => {
       options.httpPort = value;
@@ -145,7 +145,7 @@ export const serverRows: OptionRow<Options>[] = [
       byDefault: 'true',
       reload: 'hot',
       fields: ['dashboard'],
-      shownBy: 'test/dashboard/serving.test.ts: dashboard: false',
+      shownBy: 'test/dashboard/serving.slow.test.ts: dashboard: false',
     },
     (options, value) => {
       options.dashboard = value;
@@ -160,7 +160,7 @@ export const serverRows: OptionRow<Options>[] = [
       reload: 'refused',
       flags: ['ui', 'dashboard_login'],
       fields: ['dashboardLogin'],
-      shownBy: 'test/dashboard/socket.test.ts: the page logs in on the monitoring port',
+      shownBy: 'test/dashboard/socket.slow.test.ts: the page logs in on the monitoring port',
     },
     (options, value) => {
       options.dashboardLogin = value;
@@ -173,7 +173,7 @@ export const serverRows: OptionRow<Options>[] = [
       doc: 'Host names under which a browser may open the monitoring port, and use `dashboard_login`; addresses and `localhost` need no entry. Only tnatsd has this option.',
       reload: 'hot',
       fields: ['dashboardHosts'],
-      shownBy: 'test/dashboard/socket.test.ts: dashboard_hosts',
+      shownBy: 'test/dashboard/socket.slow.test.ts: dashboard_hosts',
     }),
     read: readDashboardHosts,
   },
@@ -184,7 +184,7 @@ export const serverRows: OptionRow<Options>[] = [
       byDefault: 'false',
       reload: 'hot',
       fields: ['monitorCluster'],
-      shownBy: 'test/dashboard/scope.test.ts: monitor_cluster',
+      shownBy: 'test/dashboard/scope.slow.test.ts: monitor_cluster',
     },
     (options, value) => {
       options.monitorCluster = value;
@@ -197,7 +197,7 @@ export const serverRows: OptionRow<Options>[] = [
       byDefault: '1m',
       reload: 'hot',
       fields: ['stalledAfterNs'],
-      shownBy: 'test/dashboard/findings.test.ts: stalled_after',
+      shownBy: 'test/dashboard/findings.sim.test.ts: stalled_after',
     },
     (options, ns) => {
       options.stalledAfterNs = ns;
@@ -210,7 +210,7 @@ export const serverRows: OptionRow<Options>[] = [
       doc: 'Replaces the prefixes `gnatsd` and `jetstream` in metric names, like the `-prefix` flag of the Prometheus exporter. The Helm chart uses `nats`. Only tnatsd has this option.',
       reload: 'hot',
       fields: ['metricsPrefix'],
-      shownBy: 'test/options/newer-options.test.ts: metrics_prefix',
+      shownBy: 'test/options/newer-options.slow.test.ts: metrics_prefix',
     }),
     read: (_context, node, options) => {
       options.metricsPrefix = asString(node);

@@ -22,7 +22,7 @@ export const topologyRows: OptionRow<Options>[] = [
       reload: 'partly',
       flags: ['cluster', 'cluster_listen', 'cluster_name', 'routes', 'cluster_advertise'],
       fields: ['cluster', 'routes'],
-      shownBy: 'test/cluster/route-life.test.ts: a reload changes pool, accounts',
+      shownBy: 'test/cluster/route-life.slow.test.ts: a reload changes pool, accounts',
     }),
     read: (context, node, options) =>
       readBlock(context, node, clusterRows, options, 'Expected map to define cluster, got '),
@@ -50,7 +50,8 @@ export const topologyRows: OptionRow<Options>[] = [
       byDefault: 'off',
       reload: 'partly',
       fields: ['leafNode'],
-      shownBy: 'test/cluster/leafnode.test.ts: messages, headers, replies and queue groups cross',
+      shownBy:
+        'test/cluster/leafnode.slow.test.ts: messages, headers, replies and queue groups cross',
     }),
     read: (context, node, options) =>
       readBlock(context, node, leafNodeRows, options, 'Expected map to define a leafnode, got '),
@@ -64,7 +65,7 @@ export const topologyRows: OptionRow<Options>[] = [
       byDefault: 'off',
       reload: 'partly',
       fields: ['websocket'],
-      shownBy: 'test/options/websocket.test.ts: websocket: a listener of its own',
+      shownBy: 'test/options/websocket.slow.test.ts: websocket: a listener of its own',
     }),
     read: (context, node, { websocket }) =>
       readBlock(context, node, websocketRows, websocket, 'Expected websocket to be a map, got '),
@@ -79,7 +80,7 @@ export const topologyRows: OptionRow<Options>[] = [
       reload: 'partly',
       flags: ['mqtt'],
       fields: ['mqtt'],
-      shownBy: 'test/embed/mqtt.test.ts: mqtt: devices and NATS clients hear each other',
+      shownBy: 'test/embed/mqtt.slow.test.ts: mqtt: devices and NATS clients hear each other',
     }),
     read: (context, node, { mqtt }) =>
       readBlock(context, node, mqttRows, mqtt, 'Expected mqtt to be a map, got '),
@@ -99,7 +100,7 @@ export const jetstreamTopRows: OptionRow<Options>[] = [
       reload: 'partly',
       flags: ['jetstream', 'js', 'store_dir', 'sd'],
       fields: ['jetstream', 'storeDir'],
-      shownBy: 'test/jetstream/options.test.ts: jetstream in all its forms',
+      shownBy: 'test/jetstream/options.slow.test.ts: jetstream in all its forms',
     }),
     read: readJetStream,
   },
@@ -111,7 +112,7 @@ export const jetstreamTopRows: OptionRow<Options>[] = [
       reload: 'refused',
       flags: ['store_dir', 'sd'],
       fields: ['storeDir'],
-      shownBy: 'test/jetstream/options.test.ts: with its folder in the block or above it',
+      shownBy: 'test/jetstream/options.slow.test.ts: with its folder in the block or above it',
     }),
     read: readStoreDir,
   },

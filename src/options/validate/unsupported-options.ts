@@ -5,7 +5,7 @@ import type { Options } from '../types.ts';
 /*
  * Keys of the table of options that do nothing, or are refused, everywhere or in some of the blocks that share them.
  * The warnings of a start, docs/OPTIONS.md, the man page and the JSON Schema all say what stands here, and
- * test/options/effects.test.ts compares it with what the readers do. To enable an option, delete its entry.
+ * test/options/effects.slow.test.ts compares it with what the readers do. To enable an option, delete its entry.
  */
 
 export interface Unsupported {

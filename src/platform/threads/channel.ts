@@ -4,7 +4,7 @@
  * bulk data are expected to look at `isFull` and stop.
  *
  * The reading side is always in one of three states, and each has something that ends it: it sleeps and the other thread will ring, its
- * next turn is scheduled, or a `Congestion` holds it. `interleavings.test.ts` checks this for every order of the threads' steps.
+ * next turn is scheduled, or a `Congestion` holds it. `interleavings.slow.test.ts` checks this for every order of the threads' steps.
  */
 import { invariant } from '../../base/invariant.ts';
 import type { Scheduler } from '../clock.ts';

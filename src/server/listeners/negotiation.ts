@@ -38,7 +38,7 @@ export interface NegotiationSteps {
   start(connection: Connection): void;
 }
 
-/** A handshake holds about 100 KiB while it lasts; see test/fault/tls-memory.test.ts. */
+/** A handshake holds about 100 KiB while it lasts; see test/fault/tls-memory.slow.test.ts. */
 const negotiationsMax = 2048;
 /** The first byte of a TLS record that carries a handshake. */
 const tlsHandshakeByte = 0x16;

@@ -1,4 +1,4 @@
-/** What crash.test.ts shows by lot, once by hand: where large appends go, and what becomes of those that failed. */
+/** What crash.sim.test.ts shows by lot, once by hand: where large appends go, and what becomes of those that failed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CommitWorld, storeDirectory } from '../test-support/commit-world.ts';

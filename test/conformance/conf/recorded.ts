@@ -33,7 +33,7 @@ export function readRecorded(): Recorded {
 
 /** Files that are read otherwise here, on purpose: see DIFFERENCES.md. */
 export function isReadOtherwise({ name }: RecordedCase): boolean {
-  // A fraction with a unit is refused by nats-server; test/options/typed-values.test.ts shows what it means here.
+  // A fraction with a unit is refused by nats-server; test/options/typed-values.slow.test.ts shows what it means here.
   if (/^value \w+ 1\.5[ks]$/.test(name)) return true;
   return otherwise.has(name) || /\$2[by]\$11|\\u0041|1kbb|unknown unit|bad unit/.test(name);
 }

@@ -3,7 +3,7 @@
  *
  * They are played on tnatsd, or on what MQTT_SERVER names: nats-server plays those of MQTT 3.1.1, mosquitto those of
  * MQTT 5. So the expectations themselves are tested (test/mqtt/others.interop.test.ts). With MQTT_CLUSTER, those that
- * need no server or limits of their own are played on three tnatsd, each connection on the next one (across-servers.test.ts).
+ * need no server or limits of their own are played on three tnatsd, each connection on the next one (across-servers.slow.test.ts).
  */
 
 import assert from 'node:assert/strict';

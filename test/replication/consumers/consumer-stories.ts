@@ -114,7 +114,7 @@ export const consumerStories: Record<string, Story> = {
   },
 };
 
-/** Among tnatsd alone the requests go on instead, as handover.test.ts shows. */
+/** Among tnatsd alone the requests go on instead, as handover.sim.test.ts shows. */
 export const mixedStories: typeof consumerStories = {
   async 'the next leader tells waiting pull requests'(s) {
     await s.create();

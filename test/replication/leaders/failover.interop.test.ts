@@ -17,7 +17,7 @@ for (const kind of ['tnatsd', 'nats-server'] as const) {
     await cluster.until('a new leader', () =>
       client.store('S.x', '', { timeoutMs: 200 }).catch(() => 0),
     );
-    // The usual one is due 4 s after the last entry. failover.test.ts has the exact time.
+    // The usual one is due 4 s after the last entry. failover.sim.test.ts has the exact time.
     assert.ok(performance.now() - beganMs < 3500);
   });
 }

@@ -1,4 +1,4 @@
-/** What waits for a new leader, for how long, and what the successor knows. test/sim/replication/maintenance.test.ts has the load. */
+/** What waits for a new leader, for how long, and what the successor knows. test/sim/replication/maintenance.sim.test.ts has the load. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

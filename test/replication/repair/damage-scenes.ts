@@ -68,7 +68,7 @@ async function catchUpBySnapshot(stage: Stage, round: number): Promise<void> {
   await cluster.sleep(5000);
 }
 
-/** A member writes its marks when it is in doubt, and again when it has caught up. small-files.test.ts damages them in between. */
+/** A member writes its marks when it is in doubt, and again when it has caught up. small-files.sim.test.ts damages them in between. */
 async function loseTheDisk({ cluster, n1 }: Stage, round: number): Promise<void> {
   if (round > 0) return;
   await n1.wipe();
@@ -138,20 +138,20 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   'damaged journal': 'It is never read.',
   witness: { end: 'kill' },
   tripwire: { end: 'kill', prepare: fillTripwire },
-  lock: 'src/store/lock/store-lock.test.ts plays it.',
+  lock: 'src/store/lock/store-lock.sim.test.ts plays it.',
   'offloaded streams': 'a cluster has none',
-  lineage: 'test/offload/histories.test.ts plays it.',
-  'removal ledger': 'test/offload/histories.test.ts plays it.',
+  lineage: 'test/offload/histories.slow.test.ts plays it.',
+  'removal ledger': 'test/offload/histories.slow.test.ts plays it.',
   reserve: 'a cluster has none',
   'deletion mark': 'a cluster has none, and test/offload/deleting.test.ts damages it',
   ledger: {},
-  'receipt log': 'test/replication/consumers/receipts.test.ts plays it.',
-  'early log': 'test/replication/streams/durability.test.ts plays it.',
-  'saved readers': 'Only a cluster with watchers has it, so readers.test.ts plays it.',
+  'receipt log': 'test/replication/consumers/receipts.sim.test.ts plays it.',
+  'early log': 'test/replication/streams/durability.sim.test.ts plays it.',
+  'saved readers': 'Only a cluster with watchers has it, so readers.sim.test.ts plays it.',
   'remembered peers': {},
   progress: {},
   'possible losses':
-    'Only a loss makes it, and test/replication/repair/possible-loss.test.ts damages it.',
+    'Only a loss makes it, and test/replication/repair/possible-loss.sim.test.ts damages it.',
   'Raft log': { isVital: true, end: 'kill' },
   'term and vote': { isVital: true },
   snapshot: { isVital: true },
@@ -164,14 +164,14 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
   'key of a Raft log': { isVital: true, isEncrypted: true, end: 'kill' },
   'commit index': {},
   tombstones: { prepare: deleteAStream },
-  extension: 'It needs a hub, so hub-extension.test.ts plays it.',
+  extension: 'It needs a hub, so hub-extension.sim.test.ts plays it.',
   'stream definition': { isVital: true },
   'stream keys': { isVital: true, isEncrypted: true },
   block: { isVital: true },
   index: { isVital: true },
   'index companion': {},
-  'former block index': 'It needs a large stream, so src/store/overlap.test.ts plays it.',
-  'block index': 'It needs full blocks, so src/store/overlap.test.ts plays it.',
+  'former block index': 'It needs a large stream, so src/store/overlap.sim.test.ts plays it.',
+  'block index': 'It needs full blocks, so src/store/overlap.sim.test.ts plays it.',
   'gone messages': { prepare: limitForAWhile, leaves: 2 },
   TTLs: {
     stream: { allow_msg_ttl: true },

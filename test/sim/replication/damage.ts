@@ -87,7 +87,7 @@ export function uncheckedLengths(block: Buffer): { subject: number; header?: num
 
 /**
  * A server has to find these flips by itself. It cannot find a small change of an unchecked length (docs/SAFETY.md), so those
- * have a test of their own, test/replication/repair/unchecked-lengths.test.ts.
+ * have a test of their own, test/replication/repair/unchecked-lengths.sim.test.ts.
  */
 function drawBit(disk: SimJsNode['disk'], path: string, bytes: number): number {
   const lengths = damageable.block.test(path) ? uncheckedLengths(disk.readFileSync(path)) : [];

@@ -1,4 +1,4 @@
-/** The rules of KeyOrder that depend on timing or on other servers. test/replication/consumers/key-order.test.ts has the rest. */
+/** The rules of KeyOrder that depend on timing or on other servers. test/replication/consumers/key-order.sim.test.ts has the rest. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StoredMsg } from '../../../store/stored-msg.ts';

@@ -1,5 +1,5 @@
 /**
- * One seed of the test of overlapping operations (store/overlap.test.ts).
+ * One seed of the test of overlapping operations (store/overlap.sim.test.ts).
  *
  * The seed shrinks the store's sizes, and then plays rounds. In a round, changes and reads begin at random moments,
  * without waiting for each other. It ends when all have ended, or with a crash: at a random step, or right after a

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { corrected, isAsOnOneServer, withoutCluster } from './deliberate.ts';
 import { readClusterRecorded } from './recorded.ts';
 
-// What tnatsd answers there is compared by replay-cluster.test.ts.
+// What tnatsd answers there is compared by replay.cluster.test.ts.
 test('a cluster of nats-server answers these steps otherwise', () => {
   const alike: string[] = [];
   let count = 0;

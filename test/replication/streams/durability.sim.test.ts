@@ -1,4 +1,4 @@
-/** `durability: replicated`: what it saves, and what it promises. test/sim/replication/durability.test.ts plays random faults. */
+/** `durability: replicated`: what it saves, and what it promises. test/sim/replication/durability.slow.test.ts plays random faults. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';

@@ -1,7 +1,7 @@
 /**
  * What connections cost that say nothing: resident memory of the program per connection, for every
  * listener. The bounds leave room for a garbage collector that is late; TLS handshakes that are never
- * finished are measured in test/fault/tls-memory.test.ts.
+ * finished are measured in test/fault/tls-memory.slow.test.ts.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -186,7 +186,7 @@ const inWords: Record<string, (place: PlacedRow) => void | Promise<void>> = {
     assert.equal((await page('varz')).max_connect_line, 4096);
     assert.equal(optionsWith(configWith('oidc.user_claim')).maxConnectLine, 65_536);
   },
-  // test/oidc/login.test.ts shows what a server makes of these three.
+  // test/oidc/login.slow.test.ts shows what a server makes of these three.
   'found by discovery': assertUnset,
   'every token': ({ path }) =>
     assert.deepEqual(optionsWith(configWith(path)).oidc[0]?.rules[0]?.match, []),

@@ -1,4 +1,4 @@
-/** What the indexes of blocks save, and the life of their files. That results stay right is shown by store/overlap.test.ts. */
+/** What the indexes of blocks save, and the life of their files. That results stay right is shown by store/overlap.sim.test.ts. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

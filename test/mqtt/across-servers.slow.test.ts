@@ -9,10 +9,10 @@ await sideBySide(
   'across servers',
   () =>
     Promise.all([
-      import('./queues.test.ts'),
-      import('./standard.test.ts'),
-      import('./v5-messages.test.ts'),
-      import('./v5-sessions.test.ts'),
+      import('./queues.slow.test.ts'),
+      import('./standard.slow.test.ts'),
+      import('./v5-messages.slow.test.ts'),
+      import('./v5-sessions.slow.test.ts'),
     ]),
   2,
 );

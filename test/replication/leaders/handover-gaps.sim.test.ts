@@ -1,4 +1,4 @@
-/** Handovers that coincide with something else. test/sim/replication/operation-pairs.test.ts has all pairs of operations. */
+/** Handovers that coincide with something else. test/sim/replication/operation-pairs.sim.test.ts has all pairs of operations. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

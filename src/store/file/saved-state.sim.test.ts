@@ -1,4 +1,4 @@
-/** What a start after a crash saves by the last index.db. That results stay right is shown by store/overlap.test.ts. */
+/** What a start after a crash saves by the last index.db. That results stay right is shown by store/overlap.sim.test.ts. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { deviceOf, folder, total, World } from '../test-support/large-stream.ts';

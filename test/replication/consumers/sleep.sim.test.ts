@@ -1,4 +1,4 @@
-/** What does not wake an idle consumer, and who goes first. test/sim/replication/sleep.test.ts has the faults. */
+/** What does not wake an idle consumer, and who goes first. test/sim/replication/sleep.sim.test.ts has the faults. */
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';

@@ -1,4 +1,0 @@
-/** The recorded sessions that replay.test.ts leaves out, and all of them in pieces. */
-import { replaySessions } from './replay-sessions.ts';
-
-replaySessions('rest');

@@ -1,6 +1,5 @@
 // npm run bench -- store: what the parts of the file store cost, without nats-server beside it.
 import { join } from 'node:path';
-import { loadSource } from '../scripts/load-source.mjs';
 import { root } from '../scripts/setup.mjs';
 
 function micros(value) {
@@ -9,7 +8,7 @@ function micros(value) {
 
 /** Prints the table. `store` is a folder on the disk to measure. */
 export async function printStoreCosts({ store, quick }) {
-  const { measureStore } = await loadSource('bench/store-costs.ts');
+  const { measureStore } = await import('./store-costs.ts');
   const costs = await measureStore(store ?? join(root, '.cache'), quick);
   console.log('| what | median µs | p90 µs | |\n| --- | ---: | ---: | ---: |');
   for (const { what, micros: median, micros90, note } of costs) {

@@ -232,30 +232,38 @@ async function large(options) {
 }
 
 /** Runs a bench that uses the servers of the tests, and resolves with its exit code. */
-async function runBundled(node, file, args, env = process.env) {
+async function runWithTestServers(node, file, args, env = process.env) {
   ensureInstalled();
   await ensureBuilt();
-  const { bundleTests } = await import('./bundle.mjs');
-  const { pathOf } = await bundleTests([file]);
-  return spawnSync(node, [pathOf(file), ...args], { stdio: 'inherit', env }).status ?? 1;
+  return spawnSync(node, [join(root, file), ...args], { stdio: 'inherit', env }).status ?? 1;
 }
 
 function offload(options) {
   const { quick, scale, node } = options;
   const [{ command }] = testedArms(options);
-  return runBundled(node, 'bench/offload.ts', [`${quick ? 0.03 : scale}`, ...command]);
+  return runWithTestServers(node, 'bench/offload.ts', [`${quick ? 0.03 : scale}`, ...command]);
 }
 
 function maintenance({ quick, scale, node, reference, only = '' }) {
   const env = { ...process.env, NATS_SERVER: reference ?? ensureReference(root) };
-  return runBundled(node, 'bench/maintenance.ts', [`${scale}`, quick ? 'quick' : 'all', only], env);
+  return runWithTestServers(
+    node,
+    'bench/maintenance.ts',
+    [`${scale}`, quick ? 'quick' : 'all', only],
+    env,
+  );
 }
 
 function idle({ quick, scale, node, reference, server, rest, only = quick ? 'tnatsd' : '' }) {
   const env = { ...process.env, NATS_SERVER: reference ?? ensureReference(root) };
   if (server.length > 0)
     env[/\.[cm]?js$/.test(server[0]) ? 'TNATSD_PROGRAM' : 'SPAWN_PROGRAM'] = resolve(server[0]);
-  return runBundled(node, 'bench/idle/run.ts', [`${quick ? 0.01 : scale}`, `${rest}`, only], env);
+  return runWithTestServers(
+    node,
+    'bench/idle/run.ts',
+    [`${quick ? 0.01 : scale}`, `${rest}`, only],
+    env,
+  );
 }
 
 async function sizing(options) {

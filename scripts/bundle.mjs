@@ -1,57 +1,58 @@
 // Builds what ships: dist/tnatsd*.cjs (the program), dist/index and dist/testing (the library) and
 // the worker sources they carry as strings.
 import { createHash } from 'node:crypto';
-import {
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import * as esbuild from 'esbuild';
-import { pagePlugin } from './bundle-page.mjs';
+import page from './dashboard-page.mjs';
 import { bundleInChunks } from './link-chunks.mjs';
 import { root } from './setup.mjs';
 
-/**
- * `import source from 'worker:./x-worker.ts'` gives the bundled program text of a worker thread,
- * so that one file serves the executable, the library and the single executable alike.
- */
-export const workerPlugin = {
-  name: 'worker-source',
+const forNode = { absWorkingDir: root, bundle: true, platform: 'node', target: 'node26' };
+
+async function workerText(path) {
+  const options = { ...forNode, entryPoints: [path], write: false, format: 'cjs', minify: true };
+  const { outputFiles } = await esbuild.build(options);
+  return outputFiles[0].text;
+}
+
+/** `import.meta.resolve('./x-worker.ts')` becomes the text of that program, so that a thread needs no file. */
+async function withWorkers(text, folder) {
+  for (const [call, file] of text.matchAll(/import\.meta\.resolve\('([^']+)'\)(?!`)/g)) {
+    const program = JSON.stringify(await workerText(join(folder, file)));
+    text = text.replace(call, () => program);
+  }
+  return text;
+}
+
+/** A module that is imported as `* as lateSomething` is loaded when one of its exports is first used; see link-chunks.mjs. */
+function withLateImports(text) {
+  for (const [line, name, from] of text.matchAll(/^import \* as (late[A-Z]\w*) from ('.*');$/gm)) {
+    const use = new RegExp(`(?<![.\\w])${name}\\.(\\w+)`, 'g');
+    text = text.replace(line, '').replace(use, `(__loadNow(import(${from})).$1)`);
+  }
+  return text;
+}
+
+/** Node runs the sources as they are. This is all that differs in a bundle. */
+const bundledSources = {
+  name: 'bundled-sources',
   setup(build) {
-    build.onResolve({ filter: /^worker:/ }, (args) => ({
-      // The bundle names it: it must be the same wherever the project lies.
-      path: relative(root, resolve(dirname(args.importer), args.path.slice('worker:'.length))),
-      namespace: 'worker-source',
+    build.onLoad({ filter: /\.ts$/ }, async ({ path }) => ({
+      contents: await withWorkers(withLateImports(readFileSync(path, 'utf8')), dirname(path)),
+      loader: 'ts',
     }));
-    build.onLoad({ filter: /.*/, namespace: 'worker-source' }, async (args) => {
-      const result = await esbuild.build({
-        absWorkingDir: root,
-        entryPoints: [args.path],
-        bundle: true,
-        write: false,
-        platform: 'node',
-        format: 'cjs',
-        target: 'node26',
-        minify: true,
-      });
-      return { contents: result.outputFiles[0].text, loader: 'text' };
-    });
+    build.onLoad({ filter: /dashboard-page\.mjs$/ }, () => ({
+      contents: JSON.stringify(page),
+      loader: 'json',
+    }));
   },
 };
 
 const common = {
-  absWorkingDir: root,
-  bundle: true,
-  platform: 'node',
-  target: 'node26',
-  plugins: [workerPlugin, pagePlugin],
-  loader: { '.html': 'text' },
+  ...forNode,
+  plugins: [bundledSources],
   legalComments: 'none',
   logLevel: 'warning',
 };
@@ -61,28 +62,6 @@ const libraryBeside = {
   name: 'library-beside',
   setup(build) {
     build.onResolve({ filter: /^\.\/index\.ts$/ }, () => ({ path: './index.cjs', external: true }));
-  },
-};
-
-/**
- * What `src/**\/late-*.ts` and `server-jetstream.ts` load when they need it is there from the start in tests:
- * simulated time does not wait for files.
- */
-const nothingLate = {
-  name: 'nothing-late',
-  setup(build) {
-    build.onLoad(
-      { filter: /[\\/]src[\\/].*[\\/](late-[\w-]+|server-jetstream)\.ts$/ },
-      async ({ path }) => {
-        const modules = [];
-        const text = readFileSync(path, 'utf8').replace(/\bimport\(('[^']+')\)/g, (_, from) => {
-          modules.push(`import * as late${modules.length} from ${from};`);
-          return `Promise.resolve(late${modules.length - 1})`;
-        });
-        const loaded = text.replace(/\b__loadNow\(Promise\.resolve/g, '(');
-        return { contents: `${modules.join(' ')} ${loaded}`, loader: 'ts' };
-      },
-    );
   },
 };
 
@@ -173,32 +152,4 @@ export async function buildDist() {
   for (const name of readdirSync(join(root, 'dist'))) {
     if (name.endsWith('.cjs') && !made.includes(name)) rmSync(join(root, 'dist', name));
   }
-}
-
-/**
- * Bundles tests, or programs of test/, into a folder that goes when this process ends, with shared code in chunks.
- * Resolves with where the bundle of a file lies, and what went in: `inputs` of esbuild's metafile.
- */
-export async function bundleTests(files) {
-  // Inside the project, so that they still resolve node_modules.
-  mkdirSync(join(root, 'build'), { recursive: true });
-  const outdir = mkdtempSync(join(root, 'build', 'test-'));
-  process.on('exit', () => rmSync(outdir, { recursive: true, force: true }));
-  const { metafile } = await esbuild.build({
-    metafile: true,
-    ...common,
-    entryPoints: files,
-    outdir,
-    outbase: root,
-    outExtension: { '.js': '.mjs' },
-    format: 'esm',
-    splitting: true,
-    sourcemap: 'linked',
-    sourcesContent: false,
-    packages: 'external',
-    plugins: [...common.plugins, nothingLate],
-    define: { 'import.meta.dirname': JSON.stringify(join(root, 'src/base/test-support')) },
-  });
-  const pathOf = (file) => join(outdir, file.replace(/\.ts$/, '.mjs'));
-  return { pathOf, inputs: metafile.inputs };
 }

@@ -69,7 +69,7 @@ const nodeTimers = /(?<!\.)\b(setTimeout|setInterval)\(|AbortSignal\.timeout\(/;
 const fakedGlobals =
   /(?<![.\w])(?:(?:set|clear)(?:Timeout|Interval|Immediate)(?=\((?!\)))|performance(?=\.\w)|Text(?:En|De)coder|queueMicrotask|Date\.now|new Date\(\)|process\.(?:nextTick|hrtime))/g;
 
-const importPattern = /(?:from|import)\s*\(?['"]([^'"]+)['"]/;
+const importPattern = /(?:from|import|import\.meta\.resolve)\s*\(?['"]([^'"]+)['"]/;
 
 function* walk(dir) {
   for (const name of readdirSync(dir)) {
@@ -165,7 +165,7 @@ for (const path of walk(src)) {
   for (const name of fakedGlobalsIn(file, text))
     errors.push(`src/${file}: tests may fake the global ${name}; see platform/node/real-time.ts`);
   for (const [i, line] of text.split('\n').entries()) {
-    const spec = importPattern.exec(line)?.[1].replace(/^worker:/, '');
+    const spec = importPattern.exec(line)?.[1];
     const found = [...determinismErrors(file, line, spec)];
     if (isProduct && spec?.startsWith('.') && !spec.includes('/node_modules/')) {
       const target = posix.join(posix.dirname(file), spec);

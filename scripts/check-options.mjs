@@ -3,12 +3,11 @@
 // unless it names a test of its own. Keys are unique, and docs/OPTIONS.md is up to date.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { loadSource } from './load-source.mjs';
+import { flagRows } from '../src/options/flags.ts';
+import { optionGroups } from '../src/options/table.ts';
+import { unsupportedAt } from '../src/options/validate/unsupported-options.ts';
 import { root, run } from './setup.mjs';
 
-const { optionGroups } = await loadSource('src/options/table.ts');
-const { flagRows } = await loadSource('src/options/flags.ts');
-const { unsupportedAt } = await loadSource('src/options/validate/unsupported-options.ts');
 const problems = [];
 const flagNames = new Set(flagRows.flatMap(({ names }) => names));
 const titles = new Map();

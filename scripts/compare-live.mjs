@@ -2,4 +2,4 @@
 // tnatsd and the real nats-server side by side; see test/conformance/compare-live.ts.
 import { runProgram } from './run-program.mjs';
 
-await runProgram('test/conformance/compare-live.ts', 'test/fuzz/corpus.ts');
+await runProgram('test/conformance/compare-live.ts');

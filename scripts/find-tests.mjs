@@ -40,17 +40,14 @@ function directImportsOf(name) {
   return knownImports.get(name);
 }
 
-/** The file and what it imports, directly or through the files that `isFollowed` accepts. */
-function importsOf(name, isFollowed = isTestCode) {
+/** The file and what it imports, directly or through other test code. */
+function importsOf(name) {
   const found = new Set([name]);
   for (const one of found) {
-    if (isFollowed(one)) for (const path of directImportsOf(one)) found.add(path);
+    if (isTestCode(one)) for (const path of directImportsOf(one)) found.add(path);
   }
   return found;
 }
-
-/** Whether a test imports a whole server. */
-export const loadsServer = (name) => importsOf(name, () => true).has('src/server/server.ts');
 
 /** The file and its harnesses. */
 export const testCodeOf = (name) => [...importsOf(name)].filter(isTestCode);
@@ -99,10 +96,5 @@ export function findTests() {
   return names.sort((a, b) => placeOf(a) - placeOf(b));
 }
 
-/** Whether a test takes its seed from src/base/test-support/seeds.ts, by itself or by what it imports. */
-export function isRandom(name, inputs, seen = new Set()) {
-  if (name.endsWith('src/base/test-support/seeds.ts')) return true;
-  if (seen.has(name)) return false;
-  seen.add(name);
-  return (inputs[name]?.imports ?? []).some(({ path }) => isRandom(path, inputs, seen));
-}
+/** Whether a test takes its seed from src/base/test-support/seeds.ts. */
+export const isRandom = (name) => importsOf(name).has('src/base/test-support/seeds.ts');

@@ -15,19 +15,11 @@ const turnSeconds = 60;
 
 ensureInstalled();
 await ensureBuilt();
-const { bundleTests } = await import('./bundle.mjs');
-let randomTests;
 
 async function playTests(seed) {
-  if (randomTests === undefined) {
-    const names = findTests().filter((name) =>
-      ['quick', 'slow', 'simulated'].includes(suiteOf(name)),
-    );
-    const { pathOf, inputs } = await bundleTests(names);
-    randomTests = names
-      .filter((name) => isRandom(name, inputs))
-      .map((name) => ({ name, path: pathOf(name), ...limitsOf(name, true) }));
-  }
+  const randomTests = findTests()
+    .filter((name) => ['quick', 'slow', 'simulated'].includes(suiteOf(name)) && isRandom(name))
+    .map((name) => ({ name, ...limitsOf(name, true) }));
   const env = { ...process.env, SEED: String(seed), WHOLE: '1' };
   const { failed } = await runTests(randomTests, { cwd: root, env });
   return failed.map((name) => `WHOLE=1 SEED=${seed} npm test -- ${name}`);
@@ -42,8 +34,7 @@ async function playTables() {
   const names = findTests().filter(
     (name) => isSampled(name) && (hasReference || suiteOf(name) !== 'interop'),
   );
-  const { pathOf } = await bundleTests(names);
-  const files = names.map((name) => ({ name, path: pathOf(name), ...limitsOf(name, true) }));
+  const files = names.map((name) => ({ name, ...limitsOf(name, true) }));
   const { failed } = await runTests(files, {
     cwd: root,
     env: { ...process.env, WHOLE: '1' },

@@ -4,9 +4,6 @@ import { join } from 'node:path';
 import { ensureInstalled, root, run } from './setup.mjs';
 
 ensureInstalled();
-const { bundleTests } = await import('./bundle.mjs');
-const program = 'test/auth-matrix/record.ts';
-const { pathOf } = await bundleTests([program]);
-run(process.execPath, ['--enable-source-maps', pathOf(program)]);
+run(process.execPath, ['test/auth-matrix/record.ts']);
 const biome = join(root, 'node_modules/@biomejs/biome/bin/biome');
 run(process.execPath, [biome, 'format', '--write', 'test/auth-matrix/recorded.json']);

@@ -9,24 +9,18 @@ import { spawnSync } from 'node:child_process';
 import { ensureInstalled, root } from './setup.mjs';
 
 ensureInstalled();
-const { bundleTests } = await import('./bundle.mjs');
 const kinds = ['monitor', 'system', 'websocket', 'jetstream'];
 const programs = ['test/conformance/record.ts'];
 for (const kind of kinds) programs.push(`test/conformance/${kind}/record.ts`);
-const { pathOf } = await bundleTests(programs);
 const wanted = process.argv.slice(2);
 for (const program of programs) {
   const kind = kinds.find((one) => program.includes(`/${one}/`));
   const others = wanted.filter((one) => !kinds.includes(one));
   const asked = kind === undefined ? others.length > 0 : wanted.includes(kind);
   if (wanted.length > 0 && !asked) continue;
-  const { status } = spawnSync(
-    process.execPath,
-    ['--enable-source-maps', pathOf(program), ...wanted],
-    {
-      cwd: root,
-      stdio: 'inherit',
-    },
-  );
+  const { status } = spawnSync(process.execPath, [program, ...wanted], {
+    cwd: root,
+    stdio: 'inherit',
+  });
   if (status !== 0) process.exitCode = status ?? 1;
 }

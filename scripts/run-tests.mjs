@@ -5,8 +5,8 @@
 // `npm test -- --test-name-pattern=…` and other flags go to Node's runner.
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { testEnv } from './setup.mjs';
 import { sideBySide } from './side-by-side.mjs';
-import { withSourcePositions } from './source-positions.mjs';
 
 const fileMsMax = 600_000;
 /** With more the fault is no chance. */
@@ -31,17 +31,12 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 }
 
 /** Resolves with what the file printed, its counters, and whether all was well. */
-function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.env }, faster = []) {
+function runFile({ name, msMax = fileMsMax }, { cwd, flags = [], env = process.env }, faster = []) {
   const began = performance.now();
-  const args = ['--expose-gc', '--test-reporter=tap', ...faster, ...flags];
-  const child = spawn(process.execPath, [...args, path], {
+  const args = ['--test-reporter=tap', ...faster, ...flags];
+  const child = spawn(process.execPath, [...args, name], {
     cwd,
-    // An exception must fail the test, where it would otherwise only close a connection.
-    env: {
-      ...env,
-      TNATSD_EXIT_ON_FAULT: '1',
-      TNATSD_TIME_MARK: timeMark,
-    },
+    env: { ...testEnv(env), TNATSD_TIME_MARK: timeMark },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   running.add(child);
@@ -61,7 +56,7 @@ function runFile({ path, msMax = fileMsMax }, { cwd, flags = [], env = process.e
       clearTimeout(timer);
       running.delete(child);
       const counts = Object.fromEntries(counters.map((name) => [name, countOf(name, output)]));
-      // Newer versions of Node do not count tests that flags leave out.
+      // Node does not count tests that flags leave out.
       const ended = flags.length > 0 ? /^# tests \d/m.test(output) : counts.tests > 0;
       const ok = code === 0 && ended;
       if (!ok && counts.fail + counts.cancelled === 0) {
@@ -94,14 +89,11 @@ function tell(name, { ok, output, counts, seconds, cpuSeconds }) {
   const outcome = `${counts.pass} of ${counts.tests}, ${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} s of processor time`;
   console.log(`${ok ? 'passed' : 'FAILED'} ${name} (${outcome})`);
   for (const [, text] of output.matchAll(/^ *# once: (.*)/gm)) console.log(`REPEATED ${text}`);
-  if (!ok)
-    console.log(
-      withSourcePositions(output.replace(passed, '').replace(/^ *(#|1\.\.|TAP) .*\n/gm, '')),
-    );
+  if (!ok) console.log(output.replace(passed, '').replace(/^ *(#|1\.\.|TAP) .*\n/gm, ''));
 }
 
 /**
- * Runs `files` (a list of { name, path, isAlone?, msMax? }) in `cwd`; `flags` are for Node, and `atOnce` limits the files side by side.
+ * Runs `files` (a list of { name, isAlone?, msMax? }) in `cwd`; `flags` are for Node, and `atOnce` limits the files side by side.
  * Resolves with the names of those that failed.
  */
 export async function runTests(files, options) {

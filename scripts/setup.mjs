@@ -39,7 +39,7 @@ export async function buildOnce(stamp, sources, build) {
 
 /** Builds `dist/` and installs what that takes. Who needs other packages calls `ensureInstalled` first. */
 export function ensureBuilt() {
-  const scripts = ['build', 'bundle', 'bundle-page', 'link-chunks'].map(
+  const scripts = ['build', 'bundle', 'dashboard-page', 'link-chunks'].map(
     (name) => `scripts/${name}.mjs`,
   );
   return buildOnce('.built-from', ['src', ...scripts, 'package.json'], async () => {
@@ -48,3 +48,11 @@ export function ensureBuilt() {
     await buildDist();
   });
 }
+
+/** The environment of tests and of their programs, once dist/ is built. */
+export const testEnv = (env = process.env) => ({
+  ...env,
+  // An exception must fail the test, where it would otherwise only close a connection.
+  TNATSD_EXIT_ON_FAULT: '1',
+  TNATSD_IS_BUILT: '1',
+});

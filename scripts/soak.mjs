@@ -17,8 +17,6 @@ import { own, startServer } from '../bench/servers.mjs';
 import { ensureGenerator, SetupError } from '../bench/toolchain.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
-/** Parts may load it into servers that they start. */
-const serverWatch = 'test/spin-preload.ts';
 const fuzzFolder = join(root, 'test', 'fuzz');
 /** What a part may take beyond its minutes (connecting, draining, reporting) before it is ended. */
 const graceMs = 120_000;
@@ -131,10 +129,8 @@ function ownGroup(child) {
 
 async function soakProgram(part, options) {
   ensureInstalled();
-  const { bundleTests } = await import('./bundle.mjs');
   const file = `test/fuzz/${part}.fuzz.ts`;
-  const { pathOf } = await bundleTests([file, serverWatch]);
-  const args = ['--enable-source-maps', pathOf(file), '--minutes', String(options.minutes)];
+  const args = [file, '--minutes', String(options.minutes)];
   args.push('--seed', String(options.seed), '--server', options.server, '--node', options.node);
   const child = ownGroup(spawn(process.execPath, args, { ...group, cwd: root }));
   const code = await finish(child, options.minutes);

@@ -1,38 +1,18 @@
-// npm test [-- paths or substrings…]: bundles the tests and runs them on node:test.
+// npm test [-- paths or substrings…]: runs the tests on node:test.
 // Without arguments: the quick suite. With texts: every file whose path contains one, of whatever suite.
 // --suite=slow,cluster chooses suites; scripts/find-tests.mjs says which file is in which.
 // --short leaves out the files that only the full run of CI plays (scripts/short-tier.mjs).
 // --sample=3 runs about one in three of the chosen files, and at least one of each directory; all of them with WHOLE=1.
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
-import { findTests, isInShortTier, limitsOf, loadsServer, suiteOf, suites } from './find-tests.mjs';
+import { sample } from '../src/base/test-support/sample.ts';
+import { findTests, isInShortTier, limitsOf, suiteOf, suites } from './find-tests.mjs';
 import { runTests } from './run-tests.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
 
 function refuse(text) {
   console.error(text);
   process.exit(1);
-}
-
-async function sampleOfFiles(names, oneIn) {
-  const { loadSource } = await import('./load-source.mjs');
-  const { sample } = await loadSource('src/base/test-support/sample.ts');
-  return sample(names, { oneIn, nameOf: (name) => name, areasOf: (name) => [dirname(name)] });
-}
-
-/**
- * Tests of a whole server are bundled apart from the others. Together, the server would be cut into a chunk for each part that has
- * a test of its own, and loading these 500 chunks would take each test twice as long.
- */
-async function bundled(names) {
-  const { bundleTests } = await import('./bundle.mjs');
-  const large = new Set(names.filter(loadsServer));
-  const [withServer, others] = await Promise.all([
-    bundleTests([...large]),
-    bundleTests(names.filter((name) => !large.has(name))),
-  ]);
-  const pathOf = (name) => (large.has(name) ? withServer : others).pathOf(name);
-  return names.map((name) => ({ name, path: pathOf(name), ...limitsOf(name) }));
 }
 
 const args = process.argv.slice(2);
@@ -53,8 +33,8 @@ if (vain !== undefined) refuse(`no test file matches ${vain}`);
 
 ensureInstalled();
 await ensureBuilt();
-const names = oneIn === 1 ? chosen : await sampleOfFiles(chosen, oneIn);
-const files = await bundled(names);
+const names = sample(chosen, { oneIn, nameOf: (name) => name, areasOf: (name) => [dirname(name)] });
+const files = names.map((name) => ({ name, ...limitsOf(name) }));
 // Simulations never wait, so more of them than processors only cost memory.
 const atOnce = wanted.join() === 'simulated' ? availableParallelism() : undefined;
 const { failed } = await runTests(files, { cwd: root, flags, atOnce });

@@ -1,16 +1,7 @@
-/** The bundled program text of a worker thread; see scripts/bundle.mjs. */
-declare module 'worker:*' {
-  const source: string;
-  export default source;
-}
-/** The dashboard as one HTML file; see scripts/bundle-page.mjs. */
-declare module 'page:dashboard' {
+/** The dashboard as one HTML file; see scripts/dashboard-page.mjs. */
+declare module '#dashboard-page' {
   const page: { gzipBase64: string; scriptSha256: string; styleSha256: string };
   export default page;
-}
-declare module '*.html' {
-  const text: string;
-  export default text;
 }
 /** Fast forms that every Node version has and the types leave out. */
 interface Buffer {
@@ -31,5 +22,3 @@ declare namespace WebAssembly {
     readonly buffer: ArrayBuffer;
   }
 }
-/** Loads a part at once, as in `__loadNow(import('./part.ts'))`. The bundler replaces it, and only in files named `late-….ts`. */
-declare function __loadNow<Module>(module: Promise<Module>): Module;

@@ -94,8 +94,7 @@ async function librariesInside(): Promise<Set<string>> {
     metafile: true,
     outdir: 'build',
     platform: 'node',
-    loader: { '.html': 'text' },
-    external: ['worker:*', 'page:*'],
+    external: ['#dashboard-page'],
   });
   const names = Object.keys(metafile.inputs).map(
     (path) => /node_modules\/((?:@[^/]+\/)?[^/]+)\/(?!.*node_modules)/.exec(path)?.[1],

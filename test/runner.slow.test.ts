@@ -13,13 +13,14 @@ function outputFor(text: string): string {
   try {
     const head = `import assert from 'node:assert'; import fs from 'node:fs'; import net from 'node:net';
       import { after, describe, test } from 'node:test';`;
-    writeFileSync(join(cwd, 'one.mjs'), `${head}\n${text}`);
+    writeFileSync(join(cwd, 'one'), `${head}\n${text}`);
     const runner = pathToFileURL(join(projectRoot, 'scripts/run-tests.mjs'));
     const program = `import { runTests } from '${runner.href}';
-      const { failed } = await runTests([{ name: 'one', path: 'one.mjs' }], { cwd: '.' });
+      const { failed } = await runTests([{ name: 'one' }], { cwd: '.' });
       console.log('failed files:', ...failed);`;
     const args = ['--input-type=module', '-e', program];
-    return spawnSync(process.execPath, args, { cwd, encoding: 'utf8' }).stdout;
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env;
+    return spawnSync(process.execPath, args, { cwd, env, encoding: 'utf8' }).stdout;
   } finally {
     rmSync(cwd, { recursive: true });
   }
@@ -67,12 +68,4 @@ test('what a test that passes had to play again is told', () => {
   const output = outputFor(`test('late', (t) => { t.diagnostic('once: a timer'); });`);
   assert.match(output, /^REPEATED a timer$/m);
   assert.match(output, /^# fail 0$/m);
-});
-
-test('the stack of a failure names the source instead of the bundle', () => {
-  const map = JSON.stringify({ version: 3, sources: ['one.ts'], names: [], mappings: ';;AASA' });
-  const output = outputFor(
-    `fs.writeFileSync('one.mjs.map', '${map}'); test('wrong', () => assert.equal(1, 2));`,
-  );
-  assert.match(output, /one\.ts:10:1/);
 });

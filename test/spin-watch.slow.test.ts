@@ -17,7 +17,7 @@ const ways: Readonly<Record<string, () => unknown>> = { resolveForEver, loopForE
 
 async function runItself(way: string): Promise<string> {
   const env = { ...process.env, SPIN: way };
-  const args = ['--enable-source-maps', process.argv[1] as string];
+  const args = [import.meta.filename];
   const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
   let text = '';
   child.stderr.setEncoding('utf8').on('data', (more: string) => {
@@ -37,7 +37,7 @@ if (spin !== undefined) {
     test(`a process is ended that spins, with the stack of who does it: ${way}`, async () => {
       const text = await runItself(way);
       assert.match(text, /spins: .*\nwhat it was\n/);
-      assert.match(text, new RegExp(`at .*${way} .*spin-watch\\.test\\.ts`));
+      assert.match(text, new RegExp(`at .*${way} .*spin-watch\\.slow\\.test\\.ts`));
     });
   }
 }

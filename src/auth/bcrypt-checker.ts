@@ -13,7 +13,7 @@
 import { createHmac } from 'node:crypto';
 import type { Random } from '../platform/clock.ts';
 import type { WorkerLink, Workers } from '../platform/worker.ts';
-import { loadBcryptWorker } from './late-bcrypt.ts';
+import * as lateWorker from './bcrypt-source.ts';
 import { LoginQueue, type WaitingLogin } from './login-queue.ts';
 import { normalizeBcrypt } from './password.ts';
 
@@ -129,7 +129,7 @@ export class BcryptChecker implements PasswordChecker {
   }
 
   private startWorker(): WorkerLink {
-    return this.workers.start(loadBcryptWorker(), {
+    return this.workers.start(lateWorker.source, {
       onMessage: (message) => this.onAnswer(message === true),
       onExit: () => {
         this.worker = undefined;

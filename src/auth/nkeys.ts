@@ -14,7 +14,7 @@ import type { Random } from '../platform/clock.ts';
 import { isPostQuantumAlgorithm, type KeyAlgorithm } from './algorithms.ts';
 import { decodeBase32, decodeChecked, encodeBase32, encodeChecked } from './key-text.ts';
 import { decodePostQuantum, digestOf, encodePostQuantum } from './post-quantum/key-format.ts';
-import { loadMlDsa } from './post-quantum/late-ml-dsa.ts';
+import * as lateMlDsa from './post-quantum/ml-dsa.ts';
 
 const prefixes = { account: 0, cluster: 16, operator: 112, server: 104, user: 160, curve: 184 };
 
@@ -130,7 +130,7 @@ export function verifySignature(
 ): boolean {
   const long = decodePostQuantum('key', publicKey);
   if (long !== undefined && long.algorithm !== 'X-Wing')
-    return loadMlDsa().verifyMlDsa(long.algorithm, long.bytes, data, signature, context);
+    return lateMlDsa.verifyMlDsa(long.algorithm, long.bytes, data, signature, context);
   const key = publicKeyBytes(publicKey);
   if (key === undefined || isPublicNkey(publicKey, 'curve')) return false;
   if (signature.length !== signatureBytes) return false;
@@ -168,7 +168,7 @@ export class KeyPair {
     if (seed.length !== keyBytes) throw new RangeError('a seed has 32 bytes');
     if (signing !== undefined && isPostQuantumAlgorithm(signing.algorithm)) {
       const { algorithm, random } = signing;
-      const pair = loadMlDsa().mlDsaPairOf(algorithm, seed, random);
+      const pair = lateMlDsa.mlDsaPairOf(algorithm, seed, random);
       const letter = encodeBase32(Buffer.of(prefixes[kind])).charAt(0);
       return new KeyPair(
         encodePostQuantum('key', { letter, algorithm, bytes: pair.bytes }),

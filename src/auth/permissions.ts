@@ -15,14 +15,15 @@
  *
  * For a user with rights (rights.ts), an absent allow list allows nothing but the user's inboxes.
  */
+
 import { subjectsCollide } from '../subject/match.ts';
 import { hasWildcard, wireSubject } from '../subject/tokens.ts';
 import { isValidSubject, systemQueue } from '../subject/validate.ts';
-import { loadRights } from './late-rights.ts';
 import { hasNameTemplate, withName } from './name-template.ts';
 import { type Pattern, PatternSet, queueMatches } from './pattern-set.ts';
 import { rightPrefix } from './permission-entries.ts';
 import type { Rights } from './rights.ts';
+import * as lateRights from './rights.ts';
 import { VerdictCache } from './verdict-cache.ts';
 
 export interface SubjectPermissionInput {
@@ -107,7 +108,7 @@ export class PermissionSet {
   constructor(given: PermissionsInput, userName = '') {
     const hasRights = given.publish?.allow?.some((entry) => entry.startsWith(rightPrefix));
     const source = hasNameTemplate(given) ? withName(given, userName) : given;
-    const rights = hasRights ? loadRights().readRights(source) : undefined;
+    const rights = hasRights ? lateRights.readRights(source) : undefined;
     this.rights = rights;
     const { publish, subscribe, response } = source;
     this.source = source;

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { compare } from 'bcryptjs';
-import { projectRoot } from '../base/test-support/project-root.ts';
+import { builtRoot } from '../platform/test-support/built-root.ts';
 import { generatePassword, hashPassword } from './mkpasswd.ts';
 import { type ProcessTable, sendSignalCommand } from './signal-command.ts';
 
@@ -84,7 +84,7 @@ test('the hash is $2a$ with the asked cost and checks', async () => {
 });
 
 test('the mkpasswd command prints as the manual shows, and hashes what it is given', async () => {
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const run = (args: string[], input = '') =>
     spawnSync(process.execPath, [program, 'mkpasswd', ...args], { encoding: 'utf8', input });
   const made = /^pass: (\S{22})\nbcrypt hash: (\$2a\$11\$\S{53})\n$/.exec(run([]).stdout);
@@ -100,7 +100,7 @@ test('the mkpasswd command prints as the manual shows, and hashes what it is giv
 });
 
 test('a reader that leaves early is no fault of the program', () => {
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const shell = `"${process.execPath}" "${program}" --json-schema | head -c 10`;
   const result = spawnSync('sh', ['-c', shell], { encoding: 'utf8' });
   assert.equal(result.stdout.length, 10);

@@ -5,7 +5,7 @@ import { tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { projectRoot } from '../base/test-support/project-root.ts';
+import { builtRoot } from '../platform/test-support/built-root.ts';
 
 /*
  * bin/launch.cjs with a small program in place of the real one: the code cache must speed up and
@@ -15,7 +15,7 @@ import { projectRoot } from '../base/test-support/project-root.ts';
 function install(t: { after(fn: () => void): void }) {
   const dir = fs.mkdtempSync(join(tmpdir(), 'tnatsd-launch-'));
   t.after(() => fs.rmSync(dir, { recursive: true, force: true }));
-  fs.cpSync(join(projectRoot, 'bin'), join(dir, 'bin'), { recursive: true });
+  fs.cpSync(join(builtRoot, 'bin'), join(dir, 'bin'), { recursive: true });
   fs.mkdirSync(join(dir, 'dist'));
   const write = (text: string) => {
     const program = `(function(require){setTimeout(()=>{},400);console.log(${JSON.stringify(text)},require("node:path").basename(process.argv[1]),process.argv[2])})`;
@@ -129,8 +129,8 @@ test('a server whose files were replaced by an upgrade loads its own parts', {
   skip: process.platform === 'win32',
 }, async (t) => {
   const { dir } = install(t);
-  const parts = fs.readdirSync(join(projectRoot, 'dist')).filter((name) => /^tnatsd/.test(name));
-  for (const name of parts) fs.cpSync(join(projectRoot, 'dist', name), join(dir, 'dist', name));
+  const parts = fs.readdirSync(join(builtRoot, 'dist')).filter((name) => /^tnatsd/.test(name));
+  for (const name of parts) fs.cpSync(join(builtRoot, 'dist', name), join(dir, 'dist', name));
   fs.writeFileSync(join(dir, 'conf'), 'listen: "127.0.0.1:-1"');
   const server = spawn(process.execPath, ['bin/tnatsd.cjs', '-c', 'conf'], { cwd: dir });
   const exited = new Promise((resolve) => server.once('exit', resolve));
@@ -150,6 +150,6 @@ test('a server whose files were replaced by an upgrade loads its own parts', {
 });
 
 test('the file that every start reads stays small', () => {
-  const { size } = fs.statSync(join(projectRoot, 'dist/tnatsd.cjs'));
+  const { size } = fs.statSync(join(builtRoot, 'dist/tnatsd.cjs'));
   assert.ok(size < 800_000, `${size} bytes: see \`lateFiles\` in scripts/bundle.mjs`);
 });

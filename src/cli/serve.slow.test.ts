@@ -4,8 +4,6 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
 import { projectRoot } from '../base/test-support/project-root.ts';
 
 /*
@@ -57,20 +55,10 @@ const source = (root: string) => `
     },
   });`;
 
-before(async () => {
+before(() => {
   dir = fs.mkdtempSync(join(tmpdir(), 'tnatsd-serve-'));
-  program = join(dir, 'program.cjs');
-  fs.writeFileSync(join(dir, 'program.ts'), source(projectRoot));
-  const { workerPlugin } = await import(
-    pathToFileURL(join(projectRoot, 'scripts/bundle.mjs')).href
-  );
-  await build({
-    plugins: [workerPlugin],
-    entryPoints: [join(dir, 'program.ts')],
-    outfile: program,
-    bundle: true,
-    platform: 'node',
-  });
+  program = join(dir, 'program.mjs');
+  fs.writeFileSync(program, source(projectRoot));
 });
 after(() => fs.rmSync(dir, { recursive: true, force: true }));
 

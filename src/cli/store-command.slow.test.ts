@@ -4,13 +4,13 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../base/test-support/project-root.ts';
+import { builtRoot } from '../platform/test-support/built-root.ts';
 import { journalDirectoryName } from '../store/commit/open-committer.ts';
 
 test('tnatsd store fold tells what it did', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'tnatsd-fold-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const run = (...args: string[]) =>
     spawnSync(process.execPath, [program, 'store', ...args], { encoding: 'utf8' });
   assert.match(run('fold', '-sd', folder).stderr, /no such directory/);
@@ -34,7 +34,7 @@ test('tnatsd store lists, restores and deletes what is in quarantine', (t) => {
   };
   const textOf = (path: string): string => readFileSync(join(folder, 'jetstream', path), 'utf8');
   const run = (command: string, ...args: string[]): string => {
-    const words = [join(projectRoot, 'bin/tnatsd.cjs'), 'store', command, '-sd', folder, ...args];
+    const words = [join(builtRoot, 'bin/tnatsd.cjs'), 'store', command, '-sd', folder, ...args];
     const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' });
     return status === 0 ? stdout : `failed: ${stderr}`;
   };

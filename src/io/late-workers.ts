@@ -5,9 +5,11 @@ import { parseWorkerCount, workerCountRule } from '../options/read/worker-count.
 import type { Options } from '../options/types.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
+import * as lateThreads from './node-threads.ts';
 import type { WorkerSizes } from './sizes.ts';
 import type { StartThread } from './worker-link.ts';
 import type { WorkerPool } from './worker-pool.ts';
+import * as latePool from './worker-pool.ts';
 
 type CountParts = Pick<Platform, 'ioWorkers'> & {
   readonly processStats: { readonly cores: number };
@@ -39,10 +41,15 @@ export function withIoWorkers(
   let starting: Promise<WorkerPool> | undefined;
   let pool: WorkerPool | undefined;
   const start = async (): Promise<WorkerPool> => {
-    const { WorkerPool } = await import('./worker-pool.ts');
-    const startThread =
-      parts.startThread ?? (await import('./node-threads.ts')).nodeThreads(platform.workers);
-    pool = new WorkerPool({ network: threaded, platform, logger, count, startThread, sizes });
+    const startThread = parts.startThread ?? lateThreads.nodeThreads(platform.workers);
+    pool = new latePool.WorkerPool({
+      network: threaded,
+      platform,
+      logger,
+      count,
+      startThread,
+      sizes,
+    });
     return pool;
   };
   const threaded: ServerNetwork = {

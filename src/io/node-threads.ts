@@ -1,5 +1,4 @@
 /** I/O workers as threads of this process. */
-import source from 'worker:./io-worker.ts';
 import type { Workers } from '../platform/worker.ts';
 import type { WorkerSetup } from './socket-host.ts';
 import type { StartThread } from './worker-link.ts';
@@ -12,7 +11,7 @@ export type IoMessage =
 
 export function nodeThreads(workers: Workers): StartThread {
   return (setup, onBell) => {
-    const link = workers.start(source, {
+    const link = workers.start(import.meta.resolve('./io-worker.ts'), {
       inheritsEnvironment: true,
       onMessage: onBell,
       onExit(cause) {

@@ -26,6 +26,6 @@ export interface WorkerLink {
 export interface Workers {
   /** They only answer messages, so a worker that has timers or a network must run in the caller's thread. */
   readonly areSimulated?: boolean;
-  /** Starts a thread from program text (`import source from 'worker:./x-worker.ts'`). */
+  /** `source` is `import.meta.resolve('./x-worker.ts')`, which the bundler replaces with the text of that program. */
   start(source: string, handler: WorkerHandler): WorkerLink;
 }

@@ -31,6 +31,7 @@ import { buildJsz, isMetaLeader, type JszOptions, jszOfAccount } from '../monito
 import { buildLeafz } from '../monitor/leafz.ts';
 import { BadArgumentError, type StateChoice } from '../monitor/query.ts';
 import { buildRoutez } from '../monitor/routez.ts';
+import * as lateReport from '../monitor/send-report.ts';
 import { buildSubsz } from '../monitor/subsz.ts';
 import { buildVarz } from '../monitor/varz.ts';
 import { mergedFeatureFlags } from '../options/feature-flags.ts';
@@ -40,7 +41,6 @@ import type { Logger } from '../platform/logger.ts';
 import type { ProcessStats } from '../platform/process-stats.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
-import { sendReportLate } from './late-report.ts';
 import type { Server } from './server.ts';
 
 export class ServerEventsHost implements EventsHost {
@@ -121,9 +121,11 @@ export class ServerEventsHost implements EventsHost {
   }
 
   sendReport(reply: string, name: DocumentName): void {
-    sendReportLate(this.context, reply, name).catch((error) =>
-      this.logger.error(`The report for another server failed: ${errorText(error)}`),
-    );
+    lateReport
+      .sendReport(this.context, reply, name)
+      .catch((error) =>
+        this.logger.error(`The report for another server failed: ${errorText(error)}`),
+      );
   }
 
   serviceHalf(half: ServiceHalf): void {

@@ -11,6 +11,7 @@ import { negotiated, type ServerNetwork } from '../connection/server-network.ts'
 import { SystemEvents } from '../events/system-events.ts';
 import { monitorProblem } from '../monitor/monitor-problem.ts';
 import type { MonitorListenOptions, MonitorServer } from '../monitor/start-monitoring.ts';
+import * as lateMonitoring from '../monitor/start-monitoring.ts';
 import { setBaselineOptions } from '../options/baseline-options.ts';
 import { featureFlagDefaults } from '../options/feature-flags.ts';
 import { OptionsError } from '../options/option-errors.ts';
@@ -39,14 +40,14 @@ import { ServerEventsHost } from './events-host.ts';
 import { LateJetStream } from './jetstream/late-jetstream.ts';
 import { bindPorts } from './listeners/bind-ports.ts';
 import { warnOfDamagedAuthorities } from './listeners/damaged-authorities.ts';
-import { createDashboardSocket, startMonitoringLate } from './listeners/late-listeners.ts';
+import * as lateDashboard from './listeners/dashboard-socket.ts';
 import { listenErrorOf } from './listeners/listen-error.ts';
 import type { LoadedCertificates } from './listeners/loaded-certificates.ts';
 import { ServerOcsp } from './listeners/server-ocsp.ts';
 import { StartGate } from './listeners/start-gate.ts';
 import { hasSystemAccount } from './logins/account-rules.ts';
 import { ServerMonitorContext } from './monitor-context.ts';
-import { reloadLate } from './reload/late-reload.ts';
+import * as lateReload from './reload/reload.ts';
 import { logReloadFailure } from './reload/reload-failure.ts';
 import { reloadTurns } from './reload/reload-turns.ts';
 import { Server } from './server.ts';
@@ -257,12 +258,14 @@ export class ProgramServer {
     if (port === 0) return;
     const tls = secure && options.tls ? await this.httpsSettings(options.tls) : undefined;
     const host = options.httpHost === '' ? options.host : options.httpHost;
-    const upgrades = options.dashboardLogin ? await createDashboardSocket(this.server) : undefined;
+    const upgrades = options.dashboardLogin
+      ? new lateDashboard.DashboardSocket(this.server)
+      : undefined;
     try {
       const ocsp = tls && this.monitorOcsp();
       const { opened } = this.gate;
       const listen = this.parts.network.listenHttp;
-      this.monitor = await startMonitoringLate(this.context, {
+      this.monitor = await lateMonitoring.startMonitoring(this.context, {
         host,
         port,
         tls,
@@ -379,23 +382,25 @@ export class ProgramServer {
     const useCertificates = await (await this.certificatesFor(options))?.prepare(options);
     const ocsp = await this.ocsp.prepare(options);
     await turns.next();
-    await reloadLate(this.server, options, {
-      configureLog: (next) => this.parts.configureLog(next),
-      writePidFile: (next) => {
-        try {
-          writePidFile(platform.disk, next.pidFile, pid);
-        } catch (error) {
-          logger.error((error as Error).message);
-        }
-      },
-      rewritePortsFile: async (old) => {
-        await this.removePorts(old);
-        await this.writePorts();
-      },
-    }).finally(() => {
-      // A reload can fail in a late step, when its options and certificates are in force already.
-      if (this.server.options === options) useCertificates?.();
-    });
+    await lateReload
+      .reloadServer(this.server, options, {
+        configureLog: (next) => this.parts.configureLog(next),
+        writePidFile: (next) => {
+          try {
+            writePidFile(platform.disk, next.pidFile, pid);
+          } catch (error) {
+            logger.error((error as Error).message);
+          }
+        },
+        rewritePortsFile: async (old) => {
+          await this.removePorts(old);
+          await this.writePorts();
+        },
+      })
+      .finally(() => {
+        // A reload can fail in a late step, when its options and certificates are in force already.
+        if (this.server.options === options) useCertificates?.();
+      });
     warnOfDamagedAuthorities(options, platform.disk, logger);
     await this.ocsp.reload(ocsp);
     this.server.events?.onReloaded();

@@ -2,24 +2,22 @@
 
 import type { ClusterHost } from '../cluster/cluster-host.ts';
 import type { Gateways } from '../cluster/gateway/gateways.ts';
+import * as lateGateways from '../cluster/gateway/gateways.ts';
 import { alone } from '../cluster/gateway/own-cluster.ts';
 import type { HoldExchange } from '../cluster/holds/hold-exchange.ts';
+import * as lateHolds from '../cluster/holds/hold-exchange.ts';
 import type { LeafNode } from '../cluster/leafnode/leaf-node.ts';
 import type { LeafNodes } from '../cluster/leafnode/leaf-nodes.ts';
+import * as lateLeafNodes from '../cluster/leafnode/leaf-nodes.ts';
 import type { ListedAddress } from '../cluster/route/listed-addresses.ts';
+import * as lateRouteReload from '../cluster/route/route-reload.ts';
 import type { Routes } from '../cluster/route/routes.ts';
+import * as lateRoutes from '../cluster/route/routes.ts';
 import type { Connection } from '../connection/connection.ts';
 import type { GatewayLinks } from '../events/events-host.ts';
 import type { RouteFacts } from '../monitor/routez.ts';
 import type { ListenerName, Options, TlsOptions } from '../options/types.ts';
 import { encodePeerInfo } from '../wire/peer-info.ts';
-import {
-  createGateways,
-  createHolds,
-  createLeafNodes,
-  createRouteReload,
-  createRoutes,
-} from './late-links.ts';
 import { listenError } from './listeners/listen-error.ts';
 
 export class ServerLinks {
@@ -39,15 +37,15 @@ export class ServerLinks {
     const { cluster, gateway, leafNode } = this.host.options;
     const ports = [cluster.port, gateway.port, leafNode.port];
     if (ports.every((port) => port === 0) && leafNode.remotes.length === 0) return;
-    const leafNodes = await this.openLeafNodes();
+    const leafNodes = this.openLeafNodes();
     const holds = this.holds!;
     const isClustered = cluster.port !== 0 || gateway.port !== 0;
     const isHub = leafNode.port !== 0 || leafNode.remotes.some(({ hub }) => hub);
     if (isClustered || isHub) this.host.deliverer.holds = holds;
     if (isClustered && this.host.options.jetstream.enabled) holds.listen();
-    if (cluster.port !== 0) this.routes = await createRoutes(this.host);
+    if (cluster.port !== 0) this.routes = new lateRoutes.Routes(this.host);
     if (gateway.port === 0) return;
-    this.gateways = await createGateways(this.host, this.routes ?? alone);
+    this.gateways = new lateGateways.Gateways(this.host, this.routes ?? alone);
     if (this.routes !== undefined) this.routes.gateways = this.gateways;
     leafNodes.followBeyond(this.gateways.beyond);
     this.gateways.beyond.watch((_, sub, change) => holds.channel.onInterest(sub, change));
@@ -146,18 +144,18 @@ export class ServerLinks {
 
   /** A server that stood alone may get its first remote. */
   async reloadLeafNodes(old: Options): Promise<void> {
-    (await this.openLeafNodes()).reload(old.leafNode);
+    this.openLeafNodes().reload(old.leafNode);
   }
 
-  private async openLeafNodes(): Promise<LeafNodes> {
-    this.holds ??= await createHolds(this.host, this);
-    return (this.leafNodes ??= await createLeafNodes(this.host, this.holds.border));
+  private openLeafNodes(): LeafNodes {
+    this.holds ??= new lateHolds.HoldExchange(this.host, this);
+    return (this.leafNodes ??= new lateLeafNodes.LeafNodes(this.host, this.holds.border));
   }
 
   /** The options are those of now already. */
   async reload(field: string, old: Options): Promise<void> {
     if (this.routes === undefined) return;
-    const reload = await createRouteReload(this.host, this.routes);
+    const reload = new lateRouteReload.RouteReload(this.host, this.routes);
     if (field === 'cluster') await reload.useCluster(old.cluster);
     if (field === 'routes') reload.useUrls(old.routes);
   }

@@ -53,6 +53,7 @@ import type { Logger } from '../platform/logger.ts';
 import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { eachInPieces, inTurns, workTurns } from '../platform/work-turns.ts';
+import * as lateGuard from '../rights/connection-guard.ts';
 import type { ReadBuffer } from '../wire/client-parser.ts';
 import { encodeInfo, type ServerInfo } from '../wire/info.ts';
 import type { ServerControls } from './controls/server-controls.ts';
@@ -63,15 +64,13 @@ import { leafTrustOf } from './leaf-trust.ts';
 import { LeavingConnections } from './leaving-connections.ts';
 import { ClientListener, type ClientListenerHost } from './listeners/client-listener.ts';
 import type { HttpApiListener } from './listeners/http-api-listener.ts';
-import {
-  createHttpApiListener,
-  createMqttListener,
-  createWebSocketListener,
-} from './listeners/late-listeners.ts';
+import * as lateHttpApi from './listeners/http-api-listener.ts';
 import { listenError } from './listeners/listen-error.ts';
 import type { MqttListener } from './listeners/mqtt-listener.ts';
+import * as lateMqtt from './listeners/mqtt-listener.ts';
 import { SecuredListeners } from './listeners/secured-listeners.ts';
 import type { WebSocketListener, WebSocketListenerHost } from './listeners/websocket-listener.ts';
+import * as lateWebSocket from './listeners/websocket-listener.ts';
 import {
   hasSystemAccount,
   sharesJetStream,
@@ -79,10 +78,10 @@ import {
   usesRemoteJetStream,
 } from './logins/account-rules.ts';
 import { Authentication } from './logins/authentication.ts';
-import { loadGuard } from './logins/late-guard.ts';
+import { isOperatorMode } from './logins/is-operator-mode.ts';
 import { LateOidc } from './logins/late-oidc.ts';
-import { isOperatorMode, loadOperatorMode } from './logins/late-operator.ts';
 import type { OperatorMode } from './logins/operator-mode.ts';
+import * as lateOperatorMode from './logins/operator-mode.ts';
 import { serverAlgorithmOf } from './logins/trusted-keys.ts';
 import { SaidLines } from './said-lines.ts';
 import { buildServerInfo } from './server-info.ts';
@@ -261,7 +260,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   private createOperatorMode(options: Options): OperatorMode | undefined {
     if (!isOperatorMode(options)) return undefined;
     const { accounts, deliverer, logger, network, platform } = this;
-    return new (loadOperatorMode().OperatorMode)({
+    return new lateOperatorMode.OperatorMode({
       options,
       platform,
       logger,
@@ -332,13 +331,13 @@ export class Server implements ClusterHost, ClientListenerHost {
   async start(): Promise<void> {
     const { options } = this;
     this.limitTlsRate(options.tls?.connectionRateLimit ?? 0);
-    if (options.oidc.length > 0) await this.oidc.load();
     this.oidc.configure(this.options);
-    if (options.mqtt.port !== 0) this.mqtt = await createMqttListener(this, this.context);
+    if (options.mqtt.port !== 0) this.mqtt = new lateMqtt.MqttListener(this, this.context);
     if (options.websocket.port !== 0) {
-      this.websocketListener = await createWebSocketListener(this, this.scheduler);
+      this.websocketListener = new lateWebSocket.WebSocketListener(this, this.scheduler);
     }
-    if (options.httpApi.port !== 0) this.httpApi = await createHttpApiListener(this, this.context);
+    if (options.httpApi.port !== 0)
+      this.httpApi = new lateHttpApi.HttpApiListener(this, this.context);
     await this.links.open();
     await this.websocketListener?.start();
     await this.links.startLeafNodes();
@@ -547,7 +546,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   }
 
   guardOf(connection: Connection): Guard | null {
-    return loadGuard().guardOf(connection, this.deliverer, (account, subject) =>
+    return lateGuard.guardOf(connection, this.deliverer, (account, subject) =>
       Boolean(this.jetstream?.current?.account(account.name)?.isSubjectTaken([subject], undefined)),
     );
   }

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { freePort } from '../free-port.ts';
 import { temporaryFolder } from './spawned-server.ts';
 
@@ -11,11 +11,11 @@ import { temporaryFolder } from './spawned-server.ts';
  * `tnatsd -t` says what a start would say, and `nats-server -t` what nats-server says: it looks at the file alone.
  */
 
-const tls = join(projectRoot, 'test/fixtures/tls');
+const tls = join(builtRoot, 'test/fixtures/tls');
 
 /** Runs one of our programs to its end; a server that starts is stopped then. */
 async function run(t: TestContext, program: string, args: readonly string[], env = {}) {
-  const child = spawn(process.execPath, [join(projectRoot, 'bin', `${program}.cjs`), ...args], {
+  const child = spawn(process.execPath, [join(builtRoot, 'bin', `${program}.cjs`), ...args], {
     env: { ...process.env, ...env },
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -130,7 +130,7 @@ test('tnatsd -t takes no port and no store, and writes nothing', async (t) => {
     pid_file: "${dir}/run/pid", ports_file_dir: "${dir}/run", log_file: "${dir}/run/log"
     leafnodes { remotes: [ { url: "nats://127.0.0.1:${await freePort()}" } ] }`;
   writeFileSync(file, text);
-  const server = spawn(process.execPath, [join(projectRoot, 'bin/tnatsd.cjs'), '-c', file]);
+  const server = spawn(process.execPath, [join(builtRoot, 'bin/tnatsd.cjs'), '-c', file]);
   t.after(() => void server.kill('SIGKILL'));
   const log = join(dir, 'run/log');
   while (!existsSync(log) || !existsSync(join(dir, 'run/pid'))) {

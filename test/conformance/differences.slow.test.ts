@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { natsVersion, tnatsdVersion } from '../../src/base/version.ts';
 import { machineProcesses } from '../../src/cli/signal-command.ts';
 import { createServer } from '../../src/index.ts';
@@ -85,7 +85,7 @@ test('an array may come from the environment', async (t) => {
 
 test('--signal finds a server by either name', async (t) => {
   for (const name of ['tnatsd', 'nats-server']) {
-    const program = join(projectRoot, 'bin', `${name}.cjs`);
+    const program = join(builtRoot, 'bin', `${name}.cjs`);
     const child = spawn(process.execPath, [program, ...here], { stdio: 'ignore' });
     t.after(() => void child.kill('SIGKILL'));
     await eventually(`the pid of ${name}`, () =>

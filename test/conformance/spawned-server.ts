@@ -5,7 +5,7 @@ import * as fs from 'node:fs';
 import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { eventually } from '../patience.ts';
 
 export { eventually } from '../patience.ts';
@@ -20,7 +20,7 @@ export interface Cleanup {
 }
 
 /** Another nats-server to judge by the same tests: the tests themselves are judged this way. */
-const PROGRAM = process.env.SPAWN_PROGRAM ?? join(projectRoot, 'bin/nats-server.cjs');
+const PROGRAM = process.env.SPAWN_PROGRAM ?? join(builtRoot, 'bin/nats-server.cjs');
 
 const serversOf = new WeakMap<Cleanup, SpawnedServer[]>();
 

@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { patienceMs } from '../patience.ts';
 import { stopProcess } from '../stop-process.ts';
 import { fillFixtures } from './placeholders.ts';
@@ -56,13 +56,13 @@ export interface Target {
   stop(): Promise<void>;
 }
 
-export const certsDir = join(projectRoot, 'test/fixtures/tls');
+export const certsDir = join(builtRoot, 'test/fixtures/tls');
 
 function candidates(): string[] {
   const named = process.env.NATS_SERVER;
   return [
     ...(named ? [named] : []),
-    join(projectRoot, '.cache/go-bin/nats-server'),
+    join(builtRoot, '.cache/go-bin/nats-server'),
     join(homedir(), 'go/bin/nats-server'),
   ];
 }
@@ -81,7 +81,7 @@ export function program(kind: TargetKind): string[] {
   if (kind === 'tnatsd')
     return [
       process.env.TNATSD_NODE ?? process.execPath,
-      process.env.TNATSD_PROGRAM ?? join(projectRoot, 'bin', 'nats-server.cjs'),
+      process.env.TNATSD_PROGRAM ?? join(builtRoot, 'bin', 'nats-server.cjs'),
     ];
   const path = findReference();
   if (!path) throw new Error(`nats-server ${referenceVersion} not found: set NATS_SERVER`);

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { firstSeed, times } from '../../src/base/test-support/seeds.ts';
 import { CrashRun } from './crash-run.ts';
@@ -14,7 +14,7 @@ const timeMsMax = 40_000 * times;
 
 async function crash(t: TestContext, times: number, configuration = ''): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'tnatsd-crash-'));
-  const command = [process.execPath, join(projectRoot, 'bin/nats-server.cjs')];
+  const command = [process.execPath, join(builtRoot, 'bin/nats-server.cjs')];
   const file = join(directory, 'server.conf');
   writeFileSync(file, configuration);
   const run = new CrashRun({

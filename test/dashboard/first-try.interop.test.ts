@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { freePort } from '../free-port.ts';
 import { until } from '../patience.ts';
@@ -18,7 +18,7 @@ async function run(t: TestContext, ...flags: string[]) {
   const [port, http] = [await freePort(), await freePort()];
   const folder = mkdtempSync(join(tmpdir(), 'tnatsd-first-'));
   const args = ['-a', '127.0.0.1', '-p', `${port}`, '-js', '-sd', folder, '-m', `${http}`];
-  const child = spawn(process.execPath, [join(projectRoot, 'bin/tnatsd.cjs'), ...args, ...flags]);
+  const child = spawn(process.execPath, [join(builtRoot, 'bin/tnatsd.cjs'), ...args, ...flags]);
   const ended = once(child, 'close');
   t.after(async () => {
     child.kill();

@@ -7,15 +7,13 @@ import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import type { Documents } from '../../src/monitor/dashboard/documents.ts';
 import type * as testing from '../../src/testing.ts';
 import { pause, until } from '../patience.ts';
 
 /** As it is built, so that the page is known to be inside. */
-const built: typeof testing = createRequire(join(projectRoot, 'package.json'))(
-  './dist/testing.cjs',
-);
+const built: typeof testing = createRequire(join(builtRoot, 'package.json'))('./dist/testing.cjs');
 
 async function start(t: TestContext, options: testing.CreateServerOptions = {}) {
   const started = await built.startTestServer({ http: -1, ...options });
@@ -50,7 +48,7 @@ test('/ui is one small page with a strict policy, linked from the root', async (
 });
 
 test('a start of the program does not read the page', () => {
-  assert.ok(!readFileSync(join(projectRoot, 'dist/tnatsd.cjs'), 'latin1').includes('H4sIAAAA'));
+  assert.ok(!readFileSync(join(builtRoot, 'dist/tnatsd.cjs'), 'latin1').includes('H4sIAAAA'));
 });
 
 test('it stands below http_base_path', async (t) => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { createUser } from '@nats-io/nkeys';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { freePort } from '../free-port.ts';
 import { until } from '../patience.ts';
 
@@ -48,7 +48,7 @@ export class Shop {
       jetstream { store_dir: store, max_file_store: 1GB, max_memory_store: 256MB }
       ${accounts}`,
     );
-    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-c', 'server.conf'];
+    const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-c', 'server.conf'];
     const child = spawn(process.execPath, args, {
       cwd: this.folder,
       stdio: ['ignore', 'ignore', 'pipe'],

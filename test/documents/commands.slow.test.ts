@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { eventually, patienceMs } from '../patience.ts';
@@ -51,7 +51,7 @@ class Reader {
     await this.leave();
     const [node, script = ''] = (scripts.start ?? '').split(' ');
     assert.equal(node, 'node');
-    const args = [join(projectRoot, script), ...words, '-a', '127.0.0.1', '-p', this.port];
+    const args = [join(builtRoot, script), ...words, '-a', '127.0.0.1', '-p', this.port];
     const child = spawn(process.execPath, args, {
       cwd: folder,
       stdio: ['ignore', 'ignore', 'pipe'],
@@ -75,7 +75,7 @@ class Reader {
 }
 
 function runProgram(words: readonly string[]): void {
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...words], {
     cwd: folder,
     encoding: 'utf8',

@@ -8,13 +8,13 @@ import { execFile, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { SpawnedServer, temporaryFolder } from '../conformance/spawned-server.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, pause } from '../patience.ts';
 import { blocksOf, type Command, clusterPage, commandsOf } from './blocks.ts';
 
-const tools = join(projectRoot, '.cache/go-bin');
+const tools = join(builtRoot, '.cache/go-bin');
 const waitMs = 45_000;
 
 /** Installs a program of Go, unless it is there. */
@@ -32,7 +32,7 @@ export class Machine {
   readonly folder: string;
   ports: Record<string, number> = {};
   /** What is installed as the server; by default this tnatsd. */
-  program: readonly string[] = [process.execPath, join(projectRoot, 'bin/tnatsd.cjs')];
+  program: readonly string[] = [process.execPath, join(builtRoot, 'bin/tnatsd.cjs')];
   flags: readonly string[] = [];
   hasTls = false;
   process: SpawnedServer | undefined;
@@ -110,7 +110,7 @@ export class Site {
   constructor(t: TestContext) {
     this.t = t;
     this.folder = temporaryFolder(t);
-    symlinkSync(join(projectRoot, 'bin/tnatsd.cjs'), join(this.folder, 'tnatsd'));
+    symlinkSync(join(builtRoot, 'bin/tnatsd.cjs'), join(this.folder, 'tnatsd'));
   }
 
   async addMachine(): Promise<Machine> {
@@ -183,7 +183,7 @@ export class Site {
     for (const name of names) {
       const link = join(this.folder, 'node_modules', name);
       mkdirSync(dirname(link), { recursive: true });
-      symlinkSync(join(projectRoot, 'node_modules', name), link);
+      symlinkSync(join(builtRoot, 'node_modules', name), link);
     }
   }
 

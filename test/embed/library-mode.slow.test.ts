@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { createServer } from '../../src/index.ts';
 
 /*
@@ -11,7 +11,7 @@ import { createServer } from '../../src/index.ts';
  * process alive. The built library is used, in a process of its own where that matters.
  */
 
-const library = JSON.stringify(join(projectRoot, 'dist', 'index.cjs'));
+const library = JSON.stringify(join(builtRoot, 'dist', 'index.cjs'));
 
 interface Ended {
   code: number | null;

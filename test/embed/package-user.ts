@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 
 export interface Packed {
   readonly filename: string;
@@ -79,7 +79,7 @@ export class PackageUser {
   /** Packs the checkout into this directory. */
   pack(): Packed {
     const args = ['pack', '--json', '--silent', '--pack-destination', this.directory];
-    const [packed] = JSON.parse(this.run('npm', args, projectRoot)) as [Packed];
+    const [packed] = JSON.parse(this.run('npm', args, builtRoot)) as [Packed];
     return packed;
   }
 

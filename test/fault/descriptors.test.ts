@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { freePort } from '../free-port.ts';
 import { eventually, hello, RawClient } from './raw-client.ts';
 
@@ -13,7 +13,7 @@ test('a server that runs out of file descriptors says so, once, and goes on', {
   skip,
 }, async (t) => {
   const port = await freePort();
-  const program = join(projectRoot, 'bin', 'nats-server.cjs');
+  const program = join(builtRoot, 'bin', 'nats-server.cjs');
   const command = `ulimit -n 64; exec '${process.execPath}' '${program}' -a 127.0.0.1 -p ${port}`;
   const child = spawn('sh', ['-c', command], { stdio: ['ignore', 'ignore', 'pipe'] });
   t.after(() => child.kill('SIGKILL'));

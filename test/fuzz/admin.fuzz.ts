@@ -7,9 +7,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { describeStep } from '../sim/admin/act.ts';
 import { Administration } from '../sim/admin/administration.ts';
 import { planOf } from '../sim/admin/plan.ts';
@@ -19,7 +19,7 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '1' },
     seed: { type: 'string', default: String(Date.now() % 2 ** 31) },
-    server: { type: 'string', default: join(projectRoot, 'bin/nats-server.cjs') },
+    server: { type: 'string', default: join(builtRoot, 'bin/nats-server.cjs') },
     node: { type: 'string', default: process.execPath },
     log: { type: 'string' },
   },
@@ -30,7 +30,7 @@ const smallMegabytes = 600;
 const patience = 6;
 const told = { steps: 20, lines: 60 };
 
-const watch = join(dirname(process.argv[1] as string), '..', 'spin-preload.mjs');
+const watch = join(import.meta.dirname, '../spin-preload.ts');
 const isScript = /\.[cm]?js$/.test(values.server);
 const command = isScript ? [values.node, '--import', watch, values.server] : [values.server];
 const endMs = Date.now() + Number(values.minutes) * 60_000;

@@ -7,7 +7,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { findReference } from '../conformance/target.ts';
 import { carry, type Turn } from '../stores/carry.ts';
 
@@ -15,7 +15,7 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '1' },
     seed: { type: 'string', default: String(Date.now() % 2 ** 31) },
-    server: { type: 'string', default: join(projectRoot, 'bin/nats-server.cjs') },
+    server: { type: 'string', default: join(builtRoot, 'bin/nats-server.cjs') },
     node: { type: 'string', default: process.execPath },
     megabytes: { type: 'string', default: '250' },
     cipher: { type: 'string' },
@@ -49,7 +49,7 @@ async function main(): Promise<void> {
   ) {
     const named = ciphers[n % ciphers.length];
     const cipher = named === 'aes' || named === 'chacha' ? named : undefined;
-    const directory = mkdtempSync(join(projectRoot, 'build', 'carry-'));
+    const directory = mkdtempSync(join(builtRoot, 'build', 'carry-'));
     console.log(`carry: seed ${seed}, ${cipher ?? 'plain'}`);
     await carry({
       commands: { tnatsd, 'nats-server': [reference] },

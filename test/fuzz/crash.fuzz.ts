@@ -7,14 +7,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { CrashRun } from '../crash/crash-run.ts';
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '1' },
     seed: { type: 'string', default: String(Date.now() % 2 ** 31) },
-    server: { type: 'string', default: join(projectRoot, 'bin/nats-server.cjs') },
+    server: { type: 'string', default: join(builtRoot, 'bin/nats-server.cjs') },
     node: { type: 'string', default: process.execPath },
   },
 });

@@ -12,7 +12,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { Asker } from '../stores/asker.ts';
 import { Bystander, TurnProbe } from '../stores/bystander.ts';
 import { flood } from '../stores/flood.ts';
@@ -30,7 +30,7 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string' },
     seed: { type: 'string' },
-    server: { type: 'string', default: join(projectRoot, 'bin/nats-server.cjs') },
+    server: { type: 'string', default: join(builtRoot, 'bin/nats-server.cjs') },
     node: { type: 'string', default: process.execPath },
     keys: { type: 'string', default: '1000000' },
     crowd: { type: 'string', default: '10000' },
@@ -46,7 +46,7 @@ const consumers = Number(values.crowd);
 const crowd = { streams: consumers / 2, consumers, subscriptions: consumers * 10 };
 const tooLong: string[] = [];
 
-const directory = mkdtempSync(join(projectRoot, 'build', 'questions-'));
+const directory = mkdtempSync(join(builtRoot, 'build', 'questions-'));
 const probe = new TurnProbe(directory);
 
 async function withServer(run: (server: StoreServer) => Promise<void>): Promise<void> {

@@ -12,7 +12,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { JetStreamClient } from '../conformance/jetstream/jetstream-client.ts';
 import { flood } from '../stores/flood.ts';
 import { LoopProbe } from '../stores/loop-probe.ts';
@@ -22,7 +22,7 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string' },
     seed: { type: 'string' },
-    server: { type: 'string', default: join(projectRoot, 'bin/nats-server.cjs') },
+    server: { type: 'string', default: join(builtRoot, 'bin/nats-server.cjs') },
     node: { type: 'string', default: process.execPath },
     messages: { type: 'string', default: '10000000' },
     subjects: { type: 'string', default: '1000000' },
@@ -191,7 +191,7 @@ class ScaleRun {
   }
 }
 
-const directory = mkdtempSync(join(projectRoot, 'build', 'scale-'));
+const directory = mkdtempSync(join(builtRoot, 'build', 'scale-'));
 try {
   for (const kind of kinds) {
     if (kind.count === 0) continue;

@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { startNode } from '../cluster/leaf-servers.ts';
 import { certsDir } from '../conformance/target.ts';
@@ -32,7 +32,7 @@ test('-t accepts the block and explains its mistakes', (t) => {
   ];
   for (const [text, expected] of cases) {
     writeFileSync(join(folder, 'a.conf'), text);
-    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', join(folder, 'a.conf')];
+    const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', join(folder, 'a.conf')];
     const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
     assert.match(stdout + stderr, expected);
   }

@@ -4,14 +4,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { findReference } from '../conformance/target.ts';
 import { foldStore } from '../stores/fold.ts';
 import { StoreClient } from '../stores/store-client.ts';
 import { StoreServer } from '../stores/store-server.ts';
 
 const reference = findReference();
-const tnatsd = [process.execPath, join(projectRoot, 'bin/nats-server.cjs')];
+const tnatsd = [process.execPath, join(builtRoot, 'bin/nats-server.cjs')];
 
 /** Limits that nats-server counts wrongly when it finds no index: it would drop messages that may stay. */
 const bucket = { name: 'A', subjects: ['a.*'], max_msgs_per_subject: 1, max_bytes: 400 };

@@ -8,12 +8,12 @@ import { AckPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jet
 import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
 import { connect } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { startTestCluster, startTestServer, type TestServer } from '../../src/testing.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 
 function run(...args: string[]): Promise<{ code: number; out: string; err: string }> {
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   return new Promise((resolve) => {
     execFile(process.execPath, [program, 'declarations', ...args], (error, out, err) =>
       resolve({ code: Number(error?.code ?? 0), out, err }),

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AckPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { startTestServer, type TestServer } from '../../src/testing.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { patienceMs } from '../patience.ts';
@@ -85,7 +85,7 @@ test('wrong declarations of every kind stop no other, and tnatsd -t fails for th
   assert.equal((await jsm.streams.info('S')).state.consumer_count, 1);
   assert.equal(failuresOf(server).length, 10);
   assert.deepEqual(await declaredCounts(server), { present: 4, differs: 0, missing: 10 });
-  const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', 'server.conf'];
+  const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', 'server.conf'];
   const timeout = 3 * patienceMs;
   const { status, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout });
   assert.match(stderr, /history of bucket LONG takes 1 to 64, not 100 \(server.conf:2:\d+\)/);

@@ -9,7 +9,7 @@ import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import type { GoShape } from '../../src/base/go-struct-decode.ts';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { type CreateServerOptions, createServer } from '../../src/index.ts';
 import {
   consumerConfigShape,
@@ -234,7 +234,7 @@ test('tnatsd -t checks the definitions of a cluster, too', (t) => {
       join(folder, 'n1.conf'),
       `${cluster}\njetstream { streams: [{ name: S, replicas: 3, max_age: "${maxAge}" }] }`,
     );
-    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', 'n1.conf'];
+    const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', 'n1.conf'];
     return spawnSync(process.execPath, args, {
       cwd: folder,
       encoding: 'utf8',

@@ -4,6 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { nameHash } from '../../src/base/name-hash.ts';
@@ -15,11 +17,14 @@ import { pause, until } from '../patience.ts';
 import { Device, tcp } from './harness/device.ts';
 import { type Hello, kept } from './harness/packets.ts';
 
+setFlagsFromString('--expose-gc');
+const collectGarbage: () => void = runInNewContext('gc');
+
 async function used(): Promise<NodeJS.MemoryUsage> {
   for (let i = 0; i < 3; i++) {
     // The pool's free memory belongs to no client. It has a limit of its own, and an idle server gives it back in the same way.
     sweepReusedMemory();
-    globalThis.gc!();
+    collectGarbage();
     await pause(20);
   }
   return process.memoryUsage();

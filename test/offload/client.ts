@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import type { CheckHost } from '../../src/cli/offload/bucket-check.ts';
 import { emptyTls } from '../../src/options/default-options.ts';
 import type { HttpSender } from '../../src/platform/http-client.ts';
@@ -79,7 +79,7 @@ export function runProgram(
 ): ProgramRun {
   const file = join(temporaryFolder(t), 'server.conf');
   writeFileSync(file, config);
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const child = spawn(process.execPath, [program, ...words, '-c', file], { env });
   t.after(() => void child.kill('SIGKILL'));
   let text = '';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { errorText } from '../../src/base/error-text.ts';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import type { S3Settings } from '../../src/s3/s3-settings.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { read } from '../documents/blocks.ts';
@@ -158,9 +158,7 @@ test('a server with the block sends no request for a plain stream, and shows no 
 });
 
 test('the client and its libraries are only in the part that the command loads', () => {
-  const files = readdirSync(join(projectRoot, 'dist')).filter((name) =>
-    /^tnatsd.*\.cjs$/.test(name),
-  );
+  const files = readdirSync(join(builtRoot, 'dist')).filter((name) => /^tnatsd.*\.cjs$/.test(name));
   for (const text of [
     'AWS4-HMAC-SHA256',
     'Root element is missing',

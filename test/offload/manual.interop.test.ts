@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { blocksOf, commandsOf, offloadPage, read, restorePage } from '../documents/blocks.ts';
 import { freePort } from '../free-port.ts';
@@ -38,7 +38,7 @@ test(`the local trial of ${offloadPage}, a restore from its bucket, and the way 
     'set -e',
     // SeaweedFS takes long to stop by itself.
     "trap 'kill -9 $(jobs -p); wait' EXIT",
-    `tnatsd() { exec "${process.execPath}" "${join(projectRoot, 'bin/tnatsd.cjs')}" "$@"; }`,
+    `tnatsd() { exec "${process.execPath}" "${join(builtRoot, 'bin/tnatsd.cjs')}" "$@"; }`,
     'sleep() { for _ in $(seq 600); do grep -qs "Server is ready" tnatsd.log && return; command sleep 0.1; done; }',
     ...commands.map((line) => onFreePort(line).replace(' -s3 ', ` -s3 ${ports.join(' ')} `)),
     'for _ in $(seq 120); do [ "$(du -sm store/jetstream/?G | cut -f1)" -lt 10 ] && echo "the store is small" && break; command sleep 1; done',
@@ -51,7 +51,7 @@ test(`the local trial of ${offloadPage}, a restore from its bucket, and the way 
     'nats stream get LOGS 2 | grep -a Item',
   ].join('\n');
   const env = {
-    PATH: `${join(projectRoot, '.cache/go-bin')}:${process.env.PATH}`,
+    PATH: `${join(builtRoot, '.cache/go-bin')}:${process.env.PATH}`,
     NATS_URL: `127.0.0.1:${clientPort}`,
     HOME: folder,
     XDG_CONFIG_HOME: folder,

@@ -7,13 +7,13 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstream } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { type Cleanup, temporaryFolder } from '../conformance/spawned-server.ts';
 import { freePort } from '../free-port.ts';
 import { eventually } from '../patience.ts';
 import { configOf, settingsFor } from './client.ts';
 
-export const tnatsd = [process.execPath, join(projectRoot, 'bin/tnatsd.cjs')];
+export const tnatsd = [process.execPath, join(builtRoot, 'bin/tnatsd.cjs')];
 export const metadata = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1MB' };
 
 /** It cannot be compressed. */

@@ -10,7 +10,7 @@ import { providerOf } from '../../src/auth/oidc/tenants.ts';
 import { SigningKey } from '../../src/auth/oidc/test-support/signing-key.ts';
 import { readToken } from '../../src/auth/oidc/token.ts';
 import { checkToken } from '../../src/auth/oidc/token-checks.ts';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigString } from '../../src/options/process-config.ts';
@@ -178,7 +178,7 @@ async function run(t: TestContext, words: string[], config: string, input = '') 
   const file = join(temporaryFolder(t), 'server.conf');
   writeFileSync(file, config);
   const { SPAWN_PROGRAM: executable } = process.env;
-  const script = executable ? [] : [join(projectRoot, 'bin/tnatsd.cjs')];
+  const script = executable ? [] : [join(builtRoot, 'bin/tnatsd.cjs')];
   const child = spawn(executable ?? process.execPath, [...script, ...words, '-c', file]);
   let text = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (text += chunk));

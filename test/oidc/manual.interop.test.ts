@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { blocksOf, commandsOf, oidcPage } from '../documents/blocks.ts';
 import { eventually, patienceMs } from '../patience.ts';
 import { page, startServer } from './issuer.ts';
@@ -18,12 +18,12 @@ test(`the example and the commands of ${oidcPage}`, async (t) => {
   const server = await startServer(t, example.replace(/https:[^"]+/, provider.url));
   writeFileSync(join(server.dir, 'token'), `${await provider.token()}\n`);
   const env = {
-    PATH: `${join(projectRoot, '.cache/go-bin')}:${process.env.PATH}`,
+    PATH: `${join(builtRoot, '.cache/go-bin')}:${process.env.PATH}`,
     HOME: server.dir,
     NATS_URL: `nats://127.0.0.1:${server.clientPort}`,
     NATS_TIMEOUT: '20s',
   };
-  const tnatsd = `tnatsd() { "${process.execPath}" "${join(projectRoot, 'bin/tnatsd.cjs')}" "$@"; }`;
+  const tnatsd = `tnatsd() { "${process.execPath}" "${join(builtRoot, 'bin/tnatsd.cjs')}" "$@"; }`;
   const run = (line: string) =>
     promisify(execFile)('sh', ['-c', `${tnatsd}; ${line} 2>&1`], {
       cwd: server.dir,

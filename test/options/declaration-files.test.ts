@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { parseConfigInPieces } from '../../src/conf/parse.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigFile } from '../../src/options/process-config.ts';
@@ -66,7 +66,7 @@ test('every kind of block and list is warned of, and only if something is droppe
 test('tnatsd -t shows the warning, and accepts the file as nats-server does', (t) => {
   const cwd = temporaryFolder(t);
   writeFileSync(join(cwd, 'n.conf'), 'jetstream { key: k }\njetstream { domain: d }');
-  const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', 'n.conf', '-sd', 'store'];
+  const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', 'n.conf', '-sd', 'store'];
   const timeout = 3 * patienceMs;
   const { status, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8', timeout });
   assert.match(stderr, /warning: "jetstream" \(n.conf:2:1\) replaces .* drops key\./);

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { SpawnedServer, temporaryFolder } from '../conformance/spawned-server.ts';
 
 test('a block that drops the directory or key of a store stops the start', async (t) => {
@@ -29,7 +29,7 @@ test('a block that drops the directory or key of a store stops the start', async
   await start('', ready);
   await start('jetstream: enabled', refused);
   await start('include "s.conf"', refused);
-  const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', file];
+  const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', file];
   const check = spawnSync(process.execPath, args, { encoding: 'utf8' });
   assert.match(check.stderr, refused);
   assert.equal(check.status, 1);

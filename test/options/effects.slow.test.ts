@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { optionWarnings } from '../../src/options/validate/option-warnings.ts';
 import {
   unsupportedAt,
@@ -52,7 +52,7 @@ test('every option without effect gets a warning with its name and place', () =>
 
 /** The sources that act on options: not those that read, convert or only report them. */
 function actingSources(): string {
-  const root = join(projectRoot, 'src');
+  const root = join(builtRoot, 'src');
   const passive =
     /\.test\.ts$|^options\/|^monitor\/(varz|fake)|^server\/(server-config|reload)\.ts/;
   return readdirSync(root, { recursive: true, encoding: 'utf8' })
@@ -108,7 +108,7 @@ test('a start, a reload and tnatsd -t give these warnings', async (t) => {
     log.filter((line) => line.startsWith('[WRN]')),
     [...lines, ...lines].map((line) => `[WRN] ${line}`),
   );
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const args = [program, '-t', '-c', configFile, '--profile', '6060'];
   const checked = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: patienceMs });
   assert.equal(checked.status, 0);

@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import * as fc from '../../src/base/test-support/fast-check.ts';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigFile } from '../../src/options/process-config.ts';
 import { memoryIo } from '../../src/options/test-support/memory-io.ts';
@@ -93,7 +93,7 @@ test('a check, a start and a reload warn, and a store moves from a shortened key
   const keys = ['key: Xk', 'key: $OLD', 'key: $NEW, prev_key: $OLD', 'key: $NEW'];
   for (const [index, key] of keys.entries()) {
     writeFileSync(file, `listen: "127.0.0.1:-1"\njetstream { store_dir: "${folder}", ${key} }`);
-    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', file, '--auth', ''];
+    const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', file, '--auth', ''];
     const check = spawnSync(process.execPath, args, {
       env: { ...process.env, ...env },
       encoding: 'utf8',

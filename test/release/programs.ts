@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { type SpawnSyncOptions, spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import type { Cleanup } from '../conformance/spawned-server.ts';
 import { eventually } from '../patience.ts';
 
-export const inProject = (...path: string[]): string => join(projectRoot, ...path);
+export const inProject = (...path: string[]): string => join(builtRoot, ...path);
 export const hostPlatform = `${process.platform}-${process.arch}`;
 export const executableFor = (platform: string): string =>
   inProject('build/release', platform, 'tnatsd');

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { ConfigText } from '../../src/server/embed/config-text.ts';
 import { userJwt } from '../auth-matrix/operator-jwts.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
@@ -20,7 +20,7 @@ function runWith(t: TestContext, text: string): (...args: string[]) => string {
   const folder = temporaryFolder(t);
   const file = join(folder, 'file');
   writeFileSync(file, text.replace('@DIR@', folder));
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   return (...args) => {
     const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...args, file], {
       encoding: 'utf8',

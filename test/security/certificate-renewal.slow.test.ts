@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import type { FindingsDocument } from '../../src/monitor/findings/findings-document.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { type Holder, makeCertificate } from '../ocsp/authority.ts';
@@ -185,7 +185,7 @@ test('-t and --test_reload fail for an expired certificate, and for a ca_file wi
     return join(folder, 'server.conf');
   });
   const check = (file: string, ...more: string[]): string => {
-    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', file, ...more];
+    const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', file, ...more];
     const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
     return `${status} ${stderr}`;
   };

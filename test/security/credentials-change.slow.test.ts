@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { describePeerCertificate } from '../../src/transport/tls/peer-certificate.ts';
 import { derTags, encodeDer, encodeOid } from '../../src/transport/trust/der.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
@@ -62,7 +62,7 @@ const count = ({ log }: ProcessJsNode, pattern: RegExp): number =>
 /** Resolves with the exit code and the output. */
 function run(...args: string[]): Promise<string> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [join(projectRoot, 'bin/tnatsd.cjs'), ...args], (error, out, err) =>
+    execFile(process.execPath, [join(builtRoot, 'bin/tnatsd.cjs'), ...args], (error, out, err) =>
       resolve(`${error?.code ?? 0} ${out}${err}`),
     );
   });

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { allReleases, hasHistory, releasedProgram } from '../earlier-release.ts';
 import { eventually } from '../patience.ts';
 import { StoreServer } from './store-server.ts';
 
-const thisVersion = [process.execPath, join(projectRoot, 'bin/nats-server.cjs')];
+const thisVersion = [process.execPath, join(builtRoot, 'bin/nats-server.cjs')];
 const kinds = { plain: '', encrypted: 'key: "a key for this test"' };
 
 for (const commit of allReleases) {

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 
-const ours = [process.execPath, join(projectRoot, 'bin/tnatsd.cjs')];
+const ours = [process.execPath, join(builtRoot, 'bin/tnatsd.cjs')];
 
 /** `config`: the text of a configuration file, for the key of the store. Throws with what the program says. */
 export function foldStore(store: string, config: string, command: readonly string[] = ours): void {

@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { createServer } from '../../src/index.ts';
 import { type Cleanup, SpawnedServer, temporaryFolder } from '../conformance/spawned-server.ts';
 import { freePort } from '../free-port.ts';
@@ -101,7 +101,7 @@ test('a second server with another port is refused, and so is store fold', async
   assert.equal(await second.exit, 1);
   assert.match(second.stderr, /\[FTL\] Can't start JetStream: /);
   assert.match(second.stderr, refusal(store, first.pid));
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const fold = spawnSync(process.execPath, [program, 'store', 'fold', '-sd', store]);
   assert.equal(fold.status, 1);
   assert.match(fold.stderr.toString(), refusal(store, first.pid));

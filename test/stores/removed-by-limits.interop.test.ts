@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { hasHistory, releasedProgram } from '../earlier-release.ts';
 import { StoreClient } from './store-client.ts';
 import { StoreServer } from './store-server.ts';
 
-const thisVersion = [process.execPath, join(projectRoot, 'bin/nats-server.cjs')];
-const natsServer = [join(projectRoot, '.cache/go-bin/nats-server')];
+const thisVersion = [process.execPath, join(builtRoot, 'bin/nats-server.cjs')];
+const natsServer = [join(builtRoot, '.cache/go-bin/nats-server')];
 /** Its tombstones imply what limits have removed. */
 const releaseWithFloors = '2c89d6b2';
 

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { tnatsd, visit } from './visit.ts';
 
@@ -17,14 +17,14 @@ for (const [unit, config] of Object.entries(configs)) {
     const folder = temporaryFolder(t);
     const store = join(folder, config.includes('store_dir') ? '0' : 'nats');
     writeFileSync(join(folder, 'nats-server.conf'), config);
-    const text = readFileSync(join(projectRoot, 'deploy', unit), 'utf8').replaceAll(
+    const text = readFileSync(join(builtRoot, 'deploy', unit), 'utf8').replaceAll(
       '/etc/nats',
       folder,
     );
     const args = /^ExecStopPost=\S+ (.*)/m.exec(text)![1]!.split(' ');
     const env = { ...process.env, TMPDIR: folder, STORE_DIR: `"${store}"` };
     const stopPost = (): string =>
-      execFileSync(process.execPath, [join(projectRoot, 'bin/tnatsd.cjs'), ...args], {
+      execFileSync(process.execPath, [join(builtRoot, 'bin/tnatsd.cjs'), ...args], {
         env,
       }).toString();
     assert.match(stopPost(), /There is no journal/);

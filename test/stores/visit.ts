@@ -1,10 +1,10 @@
 /** One run of a server on a store, for tests in which several programs take turns. */
 import { join } from 'node:path';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { StoreClient } from './store-client.ts';
 import { StoreServer, type StoreServerParts } from './store-server.ts';
 
-export const tnatsd = [process.execPath, join(projectRoot, 'bin/nats-server.cjs')];
+export const tnatsd = [process.execPath, join(builtRoot, 'bin/nats-server.cjs')];
 
 /** Resolves with the server's log. */
 export async function visit(

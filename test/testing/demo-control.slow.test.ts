@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { clientFor, patient } from './setup.ts';
 
-const demo = [join(projectRoot, 'bin/tnatsd.cjs'), 'demo'];
+const demo = [join(builtRoot, 'bin/tnatsd.cjs'), 'demo'];
 
 test('a cluster is controlled over HTTP, only with the secret, until standard input closes', async (t) => {
   const TMPDIR = mkdtempSync(join(tmpdir(), 'tnatsd-control-'));

@@ -1,4 +1,5 @@
 /** Recognizes the requests of recovery-protocol.ts. Their code is loaded with the first of them. */
+
 import {
   countOf,
   isObject,
@@ -9,6 +10,7 @@ import {
 } from '../../base/foreign-json.ts';
 import type { ApiHandler } from '../api/api-handler.ts';
 import type { ApiRequest } from '../local/api-listener.ts';
+import * as lateRecovery from './process-recovery.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 import { type RecoveryRequest, recoveryMember } from './recovery-protocol.ts';
 
@@ -36,9 +38,6 @@ export function recoveryHandler(asked: RecoveryRequest, cluster?: RecoveryCluste
     type: 'stream_restore_response',
     // An action that changes the account takes its place among the changes by itself.
     reads: true,
-    async handle(call) {
-      const { processRecovery } = await import('./process-recovery.ts');
-      return processRecovery(call, asked, cluster);
-    },
+    handle: (call) => lateRecovery.processRecovery(call, asked, cluster),
   };
 }

@@ -1,6 +1,6 @@
 /** The page itself, with a policy that lets it run its own script and talk to this server, and nothing else. */
 import { gunzipSync } from 'node:zlib';
-import page from 'page:dashboard';
+import page from '#dashboard-page';
 import type { WebsocketOptions } from '../../options/types.ts';
 import type { HttpAnswer, HttpRequest } from '../../transport/http/http-listener.ts';
 

@@ -3,7 +3,6 @@
  * Node hands each call of the system to a thread by itself, which costs a turn of the loop and two wake-ups; to read a
  * small file takes four. Here the tasks of a turn are one message there and one back.
  */
-import source from 'worker:./file-worker.ts';
 import type { Scheduler } from '../clock.ts';
 import { type FileTask, type FileTasks, fromPlainError, type TaskOutcome } from './file-tasks.ts';
 import { OnDemandThread, type ThreadParts } from './on-demand-thread.ts';
@@ -30,7 +29,7 @@ export class FileThread {
   constructor(parts: FileThreadParts) {
     this.scheduler = parts.scheduler;
     this.thread = new OnDemandThread(parts, {
-      source,
+      source: import.meta.resolve('./file-worker.ts'),
       greeting: () => [],
       onMessage: (outcomes) => this.onAnswer(outcomes as TaskOutcome[]),
       onBroken: (error) => {

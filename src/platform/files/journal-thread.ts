@@ -2,7 +2,6 @@
  * A thread that writes a batch of the journal and then its witness. Through Node's pool that takes two round trips. It is fed through
  * shared memory, because messages between threads cost as much as they save.
  */
-import source from 'worker:./journal-worker.ts';
 import type { FileNote } from '../disk.ts';
 import { JournalSlot } from './journal-slot.ts';
 import { OnDemandThread, type ThreadParts } from './on-demand-thread.ts';
@@ -15,7 +14,7 @@ export class JournalThread {
 
   constructor(parts: ThreadParts) {
     this.thread = new OnDemandThread(parts, {
-      source,
+      source: import.meta.resolve('./journal-worker.ts'),
       greeting: () => (this.slot = new JournalSlot()).memory,
       onBroken: (error) => this.finish?.(error),
     });

@@ -13,9 +13,10 @@ export const nodeWorkers: Workers = {
     const env = handler.inheritsEnvironment ? process.env : {};
     const { youngHeapMegabytes: young } = handler;
     const resourceLimits = young === undefined ? {} : { maxYoungGenerationSizeMb: young };
+    const isFile = source.startsWith('file:');
     // The files that the thread for files opens must outlive it.
-    const worker = new Worker(source, {
-      eval: true,
+    const worker = new Worker(isFile ? new URL(source) : source, {
+      eval: !isFile,
       execArgv: [],
       env,
       resourceLimits,

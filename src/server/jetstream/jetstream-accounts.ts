@@ -24,7 +24,7 @@ import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import { unlimitedAccountJetStream } from '../../options/default-options.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { workTurns } from '../../platform/work-turns.ts';
-import { isOperatorMode } from '../logins/late-operator.ts';
+import { isOperatorMode } from '../logins/is-operator-mode.ts';
 import type { Server } from '../server.ts';
 import { hasJetStream } from './jetstream-domains.ts';
 import { describeMisplacedAccounts } from './misplaced-accounts.ts';

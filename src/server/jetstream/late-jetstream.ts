@@ -14,6 +14,7 @@ import { inTurns, workTurns } from '../../platform/work-turns.ts';
 import type { Server } from '../server.ts';
 import { defaultDomainMappings, domainMappings } from './jetstream-domains.ts';
 import type { ServerJetStream } from './server-jetstream.ts';
+import * as lateJetStream from './server-jetstream.ts';
 
 export class LateJetStream {
   private readonly server: Server;
@@ -49,22 +50,21 @@ export class LateJetStream {
   }
 
   /** Undefined where nobody has turned it on yet. */
-  private async load(): Promise<ServerJetStream | undefined> {
+  private load(): ServerJetStream | undefined {
     if (this.loaded !== undefined || !this.server.options.jetstream.enabled) return this.loaded;
-    const { ServerJetStream } = await import('./server-jetstream.ts');
-    this.loaded ??= new ServerJetStream(this.server, this.platform, this.storeIsOurs);
+    this.loaded = new lateJetStream.ServerJetStream(this.server, this.platform, this.storeIsOurs);
     return this.loaded;
   }
 
   /** Rejects with JetStreamStartError. */
   async start(): Promise<void> {
-    await (await this.load())?.start();
+    await this.load()?.start();
   }
 
   /** The options, or the accounts, have changed. */
   async reload(): Promise<void> {
     const { accounts, scheduler } = this.server;
-    const loaded = await this.load();
+    const loaded = this.load();
     if (loaded !== undefined) await loaded.reload();
     else await inTurns(workTurns(scheduler), accounts.mapAgainInPieces());
   }

@@ -7,6 +7,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { DeletionMark } from '../../store/deletion-marks.ts';
 import { streamFolders } from '../../store/format/meta-files.ts';
 import { historiesOf } from '../../store/lineage.ts';
+import * as lateOffload from './offload-starts.ts';
 
 /** It sends no request. Call it before the streams are opened. */
 export async function openOffload(
@@ -18,14 +19,13 @@ export async function openOffload(
   const settings = options.jetstream.offload;
   if (settings === undefined || options.onlyFolds === true) return;
   if (network.openHttp === undefined) throw new Error('this network has no HTTP');
-  const { OffloadService, startsOf } = await import('./offload-starts.ts');
   const { bucket, endpoint } = settings;
   const folder = await platform.machine.identifyFolder?.(js.storeDir);
-  js.offload = new OffloadService({
+  js.offload = new lateOffload.OffloadService({
     platform,
     settings,
     cache: js.offloadCache,
-    starts: startsOf(platform, network.openHttp.bind(network)),
+    starts: lateOffload.startsOf(platform, network.openHttp.bind(network)),
     logger,
     server: {
       place: `${platform.machine.hostName()}:${js.storeDir}`,

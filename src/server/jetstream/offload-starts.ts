@@ -1,5 +1,4 @@
 /** How the worker of offloading is started. This file is loaded with the rest of offloading. */
-import source from 'worker:./offload-thread.ts';
 import type { ServerNetwork } from '../../connection/server-network.ts';
 import { emptyTls } from '../../options/default-options.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -22,5 +21,7 @@ export function startsOf(
     disk,
     openHttp: (caFile) => openHttp(caFile === '' ? undefined : { ...emptyTls(), caFile }),
   });
-  return workers.areSimulated ? [here] : [(handler) => workers.start(source, handler), here];
+  return workers.areSimulated
+    ? [here]
+    : [(handler) => workers.start(import.meta.resolve('./offload-thread.ts'), handler), here];
 }

@@ -22,8 +22,10 @@ import type { ApiRequest } from '../../jetstream/local/api-listener.ts';
 import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
+import * as lateCluster from '../../jetstream/meta/jetstream-cluster.ts';
 import { DeletedStreams } from '../../jetstream/recovery/deleted-streams.ts';
 import { recoveryHandler, recoveryRequestOf } from '../../jetstream/recovery/late-recovery.ts';
+import * as lateCopy from '../../jetstream/replication/complete-copy.ts';
 import { doubtAllReplicas } from '../../jetstream/stream/forgotten-removals.ts';
 import { formatDuration } from '../../options/duration.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -39,7 +41,7 @@ import type { StoreLock } from '../../store/lock/store-lock.ts';
 import { doubtAllGroups } from '../../store/raft/doubt-all-groups.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { isOneOfMany, mayExtendHub, sharesJetStream } from '../logins/account-rules.ts';
-import { isOperatorMode } from '../logins/late-operator.ts';
+import { isOperatorMode } from '../logins/is-operator-mode.ts';
 import type { Server } from '../server.ts';
 import { refuseDroppedStore } from './dropped-store.ts';
 import { JetStreamAccounts } from './jetstream-accounts.ts';
@@ -241,9 +243,8 @@ export class ServerJetStream {
 
   private async openCluster(jetstream: JetStream, clock: ClusterClock): Promise<void> {
     try {
-      const { JetStreamCluster } = await import('../../jetstream/meta/jetstream-cluster.ts');
       const mountId = await this.platform.machine.mountId?.(jetstream.storeDir);
-      await JetStreamCluster.open(jetstream, this.clusterHost(clock, mountId));
+      await lateCluster.JetStreamCluster.open(jetstream, this.clusterHost(clock, mountId));
     } catch (error) {
       await jetstream.close();
       throw error;
@@ -452,10 +453,7 @@ function serveAlone(jetstream: JetStream): void {
   const dispatch = new ApiDispatch(jetstream);
   const system = new SystemApi(jetstream, dispatch);
   const { host } = jetstream;
-  jetstream.completeCopy = async (account, copy) => {
-    const { completeCopy } = await import('../../jetstream/replication/complete-copy.ts');
-    return completeCopy(account, copy);
-  };
+  jetstream.completeCopy = (account, copy) => lateCopy.completeCopy(account, copy);
   jetstream.deletedStreams = new DeletedStreams(jetstream);
   const processOfAccount = (request: ApiRequest): void => {
     const recovery = recoveryRequestOf(request);

@@ -1,15 +1,17 @@
 /** Puts together what decides who may connect, as the options want it. */
+
 import type { PasswordChecker } from '../../auth/bcrypt-checker.ts';
 import type { TokenJudge } from '../../auth/delegation.ts';
 import type { TrustedKeys } from '../../auth/jwt/trust.ts';
 import type { JwtUsers } from '../../auth/jwt-users.ts';
+import * as lateJwtUsers from '../../auth/jwt-users.ts';
 import { LeafUsers } from '../../auth/leaf-users.ts';
 import { Authenticator } from '../../auth/users.ts';
 import type { ServerCounters } from '../../connection/connection-host.ts';
 import type { Options } from '../../options/types.ts';
 import type { AuthCalloutsHost } from './auth-callouts.ts';
+import { isOperatorMode } from './is-operator-mode.ts';
 import { LateCallouts } from './late-callouts.ts';
-import { isOperatorMode, loadJwtUsers } from './late-operator.ts';
 import { trustedKeysOf } from './trusted-keys.ts';
 
 export interface AuthenticationHost extends AuthCalloutsHost {
@@ -50,7 +52,7 @@ export class Authentication {
   private jwtUsers(options: Options, trusted: TrustedKeys): JwtUsers {
     const { accounts, clock, counters, systemAccount } = this.host;
     const { resolverPinnedAccounts: pinned, defaultSentinel } = options;
-    return new (loadJwtUsers().JwtUsers)({
+    return new lateJwtUsers.JwtUsers({
       trusted,
       accounts,
       defaultSentinel,

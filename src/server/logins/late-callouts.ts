@@ -2,6 +2,7 @@ import type { AuthResult } from '../../auth/auth-user.ts';
 import type { CalloutQuestion, CalloutService } from '../../auth/delegation.ts';
 import type { TrustedKeys } from '../../auth/jwt/trust.ts';
 import type { AuthCallouts, AuthCalloutsHost } from './auth-callouts.ts';
+import * as lateCallouts from './auth-callouts.ts';
 
 /** What asks authorization services is loaded with the first question. */
 export class LateCallouts implements CalloutService {
@@ -15,8 +16,7 @@ export class LateCallouts implements CalloutService {
   }
 
   async ask(question: CalloutQuestion): Promise<AuthResult> {
-    const module = await import('./auth-callouts.ts');
-    this.loaded ??= new module.AuthCallouts(this.host, this.trustedKeys);
+    this.loaded ??= new lateCallouts.AuthCallouts(this.host, this.trustedKeys);
     return this.loaded.ask(question);
   }
 }

@@ -1,6 +1,7 @@
 import type { AuthRequest, AuthResult } from '../../auth/auth-user.ts';
 import type { Pending, TokenJudge } from '../../auth/delegation.ts';
 import type { OidcLogins } from '../../auth/oidc/oidc-logins.ts';
+import * as lateOidc from '../../auth/oidc/oidc-logins.ts';
 import type { OidcStatus } from '../../auth/oidc/oidc-status.ts';
 import type { KeysHost } from '../../auth/oidc/provider-keys.ts';
 import type { ServerNetwork } from '../../connection/server-network.ts';
@@ -29,11 +30,9 @@ export class LateOidc implements TokenJudge {
     return this.logins?.status ?? [];
   }
 
-  /** Must have finished before options with an `oidc` block are given to `configure`. */
-  async load(): Promise<void> {
-    const { OidcLogins } = await import('../../auth/oidc/oidc-logins.ts');
+  private load(): void {
     const { host } = this;
-    this.logins ??= new OidcLogins({
+    this.logins ??= new lateOidc.OidcLogins({
       clock: host.clock,
       timers: host.timers,
       logger: host.logger,
@@ -43,7 +42,9 @@ export class LateOidc implements TokenJudge {
   }
 
   configure(options: Options): void {
-    if (!this.isClosed) this.logins?.configure(options);
+    if (this.isClosed) return;
+    if (options.oidc.length > 0) this.load();
+    this.logins?.configure(options);
   }
 
   judge(request: AuthRequest, isGone: () => boolean): Pending<AuthResult> | undefined {

@@ -131,7 +131,6 @@ export async function reloadServer(
   );
   await turns.next();
   const warnings = optionWarnings(next);
-  if (next.oidc.length > 0) await server.oidc.load();
   await checkPeerLogins(server.links, old, next);
   const applyTls = await server.listeners.prepare(next);
   const fields = new Set(changes.map((change) => change.field));

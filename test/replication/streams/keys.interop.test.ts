@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { projectRoot } from '../../../src/base/test-support/project-root.ts';
+import { builtRoot } from '../../../src/platform/test-support/built-root.ts';
 import type { TargetKind } from '../../conformance/target.ts';
 import { foldStore } from '../../stores/fold.ts';
 import { ProcessJsCluster, type ProcessJsNode } from '../harness/process-js-cluster.ts';
@@ -112,7 +112,7 @@ test('-t converts nothing; store fold converts, and refuses a wrong key', async 
   const before = contentOf(node);
   setKeys(node, 'key: two, prev_key: one');
   writeFileSync(`${node.storeDir}.test.conf`, node.config.replace(/^/, 'listen: "127.0.0.1:-1"\n'));
-  const program = join(projectRoot, 'bin/tnatsd.cjs');
+  const program = join(builtRoot, 'bin/tnatsd.cjs');
   const checked = spawnSync(process.execPath, [program, '-t', '-c', `${node.storeDir}.test.conf`]);
   assert.equal(checked.status, 0, checked.stderr.toString());
   assert.throws(() => foldStore(node.storeDir, 'jetstream { key: two }'), /with a different key/);

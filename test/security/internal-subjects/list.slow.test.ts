@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pathToFileURL } from 'node:url';
 import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { InternalClient } from '../../../src/deliver/internal-client.ts';
 import { dashboardSubject } from '../../../src/monitor/dashboard/documents.ts';
@@ -100,15 +99,13 @@ function callersIn(stack: string): string[] {
 }
 
 test('every subscription of a server has a row', async (t) => {
-  const script = pathToFileURL(join(projectRoot, 'scripts/source-positions.mjs'));
-  const { withSourcePositions } = await import(script.href);
   const patches = new Patches();
   t.after(() => patches.undo());
   const files = new Set<string>();
   const withoutRow = new Set<string>();
   for (const method of ['subscribe', 'subscribeSink']) {
     patches.around(InternalClient, method, ({ account }, subscribe, subject: string) => {
-      const callers = callersIn(withSourcePositions(new Error().stack));
+      const callers = callersIn(new Error().stack!);
       const file = callers.at(-1)!;
       const senders = internalRowOf(subject)?.senders;
       const hasRow =

@@ -1,10 +1,10 @@
-// Builds the dashboard (src/dashboard) into one compressed HTML file, which the server imports as 'page:dashboard'.
+// Builds the dashboard (src/dashboard) into one compressed HTML file, which the server imports as '#dashboard-page'.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import * as esbuild from 'esbuild';
-import { root } from './setup.mjs';
+import { root } from './project.mjs';
 
 const compressedBytesMax = 150 * 1024;
 const sha256 = (text) => createHash('sha256').update(text).digest('base64');
@@ -13,13 +13,13 @@ async function bundle(entry) {
   const { outputFiles } = await esbuild.build({
     absWorkingDir: root,
     entryPoints: [`src/dashboard/${entry}`],
-
     jsx: 'automatic',
     jsxImportSource: 'preact',
     bundle: true,
     minify: true,
     write: false,
-    target: 'es2022',
+    // This is for browsers, which may be older than the server.
+    target: 'es2024',
     legalComments: 'none',
     logLevel: 'warning',
   });
@@ -35,26 +35,11 @@ async function buildPage() {
   if (compressed.length > compressedBytesMax) {
     throw new Error(`the dashboard has ${compressed.length} bytes; ${compressedBytesMax} may be`);
   }
-  return JSON.stringify({
+  return {
     gzipBase64: compressed.toString('base64'),
     scriptSha256: sha256(script),
     styleSha256: sha256(style),
-  });
+  };
 }
 
-/** Program, library and tests get the same one. */
-let built;
-
-export const pagePlugin = {
-  name: 'page',
-  setup(build) {
-    build.onResolve({ filter: /^page:dashboard$/ }, () => ({
-      path: 'dashboard',
-      namespace: 'page',
-    }));
-    build.onLoad({ filter: /.*/, namespace: 'page' }, async () => ({
-      contents: await (built ??= buildPage()),
-      loader: 'json',
-    }));
-  },
-};
+export default await buildPage();

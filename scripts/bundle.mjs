@@ -29,8 +29,8 @@ async function withWorkers(text, folder) {
 /** A module that is imported as `* as lateSomething` is loaded when one of its exports is first used; see link-chunks.mjs. */
 function withLateImports(text) {
   for (const [line, name, from] of text.matchAll(/^import \* as (late[A-Z]\w*) from ('.*');$/gm)) {
-    const use = new RegExp(`(?<![.\\w])${name}\\.(\\w+)`, 'g');
-    text = text.replace(line, '').replace(use, `(__loadNow(import(${from})).$1)`);
+    const load = `(__loadNow(import(${from})))`;
+    text = text.replace(line, '').replace(new RegExp(`\\b${name}\\b`, 'g'), load);
   }
   return text;
 }

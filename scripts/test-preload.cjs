@@ -8,6 +8,9 @@
  */
 const asyncHooks = require('node:async_hooks');
 
+// Without it, each test of a whole server would spend seconds on stripping the types of 2,000 files.
+require('node:module').enableCompileCache(`${__dirname}/../.cache/compiled`);
+
 const { createHook } = asyncHooks;
 let hook;
 let depth = 0;

@@ -7,21 +7,6 @@
  * The memory never grows (growing would detach every Buffer on it) and its pages cost nothing before
  * they are touched. Where there is no WebAssembly (`--jitless`), or when the block is used up, callers
  * fall back to memory of their own: `allocate` says so.
- *
- * The module, as text:
- *
- *     (module (memory (export "m") 448 448)
- *       (func (export "c") (param $to i32) (param $from i32) (param $n i32) (local $end i32)
- *         (local.set $end (i32.add (local.get $from) (local.get $n)))
- *         (loop
- *           (v128.store (local.get $to) (v128.load (local.get $from)))
- *           (local.set $to (i32.add (local.get $to) (i32.const 16)))
- *           (br_if 0 (i32.lt_u
- *             (local.tee $from (i32.add (local.get $from) (i32.const 16))) (local.get $end)))))
- *       (func (export "x") (param $to i32) (param $from i32) (param $n i32) (param $key i32)
- *         ;; the same with `v128.xor (i32x4.splat $key)`, then what is left of $n 4 bytes and 1 byte
- *         ;; at a time, turning $key: writes nothing past the end
- *       ))
  */
 
 /** `copy` may read and write this many bytes past the end: keep them free behind every range. */
@@ -34,35 +19,14 @@ export const arenaCopyMax = 2048;
 const pages = 448;
 const pageBytes = 64 * 1024;
 
+/** Written by scripts/assemble-wasm.ts from arena.wat. */
 const moduleHex = [
-  '0061736d01000000', // magic, version
-  '010e0260037f7f7f0060047f7f7f7f00', // types: (i32, i32, i32) → (), (i32, i32, i32, i32) → ()
-  '0303020001', // function 0 has type 0, function 1 type 1
-  '05060101c003c003', // memory: min 448, max 448 pages
-  '070d03016d02000163000001780001', // exports m, c, x
-  '0add0102', // code: two bodies
-  '2d01017f', // c: 45 bytes, one i32 local
-  '200120026a21030340', // end = from + n; loop
-  '20002001fd000000fd0b0000', // v128 load and store
-  '200041106a2100', // to += 16
-  '200141106a2201', // from += 16
-  '2003490d000b0b', // while from < end
-  'ac0102017f017b', // x: 172 bytes, locals: end, pattern
-  '2003fd112105', // pattern = splat(key)
-  '200120024170716a2104', // end = from + (n & -16)
-  '20012004490440', // if from < end
-  '034020002001fd0000002005fd51fd0b0000', // loop: v128 load, xor, store
-  '200041106a2100', // to += 16
-  '200141106a22012004490d000b0b', // from += 16; while from < end
-  '20042002410f716a2104', // end += n & 15
-  '02400340200420016b4104490d01', // while end - from >= 4
-  '20002001280000200373360000200041046a2100', // i32 load, xor, store; to += 4
-  '200141046a21010c000b0b', // from += 4
-  '02400340200120044f0d01', // while from < end
-  '200020012d00002003733a0000', // byte load, xor, store
-  '20034108782103', // key = rotr(key, 8)
-  '200041016a2100200141016a21010c000b0b', // to += 1, from += 1
-  '0b',
+  '0061736d01000000010e0260037f7f7f0060047f7f7f7f00030302000105060101c003c003070d03016d0200016300',
+  '00017800010add01022d01017f200120026a2103034020002001fd000000fd0b0000200041106a2100200141106a22',
+  '012003490d000b0bac0102017f017b2003fd112105200120024170716a210420012004490440034020002001fd0000',
+  '002005fd51fd0b0000200041106a2100200141106a22012004490d000b0b20042002410f716a210402400340200420',
+  '016b4104490d0120002001280000200373360000200041046a2100200141046a21010c000b0b02400340200120044f',
+  '0d01200020012d00002003733a000020034108782103200041016a2100200141016a21010c000b0b0b',
 ].join('');
 
 type CopyFunction = (to: number, from: number, length: number) => void;

@@ -3,20 +3,8 @@
  * when they are closed. s2-block.ts holds the same in plain JavaScript: for machines without, and for
  * tests, which demand the same bytes of both.
  *
- * One memory, whose pages cost nothing before they are touched:
- *
- *     0        tables for CRC-32C, eight bytes a step
- *     8192     where four bytes with a hash of 14 bits were seen last (encoding)
- *     81920    input (`inputAt`)        5325056  output (`outputAt`); 5 MiB each (`bytesMax`), and some slack
- *     10747904 the latest places with each hash of 15 bits, and behind them the chains (thorough encoding)
- *
- *     e(length, mayRepeat) → length of the encoded block      the greedy encoder of s2-block.ts; matches are
- *                                                             extended eight bytes at a time
- *     b(length, steps) → the same                             the thorough one of s2-thorough.ts; its tables need
- *                                                             no clearing: places go on counting from block to block
- *     d(from, end, max) → length, or -1 for corrupt input     the elements; copies go 16 bytes at a time, 8 or 1
- *                                                             where they overlap their output
- *     c(from, length, crc) → crc                              both inverted
+ * s2-wasm.wat is the source, and explains the functions and the memory, whose pages cost nothing
+ * before they are touched.
  */
 import { copyToMemory } from '../base/reused-memory.ts';
 
@@ -24,6 +12,7 @@ const inputAt = 81_920;
 const outputAt = 5_325_056;
 const bytesMax = 5 << 20;
 
+/** Written by scripts/assemble-wasm.ts from s2-wasm.wat. */
 const moduleHex = [
   '0061736d01000000011f0460037f7f7f017f60047f7f7f7f017f60027f7f017f60057f7f7f7f7f017f030a09000102',
   '00000002030205060101aa01aa010612037f01418080040b7f0141000b7f0141000b07150501620008016d02000165',

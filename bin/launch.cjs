@@ -190,7 +190,7 @@ function load(file, program) {
 function raiseHeapLimit() {
   const { execPath, execArgv, argv, env } = process;
   const args = argv.slice(2);
-  if (sea || !process.execve || process.platform === 'win32') return;
+  if (sea || process.platform === 'win32') return;
   if (!args[0]?.startsWith('-') || !args.some((arg) => /^--?(c|config)(=|$)/.test(arg))) return;
   if (execArgv.length > 0 || /old[-_]space[-_]size/.test(env.NODE_OPTIONS ?? '')) return;
   if (process.channel || args.some((arg) => arg.includes('/fd/'))) return;

@@ -3,8 +3,8 @@
 //   node scripts/assemble-wasm.ts
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ensureInstalled, root } from './setup.mjs';
 
-const { ensureInstalled, root } = await import(new URL('setup.mjs', import.meta.url).href);
 ensureInstalled();
 const wabt = await (await import('wabt')).default();
 

@@ -121,14 +121,16 @@ async function writeProgram(name, text) {
 async function buildEntry(name, { plugins = [], files }) {
   const file = join(root, 'dist', `${name}.cjs`);
   const entryPoints = [`src/${name}.ts`];
-  const options = { ...common, entryPoints, plugins: [...common.plugins, ...plugins] };
+  // Users' bundlers and older versions of Node must be able to parse it.
+  const supported = { using: false };
+  const options = { ...common, entryPoints, supported, plugins: [...common.plugins, ...plugins] };
   const { text, more } = await bundleInChunks(options, files, true);
   for (const [other, chunks] of more) {
     // With the parentheses, V8 parses it once instead of twice.
     const module = `"use strict";\nmodule.exports = (function (__load, __later) {${chunks}});\n`;
     writeWhole(join(root, 'dist', other), module);
   }
-  writeWhole(file, text);
+  writeWhole(file, text.replace('\n', '\nrequire("../bin/node-version.cjs")(false);\n'));
   const load = createRequire(file);
   delete load.cache[file];
   const names = Object.keys(load(file))

@@ -17,7 +17,6 @@ const buildPackages = [
   '@nats-io/nats-core',
   '@nats-io/transport-node',
   '@noble/ciphers',
-  '@noble/post-quantum',
   '@rgrove/parse-xml',
   'aws4',
   'bcryptjs',

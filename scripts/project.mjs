@@ -1,9 +1,11 @@
 // Where the project is, and how scripts run other commands in it.
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import checkNode from '../bin/node-version.cjs';
 
-export const root = dirname(dirname(fileURLToPath(import.meta.url)));
+checkNode(true);
+
+export const root = dirname(import.meta.dirname);
 
 /** Runs a command with inherited output; exits with its status when it fails. */
 export function run(command, args, options = {}) {

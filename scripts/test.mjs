@@ -5,7 +5,6 @@
 // --sample=3 runs about one in three of the chosen files, and at least one of each directory; all of them with WHOLE=1.
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
-import { sample } from '../src/base/test-support/sample.ts';
 import { findTests, isInShortTier, limitsOf, suiteOf, suites } from './find-tests.mjs';
 import { runTests } from './run-tests.mjs';
 import { ensureBuilt, ensureInstalled, root } from './setup.mjs';
@@ -33,6 +32,8 @@ if (vain !== undefined) refuse(`no test file matches ${vain}`);
 
 ensureInstalled();
 await ensureBuilt();
+// An older Node would fail on a static import, before it is told what it needs.
+const { sample } = await import('../src/base/test-support/sample.ts');
 const names = sample(chosen, { oneIn, nameOf: (name) => name, areasOf: (name) => [dirname(name)] });
 const files = names.map((name) => ({ name, ...limitsOf(name) }));
 // Simulations never wait, so more of them than processors only cost memory.

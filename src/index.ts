@@ -9,7 +9,7 @@
  *     …
  *     await server.close();
  *
- * On Node 24 and newer `await using server = await createServer()` closes it at the end of the block.
+ * `await using server = await createServer()` closes it at the end of the block.
  */
 
 import type { CreateServerOptions } from './server/embed/create-server-options.ts';

@@ -22,3 +22,7 @@ declare namespace WebAssembly {
     readonly buffer: ArrayBuffer;
   }
 }
+/** Node has it since 26.14, and its types do not have it yet. */
+declare module 'node:zlib' {
+  export const crc32c: ((data: Uint8Array) => number) | undefined;
+}

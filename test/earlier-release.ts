@@ -14,8 +14,8 @@ export const releaseWithoutChecksums = '5d249d12';
 export const releaseWithoutTrailers = 'fc1ec379';
 /** 0.9.0, the last version that records nothing about possible losses, or about where a source begins. */
 export const releaseWithoutLossRecords = 'c90ab639';
-/** 0.9.0. No older release has to work in one cluster with this version. */
-export const previousRelease = 'c90ab639';
+/** 0.10.0. No older release has to work in one cluster with this version. */
+export const previousRelease = '657b3229';
 /** The stores of all these must open. */
 export const allReleases = [
   firstRelease,
@@ -24,6 +24,7 @@ export const allReleases = [
   '2c89d6b2',
   releaseWithoutChecksums,
   releaseWithoutTrailers,
+  releaseWithoutLossRecords,
   previousRelease,
 ];
 export const hasHistory =

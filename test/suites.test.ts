@@ -35,6 +35,13 @@ test('no simulated test uses the time of the machine, because it runs at the low
   assert.deepEqual([...code].filter(usesRealTime), []);
 });
 
+test('a test of what is shipped builds it, so that plain `node --test` never runs a stale program', () => {
+  const code = new Set<string>(findTests().flatMap(testCodeOf));
+  const isStale = (name: string) =>
+    /projectRoot, '(bin|dist)[/']/.test(readFileSync(inProject(name), 'utf8'));
+  assert.deepEqual([...code].filter(isStale), []);
+});
+
 for (const [file, flag] of Object.entries({ '.ci/run': ' --short', '.ci/full': '' })) {
   test(`${file} runs each suite once`, () => {
     const call = new RegExp(

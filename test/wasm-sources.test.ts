@@ -12,8 +12,7 @@ const instantiators: Record<string, () => Promise<unknown>> = {
   'src/base/arena.wat': () => import('../src/base/arena.ts'),
   'src/codec/highway-hash-wasm.wat': async () =>
     (await import('../src/codec/highway-hash-wasm.ts')).instantiateHighway(),
-  'src/codec/s2-wasm.wat': async () =>
-    (await import('../src/codec/s2-wasm.ts')).fastS2(new Uint32Array(256)),
+  'src/codec/s2-wasm.wat': async () => (await import('../src/codec/s2-wasm.ts')).fastS2(),
 };
 
 for (const [source, instantiate] of Object.entries(instantiators)) {

@@ -1,5 +1,5 @@
 /*
- * Puts the program into Node for Linux (ELF, 64 bits, little-endian; see elf(5)). With postject the file would have about 130 MB.
+ * Puts the program into Node for Linux (ELF, 64 bits, little-endian; see elf(5)). With `--build-sea` the file would be much larger.
  *
  * The place of ICU's data gets the trimmed data, a longer table of segments, and the note in which Node looks for the program.
  * What is left of that place is cut out of the file, by dividing its segment in two. No address changes, so no code does.
@@ -9,8 +9,8 @@ import assert from 'node:assert/strict';
 import { trimIcu } from './icu.mjs';
 
 /** Node looks for a resource of this name if the `:0` behind the fuse has become `:1`. */
-export const resourceName = 'NODE_SEA_BLOB';
-export const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
+const resourceName = 'NODE_SEA_BLOB';
+const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
 const [PT_LOAD, PT_NOTE, PT_PHDR, PF_R, SHT_SYMTAB] = [1, 4, 6, 4, 2];
 /** Offsets in the file's header. */

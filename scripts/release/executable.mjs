@@ -1,10 +1,10 @@
 // One file with Node and the program, as a "single executable application" of Node. bin/launch.cjs is its main script.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { root } from '../project.mjs';
-import { fuse, linuxExecutable, resourceName } from './elf.mjs';
+import { linuxExecutable } from './elf.mjs';
 import { hostPlatform, runtimeOf, versionOf } from './runtimes.mjs';
 import { isInstalled, output, ReleaseError, scratchFolder } from './tools.mjs';
 
@@ -20,51 +20,42 @@ function programFiles() {
 /**
  * With these flags V8 optimizes sooner after it has seen a new type, and uses its expensive optimizer only for the hottest code. A server
  * that gets load right after its start then spends less time on compiling (docs/PERFORMANCE.md).
- * They were measured only with Linux's Node.
  */
-const v8Flags = {
-  linux: [
-    '--minimum-invocations-after-ic-update=200',
-    '--invocation-count-for-turbofan=30000',
-    // Otherwise V8 collects a small heap for every 8 MiB of new buffers, which is a fifth of the work in `bench -- spread`.
-    '--heap-growing-percent=100',
-    // src/platform/memory/node-memory.ts says why. It would set this only after a burst has begun.
-    '--external-memory-accounted-in-global-limit',
-  ],
-};
+const v8Flags = [
+  '--minimum-invocations-after-ic-update=200',
+  '--invocation-count-for-turbofan=30000',
+  // Otherwise V8 collects a small heap for every 8 MiB of new buffers, which is a fifth of the work in `bench -- spread`.
+  '--heap-growing-percent=100',
+  // src/platform/memory/node-memory.ts says why. It would set this only after a burst has begun.
+  '--external-memory-accounted-in-global-limit',
+];
 
 /** By default V8 ends the process at a heap of 2 or 4 GiB, however much memory the machine or container has. */
 const heapFlag = '--max-old-space-size-percentage=90';
 
 const systemOf = (platform) => platform.split('-')[0];
 
-/** The same version of Node must write it that will read it. */
-function buildBlob(platform, files) {
+/** Runs Node's builder with `flag`, and returns the path of what it has made. The same version must write that which will read it. */
+function runBuilder(flag, platform, files, executable) {
   const cwd = scratchFolder();
-  const assets = Object.fromEntries(files.map((path) => [basename(path), path]));
   const config = {
     main: 'launch.cjs',
-    output: 'blob',
+    executable,
+    output: 'made',
     disableExperimentalSEAWarning: true,
-    execArgv: [heapFlag, ...(v8Flags[systemOf(platform)] ?? [])],
-    assets,
+    execArgv: [heapFlag, ...v8Flags],
+    assets: Object.fromEntries(files.map((path) => [basename(path), path])),
   };
-  // The blob has the path of the main script.
+  // The result has the path of the main script.
   copyFileSync(join(root, 'bin', config.main), join(cwd, config.main));
   writeFileSync(join(cwd, 'sea.json'), JSON.stringify(config));
-  output(runtimeOf(hostPlatform, versionOf(platform)), ['--experimental-sea-config', 'sea.json'], {
-    cwd,
-  });
-  return readFileSync(join(cwd, config.output));
+  output(runtimeOf(hostPlatform, versionOf(platform)), [flag, 'sea.json'], { cwd });
+  return join(cwd, config.output);
 }
 
-async function inject(path, blob) {
-  const postject = await import('postject');
-  await postject.inject(path, resourceName, blob, {
-    sentinelFuse: fuse,
-    machoSegmentName: 'NODE_SEA',
-  });
-}
+/** Puts the program into the copy of Node at `path`. */
+const inject = (path, platform, files) =>
+  copyFileSync(runBuilder('--build-sea', platform, files, path), path);
 
 /** Runs a tool that not every machine has. */
 function tryTool(command, args, path, otherwise) {
@@ -79,19 +70,16 @@ function withoutAuthenticode(file) {
   return file.fill(0, entry, entry + 8).subarray(0, end);
 }
 
-const writeProgram = (path, bytes) => writeFileSync(path, bytes, { mode: 0o755 });
-
 const writers = {
-  linux: (path, node, blob) => writeProgram(path, linuxExecutable(node, blob)),
-  async darwin(path, node, blob) {
-    writeProgram(path, node);
-    tryTool(
-      process.platform === 'darwin' ? 'strip' : 'llvm-strip',
-      ['-x'],
-      path,
-      'keeps 22 MB of symbols',
-    );
-    await inject(path, blob);
+  linux(path, node, platform, files) {
+    const blob = readFileSync(runBuilder('--experimental-sea-config', platform, files));
+    writeFileSync(path, linuxExecutable(node, blob));
+  },
+  darwin(path, node, platform, files) {
+    writeFileSync(path, node);
+    const strip = process.platform === 'darwin' ? 'strip' : 'llvm-strip';
+    tryTool(strip, ['-x'], path, 'keeps its symbols');
+    inject(path, platform, files);
     tryTool(
       'codesign',
       ['-f', '-s', '-'],
@@ -99,9 +87,9 @@ const writers = {
       'must be signed on a Mac: codesign -f -s - tnatsd',
     );
   },
-  async win32(path, node, blob) {
-    writeProgram(path, withoutAuthenticode(node));
-    await inject(path, blob);
+  win32(path, node, platform, files) {
+    writeFileSync(path, withoutAuthenticode(node));
+    inject(path, platform, files);
   },
 };
 
@@ -130,13 +118,15 @@ async function makeCaches(path) {
 /** A code cache is valid only on the platform that made it; executables for others write theirs at the first start. */
 export async function buildExecutable(platform, path) {
   const node = runtimeOf(platform);
-  const write = (to, files) =>
-    writers[systemOf(platform)](to, readFileSync(node), buildBlob(platform, files));
+  const write = (to, files) => {
+    writers[systemOf(platform)](to, readFileSync(node), platform, files);
+    chmodSync(to, 0o755);
+  };
   const files = programFiles();
   if (platform === hostPlatform) {
     const first = join(scratchFolder(), basename(path));
-    await write(first, files);
+    write(first, files);
     files.push(...(await makeCaches(first)));
   }
-  await write(path, files);
+  write(path, files);
 }

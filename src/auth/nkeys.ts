@@ -9,12 +9,12 @@
  * Nothing random here: a pair is made of seed bytes that the caller has.
  */
 
-import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
-import type { Random } from '../platform/clock.ts';
+import { sign, verify } from 'node:crypto';
 import { isPostQuantumAlgorithm, type KeyAlgorithm } from './algorithms.ts';
 import { decodeBase32, decodeChecked, encodeBase32, encodeChecked } from './key-text.ts';
 import { decodePostQuantum, digestOf, encodePostQuantum } from './post-quantum/key-format.ts';
-import * as lateMlDsa from './post-quantum/ml-dsa.ts';
+import { mlDsaPairOf, verifyMlDsa } from './post-quantum/ml-dsa.ts';
+import { privateKeyOf, publicBytesOf, publicKeyOf } from './raw-keys.ts';
 
 const prefixes = { account: 0, cluster: 16, operator: 112, server: 104, user: 160, curve: 184 };
 
@@ -100,27 +100,6 @@ export function encodePublicKey(kind: NkeyKind, key: Uint8Array): string {
   return encodeChecked(Buffer.of(prefixes[kind]), key);
 }
 
-/** DER in front of the 32 bytes of a key. */
-const spki = Buffer.from('302a300506032b6570032100', 'hex');
-const pkcs8 = {
-  Ed25519: Buffer.from('302e020100300506032b657004220420', 'hex'),
-  X25519: Buffer.from('302e020100300506032b656e04220420', 'hex'),
-};
-
-/**
- * The private key of 32 bytes. As a JWK where that works, which every start gains from: OpenSSL takes three times as long to find out how
- * to read DER. Node 26 wants the public half in `x`, which is not known yet; those before do not look at it.
- */
-export function privateKeyOf(curve: keyof typeof pkcs8, seed: Uint8Array): KeyObject {
-  const d = Buffer.from(seed).toString('base64url');
-  try {
-    return createPrivateKey({ key: { kty: 'OKP', crv: curve, d, x: '' }, format: 'jwk' });
-  } catch {
-    const der = Buffer.concat([pkcs8[curve], seed]);
-    return createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
-  }
-}
-
 /** Did the owner of `publicKey`, of any kind but a curve key, sign `data`? */
 export function verifySignature(
   publicKey: string,
@@ -130,18 +109,12 @@ export function verifySignature(
 ): boolean {
   const long = decodePostQuantum('key', publicKey);
   if (long !== undefined && long.algorithm !== 'X-Wing')
-    return lateMlDsa.verifyMlDsa(long.algorithm, long.bytes, data, signature, context);
+    return verifyMlDsa(long.algorithm, long.bytes, data, signature, context);
   const key = publicKeyBytes(publicKey);
   if (key === undefined || isPublicNkey(publicKey, 'curve')) return false;
   if (signature.length !== signatureBytes) return false;
   try {
-    const der = Buffer.concat([spki, key]);
-    return verify(
-      null,
-      data,
-      createPublicKey({ key: der, format: 'der', type: 'spki' }),
-      signature,
-    );
+    return verify(null, data, publicKeyOf('Ed25519', key), signature);
   } catch {
     // Bytes that are no point of the curve.
     return false;
@@ -159,16 +132,14 @@ export class KeyPair {
     this.sign = signer;
   }
 
-  /** Without `signing` it is an Ed25519 pair, which needs no randomness. */
   static fromSeedBytes(
     kind: NkeyKind,
     seed: Uint8Array,
-    signing?: { readonly algorithm: KeyAlgorithm; readonly random: Random },
+    algorithm: KeyAlgorithm = 'ed25519-nkey',
   ): KeyPair {
     if (seed.length !== keyBytes) throw new RangeError('a seed has 32 bytes');
-    if (signing !== undefined && isPostQuantumAlgorithm(signing.algorithm)) {
-      const { algorithm, random } = signing;
-      const pair = lateMlDsa.mlDsaPairOf(algorithm, seed, random);
+    if (isPostQuantumAlgorithm(algorithm)) {
+      const pair = mlDsaPairOf(algorithm, seed);
       const letter = encodeBase32(Buffer.of(prefixes[kind])).charAt(0);
       return new KeyPair(
         encodePostQuantum('key', { letter, algorithm, bytes: pair.bytes }),
@@ -176,9 +147,6 @@ export class KeyPair {
       );
     }
     const key = privateKeyOf(kind === 'curve' ? 'X25519' : 'Ed25519', seed);
-    const { x = '' } = createPublicKey(key).export({ format: 'jwk' });
-    return new KeyPair(encodePublicKey(kind, Buffer.from(x, 'base64url')), (data) =>
-      sign(null, data, key),
-    );
+    return new KeyPair(encodePublicKey(kind, publicBytesOf(key)), (data) => sign(null, data, key));
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Hot: one block of memory that WebAssembly can copy and unmask inside. Node 20 has no fast copy for short runs
- * of bytes: 136 bytes cost 100 ns with `Buffer.copy`, 65 ns with a DataView loop and 12 ns with the
- * 16-bytes-at-a-time loop below, call included (8 ns at 20 bytes; from 2 KiB `Buffer.copy` wins).
+ * Hot: one block of memory that WebAssembly can copy and unmask inside. Node has no fast copy for short runs
+ * of bytes: 136 bytes cost 79 ns with `Buffer.copy`, 85 ns with a DataView loop and 16 ns with the
+ * loop of arena.wat, call included (10 ns at 20 bytes; from 2 KiB `Buffer.copy` is as fast).
  * So the read area and the outbound buffers live here, and deliveries copy between them.
  *
  * The memory never grows (growing would detach every Buffer on it) and its pages cost nothing before

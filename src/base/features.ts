@@ -9,15 +9,13 @@
  *    says how the server publishes held messages of QoS 2 (mqtt/other-servers.ts).
  * 4. `_tnatsd_` in the name of a consumer of retained messages says the first of these for servers behind gateways and leaf nodes
  *    (mqtt/stored/state-sharers.ts).
- * 5. Versions up to 0.8.0 send no heartbeat for each group to a peer that responds on `$JSC.TNATSD.REST.<peer>`, so that subject
- *    must stay without a response.
- * 6. The header `Tnatsd-Report` asks for the report of a survey. A server that does not know it responds with /jsz
+ * 5. The header `Tnatsd-Report` asks for the report of a survey. A server that does not know it responds with /jsz
  *    (monitor/survey/fetch-report.ts). On a request for /healthz it asks for a test of the disk (monitor/stop/checked-health.ts).
- * 7. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. `~` and
+ * 6. A `+` or `=` at the end of the reply subject of an append entry says that the leader accepts a confirmation before a sync. `~` and
  *    `^` ask for a receipt, and `!` for no response. A member that does not know these characters responds to that subject as usual
  *    (jetstream/replication/driver/raft-transport.ts).
- * 8. A subscription to `$JSC.TNATSD.IDS.<peer>` says that the peer sends message ids (jetstream/replication/stream/id-transfer.ts).
- * 9. Leaf nodes and hubs share no STATSZ. `tnatsd_holds` in their handshake says that they tell each other of handovers
+ * 7. A subscription to `$JSC.TNATSD.IDS.<peer>` says that the peer sends message ids (jetstream/replication/stream/id-transfer.ts).
+ * 8. Leaf nodes and hubs share no STATSZ. `tnatsd_holds` in their handshake says that they tell each other of handovers
  *    (cluster/holds/README.md). A subscription to `$JSC.TNATSD.LEAFHOLD.<cluster>` says that a server of a hub holds messages.
  *    `tnatsd_brakes` in that handshake asks the dialled server to pause its publishers for a slow stream, and in its INFO says that it does.
  *    `tnatsd_orders` there says that the server reads orders in the form that they have on routes.

@@ -1,37 +1,23 @@
-import { fastS2 } from './s2-wasm.ts';
+import { zlib } from './zlib.ts';
 
-/** Made when first asked for: a start need not wait for it. */
+/** Below this length the call into Node costs more than the loop. */
+const nativeBytesMin = 40;
 let table: Uint32Array | undefined;
 
-/** CRC-32C (Castagnoli), as S2 streams and iSCSI use it. */
-export function crc32cTable(): Uint32Array {
-  table ??= makeTable();
-  return table;
-}
-
-function makeTable(): Uint32Array {
-  const made = new Uint32Array(256);
-  for (let n = 0; n < 256; n++) {
-    let c = n;
-    for (let bit = 0; bit < 8; bit++) c = c & 1 ? (c >>> 1) ^ 0x82f63b78 : c >>> 1;
-    made[n] = c >>> 0;
-  }
-  return made;
-}
-
-/** From this length on the copy into WebAssembly pays. */
-const fastMin = 64;
-
+/** CRC-32C (Castagnoli), as S2 streams and iSCSI use it. Bun and Deno have no function for it. */
 export function crc32c(bytes: Uint8Array): number {
-  const fast = bytes.length < fastMin ? undefined : fastS2(crc32cTable());
-  return fast === undefined ? plainCrc32c(bytes) : fast.crc32c(bytes);
+  const native = bytes.length < nativeBytesMin ? undefined : zlib().crc32c;
+  return native === undefined ? plainCrc32c(bytes) : native(bytes);
+}
+
+function tableRow(_: unknown, crc: number): number {
+  for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+  return crc;
 }
 
 export function plainCrc32c(bytes: Uint8Array): number {
-  const rows = crc32cTable();
-  let c = 0xffffffff;
-  for (let i = 0; i < bytes.length; i++) {
-    c = (rows[(c ^ (bytes[i] as number)) & 0xff] as number) ^ (c >>> 8);
-  }
-  return (c ^ 0xffffffff) >>> 0;
+  const rows = (table ??= Uint32Array.from({ length: 256 }, tableRow));
+  let crc = -1;
+  for (let i = 0; i < bytes.length; i++) crc = rows[(crc ^ bytes[i]!) & 0xff]! ^ (crc >>> 8);
+  return ~crc >>> 0;
 }

@@ -13,7 +13,6 @@
  * What is here is the plain form; the loops also exist in WebAssembly (s2-wasm.ts), which is used where it can be.
  */
 
-import { crc32cTable } from './crc32c.ts';
 import { fastS2 } from './s2-wasm.ts';
 
 /** No block is longer once decoded, as in the Go implementation. */
@@ -50,7 +49,7 @@ export function decodedLength(block: Uint8Array): { length: number; at: number }
 export function decodeS2Block(block: Uint8Array, bytesMax: number): Buffer {
   const { length, at } = decodedLength(block);
   if (length > bytesMax) throw new S2Error('s2: decoded block is too large');
-  const fast = fastS2(crc32cTable())?.decode(block, at, length);
+  const fast = fastS2()?.decode(block, at, length);
   if (fast === undefined) return decodePlainly(block, at, length);
   if (fast === -1 || fast.length !== length) throw new S2Error(corrupt);
   return fast;
@@ -154,7 +153,7 @@ export function s2EncodedBytesMax(length: number): number {
 
 export function encodeS2Block(input: Uint8Array): Buffer {
   if (input.length > s2BlockBytesMax) throw new RangeError('s2: block is too large');
-  return fastS2(crc32cTable())?.encode(input, true) ?? plainEncodeBlock(input, true);
+  return fastS2()?.encode(input, true) ?? plainEncodeBlock(input, true);
 }
 
 /** The same, and Snappy's, in plain JavaScript. */
@@ -168,7 +167,7 @@ export const snappyBlockBytesMax = 1 << 16;
 /** A block without S2's extension. */
 export function encodeSnappyBlock(input: Uint8Array): Buffer {
   if (input.length > snappyBlockBytesMax) throw new RangeError('snappy: block is too large');
-  return fastS2(crc32cTable())?.encode(input, false) ?? plainEncodeBlock(input, false);
+  return fastS2()?.encode(input, false) ?? plainEncodeBlock(input, false);
 }
 
 export class BlockEncoder {

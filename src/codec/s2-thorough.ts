@@ -5,7 +5,6 @@
  *
  * Like its sibling it also exists in WebAssembly (s2-wasm.ts), which writes the same bytes.
  */
-import { crc32cTable } from './crc32c.ts';
 import { BlockEncoder } from './s2-block.ts';
 import { fastS2 } from './s2-wasm.ts';
 
@@ -19,7 +18,7 @@ const lazyFrom = 3;
 
 /** Looks at up to `steps` earlier places for each match. */
 export function encodeS2BlockThoroughly(input: Uint8Array, steps: number): Buffer {
-  const fast = fastS2(crc32cTable())?.encodeThoroughly(input, steps);
+  const fast = fastS2()?.encodeThoroughly(input, steps);
   return fast ?? new ThoroughEncoder(input, steps).run();
 }
 

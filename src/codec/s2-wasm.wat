@@ -1,9 +1,8 @@
-;; S2's encoders and decoder, and CRC-32C. s2-block.ts describes the format. It and s2-thorough.ts
+;; S2's encoders and decoder. s2-block.ts describes the format. It and s2-thorough.ts
 ;; have the same algorithms in JavaScript, and tests demand the same bytes of both.
 ;; After a change, run `node scripts/assemble-wasm.ts`.
 ;;
 ;; Memory (s2-wasm.ts repeats the addresses of input and output):
-;;            0  eight tables for CRC-32C, 1 KiB each, which s2-wasm.ts fills
 ;;        8_192  the greedy encoder's table: the latest address with each hash of 14 bits
 ;;       81_920  the input, 5 MiB
 ;;    5_325_056  the output, 5 MiB
@@ -315,52 +314,6 @@
       (local.set $out (local.get $end))
       (br $elements)))
     (i32.const -1))
-
-  ;; Continues a CRC-32C; the caller inverts it at the start and at the end. Table n is for a byte
-  ;; that n zero bytes follow, so eight bytes take eight lookups that do not wait for each other.
-  (func $crc32c (export "c") (param $from i32) (param $length i32) (param $crc i32) (result i32)
-    (local $high i32)
-    (block $done (loop $eights
-      (br_if $done (i32.lt_u (local.get $length) (i32.const 8)))
-      (local.set $crc (i32.xor (local.get $crc) (i32.load (local.get $from))))
-      (local.set $high (i32.load offset=4 (local.get $from)))
-      (local.set $crc (i32.xor
-        (i32.xor
-          (i32.xor
-            (i32.load offset=7168 (i32.shl (i32.and
-              (i32.shr_u (local.get $crc) (i32.const 0)) (i32.const 255)) (i32.const 2)))
-            (i32.load offset=6144 (i32.shl (i32.and
-              (i32.shr_u (local.get $crc) (i32.const 8)) (i32.const 255)) (i32.const 2))))
-          (i32.xor
-            (i32.load offset=5120 (i32.shl (i32.and
-              (i32.shr_u (local.get $crc) (i32.const 16)) (i32.const 255)) (i32.const 2)))
-            (i32.load offset=4096 (i32.shl (i32.and
-              (i32.shr_u (local.get $crc) (i32.const 24)) (i32.const 255)) (i32.const 2)))))
-        (i32.xor
-          (i32.xor
-            (i32.load offset=3072 (i32.shl (i32.and
-              (i32.shr_u (local.get $high) (i32.const 0)) (i32.const 255)) (i32.const 2)))
-            (i32.load offset=2048 (i32.shl (i32.and
-              (i32.shr_u (local.get $high) (i32.const 8)) (i32.const 255)) (i32.const 2))))
-          (i32.xor
-            (i32.load offset=1024 (i32.shl (i32.and
-              (i32.shr_u (local.get $high) (i32.const 16)) (i32.const 255)) (i32.const 2)))
-            (i32.load offset=0 (i32.shl (i32.and
-              (i32.shr_u (local.get $high) (i32.const 24)) (i32.const 255)) (i32.const 2)))))))
-      (local.set $from (i32.add (local.get $from) (i32.const 8)))
-      (local.set $length (i32.sub (local.get $length) (i32.const 8)))
-      (br $eights)))
-    (block $done (loop $bytes
-      (br_if $done (i32.eqz (local.get $length)))
-      (local.set $crc (i32.xor
-        (i32.load (i32.shl
-          (i32.and (i32.xor (local.get $crc) (i32.load8_u (local.get $from))) (i32.const 255))
-          (i32.const 2)))
-        (i32.shr_u (local.get $crc) (i32.const 8))))
-      (local.set $from (i32.add (local.get $from) (i32.const 1)))
-      (local.set $length (i32.sub (local.get $length) (i32.const 1)))
-      (br $bytes)))
-    (local.get $crc))
 
   ;; How many bytes from $at up to $inEnd equal those at $from. It compares eight at a time: the
   ;; lowest set bit of their xor lies in the first byte that differs.

@@ -1,5 +1,5 @@
 /** The resources of the machine, from which limits are derived. */
-import { readFileSync, statfsSync } from 'node:fs';
+import { readFileSync, type StatsFs, statfsSync } from 'node:fs';
 import { hostname, totalmem } from 'node:os';
 import type { FolderIdentity } from './files/folder-identity.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
@@ -27,14 +27,9 @@ export interface Machine {
   releaseMemory(): void;
 }
 
-/** Blocks are counted in `frsize`. Older versions of Node only report `bsize`, which is the same on most file systems. */
-export function availableBytesOf(stats: {
-  bavail: number;
-  bsize: number;
-  frsize?: number;
-}): number {
-  return stats.bavail * (stats.frsize || stats.bsize);
-}
+/** Blocks are counted in `frsize`, which is not `bsize` on every file system. */
+export const availableBytesOf = ({ bavail, frsize }: Pick<StatsFs, 'bavail' | 'frsize'>): number =>
+  bavail * frsize;
 
 export const nodeMachine: Machine = {
   memoryBytes: () => Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),

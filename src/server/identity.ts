@@ -23,7 +23,7 @@ export function createIdentity(
   random: Random,
   algorithm: KeyAlgorithm = 'ed25519-nkey',
 ): ServerIdentity {
-  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), { algorithm, random });
+  const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), algorithm);
   const xkeySeed = random.bytes(32);
   const xkey = KeyPair.fromSeedBytes('curve', xkeySeed).publicKey;
   return { serverId: nkeyId(keyPair.publicKey), xkey, keyPair, xkeySeed };

@@ -1,6 +1,6 @@
 /** The real network of a server: TCP listeners, and TLS on top when it is configured. */
 
-import * as net from 'node:net';
+import type * as net from 'node:net';
 import type { TlsOptions } from '../options/types.ts';
 import type { HttpClient, HttpSender } from '../platform/http-client.ts';
 import type { Listener, Stream } from '../platform/network.ts';
@@ -138,7 +138,8 @@ class NodeListener implements SecuredListener {
 export class NodeNetwork {
   readonly addresses = ownAddresses;
   readonly readBuffer = readArea;
-  readonly listenForSockets = canTransferSockets() ? listenTcp : undefined;
+  /** On Windows, Node cannot send a socket to a worker thread. */
+  readonly listenForSockets = process.platform === 'win32' ? undefined : listenTcp;
   /** Set before anything listens. */
   ocspOf: OcspOf | undefined;
 
@@ -182,13 +183,6 @@ export class NodeNetwork {
   protected loadTls(tls: TlsOptions | undefined): Promise<SecureLayer | undefined> {
     return loadSecureLayer(tls, this.ocspOf);
   }
-}
-
-/** Node 24.21 and 26.6 can send a socket to a worker thread, except on Windows. */
-function canTransferSockets(): boolean {
-  const symbols = Object.getOwnPropertySymbols(net.Socket.prototype);
-  const isTransferable = symbols.some((one) => one.description === 'messaging_transfer_symbol');
-  return isTransferable && process.platform !== 'win32';
 }
 
 /** What OCSP does in the handshakes of a tls block. */

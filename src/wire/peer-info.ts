@@ -47,14 +47,10 @@ export interface PeerInfo extends ServerInfo {
   tnatsd_brakes?: true | undefined;
   /** The server knows holds. */
   tnatsd_holds?: true | undefined;
-  // See cluster/holds/former-leaf-fields.ts
+  // A brake as the previous release may write it; only read.
   tnatsd_brake?: string | undefined;
   tnatsd_brake_subjects?: readonly string[] | undefined;
   tnatsd_brake_urgent?: true | undefined;
-  tnatsd_hold?: string | undefined;
-  tnatsd_hold_subjects?: readonly string[] | undefined;
-  tnatsd_held?: string | undefined;
-  tnatsd_serves?: readonly string[] | undefined;
 }
 
 type Kind = 'text' | 'number' | 'flag' | 'texts' | 'rule' | 'object';
@@ -118,10 +114,6 @@ export const infoMembers: readonly (readonly [keyof PeerInfo, Kind, 'always'?])[
   ['tnatsd_brake_urgent', 'flag'],
   ['tnatsd_brakes', 'flag'],
   ['tnatsd_holds', 'flag'],
-  ['tnatsd_hold', 'text'],
-  ['tnatsd_hold_subjects', 'texts'],
-  ['tnatsd_held', 'text'],
-  ['tnatsd_serves', 'texts'],
   ['tnatsd_orders', 'object'],
 ];
 

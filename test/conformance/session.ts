@@ -139,10 +139,8 @@ export class SessionRun {
       this.touched();
     });
     readPastFailedWrites(socket);
-    // The close follows, except that Node 20 leaves a socket open after a fatal TLS alert.
-    socket.on('error', ({ code }: NodeJS.ErrnoException) => {
-      if (code?.startsWith('ERR_SSL_')) socket.destroy();
-    });
+    // The close follows.
+    socket.on('error', () => {});
     socket.on('close', () => {
       if (peer.socket !== socket) return;
       peer.closed = true;

@@ -122,22 +122,22 @@ installNodeTypes();
 
 function checkTypes(compiler: string, files: readonly string[], flags: string): void {
   const tsc = join(projectRoot, 'node_modules', compiler, 'bin/tsc');
-  const always = '--strict --exactOptionalPropertyTypes --types node --target es2022';
-  const lib = '--lib es2022,esnext.disposable';
+  const always = '--strict --exactOptionalPropertyTypes --types node --target esnext';
+  const lib = '--lib esnext';
   const args = `${always} ${lib} ${flags}`.split(' ');
   user.run(process.execPath, [tsc, ...args, ...files]);
 }
 
 test('TypeScript knows its types, from ES modules and from CommonJS', () => {
   for (const name of ['typed.mts', 'typed.cts']) user.write(name, typed);
-  for (const module of ['nodenext', 'node18']) {
+  for (const module of ['nodenext', 'node16']) {
     checkTypes('typescript', ['typed.mts', 'typed.cts'], `--module ${module}`);
   }
 });
 
-test('TypeScript 5 finds them in every way that it looks for modules', () => {
+test('TypeScript 5 finds them in both ways that read the exports of a package', () => {
   user.write('typed.ts', typed);
-  const ways = { node10: 'commonjs', node16: 'node16', bundler: 'esnext' };
+  const ways = { node16: 'node16', bundler: 'esnext' };
   for (const [way, module] of Object.entries(ways)) {
     const flags = `--skipLibCheck --module ${module} --moduleResolution ${way}`;
     checkTypes('typescript-5', ['typed.ts'], flags);

@@ -1,5 +1,5 @@
 /**
- * What TLS connections cost the program in memory. Measured on Linux with Node 20: see the numbers at
+ * What TLS connections cost the program in memory. Measured on Linux: see the numbers at
  * each test; the bounds leave room for other versions and a garbage collector that is late.
  */
 import assert from 'node:assert/strict';

@@ -1,6 +1,6 @@
 /**
- * The official JavaScript client over WebSocket. Node 20 has no WebSocket of its own: that of the
- * package ws stands in, an implementation that shares nothing with ours.
+ * The official JavaScript client over WebSocket. It uses that of the package ws, which can set
+ * headers and certificates, and shares nothing with ours.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

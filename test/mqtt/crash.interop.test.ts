@@ -1,4 +1,4 @@
-/** Stored wills and added replicas on real servers, beside nats-server and during an upgrade from 0.9.0. */
+/** Stored wills and added replicas on real servers, beside nats-server and on the stores of 0.9.0. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { buildRelease, hasHistory } from '../earlier-release.ts';
@@ -45,7 +45,7 @@ test('wills are published in a cluster with a nats-server', async (t) => {
   await crashFirst(t, cluster, ports);
 });
 
-test('the streams of 0.9.0 get three replicas during its upgrade, and wills are published', {
+test('the streams of 0.9.0 get three replicas after an upgrade, and wills are published', {
   skip: !hasHistory && 'needs the history',
 }, async (t) => {
   const ports = [await freePort(), await freePort(), await freePort()];
@@ -69,12 +69,10 @@ test('the streams of 0.9.0 get three replicas during its upgrade, and wills are 
     return `${response?.streams?.map(({ config }: Json) => config.num_replicas)}`;
   };
   assert.equal(await replicas(), '1,1,1,1,1');
-  for (const node of [cluster.nodes[0]!, cluster.nodes[2]!]) {
-    await node.stop();
-    node.under = [];
-    await node.start();
-    await cluster.metaLeader();
-  }
+  await Promise.all(cluster.nodes.map((node) => node.stop()));
+  for (const node of cluster.nodes) node.under = [];
+  await cluster.startAll();
+  await cluster.ready();
   await (await visit(0, {})).leave();
   await cluster.until('three replicas', async () => (await replicas()) === '3,3,3,3,3');
   await cluster.sleep(3000);

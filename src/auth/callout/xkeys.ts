@@ -2,13 +2,13 @@
  * Xkeys: boxes that only the owner of one curve key can make and only that of another can open, as
  * NaCl's `box` (X25519, XSalsa20, Poly1305) behind `xkv1` and 24 bytes of nonce.
  */
-import { createPublicKey, diffieHellman, type KeyObject } from 'node:crypto';
+import { diffieHellman, type KeyObject } from 'node:crypto';
 import { hsalsa, xsalsa20poly1305 } from '@noble/ciphers/salsa.js';
-import { isPublicNkey, KeyPair, privateKeyOf, publicKeyBytes } from '../nkeys.ts';
+import { encodePublicKey, isPublicNkey, publicKeyBytes } from '../nkeys.ts';
+import { privateKeyOf, publicBytesOf, publicKeyOf } from '../raw-keys.ts';
 
 export const nonceBytes = 24;
 const version = Buffer.from('xkv1');
-const publicHeader = Buffer.from('302a300506032b656e032100', 'hex');
 const sigma = Uint32Array.from([0x61707865, 0x3320646e, 0x79622d32, 0x6b206574]);
 
 /** What classical and post-quantum xkeys have in common. */
@@ -22,8 +22,8 @@ export class XKey {
 
   /** `seed` is the private key, 32 bytes. */
   constructor(seed: Uint8Array) {
-    this.publicKey = KeyPair.fromSeedBytes('curve', seed).publicKey;
     this.key = privateKeyOf('X25519', seed);
+    this.publicKey = encodePublicKey('curve', publicBytesOf(this.key));
   }
 
   /** `nonce` is random. Undefined when `recipient` is no curve key to which anything can be sealed. */
@@ -53,8 +53,7 @@ export class XKey {
     const bytes = isPublicNkey(publicKey, 'curve') ? publicKeyBytes(publicKey) : undefined;
     if (bytes === undefined) return undefined;
     try {
-      const der = Buffer.concat([publicHeader, bytes]);
-      const other = createPublicKey({ key: der, format: 'der', type: 'spki' });
+      const other = publicKeyOf('X25519', bytes);
       return boxKey(diffieHellman({ privateKey: this.key, publicKey: other }));
     } catch {
       // A point of small order: everybody would know the secret.

@@ -1,13 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimRandom } from '../../platform/sim/sim-random.ts';
-import { type MlDsaPair, mlDsaPairOf, verifyMlDsa } from './ml-dsa.ts';
+import { mlDsaPairOf, verifyMlDsa } from './ml-dsa.ts';
 
-test('two signatures of the same data differ, and follow from the randomness of the platform', () => {
-  const newPair = (): MlDsaPair => mlDsaPairOf('ML-DSA-44', Buffer.alloc(32), new SimRandom(1));
-  const [pair, data] = [newPair(), Buffer.from('nonce')];
+const [pair, data] = [mlDsaPairOf('ML-DSA-44', Buffer.alloc(32)), Buffer.from('nonce')];
+const isValid = (signature: Uint8Array, context = ''): boolean =>
+  verifyMlDsa('ML-DSA-44', pair.bytes, data, signature, context);
+
+test('two signatures of the same data differ, and both are valid', () => {
   const [first, second] = [pair.sign(data), pair.sign(data)];
   assert.ok(!first.equals(second));
-  for (const one of [first, second]) assert.ok(verifyMlDsa('ML-DSA-44', pair.bytes, data, one, ''));
-  assert.ok(newPair().sign(data).equals(first));
+  assert.deepEqual([isValid(first), isValid(second)], [true, true]);
+});
+
+test('a signature for another context, or of another form, is refused without an exception', () => {
+  const signature = pair.sign(data, 'login');
+  assert.deepEqual([isValid(signature, 'login'), isValid(signature)], [true, false]);
+  for (const bad of [Buffer.alloc(0), signature.subarray(1), Buffer.alloc(signature.length, 255)])
+    assert.equal(isValid(bad, 'login'), false);
 });

@@ -1,44 +1,33 @@
 /** ML-DSA (FIPS 204). `context` says what a signature is for, and is empty for JWTs. */
-import { ml_dsa44, ml_dsa65, ml_dsa87 } from '@noble/post-quantum/ml-dsa.js';
-import type { Random } from '../../platform/clock.ts';
+import { createPrivateKey, createPublicKey, sign, verify } from 'node:crypto';
 import type { MlDsa } from '../algorithms.ts';
 
-const schemes = { 'ML-DSA-44': ml_dsa44, 'ML-DSA-65': ml_dsa65, 'ML-DSA-87': ml_dsa87 };
+const keyTypeOf = (algorithm: MlDsa) => algorithm.toLowerCase() as Lowercase<MlDsa>;
 
 export interface MlDsaPair {
   readonly bytes: Uint8Array;
+  /** OpenSSL adds its own randomness to each signature, so it does not follow from a simulation's seed. */
   readonly sign: (data: Uint8Array, context?: string) => Buffer;
 }
 
-/** Each signature takes fresh bytes from `random`, as in nkeys, which makes fault and timing attacks harder. */
-export function mlDsaPairOf(algorithm: MlDsa, seed: Uint8Array, random: Random): MlDsaPair {
-  const scheme = schemes[algorithm];
-  const { publicKey, secretKey } = scheme.keygen(seed);
+export function mlDsaPairOf(algorithm: MlDsa, seed: Uint8Array): MlDsaPair {
+  const asymmetricKeyType = keyTypeOf(algorithm);
+  const key = createPrivateKey({ key: Buffer.from(seed), format: 'raw-seed', asymmetricKeyType });
   return {
-    bytes: publicKey,
-    sign: (data, context = '') =>
-      Buffer.from(
-        scheme.sign(data, secretKey, {
-          context: Buffer.from(context),
-          extraEntropy: random.bytes(32),
-        }),
-      ),
+    bytes: createPublicKey(key).export({ format: 'raw-public' }),
+    sign: (data, context = '') => sign(null, data, { key, context: Buffer.from(context) }),
   };
 }
 
+/** `bytes` must have the length of a public key of this algorithm. */
 export function verifyMlDsa(
   algorithm: MlDsa,
-  key: Uint8Array,
+  bytes: Uint8Array,
   data: Uint8Array,
   signature: Uint8Array,
   context: string,
 ): boolean {
-  const scheme = schemes[algorithm];
-  if (signature.length !== scheme.lengths.signature) return false;
-  try {
-    return scheme.verify(signature, data, key, { context: Buffer.from(context) });
-  } catch {
-    // The signature has numbers that are out of range.
-    return false;
-  }
+  const asymmetricKeyType = keyTypeOf(algorithm);
+  const key = createPublicKey({ key: Buffer.from(bytes), format: 'raw-public', asymmetricKeyType });
+  return verify(null, data, { key, context: Buffer.from(context) }, signature);
 }

@@ -3,7 +3,6 @@
  * A public key is that of X-Wing followed by that of ML-DSA-44.
  */
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
-import { ml_kem768_x25519 as xWing } from '@noble/post-quantum/hybrid.js';
 import type { Random } from '../../platform/clock.ts';
 import { type HpkeContext, hpkeContextOf } from './hpke.ts';
 import {
@@ -13,6 +12,7 @@ import {
   type PostQuantumKey,
 } from './key-format.ts';
 import { type MlDsaPair, mlDsaPairOf, verifyMlDsa } from './ml-dsa.ts';
+import { encapsulateXWing, type XWingPair, xWingPairOf } from './x-wing.ts';
 
 const version = Buffer.from('xkv2');
 const sizes = { kemKey: 1216, head: version.length + 1120, signature: 2420, tag: 16 };
@@ -20,19 +20,18 @@ const senderContext = 'NATS nkeys xkv2 sender';
 
 export class XWingKey {
   readonly publicKey: string;
-  readonly randomBytes = 64;
+  readonly randomBytes = 32;
   private readonly own: PostQuantumKey;
-  private readonly secretKey: Uint8Array;
+  private readonly kem: XWingPair;
   private readonly signer: MlDsaPair;
 
   constructor(random: Random) {
-    const { publicKey, secretKey } = xWing.keygen(random.bytes(32));
-    this.secretKey = secretKey;
-    this.signer = mlDsaPairOf('ML-DSA-44', random.bytes(32), random);
+    this.kem = xWingPairOf(random.bytes(32));
+    this.signer = mlDsaPairOf('ML-DSA-44', random.bytes(32));
     this.own = {
       letter: 'X',
       algorithm: 'X-Wing',
-      bytes: Buffer.concat([publicKey, this.signer.bytes]),
+      bytes: Buffer.concat([this.kem.bytes, this.signer.bytes]),
     };
     this.publicKey = encodePostQuantum('key', this.own);
   }
@@ -40,12 +39,12 @@ export class XWingKey {
   /** Undefined if nothing can be sealed to `recipient`. */
   seal(data: Uint8Array, recipient: string, random: Uint8Array): Buffer | undefined {
     return withKey(recipient, (other) => {
-      const { cipherText, sharedSecret } = xWing.encapsulate(
+      const { ciphertext, secret } = encapsulateXWing(
         other.bytes.subarray(0, sizes.kemKey),
         random,
       );
-      const context = contextOf(sharedSecret, this.own, other);
-      const head = Buffer.concat([version, cipherText]);
+      const context = contextOf(secret, this.own, other);
+      const head = Buffer.concat([version, ciphertext]);
       const cipher = createCipheriv('aes-256-gcm', context.key, context.nonce).setAAD(head);
       const signature = this.signer.sign(signedPart(context, data), senderContext);
       return Buffer.concat([
@@ -68,7 +67,7 @@ export class XWingKey {
     return withKey(sender, (other) => {
       const head = sealed.subarray(0, sizes.head);
       const context = contextOf(
-        xWing.decapsulate(head.subarray(version.length), this.secretKey),
+        this.kem.decapsulate(head.subarray(version.length)),
         other,
         this.own,
       );

@@ -48,10 +48,7 @@ const isWebSocket = (url: URL): boolean => url.protocol.startsWith('ws');
 function parseAddress(address: string): URL {
   const text = address.includes('://') ? address.trim() : `nats://${address.trim()}`;
   if (!URL.canParse(text)) throw new Error('"url" is invalid: write it as nats://host:4222');
-  const url = new URL(text);
-  if (isWebSocket(url) && !('WebSocket' in globalThis))
-    throw new Error('a WebSocket address needs Node 22 or later: use the client port instead');
-  return url;
+  return new URL(text);
 }
 
 async function optionsFor(url: URL, settings: Json, timeout: number): Promise<ConnectionOptions> {

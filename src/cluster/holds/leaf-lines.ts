@@ -4,22 +4,15 @@
  */
 import type { Connection } from '../../connection/connection.ts';
 import { encodePeerInfo, type PeerInfo, textsInParts } from '../../wire/peer-info.ts';
-import { formerFieldsOf, ordersInFormerFields } from './former-leaf-fields.ts';
 import { decodeOrders, type LeafOrders, type Orders } from './orders.ts';
 
 /** A brake may go to a nats-server, and has to fit into its default `max_control_line`. A hub accepts four times the other limit. */
 const lineBytesMax = { brake: 2000, other: 16_000 } as const;
 
-/** The connections whose other end has had `tnatsd_orders` in its handshake. */
-export const readsOrders = new WeakSet<Connection>();
-
 /** A nats-server takes each INFO for a whole one, so `info` gives the other fields. */
 export function sendToLeaf(to: Connection, orders: LeafOrders, info: Partial<PeerInfo> = {}): void {
   if (to.closed) return;
-  for (const part of partsOf(orders)) {
-    const fields = readsOrders.has(to) ? { tnatsd_orders: part } : formerFieldsOf(part);
-    to.sendUtf8(encodePeerInfo({ ...info, ...fields }));
-  }
+  for (const part of partsOf(orders)) to.sendUtf8(encodePeerInfo({ ...info, tnatsd_orders: part }));
 }
 
 /** Each part fits into a line. */
@@ -45,6 +38,13 @@ function* partsOf({ brake, hold, id, confirms, serves = [] }: LeafOrders): Itera
 /** Returns undefined if the line has no orders. */
 export function ordersIn(info: Partial<PeerInfo>): Orders | undefined {
   // In the handshake, the field is only an offer.
-  const json = info.connect_info ? undefined : (info.tnatsd_orders ?? ordersInFormerFields(info));
+  const json = info.connect_info ? undefined : (info.tnatsd_orders ?? brakeIn(info));
   return json && decodeOrders({ ...json });
+}
+
+/** A hub of the previous release writes a brake in this way for a leaf node that has offered nothing. */
+function brakeIn(info: Partial<PeerInfo>): LeafOrders | undefined {
+  const { tnatsd_brake: key, tnatsd_brake_subjects: subjects = [] } = info;
+  if (key === undefined) return undefined;
+  return { brake: { key, subjects, isUrgent: info.tnatsd_brake_urgent === true } };
 }

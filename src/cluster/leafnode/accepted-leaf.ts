@@ -32,7 +32,6 @@ import { ConnectError, decodeConnect } from '../../wire/connect.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { PeerOperation } from '../../wire/peer-parser.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
-import { readsOrders } from '../holds/leaf-lines.ts';
 import { secureLink } from '../secure-link.ts';
 import { decodeLeafConnect, type LeafConnect } from './leaf-connect.ts';
 import { hasControls, LeafNode } from './leaf-node.ts';
@@ -263,7 +262,6 @@ export class AcceptedLeaf extends LeafNode {
       connection.close(closeReasons.serverShutdown);
       return;
     }
-    if (connect.tnatsd_orders) readsOrders.add(connection);
     this.sendBinding(connect.tnatsd_brakes || connect.tnatsd_holds);
     this.begin();
     if (connect.tnatsd_holds) this.processOrders({ tnatsd_holds: true });
@@ -287,7 +285,7 @@ export class AcceptedLeaf extends LeafNode {
         import: ruleOf(subscribe),
         export: ruleOf(publish),
         tnatsd_holds: this.wantsHolds || undefined,
-        tnatsd_orders: readsOrders.has(connection) ? {} : undefined,
+        tnatsd_orders: wantsBrakes ? {} : undefined,
         tnatsd_brakes: (offersBrakes && registry.border.followsBrakes(connection)) || undefined,
       }),
     );

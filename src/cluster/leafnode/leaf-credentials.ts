@@ -3,7 +3,6 @@
 import { keyAlgorithmOf } from '../../auth/algorithms.ts';
 import { decodeSeed, KeyPair } from '../../auth/nkeys.ts';
 import { nonceContext } from '../../auth/signatures.ts';
-import type { Random } from '../../platform/clock.ts';
 import type { LeafConnect } from './leaf-connect.ts';
 
 /** Text between two lines of dashes, as `nsc` writes it: a JWT first, then a seed. */
@@ -17,27 +16,24 @@ export interface Credentials {
 }
 
 /** Throws an Error whose text can be shown. */
-export function credentialsOfFile(text: string, random: Random): Credentials {
+export function credentialsOfFile(text: string): Credentials {
   const [jwt, seed] = [...text.matchAll(sections)].map((match) => match[1]!);
   if (jwt === undefined || seed === undefined) throw new Error('Credentials file malformed');
-  const pair = pairOf(seed, random);
+  const pair = pairOf(seed);
   if (pair === undefined) throw new Error('Credentials file has malformed seed');
   return { sign: (nonce) => ({ jwt, sig: signature(pair, nonce) }) };
 }
 
 /** Throws an Error whose text can be shown. */
-export function credentialsOfSeed(seed: string, random: Random): Credentials {
-  const pair = pairOf(seed, random);
+export function credentialsOfSeed(seed: string): Credentials {
+  const pair = pairOf(seed);
   if (pair === undefined) throw new Error('Remote nkey has malformed seed');
   return { sign: (nonce) => ({ nkey: pair.publicKey, sig: signature(pair, nonce) }) };
 }
 
-function pairOf(seed: string, random: Random): KeyPair | undefined {
+function pairOf(seed: string): KeyPair | undefined {
   const decoded = decodeSeed(seed);
-  return (
-    decoded &&
-    KeyPair.fromSeedBytes(decoded.kind, decoded.bytes, { algorithm: keyAlgorithmOf(seed), random })
-  );
+  return decoded && KeyPair.fromSeedBytes(decoded.kind, decoded.bytes, keyAlgorithmOf(seed));
 }
 
 function signature(pair: KeyPair, nonce: string): string {

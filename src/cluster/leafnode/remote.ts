@@ -185,9 +185,8 @@ export class Remote {
     if (credentials !== '') {
       this.credentials = credentialsOfFile(
         textFileBytes(await this.host.readFile(credentials)).toString('utf8'),
-        this.host.random,
       );
-    } else if (nkey !== '') this.credentials = credentialsOfSeed(nkey, this.host.random);
+    } else if (nkey !== '') this.credentials = credentialsOfSeed(nkey);
   }
 
   // ---- where ----

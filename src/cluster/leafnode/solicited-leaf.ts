@@ -26,7 +26,6 @@ import { WebSocketStream } from '../../transport/websocket/websocket-stream.ts';
 import { encodePeerInfo, type PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import { compressionModes, mayCompress } from '../compression.ts';
-import { readsOrders } from '../holds/leaf-lines.ts';
 import { secureLink } from '../secure-link.ts';
 import { encodeLeafConnect } from './leaf-connect.ts';
 import { hasControls, LeafNode, troubleDelayMs } from './leaf-node.ts';
@@ -131,7 +130,6 @@ export class SolicitedLeaf extends LeafNode {
   // ---- INFO ----
 
   protected processInfo(info: PeerInfo): void {
-    if (info.tnatsd_orders !== undefined) readsOrders.add(this.connection);
     if (this.processOrders(info)) return;
     if (this.greeted) {
       this.remote.useInfo(info);

@@ -14,13 +14,11 @@ import { consumerEntry } from './send-snapshot.ts';
 
 const pageEntries = 10_000;
 
-/** Version 0.9.0 asks without `from`, and would take a page for the whole. It gets undefined if there are several. */
-export function statePage(consumer: BackedUpConsumer, from: unknown): object | undefined {
+export function statePage(consumer: BackedUpConsumer, from: unknown): object {
   const state = consumer.encodeState();
   const first = countOf(from);
   const sequences = Float64Array.from([...state.pending.keys(), ...state.redelivered.keys()]);
   const next = sequences.filter((sequence) => sequence >= first).sort()[pageEntries];
-  if (next !== undefined && from === undefined) return undefined;
   const onPage = <T>(entries: ReadonlyMap<number, T>): Map<number, T> =>
     new Map([...entries].filter(([at]) => at >= first && (next === undefined || at < next)));
   const page: ConsumerState = {

@@ -3,9 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeRuntime } from './node-memory.ts';
 
-const skip = Number.parseInt(process.versions.v8, 10) < 13 && 'this V8 cannot do it';
-
-test('buffers are counted with a small heap too, once there are many', { skip }, (t) => {
+test('buffers are counted with a small heap too, once there are many', (t) => {
   const { mock } = t.mock.method(process.getBuiltinModule('node:v8'), 'setFlagsFromString');
   nodeRuntime.limitHeapGrowth!();
   assert.equal(mock.callCount(), 0);

@@ -4,9 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { GCProfiler } from 'node:v8';
 import { collectGarbage, nodeRuntime } from './node-memory.ts';
 
-const skip = Number.parseInt(process.versions.v8, 10) < 13 && 'this V8 cannot do it';
-
-test('100 MiB of new buffers do not make V8 collect a large heap', { skip }, async () => {
+test('100 MiB of new buffers do not make V8 collect a large heap', async () => {
   const heap = Array.from({ length: 64 }, () => new Array(2 ** 20).fill(0.5));
   nodeRuntime.limitHeapGrowth!();
   collectGarbage();

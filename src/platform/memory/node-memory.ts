@@ -12,7 +12,6 @@ let areBuffersCounted = false;
 /** With more buffers than this, large payloads are passing through. */
 const manyBuffersBytes = 48 << 20;
 const largeHeap = { bytes: 384 << 20, growthPercent: 30 };
-let reservedBytes: number | undefined;
 
 /** The collector is reached through a context that is made while the flag is set, so nobody else sees it. */
 export function collectGarbage(): void {
@@ -35,20 +34,6 @@ function youngSpace(): { space_size: number; space_used_size: number } {
     .getHeapSpaceStatistics()
     .find(({ space_name }) => space_name === 'new_space');
   return found ?? { space_size: 0, space_used_size: 0 };
-}
-
-/** Node 20 counts all memory of WebAssembly as external, although most of it is never touched. */
-function reserved(): number {
-  try {
-    if (reservedBytes === undefined) {
-      const { external, arrayBuffers } = process.memoryUsage();
-      reservedBytes = Math.max(0, external - arrayBuffers);
-    }
-    return reservedBytes;
-  } catch {
-    // It needs a free file descriptor.
-    return 0;
-  }
 }
 
 /** The bytes of the objects that have survived a collection, and the limit at which V8 ends the process. */
@@ -80,12 +65,12 @@ export const nodeRuntime: KeptRuntime = {
   allocatedBytes(): number {
     const { used_heap_size, external_memory } = v8().getHeapStatistics();
     const { space_size, space_used_size } = youngSpace();
-    return used_heap_size - space_used_size + space_size + external_memory - reserved();
+    return used_heap_size - space_used_size + space_size + external_memory;
   },
   // V8 lets a heap grow to several times its live size before it collects, which a large one cannot afford.
   limitHeapGrowth(): void {
     const { used_heap_size, external_memory } = v8().getHeapStatistics();
-    if (external_memory - reserved() > manyBuffersBytes) countBuffersWithHeap();
+    if (external_memory > manyBuffersBytes) countBuffersWithHeap();
     if (isHeapLarge || used_heap_size < largeHeap.bytes) return;
     isHeapLarge = true;
     v8().setFlagsFromString(`--heap-growing-percent=${largeHeap.growthPercent}`);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import * as fc from '../../base/test-support/fast-check.ts';
-import { findIntlZone } from './intl-zone.ts';
+import { findEngineZone } from './engine-zone.ts';
 import { TimeZones, type ZoneSources } from './time-zones.ts';
 import { readZoneFile } from './zone-file.ts';
 import { readZoneRule } from './zone-rule.ts';
@@ -136,20 +136,20 @@ test('rules: days of every kind, both halves of the earth', () => {
   }
 });
 
-test('zone files and Intl agree on the years that both know', async (t) => {
+test('zone files and Temporal agree on the years that both know', async (t) => {
   const folder = '/usr/share/zoneinfo';
   if (!existsSync(join(folder, 'Europe/Berlin'))) return t.skip('no zone files here');
   const { root } = machine(t);
   copyFileSync(join(folder, 'Europe/Berlin'), join(root, 'localtime'));
   const zones = new TimeZones({ env: {}, folders: [folder], localtime: join(root, 'localtime') });
   const pairs = ['Europe/Berlin', 'America/St_Johns', 'Australia/Lord_Howe', 'Europe/Dublin'].map(
-    (name) => [zones.find(name)!, findIntlZone(name)!] as const,
+    (name) => [zones.find(name)!, findEngineZone(name)!] as const,
   );
-  pairs.push([zones.find('Local')!, findIntlZone('Europe/Berlin')!]);
+  pairs.push([zones.find('Local')!, findEngineZone('Europe/Berlin')!]);
   const [from, to] = [seconds('1990-01-01'), seconds('2060-01-01')];
   await fc.assert(
     fc.property(fc.integer({ min: from, max: to }), (time) => {
-      for (const [file, intl] of pairs) assert.equal(file.offsetAt(time), intl.offsetAt(time));
+      for (const [file, engine] of pairs) assert.equal(file.offsetAt(time), engine.offsetAt(time));
     }),
   );
 });

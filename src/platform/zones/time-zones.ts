@@ -5,7 +5,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findIntlZone } from './intl-zone.ts';
+import { findEngineZone } from './engine-zone.ts';
 import { readZoneFile } from './zone-file.ts';
 import type { ZoneRule } from './zone-rule.ts';
 
@@ -48,17 +48,17 @@ export class TimeZones {
       const zone = readZone(join(folder, name));
       if (zone !== undefined) return zone;
     }
-    return places.some((folder) => existsSync(folder)) ? undefined : findIntlZone(name);
+    return places.some((folder) => existsSync(folder)) ? undefined : findEngineZone(name);
   }
 
   /** As TZ says: a name or a path, behind a colon or not; nothing is UTC. */
   private readLocal(): TimeZone {
     const { env, localtime } = this.sources;
-    if (env.TZ === undefined) return readZone(localtime) ?? (findIntlZone(undefined) as TimeZone);
+    if (env.TZ === undefined) return readZone(localtime) ?? (findEngineZone(undefined) as TimeZone);
     const name = env.TZ.replace(/^:/, '');
     if (name === '') return utc;
     const zone = name.startsWith('/') ? readZone(name) : this.read(name);
-    return zone ?? (findIntlZone(undefined) as TimeZone);
+    return zone ?? (findEngineZone(undefined) as TimeZone);
   }
 }
 

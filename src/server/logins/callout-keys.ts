@@ -72,7 +72,7 @@ export class CalloutKeys {
     const known = this.signers.get(algorithm);
     if (known !== undefined) return known;
     const { random } = this.host;
-    const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), { algorithm, random });
+    const keyPair = KeyPair.fromSeedBytes('server', random.bytes(32), algorithm);
     const signer = { keyPair, serverId: nkeyId(keyPair.publicKey) };
     this.signers.set(algorithm, signer);
     this.host.events?.addServerId(signer.serverId);

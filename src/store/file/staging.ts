@@ -1,7 +1,6 @@
 /**
  * Hot: what is staged and not applied yet. The bytes of the records go to the end of the block, their meaning into a
- * ring. Budget of `stage`: one copy of the message and one checksum, no object. Measured with 128 bytes on Node 20, in
- * CPU time: 0.65 µs, 0.85 µs with 100,000 subjects.
+ * ring. Budget of `stage`: one copy of the message and one checksum, no object.
  *
  * There are two last sequences: `lastGiven` is never used again, even if its commit failed; `lastRecord` is the last
  * one that has a record, staged or applied.

@@ -94,8 +94,8 @@ function isCurveAvailable(openssl: string): boolean {
 }
 
 /**
- * Go names to Node's `ecdhCurve`; an empty list is Go's default. The hybrid post-quantum curves need
- * OpenSSL 3.5 (Node 24): where it is older the others are used, and if none is left it throws.
+ * Go names to Node's `ecdhCurve`; an empty list is Go's default. Bun, and a Node that uses
+ * the system's OpenSSL, may lack the hybrid post-quantum curves. Then the others are used, and if none is left it throws.
  */
 export function selectCurves(names: readonly string[]): Selection {
   const wanted = curves.filter(([go]) => names.length === 0 || names.includes(go));

@@ -1,7 +1,7 @@
 /**
  * The authorities that the operating system trusts, for tls blocks without a `ca_file`. They are read from the places where
  * Go's x509 package looks, in its order: the first file that there is, and every file of the folders; SSL_CERT_FILE and
- * SSL_CERT_DIR name others instead. macOS and Windows have no such files, and are asked through Node (22.15 and later).
+ * SSL_CERT_DIR name others instead. macOS and Windows have no such files, and are asked through Node.
  *
  * Read when somebody first needs them, once for each setting of these variables: it takes tens of milliseconds.
  */
@@ -72,7 +72,7 @@ export function readSystemAuthorities(
 ): Authorities {
   const authorities = new Authorities();
   const named = places !== undefined && (env.SSL_CERT_FILE || env.SSL_CERT_DIR);
-  if (places === undefined) authorities.add(askNode().join('\n'));
+  if (places === undefined) authorities.add(tls.getCACertificates('system').join('\n'));
   else addPlaces(authorities, chosenPlaces(env, places));
   // Nobody configured anything and the system, perhaps a bare container, has none: Node brings a list.
   if (authorities.size === 0 && !named) authorities.add(tls.rootCertificates.join('\n'));
@@ -124,9 +124,4 @@ function linkOf(folder: string, name: string): string {
   } catch {
     return '/';
   }
-}
-
-function askNode(): readonly string[] {
-  const { getCACertificates } = tls as { getCACertificates?: (type: 'system') => string[] };
-  return getCACertificates?.('system') ?? [];
 }

@@ -139,19 +139,6 @@ for (const replicas of [1, 2]) {
   });
 }
 
-test('a client cannot pass its reply subject off as a request that was handed over', async () => {
-  const { cluster, far } = await scene();
-  await addConsumer(far, 'S0', { durable_name: 'P', deliver_policy: 'new' });
-  const forged = '_tnatsd.pull.0_0_0_0_0_9_0_0_0_0_0_0.elsewhere';
-  const [, elsewhere] = [far.collect(forged), far.collect('elsewhere')];
-  far.publish('$JS.API.CONSUMER.MSG.NEXT.S0.P', '1', {}, forged);
-  await cluster.sleep(100);
-  await far.api('CONSUMER.LEADER.STEPDOWN.S0.P');
-  await far.store('S0');
-  await cluster.sleep(2000);
-  assert.equal(elsewhere.length, 0);
-});
-
 for (const replicas of [1, 3]) {
   test(`each pull that is sent during the move of ${replicas} replicas gets one response`, async () => {
     const { cluster, far } = await scene({ num_replicas: replicas });

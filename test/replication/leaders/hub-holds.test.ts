@@ -87,7 +87,7 @@ test('a leaf node can have only those subjects held that it receives', async () 
     ['a', ['secret', '>', 'S..', 'S.a $TNATSD.MARK.x']],
     ['b', ['S.a']],
   ] as const) {
-    link!.sendUtf8(encodePeerInfo({ tnatsd_hold: key, tnatsd_hold_subjects: [...subjects] }));
+    link!.sendUtf8(encodePeerInfo({ tnatsd_orders: { hold: { key, stored: subjects }, id: key } }));
     await cluster.sleep(100);
     client.publish('secret', '1');
     client.publish('S.a', '2');
@@ -134,10 +134,10 @@ test('the hub holds all subjects of a stream that has more than fit into one lin
 test('past its limit of subjects the hub warns once, and holds again afterwards', async () => {
   const { cluster, hub, leader, client } = await scene({ servers: 1 });
   const [link] = leader.program!.server.links.leafConnections();
-  const tell = (notice: object) => link!.sendUtf8(encodePeerInfo(notice));
+  const tell = (orders: object) => link!.sendUtf8(encodePeerInfo({ tnatsd_orders: orders }));
   const heldAfter = async (key: string, lines: number) => {
-    for (let i = 0; i < lines; i++) tell({ tnatsd_hold_subjects: Array(2000).fill('S.a') });
-    tell({ tnatsd_hold: key });
+    for (let i = 0; i < lines; i++) tell({ hold: { key, stored: Array(2000).fill('S.a') } });
+    tell({ hold: { key, stored: [] }, id: key });
     await cluster.sleep(500);
     client.publish('S.a', '1');
     await cluster.sleep(100);

@@ -1,11 +1,11 @@
-/** Orders for publishers between this version and 0.9.0, in a cluster of leaf nodes and its hub that are half upgraded. */
+/** Orders for publishers between this version and the previous release, in a cluster of leaf nodes and its hub that are half upgraded. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { buildRelease, hasHistory, releaseWithoutLossRecords } from '../../earlier-release.ts';
+import { buildRelease, hasHistory } from '../../earlier-release.ts';
 import { freePort } from '../../free-port.ts';
 import { ProcessJsCluster } from '../harness/process-js-cluster.ts';
 
-test('clients of a hub notice no handover while half of the servers run 0.9.0', {
+test('clients of a hub notice no handover while half of the servers run the previous release', {
   skip: !hasHistory,
 }, async (t) => {
   const leafPorts = [await freePort(), await freePort()];
@@ -23,7 +23,7 @@ test('clients of a hub notice no handover while half of the servers run 0.9.0', 
       .replaceAll('jetstream: enabled, ', '')
       .replace('name: C', 'name: HUB');
   // The old leaf node n1 has a new hub, the new n2 an old one, and the new n3 a new one.
-  const old = buildRelease(releaseWithoutLossRecords);
+  const old = buildRelease();
   for (const node of [edge.node('n1'), hub.node('n2')]) node.under = old;
   await hub.startAll();
   await hub.routed();

@@ -6,7 +6,6 @@ import { type TestContext, test } from 'node:test';
 import { projectRoot } from '../../../src/base/test-support/project-root.ts';
 import { HoldExchange } from '../../../src/cluster/holds/hold-exchange.ts';
 import { LeafBorder } from '../../../src/cluster/holds/leaf-border.ts';
-import { readsOrders } from '../../../src/cluster/holds/leaf-lines.ts';
 import type { Sender } from '../../../src/cluster/holds/order-channel.ts';
 import { decodeOrders } from '../../../src/cluster/holds/orders.ts';
 import { accountsWith, leafListener, ports } from '../../security/internal-subjects/sim-hub.ts';
@@ -40,9 +39,8 @@ function watchOrders(t: TestContext): Set<string> {
     if (from.server !== one['host'].serverName) note(from.isDistant ? 'gateway' : 'route', orders);
     return process();
   });
-  patches.around(LeafBorder, 'process', (_, process, from, orders) => {
-    // Each order has to cross in the same form as on routes.
-    if (readsOrders.has(from)) note('leaf', orders);
+  patches.around(LeafBorder, 'process', (_, process, _from, orders) => {
+    note('leaf', orders);
     return process();
   });
   return seen;

@@ -6,9 +6,6 @@ import { buildRelease, hasHistory } from '../../earlier-release.ts';
 import { ProcessJsCluster, type ProcessJsNode } from '../harness/process-js-cluster.ts';
 import { create, lead, sameEverywhere } from '../steps/stream-works.ts';
 
-/** 0.9.0 */
-const previousRelease = 'c90ab639';
-
 const countIn = ({ log }: ProcessJsNode, text: RegExp): number =>
   log.filter((line) => text.test(line)).length;
 
@@ -25,10 +22,10 @@ function emptyJournal({ storeDir }: ProcessJsNode): void {
   for (const name of readdirSync(journal)) truncateSync(`${journal}/${name}`);
 }
 
-test('copies are repaired beside 0.9.0', { skip: !hasHistory }, async (t) => {
+test('copies are repaired beside the previous release', { skip: !hasHistory }, async (t) => {
   const cluster = await ProcessJsCluster.prepare(t, ['tnatsd', 'tnatsd', 'tnatsd']);
   const [older, newer] = [cluster.node('n1'), cluster.node('n2')];
-  older.under = buildRelease(previousRelease);
+  older.under = buildRelease();
   await cluster.startAll();
   await cluster.ready();
   await create(cluster.client(), 'S');
@@ -48,8 +45,8 @@ test('copies are repaired beside 0.9.0', { skip: !hasHistory }, async (t) => {
   };
 
   for (const [name, damaged, leader] of [
-    ['this version fetches a lost message from 0.9.0', newer, older],
-    ['0.9.0 fetches a lost message from this version', older, newer],
+    ['this version fetches a lost message from the previous release', newer, older],
+    ['the previous release fetches a lost message from this version', older, newer],
   ] as const) {
     await t.test(name, async () => {
       await lead(cluster, 'S', leader);
@@ -61,7 +58,7 @@ test('copies are repaired beside 0.9.0', { skip: !hasHistory }, async (t) => {
     });
   }
 
-  await t.test('this version fetches the whole stream from 0.9.0', async () => {
+  await t.test('this version fetches the whole stream from the previous release', async () => {
     await lead(cluster, 'S', older);
     // A server that stops takes a snapshot, so its log no longer has the messages.
     await older.stop();

@@ -62,7 +62,7 @@ for (const [occasion, name, own] of worse) {
   });
 }
 
-test('servers break a tie as 0.9.0 does, and a command takes the first copy that it has found', () => {
+test('servers break a tie as the previous release does, and a command takes the first copy that it has found', () => {
   const equals = (occasion: Occasion) => ['B', 'a', 'A'].map((id) => copyOn(id, occasion));
   assert.equal(chosen('poll', ...equals('poll')), 'A');
   assert.equal(chosen('memory', ...equals('memory')), 'a');

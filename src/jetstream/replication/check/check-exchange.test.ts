@@ -5,7 +5,7 @@ import { copyReport } from './copy-report.ts';
 
 const peer = 'S1Nunr6R';
 
-/** The state of a replica, what a poll of 0.9.0 says about it, and the state that the receiver takes from that. */
+/** The state of a replica, what a poll of the previous release says about it, and the state that the receiver takes from that. */
 const states = [
   ['sound', { mayLead: true, isUnverified: false }, 'sound'],
   ['ahead', { mayLead: true, isUnverified: false }, 'sound'],
@@ -15,7 +15,7 @@ const states = [
 ] as const;
 
 for (const [state, flags, received] of states) {
-  test(`a poll about a replica that is ${state} is sent and read in the form of 0.9.0`, () => {
+  test(`a poll about a replica that is ${state} is sent and read in the form of the previous release`, () => {
     const sent: Buffer[] = [];
     let deliver = (..._args: unknown[]): void => {};
     const system = {

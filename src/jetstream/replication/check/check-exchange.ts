@@ -80,7 +80,7 @@ function addListener<T>(listeners: Map<string, T>, group: string, listener: T): 
   return () => listeners.get(group) === listener && listeners.delete(group);
 }
 
-/** A poll carries only these facts of a report, under the names that 0.9.0 reads. */
+/** A poll carries only these facts of a report. */
 function encodePoll({ group, asks, copy }: PollMessage): Json {
   const { server: peer, lastSequence: last, messages: msgs } = copy;
   const isUnverified = copy.state === 'unverified';

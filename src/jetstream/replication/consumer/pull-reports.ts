@@ -6,7 +6,6 @@ import { LazySet } from '../../../base/lazy-collections.ts';
 import { entryTypes } from '../../../raft/entry-list.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
 import { encodeRequest } from './consumer-ops.ts';
-import { formerPullPrefix } from './former-pulls.ts';
 import { encodePuller, type KnownPullers, type Puller, putBounded } from './known-pullers.ts';
 
 const betweenPullsMax = 64;
@@ -41,7 +40,6 @@ export class PullReports {
   }
 
   onWaiting(reply: string, by: 1 | -1): void {
-    if (reply.startsWith(formerPullPrefix)) return;
     const count = (this.requests.get(reply) ?? 0) + by;
     if (count > 0) this.requests.set(reply, count);
     else this.requests.delete(reply);

@@ -8,7 +8,6 @@ import { type PullLeft, statusHeader } from '../../consumer/leader/pull-request.
 import type { RaftGroup } from '../driver/raft-group.ts';
 import { HandoverNotes, proposeNotes } from '../handover-notes.ts';
 import { encodeRequest } from './consumer-ops.ts';
-import { noteOfFormerPull } from './former-pulls.ts';
 import { endedStatus, type KnownPullers } from './known-pullers.ts';
 import type { RaftCommitLog } from './raft-commit-log.ts';
 
@@ -97,10 +96,6 @@ export class Succession {
     const ended = new Set(waiting);
     if (notes.length > 0) leader.ackWait.putOff(putOffMs.elected);
     else if (!this.hasNatsServer()) for (const reply of sizes.keys()) ended.add(reply);
-    for (const subject of waiting) {
-      const note = noteOfFormerPull(subject);
-      if (note !== undefined && ended.delete(subject)) notes.push(note);
-    }
     resumeMemory(consumer, leader, notes);
     for (const { pull } of notes) ended.delete(textOf(objectOf(pull).reply));
     for (const reply of ended) leader.sendStatus(reply, this.statusFor(sizes.get(reply)));

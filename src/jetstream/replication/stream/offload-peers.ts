@@ -78,8 +78,7 @@ export class OffloadPeers implements OtherReplicas {
     else if (this.others.includes(textOf(peer)))
       this.onReport(textOf(peer), textOf(server).slice(0, 256), {
         bytes: countOf(capacity),
-        // Version 0.9.0 reports no room.
-        roomBytes: countOf(room ?? capacity),
+        roomBytes: countOf(room),
         isFailing: failing === true,
       });
   }

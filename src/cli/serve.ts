@@ -166,10 +166,9 @@ export async function serve(parts: ServeParts): Promise<void> {
 }
 
 function watchForStalls({ clock }: Platform, logger: Logger): void {
-  // Newer versions of Node can leave out the time of other threads, such as I/O workers.
-  const { threadCpuUsage } = process as { threadCpuUsage?: () => NodeJS.CpuUsage };
+  // Without the time of other threads, such as I/O workers.
   const cpuMs = (): number => {
-    const { user, system } = threadCpuUsage?.call(process) ?? process.cpuUsage();
+    const { user, system } = process.threadCpuUsage();
     return (user + system) / 1000;
   };
   startStallWatch({ clock, timers: { after: afterIfAlive }, logger, cpuMs });

@@ -14,7 +14,7 @@ export interface Platform {
   readonly workers: Workers;
   readonly processStats: ProcessStats;
   readonly machine: Machine;
-  /** Name and version of the runtime, e.g. `node22.1.0`: INFO and /varz have it where Go stands. */
+  /** Name and version of the runtime, e.g. `node26.15.1`: INFO and /varz have it where Go stands. */
   readonly runtime: string;
   /** An exception while one connection is served ends only that connection. Otherwise it is thrown on. */
   readonly containsFaults?: boolean;

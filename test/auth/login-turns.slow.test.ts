@@ -17,7 +17,6 @@ import {
 import { KeyPair } from '../../src/auth/nkeys.ts';
 import type { Scheduler } from '../../src/platform/clock.ts';
 import { nodeScheduler } from '../../src/platform/node/node-timers.ts';
-import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { awaitHandshakeTurn } from '../../src/transport/tls/handshake-turn.ts';
 import { eventually, RawClient, withCore } from '../fault/raw-client.ts';
@@ -71,10 +70,7 @@ test('post-quantum logins of clients and leaf nodes never go beyond the budget o
   // Each piece fills a turn.
   let nowMs = 0;
   t.mock.method(nodeScheduler as Required<Scheduler>, 'fineMs', () => (nowMs += 10));
-  const pair = KeyPair.fromSeedBytes('user', Buffer.alloc(32), {
-    algorithm: 'ML-DSA-44',
-    random: new SimRandom(1),
-  });
+  const pair = KeyPair.fromSeedBytes('user', Buffer.alloc(32), 'ML-DSA-44');
   const login = {
     nkey: pair.publicKey,
     sig: pair.sign(Buffer.from('another nonce')).toString('base64url'),

@@ -11,7 +11,7 @@ import { errorText } from '../../base/error-text.ts';
 export const reloaded = 'ok';
 export const failedPrefix = 'failed: ';
 
-/** Versions of Node disagree on whether a shorter abstract name is filled up with zeros. */
+/** The name has the full length, so it does not matter whether a runtime fills a shorter one up with zeros. */
 const abstractNameBytes = 108;
 
 export function reportAddress(pid: number): string {

@@ -37,6 +37,8 @@ export interface LeafConnect {
   tnatsd_holds: boolean;
   /** It wants the other end to pause the publishers of its slow streams. */
   tnatsd_brakes: boolean;
+  /** It reads the field of INFO with this name. Only the previous release needs to be told. */
+  tnatsd_orders: boolean;
   /** It is in the system account, and keeps its own JetStream whatever its domain is. Only the hub's log depends on this. */
   tnatsd_apart: boolean;
 }
@@ -64,6 +66,7 @@ const empty: LeafConnect = {
   protocol: 0,
   tnatsd_holds: false,
   tnatsd_brakes: false,
+  tnatsd_orders: false,
   tnatsd_apart: false,
 };
 

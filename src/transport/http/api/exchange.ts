@@ -100,7 +100,7 @@ export class Exchange<Peer> {
     if (Number(this.headers['content-length'] ?? 0) > bytesMax) return 'tooLarge';
     if (!request.complete) return this.awaitBody(bytesMax);
     const body = (request.read() as Buffer | null) ?? noBody;
-    // Newer versions of Node return one chunk at a time.
+    // Node returns one chunk at a time.
     if (request.readableLength === 0) return body.length > bytesMax ? 'tooLarge' : body;
     request.unshift(body);
     return this.awaitBody(bytesMax);

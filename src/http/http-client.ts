@@ -36,7 +36,7 @@ export class HttpClient extends Client implements Dialect {
   endError: HttpError | undefined = undefined;
   private readonly onClosed: () => void;
   private readonly receivers = new Map<string, Receiver>();
-  private resolveLogin: () => void = () => {};
+  private readonly resolveLogin: () => void;
   private lastSid = 0;
   private refusal = '';
   private exemptSubject = '';
@@ -47,9 +47,7 @@ export class HttpClient extends Client implements Dialect {
     this.turns = new RateTurns(connection);
     this.onClosed = onClosed;
     this.awaitingAuth = true;
-    this.loggedIn = new Promise((resolve) => {
-      this.resolveLogin = resolve;
-    });
+    ({ promise: this.loggedIn, resolve: this.resolveLogin } = Promise.withResolvers());
   }
 
   logIn(credentials: Credentials): void {

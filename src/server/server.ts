@@ -170,7 +170,7 @@ export class Server implements ClusterHost, ClientListenerHost {
   private duck: LameDuck | undefined;
   private readonly closers: (() => Promise<void> | void)[] = [];
   private stopPromise: Promise<void> | undefined;
-  private resolveStopped: () => void = () => {};
+  private readonly resolveStopped: () => void;
   /** Resolves when the server has stopped, whoever asked for it. */
   readonly stopped: Promise<void>;
 
@@ -243,9 +243,7 @@ export class Server implements ClusterHost, ClientListenerHost {
     this.madeUpClusterName = new Nuid(this.random).next();
     this.info = this.buildInfo(options.port);
     this.links = new ServerLinks(this);
-    this.stopped = new Promise((resolve) => {
-      this.resolveStopped = resolve;
-    });
+    ({ promise: this.stopped, resolve: this.resolveStopped } = Promise.withResolvers());
   }
 
   /** Starts the events and requests of the system account. */

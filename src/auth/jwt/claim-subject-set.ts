@@ -14,11 +14,7 @@ export class ClaimSubjectSet {
   add(subject: string): void {
     let node = this.root;
     for (const token of subject.split('.')) {
-      let child = node.children.get(token);
-      if (child === undefined) {
-        child = newNode();
-        node.children.set(token, child);
-      }
+      const child = node.children.getOrInsertComputed(token, () => newNode());
       node = child;
     }
     node.subject = subject;

@@ -26,10 +26,7 @@ async function request(call: Call): Promise<void> {
 async function subscribe(call: Call): Promise<void> {
   const { subject = '', queue = '' } = call.args;
   let events: EventStream | undefined;
-  let onEnd: (error: HttpError) => void = () => {};
-  const ended = new Promise<HttpError>((resolve) => {
-    onEnd = resolve;
-  });
+  const { promise: ended, resolve: onEnd } = Promise.withResolvers<HttpError>();
   const unsubscribe = call.client.subscribe(subject, queue, {
     onMessage: (message) => events?.send(encodeJson(message)),
     onEnd,

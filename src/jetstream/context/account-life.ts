@@ -33,19 +33,15 @@ export class AccountLife {
   /** It is open or closed. */
   readonly settled: Promise<void>;
   /** Called when its streams are known. */
-  list = (): void => {};
-  private settle = (): void => {};
+  readonly list: () => void;
+  private readonly settle: () => void;
   private waiting = 0;
   private waitingBytes = 0;
 
   constructor(pace: Pace) {
     this.changes = new ChangeQueue(pace);
-    this.settled = new Promise((resolve) => {
-      this.settle = resolve;
-    });
-    this.listed = new Promise((resolve) => {
-      this.list = resolve;
-    });
+    ({ promise: this.settled, resolve: this.settle } = Promise.withResolvers());
+    ({ promise: this.listed, resolve: this.list } = Promise.withResolvers());
     void this.settled.then(this.list);
   }
 

@@ -42,8 +42,7 @@ export function checkDeclarations(
       errors.set(one, 'a name cannot contain spaces, line breaks or NUL bytes');
       continue;
     }
-    const streams = checked.get(account) ?? new Map<string, Checked>();
-    checked.set(account, streams);
+    const streams = checked.getOrInsertComputed(account, () => new Map<string, Checked>());
     try {
       if (one.consumer === undefined) checkStream(account, one, streams);
       else if (streams.has(one.stream)) checkConsumer(account, one, streams);

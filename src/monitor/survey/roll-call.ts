@@ -132,8 +132,7 @@ export class RollCall {
   }
 
   private calling(member: Member): Promise<void> {
-    const call = this.calls.get(member.id) ?? this.call(member);
-    this.calls.set(member.id, call);
+    const call = this.calls.getOrInsertComputed(member.id, () => this.call(member));
     return call;
   }
 

@@ -49,12 +49,8 @@ function isLocal(path: string): boolean {
 /** A long path is reached through a descriptor of its directory. */
 async function withAddress<T>(path: string, use: (address: string) => Promise<T>): Promise<T> {
   if (Buffer.byteLength(path) <= addressBytesMax) return use(path);
-  const directory = await fs.promises.open(dirname(path), 'r');
-  try {
-    return await use(`/proc/self/fd/${directory.fd}/${basename(path)}`);
-  } finally {
-    await directory.close();
-  }
+  await using directory = await fs.promises.open(dirname(path), 'r');
+  return await use(`/proc/self/fd/${directory.fd}/${basename(path)}`);
 }
 
 export async function hold(path: string): Promise<LockedFile | undefined> {

@@ -12,13 +12,11 @@ const waitMs = 100;
 export class StartGate {
   /** Resolves when monitoring may answer. */
   readonly opened: Promise<void>;
-  private resolve: () => void = () => {};
+  private readonly resolve: () => void;
   private timer: Timer | undefined;
 
   constructor() {
-    this.opened = new Promise((resolve) => {
-      this.resolve = resolve;
-    });
+    ({ promise: this.opened, resolve: this.resolve } = Promise.withResolvers());
   }
 
   openSoon(timers: Timers): void {

@@ -265,12 +265,9 @@ export class OcspPeerVerifier {
   }
 
   private fetch(link: Link, key: string): Promise<Buffer> {
-    let query = this.queries.get(key);
-    if (query === undefined) {
-      query = this.ask(link).finally(() => this.queries.delete(key));
-      this.queries.set(key, query);
-    }
-    return query;
+    return this.queries.getOrInsertComputed(key, () =>
+      this.ask(link).finally(() => this.queries.delete(key)),
+    );
   }
 
   /** Asks one responder after the other. */

@@ -129,11 +129,8 @@ class ChainSearch {
 
   private signs(parent: Certificate, child: Certificate): boolean {
     if (!parent.subject.equals(child.issuer)) return false;
-    let known = this.signed.get(parent);
-    if (known === undefined) this.signed.set(parent, (known = new Map()));
-    let answer = known.get(child);
-    if (answer === undefined) known.set(child, (answer = this.checkSignature(parent, child)));
-    return answer;
+    const known = this.signed.getOrInsertComputed(parent, () => new Map());
+    return known.getOrInsertComputed(child, () => this.checkSignature(parent, child));
   }
 
   private checkSignature(parent: Certificate, child: Certificate): boolean {

@@ -141,8 +141,7 @@ export class BalanceTerm {
     for (const name of balances.keys()) if (!names.has(name)) balances.delete(name);
     this.drainErrors.clear();
     for (const name of names) {
-      const balance = balances.get(name) ?? new ClusterBalance();
-      balances.set(name, balance);
+      const balance = balances.getOrInsertComputed(name, () => new ClusterBalance());
       const load = yield* this.loadOf(look, name);
       this.notePause(look, load, balance);
       if (!this.cluster.meta.leads || load.concerned.some((peer) => !look.reports.has(peer)))

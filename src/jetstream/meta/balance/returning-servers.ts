@@ -34,8 +34,7 @@ export class ReturningServers {
     this.served = [];
     for (const peer of topology.members) {
       if (!due.has(peer) || !topology.isOnline(peer) || this.hasWrongClock(peer)) continue;
-      const offered = offers.get(peer) ?? new Set();
-      offers.set(peer, offered);
+      const offered = offers.getOrInsertComputed(peer, () => new Set());
       const steps = yield* this.planFor(look, peer, offered);
       for (const { group } of steps) offered.add(nameOfGroup(group));
       if (steps.length > 0) return steps;

@@ -167,8 +167,7 @@ export class OrderedConfig extends AppliedConfig<OrderedConfigParts> {
     group.propose(encodeLoggedConfig(logged), entryTypes.config);
     if (!this.differs(assigned)) return;
     const release = stream.ingest.deferAll();
-    let resolve = (): void => {};
-    const done = new Promise<void>((resolved) => (resolve = resolved));
+    const { promise: done, resolve } = Promise.withResolvers<void>();
     this.change = { config, json, done, resolve, release };
   }
 

@@ -167,7 +167,7 @@ for (const path of walk(src)) {
   for (const [i, line] of text.split('\n').entries()) {
     const spec = importPattern.exec(line)?.[1];
     const found = [...determinismErrors(file, line, spec)];
-    if (isProduct && spec?.startsWith('.') && !spec.includes('/node_modules/')) {
+    if (isProduct && spec?.startsWith('.') && !/\/(node_modules|bin)\//.test(spec)) {
       const target = posix.join(posix.dirname(file), spec);
       imports.get(file).push(target);
       found.push(importError(file, target));

@@ -42,7 +42,7 @@ export function ensureBuilt() {
   const scripts = ['build', 'bundle', 'dashboard-page', 'link-chunks'].map(
     (name) => `scripts/${name}.mjs`,
   );
-  return buildOnce('.built-from', ['src', ...scripts, 'package.json'], async () => {
+  return buildOnce('.built-from', ['src', 'bin', ...scripts, 'package.json'], async () => {
     ensureBuilder();
     const { buildDist } = await import('./bundle.mjs');
     await buildDist();

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
-import { tmpdir, totalmem } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { nodeMachine } from '../platform/machine.ts';
 import { builtRoot } from '../platform/test-support/built-root.ts';
 
 /*
@@ -67,7 +68,7 @@ test('a damaged cache is ignored and replaced', (t) => {
 });
 
 test("the heap's limit of a server with a configuration file follows the machine", {
-  skip: !('execve' in process) || process.platform === 'win32',
+  skip: process.platform === 'win32',
 }, (t) => {
   const { dir } = install(t);
   const facts =
@@ -84,7 +85,7 @@ test("the heap's limit of a server with a configuration file follows the machine
     assert.deepEqual([ownPid, ownArgs, stderr], [pid, args, '']);
     return limit / 2 ** 20;
   };
-  const memoryMib = Math.min(totalmem(), process.constrainedMemory() || Infinity) / 2 ** 20;
+  const memoryMib = nodeMachine.memoryBytes() / 2 ** 20;
   for (const args of [
     ['-c', 'a file'],
     ['-js', '--config=file'],

@@ -1,6 +1,7 @@
 /** The resources of the machine, from which limits are derived. */
 import { readFileSync, type StatsFs, statfsSync } from 'node:fs';
-import { hostname, totalmem } from 'node:os';
+import { hostname } from 'node:os';
+import { memoryLimit } from '../../bin/memory-limit.cjs';
 import type { FolderIdentity } from './files/folder-identity.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
@@ -32,7 +33,7 @@ export const availableBytesOf = ({ bavail, frsize }: Pick<StatsFs, 'bavail' | 'f
   bavail * frsize;
 
 export const nodeMachine: Machine = {
-  memoryBytes: () => Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+  memoryBytes: () => memoryLimit(),
   availableBytes: (path) => {
     try {
       return availableBytesOf(statfsSync(path));

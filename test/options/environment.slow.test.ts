@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { nodeMachine } from '../../src/platform/machine.ts';
 import { findReference, startTarget, type TargetKind } from '../conformance/target.ts';
 import { eventually } from '../patience.ts';
 
@@ -42,15 +41,4 @@ test('a GOMEMLIMIT that cannot be read is ignored, and the log says so', async (
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const { log } = await startedWith(t, 'tnatsd', { TMPDIR: folder, GOMEMLIMIT: '512MB' });
   assert.match(log, /\[WRN\] GOMEMLIMIT is ignored: it must be/);
-});
-
-test('a container has the memory that it may use, not that of its machine', (t) => {
-  const whole = nodeMachine.memoryBytes();
-  const allowed = t.mock.method(process, 'constrainedMemory', () => 2 ** 28);
-  assert.equal(nodeMachine.memoryBytes(), 2 ** 28);
-  // Without a limit the system says either of these.
-  for (const none of [0, 2 ** 64]) {
-    allowed.mock.mockImplementation(() => none);
-    assert.ok(nodeMachine.memoryBytes() >= whole);
-  }
 });

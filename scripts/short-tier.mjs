@@ -34,8 +34,8 @@ export const shortTier = [
   'sim/replication/maintenance.sim.test.ts',
   'sim/replication/sleep.sim.test.ts',
   'test/replication/consumers/sleep.sim.test.ts',
-  'replication/leaders/holds.test.ts',
-  'replication/leaders/hub-holds.test.ts',
+  'replication/leaders/holds.sim.test.ts',
+  'replication/leaders/hub-holds.sim.test.ts',
 
   // Models.
   'store/file/file-store-contract.sim.test.ts',
@@ -54,6 +54,16 @@ export const shortTier = [
   'test/replication/leaders/can-stop.sim.test.ts',
   'test/replication/streams/long-changes.sim.test.ts',
   'test/replication/repair/lost-log-end.sim.test.ts',
+  'recovery/after-purge.slow.test.ts',
+  'replication/moves/unanimous-election.sim.test.ts',
+  'offload/waiting.slow.test.ts',
+  'replication/moves/remove-beside-crash.sim.test.ts',
+  'replication/meta/overtaken-requests.sim.test.ts',
+  'replication/reads/distant-reads.sim.test.ts',
+  'replication/reads/lagging-reads.sim.test.ts',
+  'replication/meta/create-after-crash.sim.test.ts',
+  'offload/uploading.slow.test.ts',
+  'embed/large-payloads.slow.test.ts',
   'sim/raft/raft.sim.test.ts',
 
   // One test with each real component: the clients, the CLI, mosquitto, nginx and HAProxy, Prometheus, an OpenID provider, and SeaweedFS.

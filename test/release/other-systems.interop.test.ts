@@ -8,7 +8,7 @@ function build(platform: string, suffix = ''): string {
   run([process.execPath, inProject('scripts/release.mjs'), platform]);
   const path = executableFor(platform) + suffix;
   const bytes = readFileSync(path);
-  assert.ok(/\0v26\.\d+\.\d+\0/.test(bytes.toString('latin1')), 'it is Node 26');
+  assert.ok(bytes.includes('nodejs.org/download/release/v26.'), 'it is Node 26');
   assert.ok(/NODE_SEA_FUSE_\w+:1/.test(bytes.toString('latin1')));
   for (const part of ['', '-config', '-jetstream', '-more']) {
     const file = `dist/tnatsd${part}.cjs`;

@@ -8,6 +8,7 @@ import type { ConnectionHost } from '../connection/connection-host.ts';
 import type {
   Accepted,
   ListenAddress,
+  PortState,
   ServerListener,
   ServerNetwork,
 } from '../connection/server-network.ts';
@@ -52,8 +53,8 @@ export interface ClusterHost extends ConnectionHost {
   onGroupNeeded(group: string): void;
   /** One connection to a server has closed. Its subscriptions are removed afterwards; `interest` lists their subjects by account. */
   onRouteClosed(serverName: string, interest: () => Map<string, Set<string>>): void;
-  /** The last route to a server has closed. `isGone` finds out whether the server has ended. */
-  onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void;
+  /** The last route to a server has closed. `probe` finds out whether the server has ended. */
+  onRoutesLost(serverName: string, probe: () => Promise<PortState>): void;
   /** The name of the cluster was made up, and others have a better one. */
   setClusterName(name: string): void;
   /** INFO says so from now on; clients that can hear it are told. */

@@ -136,3 +136,6 @@ export interface PreparedTls {
   readonly missing: readonly string[];
   use(): void;
 }
+
+/** `refuses`: the machine is reached, and nothing listens. `silent`: it is not reached, or the connection is closed at once. */
+export type PortState = 'answers' | 'refuses' | 'silent';

@@ -13,8 +13,8 @@ import type { PeerInfo } from '../../wire/peer-info.ts';
 import type { ClusterHost } from '../cluster-host.ts';
 import type { ClientUrls } from './client-urls.ts';
 import { tellOthers } from './gossip.ts';
-import { isGone } from './is-gone.ts';
 import { leafNodeUrl, type Neighbours } from './neighbours.ts';
+import { probePort } from './probe-port.ts';
 import { adoptReason, giveWay, inherit, shareReason } from './reasons-to-connect.ts';
 import type { Route } from './route.ts';
 import type { RouteDialer } from './route-dialer.ts';
@@ -232,7 +232,7 @@ export class RoutePlaces {
     this.neighbours.gateways?.onMemberGone(info.gateway_url ?? '');
     this.neighbours.leafNodes?.onMemberGone(leafNodeUrl(info));
     if (matched.noPool) this.askForPool(matched);
-    this.host.onRoutesLost(link.remoteName, () => isGone(this.host, urlOfPort(matched, info)));
+    this.host.onRoutesLost(link.remoteName, () => probePort(this.host, urlOfPort(matched, info)));
   }
 
   /** The server that knew no pool may be replaced by one that does. */

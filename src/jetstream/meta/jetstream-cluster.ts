@@ -11,6 +11,7 @@ import { errorText } from '../../base/error-text.ts';
 import { nameHash } from '../../base/name-hash.ts';
 import { InternalClient } from '../../deliver/internal-client.ts';
 import { Waits } from '../../platform/waits.ts';
+import type { PeerId } from '../../raft/words.ts';
 import { cacheIdOf } from '../../store/raft/early-format.ts';
 import { Condition } from '../context/condition.ts';
 import type { ClusterHooks } from '../local/cluster-hooks.ts';
@@ -53,6 +54,7 @@ import { Questions } from './questions.ts';
 import { Readers } from './readers/readers.ts';
 import { SharedUsage } from './shared-usage.ts';
 import { cutOffError } from './status/cut-off.ts';
+import { EndedServers } from './status/ended-servers.ts';
 
 export class JetStreamCluster implements ClusterContext {
   readonly js: JetStream;
@@ -79,6 +81,7 @@ export class JetStreamCluster implements ClusterContext {
   readonly usage: SharedUsage;
   readonly fullDisks: FullDisks;
   readonly crashes: CrashWatch;
+  readonly ended: EndedServers;
   readonly clockWatch: ClockWatch;
   /** Undefined: it is no leaf node that may be a part of its hub's JetStream. */
   readonly extension: HubExtension | undefined;
@@ -146,6 +149,9 @@ export class JetStreamCluster implements ClusterContext {
     this.readers = this.add(new Readers(this));
     this.usage = this.add(new SharedUsage(this));
     this.fullDisks = this.add(new FullDisks(this));
+    const isRouted = (name: string) => host.routedServers().some((one) => one.name === name);
+    const isMember = (peer: PeerId) => this.meta.group.core.members.peers.includes(peer);
+    this.ended = new EndedServers({ delays: this.delays, isMember, isRouted });
     this.crashes = new CrashWatch({
       self: this.self,
       system: this.system,
@@ -153,7 +159,7 @@ export class JetStreamCluster implements ClusterContext {
       logger,
       delays: this.delays,
       groups: () => this.groups.all.values(),
-      isRouted: (name) => host.routedServers().some((one) => one.name === name),
+      isRouted,
     });
     this.clockWatch = this.add(new ClockWatch(this));
     this.extension = host.mayExtend ? this.add(new HubExtension(this)) : undefined;
@@ -194,7 +200,7 @@ export class JetStreamCluster implements ClusterContext {
   }
 
   get cutOffError(): string | undefined {
-    return cutOffError(this);
+    return cutOffError(this, (peer) => this.ended.has(peer));
   }
 
   get groupsPath(): string {

@@ -7,6 +7,8 @@ import type { ConfMap, ConfNode, MisreadVariable } from './node.ts';
 /** One whole string in any of the language's quotes. Whoever writes these also means their escapes. */
 const quoted = /^(?:"(?:[^"\\]|\\.)*"|'[^']*'|\(\n.*\n\))$/s;
 
+const urlWithLogin = /:\/\/.*@/;
+
 /** `parsed` is everything that the parser has found in `content`, and `node` is the value that counts. */
 export function misreadVariable(
   name: string,
@@ -15,16 +17,17 @@ export function misreadVariable(
   node: ConfNode,
 ): MisreadVariable | undefined {
   const { value } = node;
-  if (parsed.entries.size > 1) return { name, how: 'cut' };
+  const hasLogin = urlWithLogin.test(content);
+  if (parsed.entries.size > 1) return { name, how: 'cut', hasLogin };
   if (typeof value !== 'string' || content.trim() === node.variable) return node.misread;
   // Node puts this character in the place of bytes that are not UTF-8.
-  if (content.includes('\ufffd')) return { name, how: 'changed' };
+  if (content.includes('\ufffd')) return { name, how: 'changed', hasLogin };
   // A variable that was filled from a file often ends with a line break, which nobody means.
   if (value === content.replace(/[\r\n]+$/, '') || quoted.test(content.trim())) return undefined;
-  return { name, how: content.includes(value) ? 'cut' : 'changed' };
+  return { name, how: content.includes(value) ? 'cut' : 'changed', hasLogin };
 }
 
 /** Whether a variable looks like a secret by itself. It may reach its option through another variable of the file. */
 export function looksSecret(name: string, content: string): boolean {
-  return /pass|pwd?\b|secret|token|key|seed/i.test(name) || /:\/\/.*@/.test(content);
+  return /pass|pwd?\b|secret|token|key|seed/i.test(name) || urlWithLogin.test(content);
 }

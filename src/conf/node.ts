@@ -30,6 +30,8 @@ export interface ConfNode {
 export interface MisreadVariable {
   readonly name: string;
   readonly how: 'cut' | 'changed';
+  /** The content is a URL with a password or a token. */
+  readonly hasLogin: boolean;
 }
 
 export interface ConfMap {

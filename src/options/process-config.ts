@@ -121,6 +121,7 @@ function* processRoot(
   for (const read of context.deferred) context.guard(read);
   context.blameCommas();
   if (context.slips.length > 0) options.slips = [...(options.slips ?? []), ...context.slips];
+  if (context.misreadKey !== undefined) options.misreadKey = context.misreadKey;
   noteReplacedStores(parsed.replacements, options);
   checkCalloutAccounts(context, options);
   notePortOrigins(root, options, audience);

@@ -465,6 +465,8 @@ export interface Options {
   written: WrittenOption[];
   /** Warnings about settings that are valid, but probably not what was meant. */
   slips?: string[];
+  /** Set if the key of the store is not the whole content of its variable: the sentence that says so. */
+  misreadKey?: string;
   /** What `jetstream` blocks said about the store before later ones replaced them. */
   replacedStores?: { storeDir: string; hasKey: boolean; place: string }[];
   checkConfig: boolean;

@@ -10,7 +10,7 @@ import { makeTempDirectory, removeTempDirectory } from '../platform/files/temp-d
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import { DryNetwork } from '../transport/dry-network.ts';
-import { storeDirectory } from './jetstream/jetstream-start.ts';
+import { refuseMisreadKey, storeDirectory } from './jetstream/jetstream-start.ts';
 import { ProgramServer } from './program-server.ts';
 
 /** Rejects with what would end the start; `logger` gets the lines of it. Changes the options. */
@@ -28,6 +28,9 @@ export async function dryStart(
   const hidden = storeDirectory(options, platform.machine);
   const disk = dryDisk({ folder, hidden });
   try {
+    // This check needs the real store.
+    if (options.jetstream.enabled) await refuseMisreadKey(platform.disk, options, hidden);
+    delete options.misreadKey;
     await startOn({ ...platform, disk }, options, logger);
   } finally {
     removeTempDirectory(folder);

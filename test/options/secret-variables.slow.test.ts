@@ -21,6 +21,20 @@ function read(text: string, env: Record<string, string>): Options {
 
 const warningsOf = (text: string, V: string): string =>
   read(text, { V, W: '$V' }).slips?.join() ?? '';
+const isKeptPlace = (place: string): boolean =>
+  /^jetstream \{ (key|ek|prev_key):|old_keys/.test(place);
+
+/** The warning for a key that data may be encrypted with, and the error for every other secret. */
+function complaintOf(place: string, V: string): string {
+  if (isKeptPlace(place)) return warningsOf(place, V);
+  try {
+    read(place, { V, W: '$V' });
+  } catch (error) {
+    return (error as Error).message;
+  }
+  return 'accepted';
+}
+
 const offload = (more: string): string =>
   `jetstream { offload { endpoint: "http://127.0.0.1:1", path_style: true, bucket: logs, access_key: a, secret_key: s, ${more} } }`;
 const login = 'authorization { user: u, password: $V }';
@@ -51,10 +65,10 @@ const requiredPlaces = [
 test('every secret is checked for being cut, changed or empty', () => {
   for (const place of [...places, ...requiredPlaces]) {
     for (const content of ['Xk;Lq=1', 'Xk #Lq', 'Xk,', "Xk'", 'Xk\nLq=1', '"Xk"#Lq', 'Lq;pk=Xk']) {
-      assert.match(warningsOf(place, content), /uses only a part of the variable \$V/, place);
-      assert.doesNotMatch(warningsOf(place, content), /Xk|Lq/);
+      assert.match(complaintOf(place, content), /uses only a part of the variable \$V/, place);
+      assert.doesNotMatch(complaintOf(place, content), /Xk|Lq/);
     }
-    assert.match(warningsOf(place, 'Xk\\x41'), /uses a changed form/, place);
+    assert.match(complaintOf(place, 'Xk\\x41'), /uses a changed form/, place);
     assert.match(warningsOf(place, 'null'), /placeholder/, place);
     for (const whole of ['XkLq', 'XkLq\n', '"XkLq"', "'XkLq'"])
       assert.equal(warningsOf(place, whole), '', place);
@@ -63,7 +77,9 @@ test('every secret is checked for being cut, changed or empty', () => {
     for (const empty of ['', '""']) assert.match(warningsOf(place, empty), /is empty/, place);
   }
   for (const place of requiredPlaces) assert.throws(() => warningsOf(place, ''), place);
-  assert.match(warningsOf('cluster { routes: [$V] }', 'nats://u:12;b@127.0.0.1:1'), /only a part/);
+  for (const place of ['cluster { routes: [$V] }', 'leafnodes { remotes: [{ url: $V }] }'])
+    assert.match(complaintOf(place, 'nats://u:12;b@127.0.0.1:1'), /only a part/, place);
+  assert.match(warningsOf('server_name: $V', 'a;b=1'), /only a part/);
   assert.match(warningsOf('jetstream { key: null }', ''), /placeholder/);
   assert.match(warningsOf('jetstream { key: "$V" }', 'Xk'), /name of a variable/);
 });
@@ -116,4 +132,35 @@ test('a check, a start and a reload warn, and a store moves from a shortened key
     );
     assert.doesNotMatch(said, /p7=Lq/);
   }
+});
+
+test('a shortened key encrypts no new store, and replaces no other key', async (t) => {
+  const folder = temporaryFolder(t);
+  const file = join(folder, 'n.conf');
+  const env = { KEY: 'Xk;p7=Lq' };
+  const configure = (keys: string): void =>
+    writeFileSync(
+      file,
+      `listen: "127.0.0.1:-1"\njetstream { store_dir: "${folder}", streams: [{ name: S }], ${keys} }`,
+    );
+  const assertRefused = async (keys: string): Promise<void> => {
+    configure(keys);
+    const refusal = /(\[FTL\].*|tnatsd: )"key" .* only a part of the variable \$KEY/;
+    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', file];
+    const check = spawnSync(process.execPath, args, {
+      env: { ...process.env, ...env },
+      encoding: 'utf8',
+    });
+    assert.match(check.stderr, refusal);
+    const server = SpawnedServer.start(t, ['-c', file], env);
+    await server.logs(refusal);
+    assert.deepEqual([check.status, await server.exit], [1, 1]);
+  };
+  await assertRefused('key: $KEY');
+  configure('key: other');
+  const server = SpawnedServer.start(t, ['-c', file]);
+  await server.ready();
+  server.signal('SIGINT');
+  await server.exit;
+  await assertRefused('key: $KEY, prev_key: other');
 });

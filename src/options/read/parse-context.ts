@@ -10,7 +10,7 @@ import type { ValueShape } from '../rows/option-row.ts';
 import { goTypeName } from './go-values.ts';
 import { misplacedHint } from './misplaced-keys.ts';
 import { nearestKey } from './nearest-key.ts';
-import { secretWarnings } from './secret-warnings.ts';
+import { misreadings } from './secret-warnings.ts';
 import { type DurationFacts, makeWhole, millionsAdvice, quoteMinutes } from './value-words.ts';
 
 /*
@@ -63,7 +63,7 @@ export class ConfigError extends Error {
 
 /** An entry of a configuration that is being read with its row of the table. */
 export interface ReadOption {
-  readonly row: DurationFacts & { readonly secret?: true };
+  readonly row: DurationFacts & { readonly secret?: true; readonly keys?: readonly string[] };
   readonly key: string;
   readonly value: ConfNode;
 }
@@ -124,6 +124,8 @@ export class ParseContext {
   readonly warnings: ConfigError[] = [];
   /** Lines for the log. Unlike `warnings`, nats-server does not have them, so `-t` accepts the file. */
   readonly slips: string[] = [];
+  /** See `Options.misreadKey`. */
+  misreadKey: string | undefined;
   private readonly commas: CommaSlip[] = [];
   /** Readers that run after all other options are read. */
   readonly deferred: (() => void)[] = [];
@@ -231,10 +233,14 @@ export class ParseContext {
     }
   }
 
-  /** Warns of values that keep their established meaning, although their author is unlikely to intend it. */
+  /** Warns of values that keep their established meaning, although their author is unlikely to intend it, and refuses such secrets. */
   private noteMisread({ row, key, value }: ReadOption, warningsBefore: number): void {
-    for (const line of secretWarnings(key, value, row.secret === true, this.io))
-      this.slips.push(line);
+    for (const { node, text, effect } of misreadings(key, value, row, this.io)) {
+      const line = `"${key}" (${placeOf(node)}) ${text}`;
+      if (effect === 'error') this.errors.push(new ConfigError(node, `"${key}" ${text}`));
+      else this.slips.push(line);
+      if (effect === 'storeKey') this.misreadKey = line;
+    }
     const { written = '' } = value;
     const about = `"${key}" (${placeOf(value)})`;
     if (typeof value.value === 'bigint' && /^[1-9]\d{0,2}\.000$/.test(written)) {

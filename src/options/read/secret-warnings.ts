@@ -1,6 +1,5 @@
-/** Warnings about values, above all secrets, that are not what their author has supplied. No warning shows a value. */
+/** Values, above all secrets, that are not what their author has supplied. No text shows a value. */
 import { type ConfNode, isConfArray } from '../../conf/node.ts';
-import { placeOf } from '../../conf/replacement.ts';
 import type { OptionsIo } from '../options-io.ts';
 
 const encryptionKey = /^(key|ek|encryption_key)$/i;
@@ -8,18 +7,28 @@ const formerKey = /^(prev_|old_keys$)/i;
 /** Without a user name, the password beside it is not asked for. */
 const userName = /^user(name)?$/i;
 
+export interface Misreading {
+  readonly node: ConfNode;
+  readonly text: string;
+  /** The key of the store is refused only when the server starts, and finds no data that is encrypted with it. */
+  readonly effect: 'warning' | 'error' | 'storeKey';
+}
+
 /** `key` is the option as it was written. */
-export function secretWarnings(
+export function misreadings(
   key: string,
   node: ConfNode,
-  isSecret: boolean,
+  row: { readonly secret?: true; readonly keys?: readonly string[] },
   io: OptionsIo,
-): string[] {
+): Misreading[] {
   const nodes = isConfArray(node.value) ? [node, ...node.value.items] : [node];
-  return nodes.flatMap((one) => {
-    const protects = isSecret || (one.variable !== undefined && userName.test(key));
+  return nodes.flatMap((one): Misreading[] => {
+    const protects = row.secret === true || (one.variable !== undefined && userName.test(key));
     const text = misreadText(key, one) ?? (protects ? missingText(key, one, io) : undefined);
-    return text === undefined ? [] : `"${key}" (${placeOf(one)}) ${text}`;
+    if (text === undefined) return [];
+    const isSecret = one.misread !== undefined && (protects || one.misread.hasLogin);
+    if (!isSecret || formerKey.test(key)) return [{ node: one, text, effect: 'warning' }];
+    return [{ node: one, text, effect: row.keys?.includes('ek') ? 'storeKey' : 'error' }];
   });
 }
 

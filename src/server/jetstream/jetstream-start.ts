@@ -6,10 +6,12 @@ import { configuredKeys } from '../../jetstream/local/configured-keys.ts';
 import type { Options } from '../../options/types.ts';
 import { goFileError } from '../../platform/files/go-file-error.ts';
 import { makeDirectory } from '../../platform/files/replace-file.ts';
+import { isTemporary } from '../../platform/files/store-volume.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { memoryLimitOf } from '../../platform/memory/memory-limit.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Committer } from '../../store/committer.ts';
+import { isStoreLocked } from '../../store/keys/check-keys.ts';
 import { convertStore } from '../../store/keys/convert-store.ts';
 import { lockStore, type StoreLock } from '../../store/lock/store-lock.ts';
 import { StoreTakenError } from '../../store/lock/take-store.ts';
@@ -26,7 +28,7 @@ export interface JetStreamLimits {
   readonly dynamicStore: boolean;
 }
 
-/** `<store_dir>/jetstream`; without a configured folder nats-server's, which depends on the limits, or the image's volume. */
+/** `<store_dir>/jetstream`; without a configured folder a lasting one, or nats-server's, which depends on the limits. */
 export function storeDirectory(
   { storeDir, jetstream }: Options,
   machine: Platform['machine'],
@@ -37,12 +39,9 @@ export function storeDirectory(
   return machine.defaultStore?.(temporary) ?? temporary;
 }
 
-/** The folders that Linux, macOS and Windows clean up. `TMPDIR` may name a lasting one, as it does in the systemd unit. */
-const temporaryFolders = /^(?:\/private)?\/(?:var\/folders|dev\/shm|run)\/|[\\/]te?mp[\\/]/i;
-
 /** Whether the store is in a temporary folder although nobody has asked for that. */
 export function isTemporaryByDefault(options: Options, storeDir: string): boolean {
-  return options.storeDir === '' && temporaryFolders.test(storeDir);
+  return options.storeDir === '' && isTemporary(storeDir);
 }
 
 /** The configured limits, or three quarters of what there is. */
@@ -114,16 +113,30 @@ export async function lockStoreOf(
   }
 }
 
+/** A key that was cut short is weak, so it is accepted only for data that is already encrypted with it. Rejects with JetStreamStartError. */
+export async function refuseMisreadKey(
+  disk: Platform['disk'],
+  { misreadKey, jetstream }: Options,
+  storeDir: string,
+): Promise<void> {
+  if (misreadKey === undefined) return;
+  const keys = configuredKeys({ ...jetstream, oldKey: '' });
+  const isEncrypted = await isStoreLocked(disk, storeDir, undefined);
+  if (!isEncrypted || (await isStoreLocked(disk, storeDir, keys)))
+    throw new JetStreamStartError(misreadKey);
+}
+
 /** Brings the store to the configured key. When that rejects, the committer is closed. */
 export async function convertKeys(
   { options, logger }: { readonly options: Options; readonly logger: Logger },
   store: Pick<Platform, 'disk' | 'random'> & { committer: Committer; storeDir: string },
 ): Promise<void> {
   const keys = configuredKeys(options.jetstream);
-  if (keys === undefined) return;
   const { committer, disk, random, storeDir: directory } = store;
   try {
-    await convertStore({ disk, random, keys, directory, logger, committer });
+    await refuseMisreadKey(disk, options, directory);
+    if (keys !== undefined)
+      await convertStore({ disk, random, keys, directory, logger, committer });
   } catch (error) {
     await committer.close().catch(() => {});
     throw error;

@@ -109,6 +109,8 @@ export interface AuthRequest extends Credentials {
   /** Address of the peer. */
   readonly host: string;
   readonly certificate: ClientCertificate | undefined;
+  /** Only a password, a token or a key lets it in. */
+  readonly isStranger?: boolean;
   /** Account that the connection is bound to now; empty is the global one. */
   readonly boundAccount: string;
   /** The `verifiedToken` of the user that the connection is now. */

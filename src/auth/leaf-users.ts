@@ -45,7 +45,7 @@ export class LeafUsers {
     const { rules, clients } = this;
     if (!this.own) {
       if (clients.requiredFor(request.connectionType)) return clients.authenticate(request, isGone);
-      return this.admit('', rules.account);
+      return request.isStranger ? refused : this.admit('', rules.account);
     }
     const proxyKey = clients.proxies.check(request.proxySig, request.nonce);
     if (proxyKey === undefined) return { ok: false, reason: 'proxyNotTrusted' };
@@ -87,7 +87,7 @@ export class LeafUsers {
     if ((proxyRequired || this.rules.proxyRequired) && !trusted) {
       return { ok: false, reason: 'proxyRequired' };
     }
-    if (username !== request.user) return refused;
+    if (username !== request.user || (request.isStranger && password === '')) return refused;
     const compared = compareSecret(this.passwords, password, request.pass, request.host, isGone);
     return andThen(compared, (reason) =>
       reason === undefined ? this.admit(username, account ?? '') : { ok: false, reason },

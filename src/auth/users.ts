@@ -17,6 +17,7 @@
  *   certificates are mapped to.
  * - Whoever has been let in or refused by these rules, but is not a user of the authorization service
  *   itself, is judged by that service when there is one.
+ * - A stranger (see `strangerAdvice`) is refused unless a secret that it has sent was checked. This rule is tnatsd's own.
  *
  * Built anew at every reload. Hashes, account lookups and services make the answer asynchronous;
  * everything else answers at once.
@@ -54,6 +55,8 @@ export interface AuthSurroundings {
 }
 
 const globalAccount = '$G';
+
+const refused: AuthResult = { ok: false, reason: 'authorization' };
 
 const issuerRemoved: AuthResult = {
   ok: false,
@@ -146,12 +149,27 @@ export class Authenticator {
     const proxyKey = this.proxies.check(request.proxySig, request.nonce);
     if (proxyKey === undefined) return { ok: false, reason: 'proxyNotTrusted' };
     const trusted = proxyKey !== '';
-    const result =
+    const judged =
       this.judgeToken(request, trusted, isGone) ??
       andThen(this.judge(request, trusted, isGone), (judgement) =>
         this.delegate(judgement, request, trusted, isGone),
       );
+    const result = request.isStranger
+      ? andThen(judged, (found) => (!found.ok || this.isProven(request, found) ? found : refused))
+      : judged;
     return trusted ? andThen(result, (found) => ({ ...found, proxyKey })) : result;
+  }
+
+  /** Whether the client was admitted for a secret that it has sent, and not as a guest or for its certificate. */
+  private isProven(request: AuthRequest, { user, adopt }: AuthResult & { ok: true }): boolean {
+    const { pass, token, jwt, sig, connectionType } = request;
+    if (!this.requiredFor(connectionType)) return false;
+    if (user.verifiedToken !== undefined) return true;
+    // Only the service knows which of them it has checked.
+    if (user.isDelegated) return request.user + pass + token + jwt + sig !== '';
+    if (this.operatorMode) return adopt?.jwt === undefined;
+    if (user.nkey !== '') return user.nkey !== this.users.rules(connectionType).noAuthUser;
+    return (user.name === '' ? token : pass) !== '';
   }
 
   /** Undefined if this is not a login with the token of an OpenID Connect provider. */

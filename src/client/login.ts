@@ -14,7 +14,13 @@ import { isHeavyLogin } from '../auth/signatures.ts';
 import type { Authenticator } from '../auth/users.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { isProgramFault } from '../base/program-fault.ts';
-import { authRequest, connectionType, takeCookies, userLabel } from '../connection/auth-request.ts';
+import {
+  authRequest,
+  connectionType,
+  needsLogin,
+  takeCookies,
+  userLabel,
+} from '../connection/auth-request.ts';
 import { closeReasons } from '../connection/close-reason.ts';
 import type { Connection } from '../connection/connection.ts';
 import {
@@ -280,7 +286,7 @@ export class Login {
   private judgeLater(): void {
     const { connection } = this.client;
     if (connection.connectReceived || connection.dialect !== null) return;
-    if (this.context.authenticator.requiredFor(connectionType(connection))) return;
+    if (needsLogin(connection, this.context.authenticator)) return;
     this.client.awaitingAuth = false;
     connection.clearAuthTimer();
   }

@@ -5,10 +5,18 @@
 import type { Answer } from '../auth/bcrypt-checker.ts';
 import { parseObject, textOf } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
-import type { Connection } from '../connection/connection.ts';
+import { goQuote } from '../base/go-quote.ts';
+import { joinHostPort } from '../base/go-url.ts';
+import { type Connection, connectionKinds } from '../connection/connection.ts';
 import type { Options } from '../options/types.ts';
 import type { ClusterHost } from './cluster-host.ts';
-import { admitsPeer, anyAdmits, type PeerClaim, type PeerRules } from './peer-login.ts';
+import {
+  admitsPeer,
+  anyAdmits,
+  isUnknownSite,
+  type PeerClaim,
+  type PeerRules,
+} from './peer-login.ts';
 
 type HostView = Pick<ClusterHost, 'options' | 'passwords'>;
 
@@ -74,8 +82,18 @@ export class PeerClaims {
   }
 
   private check(claim: PeerClaim, options: Options): boolean | Promise<Answer> {
-    return admitsPeer(this.rulesOf(options), claim, this.connection.tls, this.host.passwords);
+    const { connection, host } = this;
+    const rules = this.rulesOf(options);
+    if (isUnknownSite(rules, connection.tls)) connection.logError(unknownSiteText(connection));
+    return admitsPeer(rules, claim, connection.tls, host.passwords);
   }
+}
+
+function unknownSiteText({ kind, tls, stream }: Connection): string {
+  const [site = 'HOST'] = tls?.foreignSites ?? [];
+  const url = goQuote(`nats://${joinHostPort(site, stream.localPort)}`);
+  const list = kind === connectionKinds.route ? 'routes' : 'the urls of its gateway';
+  return `The certificate names no known server, and any CA of the system may have signed it. If the server is yours, add ${url} to ${list}. Or add ca_file with your own CA to the tls block, or a password to authorization`;
 }
 
 /** What a server sends as `user` and `pass`. */

@@ -1,6 +1,7 @@
 /**
  * Who may connect as a server: by the user and password of the block that configures the listener, or by the
- * certificate, when that decides (`verify_and_map`, `verify_cert_and_check_known_urls`).
+ * certificate, when that decides (`verify_and_map`, `verify_cert_and_check_known_urls`). Without a password, a
+ * certificate that only the CAs of the system vouch for must name a known server.
  */
 import type { Answer, PasswordChecker } from '../auth/bcrypt-checker.ts';
 import { equalSecrets, isBcrypt } from '../auth/password.ts';
@@ -30,6 +31,7 @@ export function admitsPeer(
   passwords: PasswordChecker,
 ): boolean | Promise<Answer> {
   if (rules.tls?.map || rules.tls?.checkKnownUrls) return fitsCertificate(rules, rules.tls, tls);
+  if (isUnknownSite(rules, tls)) return false;
   if (rules.username === '') return true;
   const { user = '', pass = '' } = claim;
   if (!equalSecrets(rules.username, user)) return false;
@@ -37,6 +39,11 @@ export function admitsPeer(
   if (accepted.some((one) => !isBcrypt(one) && equalSecrets(one, pass))) return true;
   const hashes = accepted.filter(isBcrypt);
   return hashes.length > 0 && anyAdmits(hashes, (hash) => passwords.compare(hash, pass));
+}
+
+export function isUnknownSite({ password, urls }: PeerRules, tls: TlsState | undefined): boolean {
+  if (password !== '' || tls?.foreignSites === undefined) return false;
+  return !tls.foreignSites.some((name) => urls.some((url) => fitsHost(name, url)));
 }
 
 /** Asks one after the other. The answer is undefined if none admits, and one was not compared. */

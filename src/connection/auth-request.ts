@@ -1,5 +1,6 @@
 /** The question who a connection is, in the words of its CONNECT and of how it came in. */
 import type { AuthRequest, ClientDescription, ConnectionType } from '../auth/auth-user.ts';
+import type { Authenticator } from '../auth/users.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { clientCertificate } from '../transport/tls/certificate-identities.ts';
 import { clientTypeOf } from './client-info.ts';
@@ -20,6 +21,24 @@ export function connectionType(connection: Connection): ConnectionType {
   return connection.dialect?.overWebSocket ? 'MQTT_WS' : connectionTypes[connection.transport];
 }
 
+/**
+ * Some connections must not get in as guests, or by a certificate alone: a foreign web page, and the owner of a public certificate
+ * for another site. Returns what the log says when their login fails, or undefined for all others.
+ */
+export function strangerAdvice({ foreignPage, tls }: Connection): string | undefined {
+  const [site] = tls?.foreignSites ?? [];
+  if (site === undefined) return foreignPage;
+  return `The certificate is for another site, ${goQuote(site)}, and any CA of the system may have signed it, so a login is needed too. To trust it, add ca_file with your own CA to the tls block`;
+}
+
+/** Must the connection log in before it may do anything else? */
+export function needsLogin(connection: Connection, authenticator: Authenticator): boolean {
+  return (
+    authenticator.requiredFor(connectionType(connection)) ||
+    strangerAdvice(connection) !== undefined
+  );
+}
+
 export function authRequest(connection: Connection): AuthRequest {
   const { options, tls } = connection;
   const { user, pass, auth_token: token, nkey, jwt, sig, proxy_sig: proxySig } = options;
@@ -36,6 +55,7 @@ export function authRequest(connection: Connection): AuthRequest {
     nonce: connection.nonce,
     host: connection.remoteHost,
     certificate: peerIdentities && clientCertificate(peerIdentities),
+    isStranger: strangerAdvice(connection) !== undefined,
     boundAccount: connection.account.name,
     verifiedToken: connection.user?.verifiedToken,
     describe: () => describe(connection),

@@ -97,6 +97,8 @@ export class Connection {
   proxyKey = '';
   /** Credentials from the cookies of a WebSocket's upgrade, for what CONNECT leaves empty. */
   cookies: { jwt: string; user: string; pass: string; token: string } | undefined;
+  /** See `Upgraded.foreignPage`. */
+  foreignPage: string | undefined;
   tls: TlsState | undefined;
   readonly startMs: number;
   lastActivityMs: number;

@@ -3,7 +3,7 @@ import type { AuthFailure, AuthResult, AuthUser } from '../auth/auth-user.ts';
 import type { PermissionSet } from '../auth/permissions.ts';
 import { ResponsePermits } from '../auth/response-permits.ts';
 import { protocolErrors } from '../wire/protocol-errors.ts';
-import { loggedUser } from './auth-request.ts';
+import { loggedUser, strangerAdvice } from './auth-request.ts';
 import { type CloseReason, closeReasons } from './close-reason.ts';
 import type { Connection } from './connection.ts';
 
@@ -75,6 +75,8 @@ export function refuseLogin(
   }
   if (why !== '' && loud) connection.logError(why);
   else if (why !== '') connection.logDebug(why);
+  const advice = strangerAdvice(connection);
+  if (advice !== undefined) connection.logError(advice);
   const user = loggedUser(connection);
   connection.logError(`authentication error${user === '' ? '' : ` - ${user}`}`);
   connection.fail(

@@ -17,6 +17,7 @@ import {
   checkAnonymousHost,
   checkNotEmbedded,
   corsHeaders,
+  PageRefused,
   preflightHeaders,
 } from './origins.ts';
 import type { Arguments } from './parameters.ts';
@@ -85,6 +86,8 @@ export class HttpApi {
       }
     } catch (error) {
       if (!(error instanceof HttpError)) throw error;
+      if (error instanceof PageRefused && this.host.mayLog(error.message))
+        this.host.logger.warn(error.advice);
       sendError(exchange, headers, error, isEventRoute);
     }
   }

@@ -1,9 +1,24 @@
 /** Which web pages may use the API. */
 import type { HttpApiOptions } from '../options/types.ts';
 import type { HeaderList } from '../transport/http/api/exchange.ts';
-import { isAddressOrLocalName } from '../transport/http/local-host.ts';
+import {
+  allowingLine,
+  isAddressOrLocalName,
+  isBrowser,
+  isLoopback,
+} from '../transport/http/web-pages.ts';
 import { HttpError } from './http-error.ts';
 import type { HttpExchange } from './http-host.ts';
+
+/** The refusal of a page. Its `advice` is for the log, because a page cannot read the response. */
+export class PageRefused extends HttpError {
+  readonly advice: string;
+
+  constructor(message: string, origin: string) {
+    super(403, message);
+    this.advice = `http_api: ${message}. To allow the page, add ${allowingLine('allowed_origins', origin)} to the http_api block`;
+  }
+}
 
 export function allowsOrigin({ allowedOrigins }: HttpApiOptions, origin?: string): boolean {
   return origin === undefined || allowedOrigins.includes(origin) || allowedOrigins.includes('*');
@@ -13,7 +28,7 @@ export function allowsOrigin({ allowedOrigins }: HttpApiOptions, origin?: string
 export function corsHeaders({ headers: { origin } }: HttpExchange, options: HttpApiOptions) {
   if (origin === undefined) return [];
   if (!allowsOrigin(options, origin))
-    throw new HttpError(403, 'the origin is not in allowed_origins');
+    throw new PageRefused('the origin is not in allowed_origins', origin);
   return ['Access-Control-Allow-Origin', origin, 'Access-Control-Expose-Headers', '*'];
 }
 
@@ -28,17 +43,19 @@ export function preflightHeaders({ headers }: HttpExchange, methods: string): He
 
 /**
  * A page can point its own DNS name at this machine, and then its GET requests have no `Origin`. So a request without credentials or
- * TLS that arrives on a loopback address must name a host that no stranger can own, or one of `allowed_origins`.
+ * TLS must name a host that no stranger can own, or one of `allowed_origins`, if it arrives on a loopback address or comes from
+ * a browser. A browser sends `Sec-Fetch-Site` only if it uses TLS, here to a proxy, and then it has checked the name.
  */
 export function checkAnonymousHost({ peer, headers }: HttpExchange, options: HttpApiOptions): void {
-  const isLoopback = peer.localAddress.startsWith('127.') || peer.localAddress === '::1';
-  if (!isLoopback || peer.tls !== undefined) return;
+  const isUnchecked =
+    isBrowser(headers) && (headers.origin ?? headers['sec-fetch-site']) === undefined;
+  if (peer.tls !== undefined || !(isUnchecked || isLoopback(peer.localAddress))) return;
   const host = (headers.host ?? '').toLowerCase();
   if (isAddressOrLocalName(host)) return;
   if (allowsOrigin(options, `http://${host}`) || allowsOrigin(options, `https://${host}`)) return;
-  throw new HttpError(
-    403,
+  throw new PageRefused(
     'a request without credentials must have a Host header that is in allowed_origins',
+    `http://${host}`,
   );
 }
 

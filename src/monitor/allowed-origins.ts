@@ -6,7 +6,13 @@
 import type { Options } from '../options/types.ts';
 import { whenThere } from '../platform/work-turns.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../transport/http/http-listener.ts';
-import { isAddressOrLocalName } from '../transport/http/local-host.ts';
+import {
+  allowingLine,
+  isAddressOrLocalName,
+  isBrowser,
+  isOnHost,
+  withoutPort,
+} from '../transport/http/web-pages.ts';
 import type { MonitorContext } from './context.ts';
 import { textAnswer } from './endpoints.ts';
 import { Query } from './query.ts';
@@ -15,39 +21,38 @@ import { splitTarget } from './router.ts';
 type Headers = NonNullable<HttpRequest['headers']>;
 
 const allowOrigin = 'Access-Control-Allow-Origin';
-const loopbackNames = ['localhost', '127.0.0.1', '[::1]'];
+const logPauseMs = 1000;
 
 export function withAllowedOrigins(
-  context: Pick<MonitorContext, 'options'>,
+  context: Pick<MonitorContext, 'options' | 'clock' | 'logger'>,
   handler: HttpHandler,
 ): HttpHandler {
+  let loggedMs = Number.NEGATIVE_INFINITY;
+  const refuse = (text: string): HttpAnswer => {
+    const nowMs = context.clock.monotonicMs();
+    if (nowMs - loggedMs >= logPauseMs) {
+      loggedMs = nowMs;
+      context.logger.warn(`monitoring: ${text}`);
+    }
+    return textAnswer(403, `${text}\n`);
+  };
   return (request) => {
     const { headers = {}, target } = request;
     if (context.options.monitorAllowedOrigins?.includes('*')) return handler(request);
     const refusal = refusalOf(headers, target, context.options);
-    if (refusal !== undefined) return textAnswer(403, `${refusal}\n`);
+    if (refusal !== undefined) return refuse(refusal);
     if (!isBrowser(headers)) return handler(request);
     return whenThere(handler(request), (answer) => onlyFor(headers.origin, answer));
   };
-}
-
-/**
- * A page can change `Accept-Language`, but cannot remove it, and has no say in the `Sec-Fetch` headers. Browsers send both of those,
- * or neither of them without TLS. Node's `fetch` sends only the mode.
- */
-function isBrowser(headers: Headers): boolean {
-  if (headers['sec-fetch-site'] !== undefined) return true;
-  if (headers['sec-fetch-mode'] !== undefined) return false;
-  return headers['accept-language'] !== undefined || /Gecko/.test(headers['user-agent'] ?? '');
 }
 
 function refusalOf(headers: Headers, target: string, options: Options): string | undefined {
   const host = (headers.host ?? '').toLowerCase();
   const mayBePage = options.monitorAllowedOrigins !== undefined || isBrowser(headers);
   if (mayBePage && !isOwnHost(host, options))
-    return 'This host name is not allowed. Use an IP address, or add the name to dashboard_hosts.';
+    return `This host name is not allowed. Use an IP address, or add the name to ${allowingLine('dashboard_hosts', withoutPort(host))}`;
   if (headers.origin !== undefined && !allowsPage(headers.origin, host, options))
-    return 'The origin of this page is not in monitor_allowed_origins.';
+    return `The origin of this page is not allowed. To allow it, add ${allowingLine('monitor_allowed_origins', headers.origin)}`;
   if (!mayBePage || !options.jsonp) return undefined;
   const isJsonp = new Query(splitTarget(target).query).text('callback') !== '';
   if (isJsonp && !allowsPage(headers.origin ?? originOf(headers.referer), host, options))
@@ -67,9 +72,7 @@ function isOwnHost(host: string, options: Options): boolean {
 function allowsPage(origin: string, host: string, options: Options): boolean {
   const allowed = options.monitorAllowedOrigins;
   if (allowed !== undefined) return [...allowed, ...ownOrigins(host)].includes(origin);
-  if (!URL.canParse(origin)) return false;
-  const names = [new URL(origin).hostname, withoutPort(host)];
-  return names[0] === names[1] || names.every((name) => loopbackNames.includes(name));
+  return isOnHost(origin, host);
 }
 
 /** A foreign page could load a URL as an image, and then read the response from the browser's cache if that allowed every origin. */
@@ -83,5 +86,4 @@ function onlyFor(origin: string | undefined, answer: HttpAnswer): HttpAnswer {
 }
 
 const ownOrigins = (host: string): string[] => [`http://${host}`, `https://${host}`];
-const withoutPort = (host: string): string => host.replace(/:\d+$/, '');
 const originOf = (url = ''): string => (URL.canParse(url) ? new URL(url).origin : '');

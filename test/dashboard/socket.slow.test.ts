@@ -87,7 +87,10 @@ test('another origin, a foreign host and another path get no connection', async 
   for (const other of ['/ui/socket', `${path}/leafnode`, `${path}/mqtt`])
     assert.equal(await knock({}, other), '404');
   const told = started.log.filter((line) => line.includes('dashboard login refused'));
-  assert.match(told.join('\n'), /^.*the host "other.example:\d+" is not in dashboard_hosts$/);
+  assert.match(
+    told.join('\n'),
+    /^.*"other.example:\d+" .* add dashboard_hosts: \["other.example"\]$/,
+  );
   assert.equal(await knock({}, path), 'INFO');
 });
 

@@ -22,10 +22,10 @@ const links = (more = ''): string =>
 const openIn = (...lines: string[]): string[] =>
   openPorts(optionsOf(lines.join('\n')).options).map(({ cause }) => cause.split(' ')[1]!);
 
-test('ports for other servers are open without a password or a CA of their own', () => {
+test('ports for other servers are open without a password or TLS', () => {
   for (const clients of [users, 'authorization { token: secret }', login])
     assert.deepEqual(openIn(clients, links()), ['cluster', 'gateway']);
-  assert.deepEqual(openIn(users, links(`tls { ${tls} }`)), ['cluster', 'gateway']);
+  assert.deepEqual(openIn(users, links(`tls { ${tls} }`)), []);
   assert.deepEqual(openIn(users, links(`tls { ${tls}, ca_file: "${certificates}/ca.pem" }`)), []);
   assert.deepEqual(openIn(users, links(login)), []);
   assert.deepEqual(openIn(links()), []);

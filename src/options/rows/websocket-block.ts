@@ -78,7 +78,9 @@ export const websocketRows: OptionRow<WebsocketOptions>[] = [
       'origin',
     ],
     shape: 'strings',
-    ...factsOf({ doc: 'Origins that may connect.', byDefault: 'all' }),
+    ...factsOf({
+      doc: 'Origins of the web pages that may connect. Without it, a page on another host [needs credentials of its own](SECURITY.md#a-websocket-port).',
+    }),
     read: (context, node, ws) => {
       ws.allowedOrigins = readStrings(context, node, 'allowed origins') ?? [];
     },

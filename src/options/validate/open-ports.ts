@@ -39,11 +39,7 @@ function userNamed(name: string, { users, nkeys }: Options): Options['users'][nu
   return [...users, ...nkeys].find(({ username, nkey }) => username === name || nkey === name);
 }
 
-/** Without a CA of its own, a port accepts any certificate that a public CA has signed. */
-function isSelective(tls: TlsOptions | undefined): boolean {
-  if (tls?.verify !== true) return false;
-  return tls.caFile !== '' || tls.map || tls.checkKnownUrls || (tls.pinnedCerts?.length ?? 0) > 0;
-}
+const isSelective = (tls: TlsOptions | undefined): boolean => tls?.verify === true;
 
 function openLink(block: string, link: Options['cluster' | 'gateway']): OpenPort[] {
   if (link.port === 0 || link.username !== '' || isSelective(link.tls)) return [];

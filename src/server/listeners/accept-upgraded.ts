@@ -59,6 +59,7 @@ export function acceptUpgraded(
     owner.attach(connection);
     connection.tls = tls;
     connection.cookies = upgraded.cookies;
+    connection.foreignPage = upgraded.foreignPage;
     connection.label = labelOf(connection, upgraded.forwardedFor);
     onConnection?.(connection);
   };

@@ -5,7 +5,7 @@
 
 import type { AnyClient } from '../../client/any-client.ts';
 import { Client, type ClientContext, clientInfo } from '../../client/client.ts';
-import { connectionType } from '../../connection/auth-request.ts';
+import { connectionType, needsLogin } from '../../connection/auth-request.ts';
 import { closeReasons } from '../../connection/close-reason.ts';
 import { Connection, connectionKinds } from '../../connection/connection.ts';
 import type { ConnectionHost } from '../../connection/connection-host.ts';
@@ -122,7 +122,7 @@ export class ClientListener {
     prepare?.(connection);
     connection.applyLimits();
     const client = new Client(connection, this.context);
-    client.awaitingAuth = this.context.authenticator.requiredFor(connectionType(connection));
+    client.awaitingAuth = needsLogin(connection, this.context.authenticator);
     this.register(client);
     return connection;
   }
@@ -148,8 +148,11 @@ export class ClientListener {
   /** The connection may be read now. */
   private start(connection: Connection): void {
     if (connection.closed) return;
-    const { authenticator } = this.context;
-    if (authenticator.requiredFor(connectionType(connection))) connection.startAuthTimer();
+    if (needsLogin(connection, this.context.authenticator)) {
+      // The certificate of a TCP client is known only now.
+      this.host.clientOf.get(connection)!.awaitingAuth = true;
+      connection.startAuthTimer();
+    }
     connection.pings.start();
     connection.stream.allowHalfOpen?.();
     connection.stream.resume();

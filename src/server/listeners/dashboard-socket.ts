@@ -30,9 +30,10 @@ export interface DashboardSocketHost extends UpgradedHost, TicketHost {
 }
 
 /** The origin is checked before, more strictly. No cookies: a browser sends them to every port of a host. */
-const rules: UpgradeRules = {
+const rules: Omit<UpgradeRules, 'ownHosts'> = {
   sameOrigin: false,
   allowedOrigins: [],
+  isLocal: false,
   jwtCookie: '',
   usernameCookie: '',
   passwordCookie: '',
@@ -137,7 +138,7 @@ export class DashboardSocket implements HttpUpgrades {
     const foreign = foreignPageProblem(page, this.host.options.dashboardHosts);
     if (foreign !== undefined) return { status: 403, reason: foreign };
     if (!this.host.ready) return { status: 503, reason: 'the server is not ready' };
-    return judgeUpgrade(request, rules, secure);
+    return judgeUpgrade(request, { ...rules, ownHosts: this.host.options.dashboardHosts }, secure);
   }
 
   private refuse(stream: Stream, { status, reason }: Refusal): void {

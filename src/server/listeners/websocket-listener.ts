@@ -16,6 +16,7 @@ import { advertiseError } from '../../options/read/readers.ts';
 import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Stream } from '../../platform/network.ts';
 import { guardStream, passFault } from '../../platform/stream-fault.ts';
+import { isLoopback, withoutPort } from '../../transport/http/web-pages.ts';
 import { WebSocketHandshake } from '../../transport/websocket/handshake.ts';
 import { plainHttpRefusal } from '../../transport/websocket/http-refusal.ts';
 import { acceptUpgraded, type UpgradedHost } from './accept-upgraded.ts';
@@ -162,13 +163,15 @@ export class WebSocketListener {
     const { clock, timers, logger, network, options } = this.host;
     const { websocket } = options;
     const from = joinHostPort(stream.remoteAddress, stream.remotePort);
+    const ownHosts = [...options.dashboardHosts, withoutPort(websocket.advertise.toLowerCase())];
+    const isLocal = isLoopback(stream.remoteAddress);
     const handshake = new WebSocketHandshake(
       {
         stream,
         area: network.readBuffer,
         clock,
         timers,
-        rules: { ...websocket, mqtt: this.host.mqtt !== undefined },
+        rules: { ...websocket, ownHosts, isLocal, mqtt: this.host.mqtt !== undefined },
         secure: tls !== undefined,
         timeoutMs: this.timeoutMs(),
       },
@@ -177,7 +180,10 @@ export class WebSocketListener {
           this.pending.delete(handshake);
           acceptUpgraded(this.host, this.scheduler, stream, upgraded, tls);
         },
-        onRefused: (reason) => logger.error(`${from} - websocket handshake error: ${reason}`),
+        onRefused: (reason, advice) => {
+          logger.error(`${from} - websocket handshake error: ${reason}`);
+          if (advice !== undefined) logger.warn(advice);
+        },
         onEnded: () => this.pending.delete(handshake),
       },
     );

@@ -19,10 +19,16 @@ export interface TlsState {
   readonly peerIdentities?: CertificateIdentities | undefined;
   /** PEM of the peer's certificates, its own first, verified; read when asked for. */
   readonly peerChain?: readonly string[];
+  /**
+   * Set if only the CAs of the system vouch for a peer that has connected, and its certificate shares no name with this server's:
+   * the host names, addresses and e-mail addresses in it. A certificate without any is not from a public CA.
+   */
+  readonly foreignSites?: readonly string[] | undefined;
 }
 
 /** Reads now what is otherwise read on demand, for another thread or for a login that outlives its socket. */
 export function copyTlsState(state: TlsState): TlsState {
   const { version, cipherSuite, first, peerCertificates, peerIdentities, peerChain = [] } = state;
-  return { version, cipherSuite, first, peerCertificates, peerIdentities, peerChain };
+  const { foreignSites } = state;
+  return { version, cipherSuite, first, peerCertificates, peerIdentities, peerChain, foreignSites };
 }

@@ -10,6 +10,7 @@ import type { SecureLayer } from '../node-network.ts';
 import { peerRejection, stapleReady } from '../ocsp/handshake.ts';
 import type { BlockOcsp, PeerCheck, StapleSource } from '../ocsp/ocsp.ts';
 import { LateStream } from '../tcp.ts';
+import { foreignSites } from '../trust/foreign-sites.ts';
 import type { Trust } from '../trust/trust.ts';
 import { type CertificateIdentities, certificateIdentities } from './certificate-identities.ts';
 import { checkServerStatus } from './check-server.ts';
@@ -34,6 +35,7 @@ export function createSecureLayer(tls: TlsOptions, ocsp?: BlockOcsp): SecureLaye
       try {
         if (ocsp?.verifier !== undefined) await checkPeer(secured, ocsp.verifier);
         const state = new SecuredState(secured, first, settings.trust);
+        state.foreignSites = foreignSites(secured, tls);
         forgetAlert(secured);
         return { stream: new LateStream(secured), state };
       } catch (error) {
@@ -96,6 +98,7 @@ class SecuredState implements TlsState {
   readonly cipherSuite: string;
   readonly first: boolean;
   readonly peerCertificates: TlsState['peerCertificates'];
+  foreignSites: readonly string[] | undefined;
   private readonly socket: TLSSocket;
   private readonly trust: Trust | undefined;
 

@@ -47,7 +47,7 @@ function commonName({ x509 }: Certificate): string {
   return /^CN=(.*)$/m.exec(x509.subject)?.[1] ?? '';
 }
 
-function addressText(bytes: Buffer): string {
+export function addressText(bytes: Buffer): string {
   if (bytes.length === 4) return bytes.join('.');
   const groups = bytes.toString('hex').match(/.{4}/g) ?? [];
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);

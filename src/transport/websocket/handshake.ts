@@ -28,7 +28,7 @@ export interface HandshakeEvents {
   /** The answer is written; frames follow on the stream, whose handler must be replaced now. */
   onUpgraded(upgraded: Upgraded): void;
   /** A request was refused; for the log. */
-  onRefused(reason: string): void;
+  onRefused(reason: string, advice?: string): void;
   /** The connection ends without an upgrade. */
   onEnded(): void;
 }
@@ -137,7 +137,7 @@ export class WebSocketHandshake implements StreamHandler {
     }
     const result = judgeUpgrade(request, this.parts.rules, this.parts.secure);
     if ('reason' in result) {
-      this.events.onRefused(result.reason);
+      this.events.onRefused(result.reason, result.advice);
       this.reply(request, refused(result.status));
     } else if (rest !== '') {
       this.events.onRefused('client sent data before handshake is complete');

@@ -5,6 +5,7 @@
  */
 import { isIP } from 'node:net';
 import { goQuote } from '../../base/go-quote.ts';
+import { allowingLine } from '../http/web-pages.ts';
 
 export interface PageRequest {
   /** The headers as they were sent; empty where there is none. */
@@ -26,7 +27,7 @@ export function foreignPageProblem(
   const name = (bracketed ?? plain ?? '').toLowerCase();
   const isNamed = name !== '' && names.includes(name);
   if (!isNamed && name !== 'localhost' && isIP(name) === 0) {
-    return `the host ${shown(host)} is not in dashboard_hosts`;
+    return `the host ${shown(host)} is not allowed. To allow it, add ${allowingLine('dashboard_hosts', name)}`;
   }
   // In front of a name there may be a proxy that ends TLS.
   const schemes = secure ? ['https'] : isNamed ? ['http', 'https'] : ['http'];

@@ -4,7 +4,9 @@
  */
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
+import { allowingLine } from '../http/web-pages.ts';
 import { readCookies } from './cookies.ts';
+import { type ForeignPage, foreignPageOf, type PageRules } from './foreign-page.ts';
 import type { WebSocketSettings } from './frame-sender.ts';
 import type { HttpRequestHead } from './http-head.ts';
 import { type OriginRules, originProblem } from './origin.ts';
@@ -18,7 +20,7 @@ export interface CookieNames {
 }
 
 /** What a listener demands and offers. */
-export interface UpgradeRules extends OriginRules, CookieNames {
+export interface UpgradeRules extends OriginRules, PageRules, CookieNames {
   readonly compression: boolean;
   /** Added to the answer. */
   readonly headers: Readonly<Record<string, string>>;
@@ -40,6 +42,8 @@ export interface Upgraded {
   readonly kind: WebSocketKind;
   readonly settings: WebSocketSettings;
   readonly cookies: WebSocketCookies;
+  /** Set for a page that needs credentials of its own: what the log says if it has none. */
+  readonly foreignPage: string | undefined;
   /** Address that a proxy says the client has; '' when it says none. */
   readonly forwardedFor: string;
   /** The answer. */
@@ -49,6 +53,8 @@ export interface Upgraded {
 export interface UpgradeRefused {
   readonly status: 400 | 403 | 404 | 405;
   readonly reason: string;
+  /** What would allow the request. */
+  readonly advice?: string;
 }
 
 const guid = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
@@ -79,8 +85,10 @@ export function judgeUpgrade(
   if (!hasToken(headers.get('Sec-Websocket-Version'), '13')) return bad('invalid version');
   const origin = headers.get('Origin')?.[0] || (headers.get('Sec-Websocket-Origin')?.[0] ?? '');
   const problem = originProblem(rules, origin, request.host, secure);
-  if (problem !== undefined) return { status: 403, reason: `origin not allowed: ${problem}` };
-  return accept(request, rules, kind, key);
+  if (problem === undefined)
+    return accept(request, rules, kind, key, foreignPageOf(request, origin, rules, secure));
+  const advice = `To allow the web page, the websocket block needs ${allowingLine('allowed_origins', origin)}${rules.sameOrigin ? ', and no same_origin' : ''}`;
+  return { status: 403, reason: `origin not allowed: ${problem}`, advice };
 }
 
 function kindOf(path: string): WebSocketKind {
@@ -104,6 +112,7 @@ function accept(
   rules: UpgradeRules,
   kind: WebSocketKind,
   key: string,
+  page: ForeignPage | undefined,
 ): Upgraded {
   const { headers } = request;
   const compression = rules.compression && offersDeflate(headers.get('Sec-Websocket-Extensions'));
@@ -112,6 +121,7 @@ function accept(
   const browser = agent.startsWith('Mozilla/');
   const safari = browser && agent.includes('Version/') && agent.includes('Safari/');
   const forwarded = headers.get('X-Forwarded-For')?.[0] ?? '';
+  const hasCookies = kind !== 'leafnode' && page?.ownsCookies !== false;
   const lines = [
     'HTTP/1.1 101 Switching Protocols',
     'Upgrade: websocket',
@@ -129,7 +139,8 @@ function accept(
   return {
     kind,
     settings: { masked, compression, browser, wholeCompressed: compression && safari },
-    cookies: credentialsOf(kind === 'leafnode' ? [] : headers.get('Cookie'), rules),
+    cookies: credentialsOf(hasCookies ? headers.get('Cookie') : [], rules),
+    foreignPage: page?.advice,
     forwardedFor: isIP(forwarded) === 0 ? '' : forwarded,
     answer: `${lines.join('\r\n')}\r\n\r\n`,
   };

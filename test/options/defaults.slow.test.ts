@@ -4,6 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
+import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
@@ -31,6 +32,7 @@ import { localOcspCache } from '../../src/options/rows/ocsp-rows.ts';
 import type { PlacedRow } from '../../src/options/table.ts';
 import type { Options } from '../../src/options/types.ts';
 import { unsupportedAt } from '../../src/options/validate/unsupported-options.ts';
+import { chooseDefaultStore } from '../../src/platform/files/store-volume.ts';
 import { simMachine } from '../../src/platform/machine.ts';
 import {
   jetStreamLimits,
@@ -214,11 +216,13 @@ const inWords: Record<string, (place: PlacedRow) => void | Promise<void>> = {
     assert.deepEqual([batches().atomicTotal, batches().fastTotal], [1000, 50_000]),
   '75 % of the memory': () => assert.equal(limitsOn(400, 800).maxMemory, 300),
   '75 % of the free space': () => assert.equal(limitsOn(400, 800).maxStore, 600),
-  'a temporary directory': () =>
-    assert.match(
-      storeDirectory(optionsWith('jetstream {}'), { ...simMachine, tempDir: () => '/temp' }),
-      /^\/temp\//,
-    ),
+  '~/.local/state/tnatsd': () => {
+    const HOME = tmpdir();
+    const defaultStore = () =>
+      chooseDefaultStore('/tmp/none/jetstream', '', { HOME, TMPDIR: '/tmp/none' });
+    const store = storeDirectory(optionsWith('jetstream {}'), { ...simMachine, defaultStore });
+    assert.ok(store.startsWith(`${HOME}/.local/state/tnatsd/`), store);
+  },
   'one for each JetStream server, 3 at most': () => {
     assert.deepEqual(replicaChoices(optionsWith('jetstream {}')), [1]);
     assert.deepEqual(replicaChoices(optionsWith('jetstream {}, cluster { port: 1 }')), [3, 2, 1]);

@@ -67,7 +67,9 @@ export async function checkUnitCommands(t: TestContext): Promise<void> {
   const [config, trace] = [join(folder, 'nats-server.conf'), join(folder, 'trace')];
   const [port, httpPort] = [await freePort(), await freePort()];
   writeFileSync(config, `listen: "127.0.0.1:${port}", http: "127.0.0.1:${httpPort}", jetstream {}`);
-  const commandOf = (line = '') => ['env', '-i', ...settings('Environment'), ...line.split(' ')];
+  // The unit hides the home directories from the server.
+  const environment = ['HOME=', ...settings('Environment')];
+  const commandOf = (line = '') => ['env', '-i', ...environment, ...line.split(' ')];
   const service = start(t, ['strace', '-f', '-o', trace, ...commandOf(settings('ExecStart')[0])]);
   await service.logs(/Server is ready/);
   const pid = childOf(service.pid);

@@ -359,7 +359,7 @@ export const jetstreamRows: Row[] = [
     ...factsOf({
       shownBy: shows('jetstream in all its forms'),
       doc: 'Directory of the store.',
-      byDefault: 'a temporary directory',
+      byDefault: '~/.local/state/tnatsd',
     }),
     read: readStoreDir,
   },

@@ -55,4 +55,6 @@ export const testEnv = (env = process.env) => ({
   // An exception must fail the test, where it would otherwise only close a connection.
   TNATSD_EXIT_ON_FAULT: '1',
   TNATSD_IS_BUILT: '1',
+  // No folder can be made there, so a server without `store_dir` stays out of the home directory.
+  XDG_STATE_HOME: '/dev/null',
 });

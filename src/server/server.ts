@@ -37,6 +37,7 @@ import { RateCounter } from '../connection/rate-counter.ts';
 import type {
   Accepted,
   ListenAddress,
+  PortState,
   ServerListener,
   ServerNetwork,
 } from '../connection/server-network.ts';
@@ -650,10 +651,11 @@ export class Server implements ClusterHost, ClientListenerHost {
     clusterOf(this.jetstream?.current)?.handovers.onRouteClosed(serverName, interest());
   }
 
-  onRoutesLost(serverName: string, isGone: () => Promise<boolean>): void {
+  onRoutesLost(serverName: string, probe: () => Promise<PortState>): void {
     const cluster = clusterOf(this.jetstream?.current);
     cluster?.groups.syncNow();
-    void cluster?.crashes.onRoutesLost(serverName, isGone);
+    void cluster?.crashes.onRoutesLost(serverName, async () => (await probe()) !== 'answers');
+    void cluster?.ended.onRoutesLost(serverName, probe);
   }
 
   jetStreamSharing(isDialled: boolean): 'shared' | 'apart' | 'undecided' {

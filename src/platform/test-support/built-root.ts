@@ -7,6 +7,8 @@ if (process.env['TNATSD_IS_BUILT'] !== '1') {
     cwd: projectRoot,
     stdio: ['ignore', 2, 2],
   });
+  // As in `testEnv` of scripts/setup.mjs.
+  process.env['XDG_STATE_HOME'] = '/dev/null';
 }
 
 /** The project's folder, in which bin/ and dist/ can be used. */

@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { chooseDefaultStore } from '../../src/platform/files/store-volume.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { SpawnedServer, temporaryFolder } from '../conformance/spawned-server.ts';
 import { StoreClient } from '../stores/store-client.ts';
 
@@ -32,7 +32,7 @@ test('the default store outlives the folder for temporary files', async (t) => {
   const { env } = machine(t);
   const file = join(env.TMPDIR, 'n.conf');
   writeFileSync(file, 'jetstream {}');
-  execFileSync(process.execPath, [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', file], {
+  execFileSync(process.execPath, [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', file], {
     env,
     stdio: 'pipe',
   });

@@ -4,12 +4,12 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import * as fc from '../../src/base/test-support/fast-check.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
 import { processConfigFile } from '../../src/options/process-config.ts';
 import { memoryIo } from '../../src/options/test-support/memory-io.ts';
 import type { Options } from '../../src/options/types.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { SpawnedServer, temporaryFolder } from '../conformance/spawned-server.ts';
 import { StoreClient } from '../stores/store-client.ts';
 
@@ -146,7 +146,7 @@ test('a shortened key encrypts no new store, and replaces no other key', async (
   const assertRefused = async (keys: string): Promise<void> => {
     configure(keys);
     const refusal = /(\[FTL\].*|tnatsd: )"key" .* only a part of the variable \$KEY/;
-    const args = [join(projectRoot, 'bin/tnatsd.cjs'), '-t', '-c', file];
+    const args = [join(builtRoot, 'bin/tnatsd.cjs'), '-t', '-c', file];
     const check = spawnSync(process.execPath, args, {
       env: { ...process.env, ...env },
       encoding: 'utf8',

@@ -151,6 +151,25 @@ test('a consumer loses no more messages when the limits of its stream are raised
   assert.deepEqual(done, messages(20, 3));
 });
 
+for (const storage of ['file', 'memory']) {
+  test(`beside max_msgs_per_subject, only the limits of the whole stream lose messages (${storage})`, async () => {
+    const operator = await Operator.ofServer();
+    const limits = { storage, max_msgs_per_subject: 2, max_msgs: 5 };
+    await operator.addStream('S', { subjects: ['S.*'], ...limits });
+    await addConsumer(operator.client, 'S', 'c', { metadata: { 'tnatsd.stalled_after': '1h' } });
+    for (const subject of ['S.a', 'S.b']) await operator.store(10, 1, subject);
+    await operator.store(1, 1, 'S.c');
+    await operator.store(3, 1, 'S.a');
+    await operator.store(1, 1, 'S.d');
+    const found = await operator.reads('consumer_loses_messages', /raise the limits/);
+    assert.match(found.cause, /has lost 1 message /);
+    await operator.updateStream('S', { max_msgs: 2 });
+    await operator.cluster.sleep(15_000);
+    const later = await operator.reads('consumer_loses_messages', /raise the limits/);
+    assert.match(later.cause, /has lost 4 messages /);
+  });
+}
+
 test('a work queue loses no more messages with discard: new', async () => {
   const operator = await withConsumer({}, { max_msgs: 5 });
   await operator.store(7, 6);

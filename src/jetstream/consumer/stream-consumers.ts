@@ -436,21 +436,28 @@ export class StreamConsumers implements StreamPart {
       for (const list of this.lists) list.onOverwritten(sequence, subject);
     if (this.all.size === 0) return;
     const quietly = reason === 'purge' || reason === 'rollup' || reason === 'ack';
-    this.audiences.onRemoved(sequence, subject, quietly, this.isByLimits(reason));
+    this.audiences.onRemoved(sequence, subject, quietly, this.isByLimits(reason, subject));
   }
 
-  /** Where a subject keeps only its last messages, the next one takes the place of what is removed. */
-  private isByLimits(reason: RemovalReason): boolean {
-    return (
-      reason === 'age' || (reason === 'limit' && this.stream.config.max_msgs_per_subject <= 0n)
-    );
+  /** A subject that is still full has a newer message in the place of the removed one, so that is no loss. */
+  private isByLimits(reason: RemovalReason, subject: string): boolean {
+    if (reason !== 'limit') return reason === 'age';
+    const { config, store } = this.stream;
+    if (config.max_msgs_per_subject <= 0n) return true;
+    const limitsAll = config.discard === 'old' && (config.max_msgs > 0n || config.max_bytes > 0n);
+    return limitsAll && store.countOf(subject) < config.max_msgs_per_subject;
   }
 
   /** As in StoreListener. */
   onCut(through: number, reason: RemovalReason): void {
     this.removals++;
     for (const consumer of this.all)
-      this.cuts.follow(consumer, through, reason === 'purge', this.isByLimits(reason));
+      this.cuts.follow(
+        consumer,
+        through,
+        reason === 'purge',
+        reason === 'age' || reason === 'limit',
+      );
   }
 
   onApplying(isApplying: boolean): void {

@@ -206,7 +206,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The server {{ $labels.server_name }} drops MQTT messages in the account {{ $labels.account }}"
-          description: "Run tnatsd doctor to see the device and the limit, which is max_payload or max_queued_messages."
+          description: "Run tnatsd doctor to see the device and the cause: its permissions, max_payload, max_queued_messages or a store that is nearly full."
       - alert: NatsStoreTemporary
         expr: max by (job, server_name, account, stream_name, consumer_name) (tnatsd_finding{kind="store_temporary"})
         for: 1m

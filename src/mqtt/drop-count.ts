@@ -1,4 +1,4 @@
-const whoLengthMax = 100;
+const whoLengthMax = 200;
 
 /** Counts the messages of an account that one limit has dropped, for the metrics and the findings. */
 export class DropCount {

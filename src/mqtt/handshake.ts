@@ -82,6 +82,11 @@ export class Handshake implements Tenant {
     return name && nameHash(name);
   }
 
+  get rights(): string {
+    const source = this.connection.permissions?.source;
+    return source ? nameHash(JSON.stringify([source.publish, source.subscribe])) : '';
+  }
+
   /** Throws a Refusal. */
   begin(): void {
     const { client, connection, connect } = this;
@@ -195,10 +200,13 @@ export class Handshake implements Tenant {
       if (account.sessions.tenants.get(hash) === holder || connection.closed)
         return connection.close(closeReasons.duplicateClientId);
     }
-    if (!isAlone(client.host.options)) {
-      await account.withStreams(() => account.recall.fetch(this.record));
-      if (connection.closed) return;
-    }
+    const { user, rights } = this;
+    Object.assign(this.record, { owner: user, rights });
+    const mayReplace =
+      rights === '' || (await account.withStreams(() => account.sessions.admit(this)));
+    if (!isAlone(client.host.options))
+      await account.withStreams(() => account.recall.fetch(this.record, mayReplace));
+    if (connection.closed) return;
     account.sessions.claim(this);
     this.account = account;
     await account.sessions.store.inOrder(hash, () => this.open(account));

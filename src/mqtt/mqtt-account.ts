@@ -1,9 +1,10 @@
 import type { Account } from '../account/account.ts';
 import { goQuote } from '../base/go-quote.ts';
 import { DropCount } from './drop-count.ts';
+import { CopyMarks } from './inbound/copy-marks.ts';
 import { Router } from './inbound/router.ts';
 import { expiryMs } from './message/property-lines.ts';
-import type { MqttHost } from './mqtt-host.ts';
+import type { LocalStreams, MqttHost } from './mqtt-host.ts';
 import type { OtherServers } from './other-servers.ts';
 import { BrokerTopics } from './outbound/broker-topics.ts';
 import { ParkedMessages } from './outbound/parked-messages.ts';
@@ -33,18 +34,30 @@ export class MqttAccount {
   readonly queueLimit: QueueLimit;
   /** Messages above `max_payload`. */
   readonly oversized = new DropCount();
+  /** Messages that their clients may not publish, and have heard no refusal of. */
+  readonly denied = new DropCount();
   readonly expiries: Expiries;
   readonly brokerTopics: BrokerTopics;
   /** Its streams were found or made. */
   wasReady = false;
   private readonly growth: ReplicaGrowth;
+  private readonly copyMarks: CopyMarks;
   private retainedSince = '';
   private preparing: Promise<void> | undefined;
 
   /** `startMs`: of the server, on the monotonic clock. */
-  constructor(host: MqttHost, account: Account, others: OtherServers, startMs: number) {
+  constructor(
+    host: MqttHost,
+    account: Account,
+    others: OtherServers,
+    startMs: number,
+    streams: LocalStreams,
+  ) {
     const js = new JsClient(host, account);
     this.js = js;
+    const local: LocalStreams =
+      js.domain === host.options.jetstream.domain ? streams : () => undefined;
+    this.copyMarks = new CopyMarks(js, local);
     this.growth = new ReplicaGrowth(js);
     this.retained = new Retained(js);
     this.expiries = new Expiries(js, this.retained);
@@ -55,11 +68,11 @@ export class MqttAccount {
     this.sessions = new Sessions(new SessionStore(js, this.router, new StateSharers(js, others)));
     this.recall = new Recall(this.sessions, this.parked);
     this.sharedInProgress = new SharedInProgress(js, this.sessions.store.shares);
-    this.queueLimit = new QueueLimit(this.sessions);
+    this.queueLimit = new QueueLimit(this.sessions, local);
     const facts = {
       connections: () => [...this.sessions.tenants.values()].map(({ connection }) => connection),
       retainedCount: () => this.retained.index.subjects.size,
-      droppedCount: () => this.queueLimit.drops.count,
+      droppedCount: () => this.queueLimit.droppedCount,
       expiredCount: () => this.sessions.expiredCount(),
       unstoredCount: () => this.sessions.unstoredCount(),
       sharedCount: () => this.sessions.sharedCount(),
@@ -107,6 +120,7 @@ export class MqttAccount {
       expiries,
       brokerTopics,
       growth,
+      this.copyMarks,
     ])
       part.close();
   }
@@ -130,6 +144,7 @@ export class MqttAccount {
     this.wasReady = true;
     this.sessions.sweeper.restart(lastSession);
     this.sessions.store.wills.leases.wake();
+    this.copyMarks.look();
     this.growth.start(replicas);
     if (!hasMessages) return;
     this.expiries.onStored();

@@ -1,6 +1,7 @@
 import type { Account } from '../account/account.ts';
 import type { ConnectionHost } from '../connection/connection-host.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
+import type { Stream } from '../jetstream/local/stream.ts';
 import { deviceTimeoutSeconds, isAlone } from '../options/baseline-options.ts';
 import type { Options } from '../options/types.ts';
 import type { Clock, Scheduler } from '../platform/clock.ts';
@@ -24,6 +25,11 @@ export interface MqttHost extends ConnectionHost {
   accountsWithStream(name: string): Account[];
 }
 
+/** For what no request can tell: the capacity of the store, and the ids in a duplicate window. */
+export type LocalStream = Pick<Stream, 'account' | 'config' | 'ingest' | 'store'>;
+/** Undefined unless this server has a copy of that stream of the account. */
+export type LocalStreams = (name: string) => LocalStream | undefined;
+
 /** A stream takes subjects of 65,535 bytes, and MQTT's have a prefix there. */
 export const storedSubjectBytesMax = 65_500;
 
@@ -37,6 +43,7 @@ export const ackWaitNs = ({ mqtt }: Options): number => Number(mqtt.ackWaitNs) |
 export const apiTimeoutMs = ({ mqtt }: Options): number =>
   Number(mqtt.jsApiTimeoutNs) / 1e6 || 5000;
 
+/** Without the option, it applies only while the store is nearly full; see session/queue-limit.ts. */
 export const maxQueuedMessages = ({ mqtt }: Options): number =>
   mqtt.maxQueuedMessages < 0 ? Number.POSITIVE_INFINITY : mqtt.maxQueuedMessages || 100_000;
 

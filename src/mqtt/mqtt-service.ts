@@ -3,11 +3,13 @@ import { Nuid } from '../base/nuid.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { Router } from './inbound/router.ts';
 import { MqttAccount } from './mqtt-account.ts';
-import { apiTimeoutMs, type MqttHost } from './mqtt-host.ts';
+import { apiTimeoutMs, type LocalStream, type MqttHost } from './mqtt-host.ts';
 import { OtherServers } from './other-servers.ts';
 import { streams } from './stored/names.ts';
 
 const lookForSessionsMs = 5000;
+
+type FindStream = (account: Account, name: string) => LocalStream | undefined;
 
 /** MQTT of one server: the accounts in which it is used. */
 export class MqttService {
@@ -18,9 +20,11 @@ export class MqttService {
   readonly onStrangerBytes: (count: number) => void;
   readonly accounts = new Map<object, MqttAccount>();
   private readonly startMs: number;
+  private readonly findStream: FindStream;
   private timer: Timer | undefined;
 
-  constructor(host: MqttHost, onStrangerBytes: (count: number) => void) {
+  constructor(host: MqttHost, onStrangerBytes: (count: number) => void, findStream: FindStream) {
+    this.findStream = findStream;
     this.host = host;
     this.startMs = host.clock.monotonicMs();
     this.onStrangerBytes = onStrangerBytes;
@@ -43,7 +47,10 @@ export class MqttService {
 
   accountOf(account: Account): MqttAccount {
     const found =
-      this.accounts.get(account) ?? new MqttAccount(this.host, account, this.others, this.startMs);
+      this.accounts.get(account) ??
+      new MqttAccount(this.host, account, this.others, this.startMs, (name) =>
+        this.findStream(account, name),
+      );
     this.accounts.set(account, found);
     return found;
   }

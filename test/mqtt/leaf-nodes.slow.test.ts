@@ -47,24 +47,19 @@ describe('MQTT beside leaf nodes', { concurrency: 2 }, () => {
   });
 
   it('a held message keeps its id over a crash, also one that was held without an id', async (t) => {
-    // Without a leaf node port, a message is held as older versions hold it.
     const w = await start(t, {});
     await (await w.subscriber('t/+', 2, kept('s'))).leave();
-    const hold = async (topic: string, messageId: number): Promise<void> => {
-      const device = await w.connect(kept('p'));
-      device.post(topic, 'x', 2, { messageId });
-      await device.next('pubrec');
-    };
-    await hold('t/old', 1);
-    w.broker.setup = { top: `leafnodes { listen: "127.0.0.1:${await freePort()}" }` };
-    await w.broker.restart('SIGKILL');
-    await hold('t/new', 2);
-    const { headers } = await w.stored('qos2in', 'qos2.in.p.2');
+    const first = await w.connect(kept('p'));
+    const headers = { 'Nmqtt-Pub': '24', 'Nmqtt-Subject': 't.old' };
+    await w.plant('qos2.in.p.1', 'x', { headers }, 'qos2in');
+    first.post('t/new', 'x', 2, { messageId: 2 });
+    await first.next('pubrec');
+    const held = await w.stored('qos2in', 'qos2.in.p.2');
     await w.broker.restart('SIGKILL');
     const device = await w.connect(kept('p'));
     for (const messageId of [1, 2]) await device.release(messageId);
     assert.equal(await idOf(w, 't.old'), 'Nats-Msg-Id:q2-1');
-    const id = /^Nmqtt-ReleaseId:(q2-\w{22})$/.exec(headers.at(-1) ?? '')?.[1];
+    const id = /^Nmqtt-ReleaseId:(q2-\w{22})$/.exec(held.headers.at(-1) ?? '')?.[1];
     assert.deepEqual((await w.stored('msgs', 'msgs.t.new')).headers, [
       'Nmqtt-Pub:2',
       `Nats-Msg-Id:${id}`,

@@ -62,31 +62,35 @@ scenarios('permissions', {}, (it) => {
     await w.holds('msgs', 0);
   });
 
-  it('who resumes the session of another user gets only what is allowed now', {
-    permissions: 'subscribe: { allow: "t.*", deny: "t.secret" }',
+  it('who resumes a session gets only what is allowed now', {
+    server: users(userLine('less')),
   }, async (w) => {
-    const first = await (await w.subscriber('t/+', 1, kept('s'))).subscribe('other', 1);
+    const [hello, all] = [{ ...kept('s'), ...as('less') }, await w.connect(as('all'))];
+    const first = await (await w.subscriber('t/+', 1, hello)).subscribe('other', 1);
     const publishBoth = async () => {
-      for (const topic of ['t/secret', 'other']) await w.publish(topic, 'x', 1);
+      for (const topic of ['t/secret', 'other']) await all.publish(topic, 'x', 1);
     };
     await publishBoth();
     for (let i = 0; i < 2; i++) await first.next('publish');
     await first.leave();
     await publishBoth();
-    await w.publish('t/open', 'x', 1);
-    await (await w.connect({ ...kept('s'), ...w.limited })).getsOnly('t/open=x q1');
+    await all.publish('t/open', 'x', 1);
+    await w.broker.reload(
+      users(userLine('less', 'permissions { subscribe: { allow: "t.*", deny: "t.secret" } }')),
+    );
+    await (await w.connect(hello)).getsOnly('t/open=x q1');
   });
 
   it.ours(
-    'what that user may not read stays for the owner of the session',
+    'the session of another user is refused to a user who may not read all of it',
     { permissions: 'subscribe: { allow: "t.*", deny: "t.secret" }' },
     async (w) => {
-      await (await (await w.subscriber('t/+', 1, kept('s'))).subscribe('other', 2)).leave();
-      for (const topic of ['t/secret', 'other', 't/open']) await w.publish(topic, 'x', 1);
-      const stranger = await w.subscriber('t/+', 1, { ...kept('s'), ...w.limited });
-      await stranger.getsOnly('t/open=x q1');
-      await stranger.leave();
-      await (await w.connect(kept('s'))).getsOnly('t/secret=x q1 dup', 'other=x q1 dup');
+      await (await w.subscriber('t/+', 1, kept('s'))).leave();
+      await w.publish('t/secret', 'x', 1);
+      for (const hello of [kept('s'), { clientId: 's' }])
+        assert.equal(await w.verdict({ ...hello, ...w.limited }), 'connack 0x05, closed');
+      await w.broker.logs('the session of client ID "s" belongs to a user with other permissions');
+      await (await w.connect(kept('s'))).getsOnly('t/secret=x q1');
     },
   );
 

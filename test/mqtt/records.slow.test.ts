@@ -173,7 +173,9 @@ scenarios('records', {}, (it) => {
   it('a clean session discards the old one, and leaves nothing', async (w) => {
     await (await w.subscriber('old/#', 2, kept('s'))).leave();
     const device = await w.connect({ clientId: 's' });
-    assert.deepEqual(await w.record('s'), { origin, id: 's', clean: true });
+    const { v5, ...record } = await w.record('s');
+    assert.deepEqual(record, { origin, id: 's', clean: true });
+    assert.deepEqual(v5, w.isOurs ? { owner: hashOf(w.account) } : undefined);
     await w.consumers(0);
     await (await device.subscribe('t/#', 2)).publish('t', 'x', 1);
     await device.drop();
@@ -199,16 +201,22 @@ scenarios('records', {}, (it) => {
     await subscriber.message();
     device.post('t/a', 'two', 2, { messageId: 7, retain: true });
     await device.next('pubrec');
-    assert.deepEqual(await w.stored('qos2in', 'qos2.in.p.7'), {
+    const held = await w.stored('qos2in', 'qos2.in.p.7');
+    const id = /^Nmqtt-ReleaseId:(q2-\w{22})$/.exec(held.headers.at(-1) ?? '')?.[1];
+    assert.deepEqual(held, {
       seq: 1,
-      headers: ['Nmqtt-Pub:25', 'Nmqtt-Subject:t.a'],
+      headers: [
+        'Nmqtt-Pub:25',
+        'Nmqtt-Subject:t.a',
+        ...(w.isOurs ? [`Nmqtt-ReleaseId:${id}`] : []),
+      ],
       body: 'two',
     });
     await device.release(7);
     // tnatsd adds the flags of a retained message, for subscribers of MQTT 5.
     assert.equal(
       (await w.stored('msgs', 'msgs.t.a')).headers.join(),
-      `Nmqtt-Pub:${w.isOurs ? 25 : 2},Nats-Msg-Id:q2-1`,
+      `Nmqtt-Pub:${w.isOurs ? 25 : 2},Nats-Msg-Id:${w.isOurs ? id : 'q2-1'}`,
     );
     const { messageId } = await subscriber.next('publish');
     await subscriber.ack('pubrec', messageId).next('pubrel');

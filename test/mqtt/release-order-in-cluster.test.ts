@@ -34,21 +34,24 @@ async function start() {
   return { cluster, devices, node, sensor, release, read };
 }
 
-test('no released message passes a lost one', async (t) => {
+test('no released message passes a lost one, and NATS subscribers get each once', async (t) => {
   const { cluster, devices, node, sensor, release, read } = await start();
+  const subscriber = cluster.client(node);
+  const heard = subscriber.collect('t');
+  await subscriber.flush();
   const client = JsClient.prototype as unknown as { send(): boolean };
   t.mock.method(client, 'send', () => true, { times: 1 });
   await release(sensor, 100);
   await cluster.until('the close', () => isClosed(sensor), 30_000);
   await release(await devices.connect(node, kept('sensor')), 100);
-  assert.equal(await read(), 'abc');
+  assert.deepEqual([await read(), heard.map(({ payload }) => payload).join('')], ['abc', 'abc']);
 });
 
 test('no released message passes one of its round that waits for a subscriber', async (t) => {
   const { cluster, sensor, release, read } = await start();
   for (const { disk } of cluster.nodes) disk.costMs = { read: 0, sync: 60 };
   const subscribing = [undefined, new Promise(() => {})];
-  t.mock.method(Router.prototype, 'takeSubscribing', () => subscribing.shift());
+  t.mock.method(Router.prototype, 'subscribingTo', () => subscribing.shift());
   await release(sensor, 5);
   assert.equal(await read(), 'abc');
 });

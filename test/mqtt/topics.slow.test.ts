@@ -162,7 +162,8 @@ scenarios('topics', {}, (it) => {
     await device.gets(w.isOurs ? 'map/out=will q0' : 'map/in=will q0');
     await (await w.subscriber('map/+')).getsOnly('map/out=x q0 retain');
     (await w.connect({ clientId: 'm' })).post('map/in', 'x', 2);
-    assert.deepEqual((await w.stored('qos2in', 'qos2.in.m.1')).headers, [
+    const { headers } = await w.stored('qos2in', 'qos2.in.m.1');
+    assert.deepEqual(w.isOurs ? headers.slice(0, -1) : headers, [
       'Nmqtt-Pub:24',
       'Nmqtt-Subject:map.out',
       'Nmqtt-Mapped:map.in',

@@ -70,6 +70,34 @@ export class AccountUsage {
     return this.error(stream, stream.store.stagedBytes, bytes, bytes);
   }
 
+  /** By how many bytes such a stream can still grow on this server, within the limits of disk, server and account. */
+  capacity(config: StreamConfig): number {
+    const { js } = this.account;
+    const inMemory = config.storage === 'memory';
+    if (!inMemory) js.findsMoreCapacity();
+    const onDisk = inMemory || js.hangError ? undefined : js.host.availableBytes?.(js.storeDir);
+    const ofServer = inMemory ? js.maxMemory - js.usedMemory : js.maxStore - js.usedStore;
+    const quota = this.quota(config.storage, config.num_replicas);
+    const ofAccount = quota && (quota.max - quota.used) / Math.max(1, config.num_replicas);
+    return Math.max(0, Math.min(ofServer, onDisk ?? ofServer, ofAccount ?? ofServer));
+  }
+
+  /** The account's limit for such streams and its use, in bytes of all copies. Undefined: it has none. */
+  quota(
+    storage: string,
+    replicas: number,
+  ): { tier: string; used: number; max: number } | undefined {
+    const selected = selectLimits(this.account, replicas);
+    if (selected === undefined) return undefined;
+    const { limits, tier } = selected;
+    const max = Number(storage === 'memory' ? limits.maxMemory : limits.maxStore);
+    if (max <= 0) return undefined;
+    const { memory, store } = this.of(tier);
+    // The limit of a tier is for one copy; without tiers every copy counts.
+    const copies = tier !== '' && this.ofCluster !== undefined ? replicas : 1;
+    return { tier, used: storage === 'memory' ? memory : store, max: max * copies };
+  }
+
   private error(
     { config }: StoringStream,
     staged: number,

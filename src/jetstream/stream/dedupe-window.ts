@@ -31,6 +31,8 @@ function hashOf(id: string): number {
 export class DedupeWindow {
   /** Milliseconds; 0: nothing is remembered. */
   windowMs: number;
+  /** No id leaves before this time. */
+  private prolongedMs = 0;
   /** The numbers of the first id, and of the next one. */
   private head = 0;
   private tail = 0;
@@ -56,12 +58,18 @@ export class DedupeWindow {
     return this.pages.reduce((sum, page) => sum + page.memoryBytes, this.table.bytes);
   }
 
+  /** The window begins again for all ids. */
+  prolong(nowMs: number): void {
+    this.prolongedMs = nowMs + this.windowMs;
+  }
+
   /** The sequence of the message with this id; 0: none within the window. */
   find(id: string, nowMs: number): number {
     const n = this.search(id, hashOf(id));
     if (n < 0) return 0;
     const page = this.pageOf(n);
-    return page.timeMs(n & atMask) + this.windowMs > nowMs ? page.sequence(n & atMask) : 0;
+    const endMs = Math.max(page.timeMs(n & atMask) + this.windowMs, this.prolongedMs);
+    return endMs > nowMs ? page.sequence(n & atMask) : 0;
   }
 
   /** An id that comes after newer ones takes memory until those have left. */
@@ -114,7 +122,7 @@ export class DedupeWindow {
   /** When the first entry leaves the window, in milliseconds since 1970; Infinity: there is none. */
   get nextExpiryMs(): number {
     if (this.head === this.tail) return Number.POSITIVE_INFINITY;
-    return this.pages[0]!.timeMs(this.head & atMask) + this.windowMs;
+    return Math.max(this.pages[0]!.timeMs(this.head & atMask) + this.windowMs, this.prolongedMs);
   }
 
   /** What was stored above `sequence` never was. */

@@ -28,15 +28,21 @@ const savedMax = 1_000_000;
 export async function recoverMsgIds(ingest: IngestView): Promise<void> {
   const { stream, dedupe } = ingest;
   const { store, account } = stream;
-  const { msgs, lastSequence } = store.state();
+  const { msgs, lastSequence, lastTimeHi, lastTimeLo } = store.state();
+  let endMs = account.host.clock.nowMs();
+  // MQTT promises QoS 2 after an outage of any length (mqtt/inbound/copy-marks.ts).
+  if (stream.name === '$MQTT_msgs') {
+    dedupe.prolong(endMs);
+    if (msgs > 0) endMs = Math.min(endMs, millisOf(lastTimeHi, lastTimeLo));
+  }
   if (lastSequence === 0) return;
   if (msgs > 0) await findLastId(ingest, lastSequence);
   dedupe.keepLast(ingest.lastMsgId, lastSequence);
   if (dedupe.windowMs <= 0) return;
   const since = { hi: 0, lo: 0 };
-  const windowNs = BigInt(Math.ceil(dedupe.windowMs)) * 1_000_000n;
-  setNanosFromBigInt(since, account.host.clock.nowNs() - windowNs);
-  const known = Math.max(await readSaved(ingest, lastSequence), store.msgIdsFrom ?? 0);
+  const sinceMs = endMs - dedupe.windowMs;
+  setNanosFromBigInt(since, BigInt(Math.floor(sinceMs)) * 1_000_000n);
+  const known = Math.max(await readSaved(ingest, lastSequence, sinceMs), store.msgIdsFrom ?? 0);
   ingest.lastMsgId = dedupe.idOf(lastSequence);
   if (msgs === 0 || known > lastSequence) return;
   const first = await store.sequenceFromTime(since.hi, since.lo);
@@ -44,12 +50,15 @@ export async function recoverMsgIds(ingest: IngestView): Promise<void> {
 }
 
 /** Takes the ids of the file. Returns the first sequence that it does not speak of. */
-async function readSaved({ stream, dedupe }: IngestView, last: number): Promise<number> {
+async function readSaved(
+  { stream, dedupe }: IngestView,
+  last: number,
+  endedMs: number,
+): Promise<number> {
   const { account, config, name } = stream;
   if (config.storage !== 'file') return 0;
   const file = await account.readSideFile(name, msgIdsName);
   if (file === undefined) return 0;
-  const endedMs = account.host.clock.nowMs() - dedupe.windowMs;
   const pieces = decodeMsgIds(file, last + 1, (id, sequence, timeMs) => {
     if (sequence === last) dedupe.keepLast(id, sequence);
     if (timeMs > endedMs) dedupe.add(id, sequence, timeMs);

@@ -325,7 +325,7 @@ export const findingKinds = {
     severity: 'warning',
     title: 'loses messages',
     about: 'consumers',
-    when: '`max_age`, `max_msgs` or `max_bytes` removed messages that a durable consumer had not finished. With `max_msgs_per_subject` only `max_age` counts',
+    when: '`max_age`, `max_msgs` or `max_bytes` removed messages that a durable consumer had not finished. A message that `max_msgs_per_subject` replaces with a newer one does not count',
     alert: {
       summary: `${consumer} loses messages because of the limits of its stream`,
       description: 'Make its client faster, or raise the limits of the stream.',
@@ -345,11 +345,11 @@ export const findingKinds = {
     severity: 'warning',
     title: 'drops MQTT messages',
     about: 'servers',
-    when: 'In the last hour, the server dropped an MQTT message that was [larger than `max_payload`](MQTT.md#limits), or the oldest messages of [a full queue](MQTT.md#queues)',
+    when: 'In the last hour, the server dropped an MQTT message that was [larger than `max_payload`](MQTT.md#limits), one that the device [may not publish](MQTT.md#logging-in), or the oldest messages of [a full queue](MQTT.md#queues)',
     alert: {
       summary: `The server ${server} drops MQTT messages in the account ${account}`,
       description:
-        'Run tnatsd doctor to see the device and the limit, which is max_payload or max_queued_messages.',
+        'Run tnatsd doctor to see the device and the cause: its permissions, max_payload, max_queued_messages or a store that is nearly full.',
     },
   },
   store_temporary: {

@@ -298,7 +298,7 @@ export const hasOffloadProblem = ({ offload }: StreamFacts): boolean =>
 /** The MQTT messages of an account that one limit has dropped since the server started. */
 export interface MqttDropFacts {
   account: string;
-  /** The name of the option. */
+  /** The name of the option, `permissions` or `store`. */
   limit: string;
   count: number;
   lastMs: number;

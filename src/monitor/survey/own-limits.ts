@@ -1,5 +1,4 @@
 /** The limits of this server and of its accounts, with how much of each is in use. */
-import { selectLimits } from '../../jetstream/context/account-tiers.ts';
 import type { JsAccount } from '../../jetstream/local/js-account.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import type { MonitorContext } from '../context.ts';
@@ -52,16 +51,11 @@ function* accountLimits(context: MonitorContext): Generator<LimitFacts> {
 function* tierLimits(account: JsAccount): Generator<LimitFacts> {
   const { name, usage } = account;
   for (const { storage, replicas } of kindsOfStreams(account)) {
-    const selected = selectLimits(account, replicas);
-    if (selected === undefined) continue;
-    const { limits, tier } = selected;
-    const max = Number(storage === 'memory' ? limits.maxMemory : limits.maxStore);
-    if (max <= 0) continue;
-    const { memory, store } = usage.of(tier);
-    // As where a message is stored: without tiers the limit is for each copy.
-    const copies = tier === '' && usage.ofCluster !== undefined ? replicas : 1;
+    const quota = usage.quota(storage, replicas);
+    if (quota === undefined) continue;
+    const { tier, used, max } = quota;
     const option = `${storage === 'memory' ? 'max_memory' : 'max_file'}${tier && ` of ${tier}`}`;
-    yield limit(option, storage === 'memory' ? memory : store, max * copies, name);
+    yield limit(option, used, max, name);
   }
 }
 

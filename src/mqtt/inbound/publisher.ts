@@ -3,6 +3,9 @@
  * An acknowledgement leaves when the message is stored.
  */
 
+import { goQuote } from '../../base/go-quote.ts';
+import { nameHash } from '../../base/name-hash.ts';
+import { quoteSubject } from '../../client/quote-subject.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
 import { tracePayload } from '../../deliver/trace.ts';
 import { sleep } from '../../platform/waits.ts';
@@ -37,7 +40,7 @@ import {
 import { noAckLine, respondersOf } from './device-rights.ts';
 import { InboundResponses, type PendingAck } from './inbound-responses.ts';
 import { OversizedMessages } from './oversized-messages.ts';
-import { isRetained, type Router, showsRetain } from './router.ts';
+import { type Audience, isRetained, type Router, showsRetain } from './router.ts';
 import { UnreleasedMessages, unreleasedLines } from './unreleased-messages.ts';
 
 export const topicAliasMax = 64;
@@ -66,6 +69,7 @@ export class Publisher {
   retains = false;
   private readonly channel: Channel;
   private readonly account: MqttAccount;
+  private readonly clientId: string;
   private readonly subjectBytesMax: number;
   private aliases: Map<number, Span> | undefined;
   private imported: { router: Router; subject: string }[] | undefined;
@@ -79,6 +83,7 @@ export class Publisher {
   constructor(channel: Channel, account: MqttAccount, clientId: string) {
     this.channel = channel;
     this.account = account;
+    this.clientId = clientId;
     this.subjectBytesMax = subjectBytesMax(channel.host.options);
     this.responses = new InboundResponses(channel);
     this.oversized = new OversizedMessages(channel, account.oversized, clientId);
@@ -135,23 +140,39 @@ export class Publisher {
     this.oversized.refuse(topic, size, qos);
   }
 
-  /** A message that was admitted. `lines` are for its stored copy. */
-  publish(message: Message, response: PendingAck, lines = ''): void {
-    const { router } = this.account;
-    const { connection } = this.channel;
-    if (isRetained(message)) router.retain(message, connection.options.user, response);
+  /** For a message that is dropped although its client is not told. */
+  countDenied({ subject }: Message): void {
+    const who = `client ${goQuote(this.clientId)} to ${quoteSubject(subject.text().slice(0, 200))}`;
+    this.account.denied.add(1, who, this.channel.host.clock.nowMs());
+  }
+
+  /** For subscriptions that need no stored copy. */
+  deliver(message: Message, audience: Audience): void {
     this.imported = undefined;
-    router.subscribing = undefined;
     this.retains = message.retain;
-    router.deliver(connection, message, showsRetain(this.channel));
+    this.account.router.deliver(
+      this.channel.connection,
+      message,
+      showsRetain(this.channel),
+      audience,
+    );
     this.retains = false;
+  }
+
+  retain(message: Message, response: PendingAck): void {
+    const { user } = this.channel.connection.options;
+    if (isRetained(message)) this.account.router.retain(message, user, response);
+  }
+
+  /** For sessions. `lines` are headers that only their copy has. */
+  store(message: Message, response: PendingAck, lines = ''): void {
+    const { router } = this.account;
     if (message.qos === 0) return;
-    const subscribing = router.takeSubscribing();
+    const subscribing = router.subscribingTo(message);
     if (subscribing !== undefined && this.mayWait()) this.awaitSubscriber(subscribing);
     if (this.subscribed !== undefined)
       this.storeBehind(this.subscribed, message.copy(), lines, response);
     else router.store(message, lines + this.ownLine, response);
-    this.storeImported(message, response);
   }
 
   /** A busy publisher is not slowed down by subscribers that come and go. */
@@ -181,13 +202,19 @@ export class Publisher {
     this.channel.waitFor(stored);
   }
 
-  private storeImported(message: Message, response: PendingAck): void {
-    if (this.imported === undefined) return;
+  /** Call it after `deliver`, for the sessions of the accounts whose services have got the message. */
+  storeImported(message: Message, response: PendingAck, id = ''): void {
+    if (this.imported === undefined || message.qos === 0) return;
     for (const { router, subject } of this.imported) {
       const copy = message.copy(subject);
       // It would be a subject of the other account.
       copy.reply = '';
-      router.store(copy, '', response);
+      router.store(
+        copy,
+        id &&
+          line('Nats-Msg-Id', `${id}-${nameHash(`${this.account.js.account.name} ${subject}`)}`),
+        response,
+      );
     }
   }
 
@@ -244,16 +271,20 @@ export class Publisher {
     if (isTooLarge(connection, storedSize - senderBytes))
       this.drop({ topic: message.subject.text(), size: storedSize, qos, packetId });
     else if (!isKept) this.respondAtOnce(qos, packetId, reasons.success);
-    else if (!mayPublish(connection, message))
+    else if (!mayPublish(connection, message)) {
+      if (qos === 0 || !this.channel.v5) this.countDenied(message);
       this.respondAtOnce(qos, packetId, reasons.notAuthorized);
-    else if (qos === 2) this.unreleased.keep(message, lines, packetId);
+    } else if (qos === 2) this.unreleased.keep(message, lines, packetId);
     else if (qos === 0 && !isRetained(message)) {
       this.account.router.deliver(connection, message, false);
       this.imported = undefined;
     } else {
       const response = this.responses.add(responseTypes[qos]!, packetId, size);
       if (message.retain && ++this.retainedCount % retainedPerPiece === 0) this.awaitTurn();
-      this.publish(message, response);
+      this.retain(message, response);
+      this.deliver(message, 'all');
+      this.store(message, response);
+      this.storeImported(message, response);
       response.settle();
     }
   }

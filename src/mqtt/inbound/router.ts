@@ -6,13 +6,13 @@
 import type { Connection } from '../../connection/connection.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import { findInternal, isClosed, isClosedSubject } from '../../subject/find-internal.ts';
-import type { MatchResult } from '../../subject/match-result.ts';
+import { MatchResult } from '../../subject/match-result.ts';
 import type { Channel } from '../channel.ts';
 import { publishHeader, storedLines } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
 import { msgWriter } from '../message/msg-writer.ts';
 import { certificatePrefix, sparkplugKind } from '../message/sparkplug.ts';
-import type { JsClient } from '../stored/js-client.ts';
+import { isClient, type JsClient } from '../stored/js-client.ts';
 import { conflicts, JsError } from '../stored/js-error.ts';
 import { prefixes } from '../stored/names.ts';
 import type { Retained } from '../stored/retained.ts';
@@ -32,13 +32,25 @@ export const showsRetain = ({ v5, host }: Channel): boolean => v5 || !isAlone(ho
 const mayTryAgain = (error: unknown): boolean =>
   error instanceof JsError && (error.isPassing || conflicts.includes(error.code));
 
+/** `clients` are connections; `others` are streams and imported services. */
+export type Audience = 'all' | 'clients' | 'others';
+
+function narrowed(matched: MatchResult, audience: Audience): MatchResult {
+  const part = new MatchResult(matched.subject, matched.hash, matched.tokenBucket);
+  const isForClients = audience === 'clients';
+  for (const sub of matched.plain.subs)
+    if (isClient(sub.owner as Connection) === isForClients) part.add(sub);
+  if (isForClients) part.groups.push(...matched.groups);
+  return part;
+}
+
 export class Router {
   private readonly js: JsClient;
   private readonly retained: Retained;
   private readonly onStore: (message: Message) => void;
   private lastMatched: MatchResult | null = null;
-  /** Set during a delivery: a subscription wants the message, and its consumer is made when this ends. */
-  subscribing: Promise<unknown> | undefined = undefined;
+  /** By connection, during a SUBSCRIBE. For a sid, returns what ends when its consumer is made. */
+  readonly subscribers = new Map<object, (sid: string) => Promise<unknown> | undefined>();
 
   constructor(js: JsClient, retained: Retained, onStore: (message: Message) => void) {
     this.onStore = onStore;
@@ -46,15 +58,21 @@ export class Router {
     this.retained = retained;
   }
 
-  /** `withFlag`: the header has the retain flag, which nats-server's has not. */
-  deliver(from: Connection | null, message: Message, withFlag: boolean): void {
+  /** `withFlag`: the header has the retain flag, which nats-server's has not. Only a server that is alone can tell audiences apart. */
+  deliver(
+    from: Connection | null,
+    message: Message,
+    withFlag: boolean,
+    audience: Audience = 'all',
+  ): void {
     const { account, host } = this.js;
     const { subject, reply, payload } = message;
     // A will or a held message comes out of a stream, in which others than its device may have written it.
     if (isClosed(findInternal(subject.buffer, subject.start, subject.end))) return;
     if (reply !== '' && isClosedSubject(reply)) return;
     const way = from?.waysBack?.find(subject.text(), host.deliverer.nowMs) ?? '';
-    const matched = this.match(subject);
+    const matched =
+      audience === 'all' ? this.match(subject) : narrowed(this.match(subject), audience);
     if (way === '' && !host.deliverer.reaches(matched)) return;
     const lines = message.lines + noAckLine(from?.permissions, reply);
     const header = publishHeader(message, lines, withFlag && message.retain);
@@ -64,10 +82,17 @@ export class Router {
     else host.deliverer.respond(from, account, msg, way);
   }
 
-  takeSubscribing(): Promise<unknown> | undefined {
-    const { subscribing } = this;
-    this.subscribing = undefined;
-    return subscribing;
+  /** Defined if a subscription wants the message, and its consumer is made when the result ends. */
+  subscribingTo({ subject }: Message): Promise<unknown> | undefined {
+    if (this.subscribers.size === 0) return undefined;
+    const { plain, groups } = this.match(subject);
+    for (const { subs } of [plain, ...groups.map(({ members }) => members)]) {
+      for (const { owner, sid } of subs) {
+        const subscribing = this.subscribers.get(owner)?.(sid);
+        if (subscribing !== undefined) return subscribing;
+      }
+    }
+    return undefined;
   }
 
   /** For the consumers of sessions. `lines` are headers that only this copy has. */

@@ -1,15 +1,17 @@
 /**
- * QoS 2 from a client. The message is stored in `$MQTT_qos2in` before PUBREC, and published at PUBREL. That stream
- * refuses a second message under the same packet identifier, and the `Nats-Msg-Id` of the published copy follows from the
- * kept one alone. So whatever the client repeats, also after a crash, sessions get the message once.
+ * QoS 2 from a client. The message is stored in `$MQTT_qos2in` before PUBREC. That stream refuses a second message under the same
+ * packet identifier. After a crash the client repeats its PUBREL, and so the steps of the release, until the message is removed:
  *
- * The streams of another JetStream behind a leaf node connection store the published copy too, so its id must not be one of
- * theirs. With a domain (stored/other-domains.ts) both copies name it. Without one, the kept copy carries a unique id.
+ * 1. The copy for sessions is stored. The kept message carries a unique `Nats-Msg-Id` for it, so this can be repeated. See also
+ *    copy-marks.ts.
+ * 2. The message is delivered, and its removal is sent at the same moment, so that a crash stops both or neither.
+ * 3. On a server that is alone, a connection would have the message before the disk has the removal. So only streams get it in
+ *    step 2, which are committed with the removal. Connections get it now.
  */
 
 import { isAlone } from '../../options/baseline-options.ts';
+import { retry } from '../../platform/retry.ts';
 import { sleep } from '../../platform/waits.ts';
-import { wireSubject } from '../../subject/tokens.ts';
 import type { Channel } from '../channel.ts';
 import {
   isSendable,
@@ -20,21 +22,21 @@ import {
   storedMessage,
 } from '../message/headers.ts';
 import type { Message } from '../message/message.ts';
-import { percentEncoded } from '../message/property-lines.ts';
 import { InRounds } from '../stored/in-rounds.ts';
 import type { JsClient } from '../stored/js-client.ts';
-import { JsError } from '../stored/js-error.ts';
+import { errorCodes, JsError } from '../stored/js-error.ts';
 import { streams, unreleasedSubject } from '../stored/names.ts';
 import { packetTypes, protocolError, Refusal, reasons } from '../wire/codes.ts';
 import { mayPublish } from './admission.ts';
+import { copyIdOf, idName, markSuffix } from './copy-marks.ts';
 import { openMax, PendingAck } from './inbound-responses.ts';
 import type { Publisher } from './publisher.ts';
 
 /** Beyond this, messages are read from the stream again when they are released. */
 const keptBytesMax = 4 * 1024 * 1024;
 const storing = { triesMax: 8, pauseMs: 25 };
-/** Like every name that begins with `Nmqtt-R`, it is left out of the published copy, also by older versions. */
-const idName = 'Nmqtt-ReleaseId';
+const removing = { triesMax: 12, pauseMs: 100 };
+const ignore = (): void => {};
 
 interface AccountView {
   readonly js: JsClient;
@@ -43,8 +45,8 @@ interface AccountView {
 interface Unreleased {
   /** 0 while it is being stored. */
   sequence: number;
-  /** Undefined: the id of the published copy follows from the sequence. */
-  readonly id: string | undefined;
+  /** Of the published copy. */
+  readonly id: string;
   message: Message | undefined;
 }
 
@@ -69,6 +71,9 @@ export class UnreleasedMessages {
   private readonly open = new Map<number, Unreleased>();
   private readonly releasing = new Map<number, Promise<unknown>>();
   private readonly rounds = new InRounds();
+  /** The last release has its copy; and it has ended. They keep the deliveries in order. */
+  private lastCopied: Promise<void> | undefined;
+  private lastEnded: Promise<void> | undefined;
   private keptBytes = 0;
 
   constructor(channel: Channel, { js }: AccountView, clientId: string, publisher: Publisher) {
@@ -80,6 +85,11 @@ export class UnreleasedMessages {
 
   get isEmpty(): boolean {
     return this.open.size === 0 && !this.mayHaveMore;
+  }
+
+  /** Undefined if no release is under way. */
+  whenReleased(): Promise<unknown> | undefined {
+    return this.releasing.size === 0 ? undefined : Promise.all(this.releasing.values());
   }
 
   keep(message: Message, lines: string, packetId: number): void {
@@ -106,7 +116,8 @@ export class UnreleasedMessages {
       packetId,
       unreleased?.message?.weight ?? 0,
     );
-    if (unreleased?.message !== undefined) this.release(unreleased.message, unreleased, response);
+    if (unreleased?.message !== undefined)
+      void this.release(unreleased.message, unreleased, response, false);
     else if (!this.releasing.has(packetId)) {
       // Later messages must not pass it.
       const loading = this.releaseStored(response);
@@ -117,8 +128,12 @@ export class UnreleasedMessages {
   }
 
   private async store(message: Message, lines: string, packetId: number): Promise<void> {
-    const unreleased: Unreleased = { sequence: 0, id: this.newId(), message: undefined };
-    const all = unreleased.id === undefined ? lines : lines + line(idName, unreleased.id);
+    const unreleased: Unreleased = {
+      sequence: 0,
+      id: `q2-${this.js.nuid.next()}`,
+      message: undefined,
+    };
+    const all = lines + line(idName, unreleased.id);
     this.open.set(packetId, unreleased);
     try {
       if (this.whenRecorded !== undefined) await (this.recording ??= this.whenRecorded());
@@ -143,7 +158,7 @@ export class UnreleasedMessages {
   /** Resolves with its sequence; 0: the stream has the one that the client sent first. */
   private async storeOnce(subject: string, lines: string, { payload }: Message): Promise<number> {
     const { js } = this;
-    const domainLine = this.domain === '' ? '' : line('Nmqtt-Domain', this.domain);
+    const domainLine = js.domainInIds === '' ? '' : line('Nmqtt-Domain', js.domainInIds);
     for (let tries = 1; ; tries++) {
       try {
         return await js.put(subject, lines + domainLine, payload);
@@ -161,29 +176,18 @@ export class UnreleasedMessages {
     }
   }
 
-  private newId(): string | undefined {
-    const { js, domain } = this;
-    if (domain !== '' || isAlone(js.host.options)) return undefined;
-    return `q2-${js.nuid.next()}`;
-  }
-
-  private idOf(sequence: number): string {
-    return this.domain === '' ? `q2-${sequence}` : `q2-${this.domain}-${sequence}`;
-  }
-
-  private get domain(): string {
-    return percentEncoded(wireSubject(this.js.streamDomain ?? ''));
-  }
-
   private isOfOtherDomain(lines: string): boolean {
-    return (lineValue(lines, 'Nmqtt-Domain') ?? this.domain) !== this.domain;
+    const domain = this.js.domainInIds;
+    return (lineValue(lines, 'Nmqtt-Domain') ?? domain) !== domain;
   }
 
   private async releaseStored(response: PendingAck): Promise<void> {
-    const loaded = await this.js.loadLast(
-      streams.unreleased,
-      unreleasedSubject(this.clientId, response.packetId),
-    );
+    const { js } = this;
+    const keptSubject = unreleasedSubject(this.clientId, response.packetId);
+    const [loaded, mark] = await Promise.all([
+      js.loadLast(streams.unreleased, keptSubject),
+      js.loadLast(streams.unreleased, keptSubject + markSuffix),
+    ]);
     if (loaded === undefined) {
       response.reason = reasons.unknownPacketId;
       return;
@@ -192,29 +196,63 @@ export class UnreleasedMessages {
     const message = storedMessage(subject, loaded.lines, loaded.payload);
     // nats-server holds a message before it asks for permission.
     const isAllowed = isSendable(subject) && mayPublish(this.channel.connection, message);
-    const unreleased = { sequence: loaded.sequence, id: lineValue(loaded.lines, idName) };
-    this.release(isAllowed ? message : undefined, unreleased, response);
+    if (!isAllowed) this.publisher.countDenied(message);
+    const unreleased = { sequence: loaded.sequence, id: copyIdOf(loaded, js.domainInIds) };
+    const isCopied = mark?.payload.toString('latin1') === unreleased.id;
+    const released = this.release(isAllowed ? message : undefined, unreleased, response, isCopied);
+    if (mark !== undefined)
+      response.waitFor(released.then(() => js.remove(streams.unreleased, mark.sequence)));
   }
 
+  /** Without a message, the kept one is only removed. */
   private release(
     message: Message | undefined,
-    { sequence, id = this.idOf(sequence) }: Omit<Unreleased, 'message'>,
+    { sequence, id }: Omit<Unreleased, 'message'>,
     response: PendingAck,
-  ): void {
-    const publish = (): Promise<void> =>
+    isCopied: boolean,
+  ): Promise<void> {
+    const { publisher } = this;
+    const alone = isAlone(this.js.host.options);
+    const copy = (): Promise<void> =>
       PendingAck.awaited((stored) => {
-        if (message !== undefined) this.publisher.publish(message, stored, line('Nats-Msg-Id', id));
+        if (message === undefined) return;
+        publisher.retain(message, stored);
+        if (!isCopied) publisher.store(message, stored, line('Nats-Msg-Id', id));
+      });
+    const deliver = (): Promise<void> =>
+      PendingAck.awaited((stored) => {
+        if (message === undefined) return;
+        publisher.deliver(message, alone ? 'others' : 'all');
+        publisher.storeImported(message, stored, id);
       });
     // A message that passed a lost one would stay in front of it, because its repetition is a duplicate.
-    const published = isAlone(this.js.host.options) ? publish() : this.rounds.run(publish);
-    const released = published.then(() => this.js.remove(streams.unreleased, sequence));
+    const copied = alone ? copy() : this.rounds.run(copy);
+    this.lastCopied = Promise.all([copied, this.lastCopied]).then(ignore);
+    const removed = this.lastCopied.then(deliver).then(() => this.remove(sequence));
+    const released = Promise.all([removed, this.lastEnded]).then(() => {
+      if (alone && message !== undefined) publisher.deliver(message, 'clients');
+    });
     const onFailure = (): void => {
       this.mayHaveMore = true;
     };
-    this.releasing.set(
-      response.packetId,
-      released.then(() => this.releasing.delete(response.packetId), onFailure),
-    );
+    this.lastEnded = released.then(() => void this.releasing.delete(response.packetId), onFailure);
+    this.releasing.set(response.packetId, this.lastEnded);
     response.waitFor(released);
+    return released;
+  }
+
+  /** It outlasts a change of leader, because the client's repetition would deliver the message again. */
+  private remove(sequence: number): Promise<void> {
+    const { js } = this;
+    return retry(
+      () => js.remove(streams.unreleased, sequence),
+      (error, failures) =>
+        error instanceof JsError &&
+        error.isPassing &&
+        error.code !== errorCodes.streamNotFound &&
+        failures < removing.triesMax &&
+        !js.host.shuttingDown &&
+        sleep(js.host.timers, removing.pauseMs),
+    );
   }
 }

@@ -1,6 +1,6 @@
 /**
  * What becomes of a stored message that this client does not get. To acknowledge it is to destroy it, so that is done only
- * if it is for nobody else: no other member of its shared subscription, and not the user whose session this is.
+ * if it is for nobody else: no other member of its shared subscription.
  * All of it may be called in the middle of a delivery.
  */
 
@@ -28,17 +28,13 @@ export class Declines {
   private readonly channel: Channel;
   private readonly js: JsClient;
   private readonly shares: Shares;
-  private readonly isOwner: boolean;
   /** By sid and subject: whether any member may read it. */
   private readers: RecentMap<string, Promise<boolean>> | undefined;
-  private hasWarned = false;
 
-  /** `isOwner`: the client has logged in as the user who began the session. */
-  constructor(channel: Channel, js: JsClient, shares: Shares, isOwner: boolean) {
+  constructor(channel: Channel, js: JsClient, shares: Shares) {
     this.channel = channel;
     this.js = js;
     this.shares = shares;
-    this.isOwner = isOwner;
   }
 
   discard(ackSubject: string): void {
@@ -78,14 +74,7 @@ export class Declines {
       this.hasReader(part, subject)
         .then((isThere) => this.respond(ackSubject, isThere ? again : nothing))
         .catch(this.js.complain('read the members of a shared subscription'));
-    } else if (this.isOwner) this.discard(ackSubject);
-    else if (!this.hasWarned) {
-      this.hasWarned = true;
-      const { host, connection } = this.channel;
-      host.logger.warn(
-        `${connection.label} - The session belongs to another user. Messages that the current user may not read are kept for the owner until a clean start`,
-      );
-    }
+    } else this.discard(ackSubject);
   }
 
   private hasReader(part: FilterPart, subject: string): Promise<boolean> {

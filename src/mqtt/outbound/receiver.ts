@@ -7,7 +7,6 @@
 import type { Connection } from '../../connection/connection.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
-import type { Router } from '../inbound/router.ts';
 import { readInbound } from '../message/headers.ts';
 import { Message } from '../message/message.ts';
 import { needsConsumer } from '../session/filter.ts';
@@ -27,16 +26,12 @@ export class Receiver {
   readonly subscriptions: MqttSubscriptions;
   readonly window: Window;
   readonly releases: Releases;
-  /** The SUBSCRIBE that is being stored. */
-  subscribing: Promise<unknown> | undefined = undefined;
-  private readonly router: Router;
   private readonly hash: string;
   private lastSub: Subscription | null = null;
   private lastSubscription: MqttSubscription | undefined = undefined;
   private lastConsumer: ConsumerSubscriptions | undefined = undefined;
 
-  constructor(parts: WindowParts, hash: string, router: Router) {
-    this.router = router;
+  constructor(parts: WindowParts, hash: string) {
     this.hash = hash;
     this.subscriptions = new MqttSubscriptions(parts.channel.connection);
     this.window = new Window(parts);
@@ -56,6 +51,12 @@ export class Receiver {
     if (lastConsumer === undefined) this.releases.deliver(msg);
     else deliverStored(this.window, this.hash, lastConsumer, msg);
     return true;
+  }
+
+  /** Whether a SUBSCRIBE is still making the consumer of this subscription. */
+  awaitsConsumer(sid: string): boolean {
+    const found = this.subscriptions.find(sid);
+    return found !== undefined && found.deferred !== null && needsConsumer(found.filter);
   }
 
   processPubAck(packetId: number): void {
@@ -137,11 +138,7 @@ export class Receiver {
     if (msg.toEnd > msg.toStart || (filter.noLocal && from === connection)) return false;
     readInbound(msg, current);
     // The stored copy of an imported message is in the other account.
-    if (current.qos > 0 && needsConsumer(filter) && imported === null) {
-      if (subscription.deferred !== null && this.subscribing !== undefined)
-        this.router.subscribing = this.subscribing;
-      return filter.group !== '';
-    }
+    if (current.qos > 0 && needsConsumer(filter) && imported === null) return filter.group !== '';
     if (imported === null) current.subject.set(msg, msg.subjectStart, msg.subjectEnd);
     else current.subject = Span.of(imported.localSubject(msg.subject()));
     if (!subscription.wants(current.subject)) return false;

@@ -1,6 +1,7 @@
 /**
- * Keeps the queues of sessions and shared subscriptions within `max_queued_messages`. They are looked at whenever this
- * server has stored a tenth of that. From the queue of an absent client it takes the oldest messages itself, and
+ * Keeps the queues of sessions and shared subscriptions within `max_queued_messages`. Without that option, the longest queues
+ * give way only when there is no more space for them, and only by as much as it takes. They are looked at whenever this server has
+ * stored a hundredth of the limit. From the queue of an absent client it takes the oldest messages itself, and
  * acknowledges them. A connected client loses nothing while it acknowledges; one that does not is closed.
  */
 
@@ -10,7 +11,7 @@ import { closeReasons } from '../../connection/close-reason.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { DropCount } from '../drop-count.ts';
-import { ackWaitNs, maxQueuedMessages } from '../mqtt-host.ts';
+import { ackWaitNs, type LocalStreams, maxQueuedMessages } from '../mqtt-host.ts';
 import { discardOldest, lengthOf } from '../stored/discard-oldest.ts';
 import { streams } from '../stored/names.ts';
 import { decodeConsumer } from './session-consumer.ts';
@@ -22,8 +23,13 @@ const pauseMs = 1000;
 /** Where other servers may store messages without looking. */
 const idleMs = 60_000;
 
+/** Of the space that the queues have and could still get, they may use this share. */
+const spaceShare = 0.9;
+
 export class QueueLimit {
   readonly drops = new DropCount();
+  readonly dropsForSpace = new DropCount();
+  private readonly local: LocalStreams;
   private readonly sessions: Sessions;
   private storedCount = 0;
   private pageCount = 1;
@@ -32,7 +38,8 @@ export class QueueLimit {
   /** Of connected clients above the limit, by consumer: how far it has delivered, and since when. */
   private overfull = new Map<string, { sequence: number; sinceMs: number }>();
 
-  constructor(sessions: Sessions) {
+  constructor(sessions: Sessions, local: LocalStreams) {
+    this.local = local;
     const { options, timers } = sessions.store.js.host;
     this.sessions = sessions;
     this.idleTimer = isAlone(options) ? undefined : timers.every(idleMs, () => this.onIdle());
@@ -42,9 +49,26 @@ export class QueueLimit {
     return maxQueuedMessages(this.sessions.store.js.host.options);
   }
 
+  get droppedCount(): number {
+    return this.drops.count + this.dropsForSpace.count;
+  }
+
+  private get isConfigured(): boolean {
+    return this.sessions.store.js.host.options.mqtt.maxQueuedMessages !== 0;
+  }
+
+  /** How much of the longest queue may stay. A server without a copy of the stream leaves the decision to those that have one. */
+  private shareToKeep(): number {
+    if (this.isConfigured) return 0;
+    const stream = this.local(streams.messages);
+    if (stream === undefined) return 1;
+    const { bytes } = stream.store.state();
+    return (spaceShare * (bytes + stream.account.usage.capacity(stream.config))) / (bytes || 1);
+  }
+
   /** Hot. */
   onStored(): void {
-    if (++this.storedCount * 10 >= this.limit) this.lookSoon();
+    if (++this.storedCount * 100 >= this.limit) this.lookSoon();
   }
 
   lookSoon(): void {
@@ -56,7 +80,7 @@ export class QueueLimit {
         .catch(js.complain('limit the queues'))
         .then(() => {
           this.timer = undefined;
-          if (this.overfull.size > 0 || this.storedCount * 10 >= this.limit) this.lookSoon();
+          if (this.overfull.size > 0 || this.storedCount * 100 >= this.limit) this.lookSoon();
         });
     });
   }
@@ -75,17 +99,32 @@ export class QueueLimit {
     const before = this.overfull;
     this.overfull = new Map();
     this.pageCount = 1;
+    if (this.shareToKeep() >= 1) return;
     if (countOf((await js.stateOf(streams.messages)).messages) <= this.limit) return;
-    for (let offset = 0; ; this.pageCount++) {
-      const page = await js.api('CONSUMER.LIST', streams.messages, { offset });
-      const infos = listOf(page.consumers).map(objectOf);
-      for (const info of infos.filter((one) => lengthOf(one) > this.limit)) {
-        if (info.push_bound === true) this.watch(info, before);
-        else await this.shorten(info);
-      }
-      offset += infos.length;
-      if (infos.length === 0 || offset >= countOf(page.total)) return;
+    const long = await this.longQueues();
+    const longest = long.reduce((most, info) => Math.max(most, lengthOf(info)), 0);
+    const limit = Math.max(this.limit, Math.floor(longest * this.shareToKeep()));
+    for (const info of long.filter((one) => lengthOf(one) > limit)) {
+      if (info.push_bound === true) this.watch(info, before);
+      else await this.shorten(info, limit);
     }
+  }
+
+  private async longQueues(): Promise<Json[]> {
+    const long: Json[] = [];
+    for (let offset = 0; ; this.pageCount++) {
+      const page = await this.sessions.store.js.api('CONSUMER.LIST', streams.messages, { offset });
+      const infos = listOf(page.consumers).map(objectOf);
+      long.push(...infos.filter((one) => lengthOf(one) > this.limit));
+      offset += infos.length;
+      if (infos.length === 0 || offset >= countOf(page.total)) return long;
+    }
+  }
+
+  private get excessText(): string {
+    return this.isConfigured
+      ? `is above max_queued_messages (${this.limit})`
+      : 'is too long for the space that is left in the store';
   }
 
   private watch(info: Json, before: QueueLimit['overfull']): void {
@@ -99,13 +138,13 @@ export class QueueLimit {
     if (connection === undefined || clock.monotonicMs() - sinceMs < ackWaitNs(options) / 1e6)
       return;
     logger.warn(
-      `${connection.label} - Closing because the client does not acknowledge messages, and its queue is above max_queued_messages`,
+      `${connection.label} - Closing because the client does not acknowledge messages, and its queue ${this.excessText}`,
     );
     connection.close(closeReasons.slowConsumerPendingBytes);
   }
 
-  private async shorten(info: Json): Promise<void> {
-    const { limit, sessions } = this;
+  private async shorten(info: Json, limit: number): Promise<void> {
+    const { sessions } = this;
     const { store } = sessions;
     const name = textOf(info.name);
     const hash = hashOf(name);
@@ -120,9 +159,10 @@ export class QueueLimit {
     const whose = isShared
       ? `group ${goQuote(textOf(config.deliver_group))}`
       : `client ${goQuote(record?.id ?? hash)}`;
-    this.drops.add(count, whose, store.js.host.clock.nowMs());
+    const drops = this.isConfigured ? this.drops : this.dropsForSpace;
+    drops.add(count, whose, store.js.host.clock.nowMs());
     store.js.warn(
-      `dropped the ${count} oldest messages for ${whose}, whose queue is above max_queued_messages (${limit})`,
+      `dropped the ${count} oldest messages for ${whose}, whose queue ${this.excessText}`,
     );
   }
 }

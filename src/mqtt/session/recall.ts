@@ -15,6 +15,7 @@ import { decodeInFlight, encodeInFlight } from '../outbound/in-flight-json.ts';
 import type { ParkedMessages } from '../outbound/parked-messages.ts';
 import { prefixes } from '../stored/names.ts';
 import { Span } from '../wire/span.ts';
+import { foreignSession } from './ownership.ts';
 import type { SessionRecord } from './record.ts';
 import type { Sessions } from './sessions.ts';
 
@@ -39,21 +40,24 @@ export class Recall {
     js.listen(prefixes.recall + js.host.serverHash, (msg) => this.onRequest(msg));
   }
 
-  /** Resolves when no other server has the session any more, as far as that can be known. */
-  async fetch({ id, hash }: SessionRecord): Promise<void> {
-    if (!this.sessions.tenants.has(hash)) await this.fetching.run(() => this.ask(id, hash));
+  /** Resolves when no other server has the session any more, as far as that can be known. Rejects if it must not lose it. */
+  async fetch({ id, hash }: SessionRecord, mayReplace: boolean): Promise<void> {
+    if (!this.sessions.tenants.has(hash))
+      await this.fetching.run(() => this.ask(id, hash, mayReplace));
   }
 
-  private async ask(id: string, hash: string): Promise<void> {
+  private async ask(id: string, hash: string, mayReplace: boolean): Promise<void> {
     const { store } = this.sessions;
     const { host } = store.js;
     const record = await store.peek(hash);
     if (record?.id !== id || !record.mayBeRecalled || record.origin === host.serverHash) return;
     const { origin } = record;
     if (!/^\w{8}$/.test(origin) || this.shunned.get(origin, host.clock.monotonicMs())) return;
-    const asking = store.js.ask(prefixes.recall + origin, { hash }).catch((): Json => ({}));
+    const request = { hash, if_away: !mayReplace || undefined };
+    const asking = store.js.ask(prefixes.recall + origin, request).catch((): Json => ({}));
     const response = await within(host.timers, patienceMs, asking);
     if (response === undefined) this.shunned.set(origin, true, host.clock.monotonicMs());
+    else if (response.connected === true) throw foreignSession(id);
     else if (countOf(response.sequence) > 0)
       this.parked.park(hash, countOf(response.sequence), decodeInFlight(response));
   }
@@ -61,14 +65,19 @@ export class Recall {
   /** A request without a hash only asks whether this server is there (lease-watch.ts). */
   private onRequest(msg: InboundMsg): void {
     const reply = msg.reply();
-    const hash = textOf(parseObject(msg.payload().toString())?.hash);
-    if (/^\$MQTT\.JSA\.\w+\.RC\.\w+$/.test(reply)) afterDelivery(() => this.giveUp(hash, reply));
+    const { hash, if_away } = parseObject(msg.payload().toString()) ?? {};
+    if (/^\$MQTT\.JSA\.\w+\.RC\.\w+$/.test(reply))
+      afterDelivery(() => this.giveUp(textOf(hash), reply, if_away === true));
   }
 
-  private giveUp(hash: string, reply: string): void {
+  private giveUp(hash: string, reply: string, onlyIfAway: boolean): void {
     const { sessions } = this;
     const { store } = sessions;
     const tenant = sessions.tenants.get(hash);
+    if (onlyIfAway && tenant?.isLeaving === false) {
+      store.js.tell(reply, Span.of('{"connected":true}'));
+      return;
+    }
     if (tenant !== undefined) sessions.giveUp(tenant);
     const respond = async (): Promise<void> => {
       const found = this.parked.remove(hash);

@@ -58,6 +58,8 @@ export class SessionRecord {
   liveWill: LiveWill | undefined;
   /** The hash of the user who began it; empty: there are no users. */
   owner = '';
+  /** The hash of the permissions of its last login; empty: it had none. */
+  rights = '';
   /** Its origin gives it up when another server asks; see recall.ts. */
   mayBeRecalled = false;
   /** Its client has asked for Response Information. */
@@ -119,7 +121,8 @@ export function encodeRecord(record: SessionRecord): Buffer {
     will: will && { ...encodeMessage(will.message), user: will.user, due: will.dueMs },
     live_will: record.liveWill && encodeLiveWill(record.liveWill),
     since: objectText(later.map(([sid, { parts }]) => memberOf(sid, parts.get(sid)))),
-    owner: (expirySeconds > 0 && consumers.length > 0 && record.owner) || undefined,
+    owner: record.owner || undefined,
+    rights: record.rights || undefined,
     recall: record.mayBeRecalled || undefined,
     inbox: record.hasInbox || undefined,
   };
@@ -148,6 +151,7 @@ export function decodeRecord(payload: Buffer, sequence: number): SessionRecord |
   record.will = decodeWill(objectOf(v5.will));
   record.liveWill = decodeLiveWill(objectOf(v5.live_will));
   record.owner = textOf(v5.owner);
+  record.rights = textOf(v5.rights);
   record.mayBeRecalled = v5.recall === true;
   record.hasInbox = v5.inbox === true;
   const plain = Object.entries(objectOf(json.subs)).map(([subject, qos]) => ({ subject, qos }));

@@ -56,11 +56,11 @@ export class Session implements SubscribeTarget {
     tenant: Tenant & { connect: Connect },
     resumed: number,
   ) {
-    const { js, parked, sessions, retained, sharedInProgress, router } = account;
+    const { js, parked, sessions, retained, sharedInProgress } = account;
     const { record, connect } = tenant;
     const inFlightMessages = parked.take(record.hash, resumed);
     const { shares } = sessions.store;
-    const declines = new Declines(channel, js, shares, record.owner === tenant.user);
+    const declines = new Declines(channel, js, shares);
     const lasts = record.expirySeconds > 0;
     const handovers = new Handovers(js, shares, record.hash, lasts);
     this.channel = channel;
@@ -75,7 +75,6 @@ export class Session implements SubscribeTarget {
     this.receiver = new Receiver(
       { channel, js, inFlightMessages, declines, sharedInProgress, handovers, lasts },
       record.hash,
-      router,
     );
     this.subscriptions = new Subscriptions(channel, sessions, record, this.receiver);
     this.replay = new Replay(this.receiver, retained, account.brokerTopics);
@@ -173,9 +172,13 @@ export class Session implements SubscribeTarget {
     if (will === undefined || (isTakenOver && !v5 && !isStrict(channel.host.options, v5))) return;
     const delayMs = Math.min(will.properties.willDelay ?? 0, this.expirySeconds) * 1000;
     const dueMs = Math.floor(channel.host.expiryClock.nowMs()) + delayMs;
-    const message = permittedWill(channel, will, dueMs);
+    const message = permittedWill(channel, will, dueMs, (denied) =>
+      this.publisher.countDenied(denied),
+    );
     const { user } = connection.options;
     if (message === undefined) return;
+    const releasing = this.publisher.unreleased.whenReleased();
+    if (releasing !== undefined) await within(channel.host.timers, willCheckMs, releasing);
     const hasMoved = await this.hasMoved(isStored);
     if (hasMoved) return;
     if (delayMs === 0 && (hasMoved === false || !isStored)) {
@@ -285,12 +288,15 @@ export class Session implements SubscribeTarget {
     const subscribing = account.sessions.store.inOrder(hash, () =>
       this.subscriptions.subscribe(requests),
     );
-    receiver.subscribing = subscribing;
-    const { codes, subscriptions } = await subscribing;
-    receiver.subscribing = undefined;
+    const { subscribers } = account.router;
+    const { connection } = this.channel;
+    subscribers.set(connection, (sid) => (receiver.awaitsConsumer(sid) ? subscribing : undefined));
+    const { codes, subscriptions } = await subscribing.finally(() =>
+      subscribers.delete(connection),
+    );
     const replayed = [...subscriptions.keys()].filter((one) => subscriptions.get(one));
     if (replayed.length > 0) await account.retained.catchUp();
-    if (this.channel.connection.closed) return;
+    if (connection.closed) return;
     acknowledge(codes);
     account.brokerTopics.watch(receiver, subscriptions.keys());
     for (const [subscription, replays] of subscriptions)

@@ -14,12 +14,13 @@ import { sleep } from '../../platform/waits.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { conflicts, JsError, tolerate } from '../stored/js-error.ts';
 import { streams } from '../stored/names.ts';
+import { checkOwner, foreignSession, type Login, mayReplace } from './ownership.ts';
 import { SessionRecord } from './record.ts';
 import { collision, type SessionStore } from './session-store.ts';
 import type { WillOwner } from './stored-wills.ts';
 import { Sweeper } from './sweeper.ts';
 
-export interface Tenant extends WillOwner {
+export interface Tenant extends WillOwner, Login {
   readonly connection: Connection;
   /** Not stored until `open` has succeeded, which may replace it. */
   record: SessionRecord;
@@ -30,8 +31,6 @@ export interface Tenant extends WillOwner {
   readonly hasWill: boolean;
   /** It has asked for Response Information. */
   readonly hasInbox: boolean;
-  /** The hash of its user's name; empty without one. */
-  readonly user: string;
 }
 
 /** An id that comes again so soon after a takeover is held as long, and closed if the other connection is still there. */
@@ -91,12 +90,25 @@ export class Sessions {
     return sinceMs !== undefined && this.store.js.host.clock.monotonicMs() - sinceMs < jailMs;
   }
 
+  /** Before anything happens to the session. Rejects with a Refusal. False: it may have the session only if that has no connection. */
+  admit(tenant: Tenant): Promise<boolean> {
+    const { store } = this;
+    const { id, hash } = tenant.record;
+    return store.inOrder(hash, async () => {
+      const record = await store.peek(hash);
+      if (record?.id !== id) return true;
+      await checkOwner(store.js, tenant, record);
+      return mayReplace(tenant, record);
+    });
+  }
+
   /** The connection that had the id is closed, and its end is in the session's queue when this returns. */
   claim(tenant: Tenant): void {
     const { id, hash } = tenant.record;
     const old = this.tenants.get(hash);
     if (old !== undefined) {
       if (old.record.id !== id) throw collision(id);
+      if (!old.isLeaving && !mayReplace(tenant, old.record)) throw foreignSession(id);
       const text = `Replacing old client ${goQuote(old.connection.label)} since both have the same client ID ${goQuote(id)}`;
       this.turnOut(old, `${tenant.connection.label} - ${text}`);
     }
@@ -168,7 +180,11 @@ export class Sessions {
     const liveWill = tenant.hasWill ? await store.wills.keep(tenant) : undefined;
     const found = await store.load(id, hash);
     const resumed = found?.sequence ?? 0;
-    if (found !== undefined) store.wills.takeOver(found);
+    if (found !== undefined) {
+      // It may have been written since `admit`.
+      await checkOwner(store.js, tenant, found);
+      store.wills.takeOver(found);
+    }
     const nowMs = certainMs(store.js.host.expiryClock);
     const resumes =
       found !== undefined && !cleanStart && found.expirySeconds > 0 && found.endMs > nowMs;
@@ -177,14 +193,15 @@ export class Sessions {
     else if (found?.will !== undefined && found.will.dueMs <= nowMs) await store.publishWill(found);
     const sequence = found?.sequence ?? 0;
     const record = resumes ? found : new SessionRecord(id);
-    const { user, hasInbox } = tenant;
+    const { user, rights, hasInbox } = tenant;
     const now = {
       sequence,
       expirySeconds,
       leftMs: 0,
       will: undefined,
       liveWill,
-      owner: record.owner || user,
+      owner: user === hash ? user : record.owner || user,
+      rights,
       hasInbox,
     };
     // Other servers learn of the connection by the record.

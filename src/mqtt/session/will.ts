@@ -77,10 +77,16 @@ export function storableWill(channel: Channel, will: Will): Omit<LiveWill, 'leas
 }
 
 /** Undefined if the client may not publish it now. Throws a Refusal when a reload has lowered a limit below it. */
-export function permittedWill(channel: Channel, will: Will, dueMs: number): Message | undefined {
+export function permittedWill(
+  channel: Channel,
+  will: Will,
+  dueMs: number,
+  onDenied: (message: Message) => void,
+): Message | undefined {
   const message = willMessage(channel, will, dueMs);
   nameSender(channel.host.deliverer.sender, channel.connection, message);
-  return mapSubject(channel.connection, message) && mayPublish(channel.connection, message)
-    ? message
-    : undefined;
+  if (!mapSubject(channel.connection, message)) return undefined;
+  if (mayPublish(channel.connection, message)) return message;
+  onDenied(message);
+  return undefined;
 }

@@ -28,6 +28,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { headerOf, linesOf } from '../message/headers.ts';
 import { msgWriter, nothing } from '../message/msg-writer.ts';
+import { percentEncoded } from '../message/property-lines.ts';
 import { apiTimeoutMs, type MqttHost } from '../mqtt-host.ts';
 import { Span } from '../wire/span.ts';
 import { AckSender } from './ack-sender.ts';
@@ -119,6 +120,11 @@ export class JsClient {
     this.storeReply = Span.of(this.replyPrefix('MS'));
     this.mayMeetDomains = !isAlone(host.options);
     this.listen(`$MQTT.JSA.${host.serverHash}.>`, (msg) => this.processReply(msg));
+  }
+
+  /** `streamDomain` as headers have it. */
+  get domainInIds(): string {
+    return percentEncoded(wireSubject(this.streamDomain ?? ''));
   }
 
   /** Hot. The last token of its subject is a mark, `life`, and the number of the request. */
@@ -249,6 +255,13 @@ export class JsClient {
     await workTurns(this.host.scheduler).next();
     const next = await this.load(stream, { seq: sequence, next_by_subj: utf8FromLatin1(filter) });
     return next !== undefined && next.sequence >= sequence ? next : undefined;
+  }
+
+  async *loadAll(stream: string, filter: string): AsyncGenerator<Loaded> {
+    for (let next = await this.loadNext(stream, filter); next !== undefined;) {
+      yield next;
+      next = await this.loadNext(stream, filter, next.sequence + 1);
+    }
   }
 
   async load(stream: string, request: object): Promise<Loaded | undefined> {

@@ -132,8 +132,7 @@ export const mqttRows: OptionRow<MqttOptions>[] = [
   intRow(
     ['max_queued_messages'],
     {
-      doc: 'Maximum number of messages queued for a disconnected device. The oldest are dropped first. -1 means no limit. Only tnatsd has this option.',
-      byDefault: '100000',
+      doc: 'Maximum number of messages queued for a disconnected device. The oldest are dropped first. Without it, messages are dropped only when the store is nearly full. -1 means never. Only tnatsd has this option.',
     },
     (mqtt, value) => {
       mqtt.maxQueuedMessages = value;

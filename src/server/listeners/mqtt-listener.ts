@@ -29,8 +29,10 @@ export class MqttListener {
   constructor(server: Server, context: ClientContext) {
     this.server = server;
     this.context = context;
-    this.service = new MqttService(server, (count) =>
-      server.clientListener.unauthenticated.onBytes(count),
+    this.service = new MqttService(
+      server,
+      (count) => server.clientListener.unauthenticated.onBytes(count),
+      ({ name }, stream) => server.jetstream?.current?.accounts.get(name)?.streams.get(stream),
     );
     this.negotiations = new Negotiations(server, {
       sendInfo: () => {},
@@ -101,7 +103,7 @@ export class MqttListener {
         clients.map(({ session }) => session!.receiver.window.openCount),
       ),
       retained_messages: sum(accounts.map(({ retained }) => retained.index.subjects.size)),
-      dropped_messages_total: sum(accounts.map(({ queueLimit }) => queueLimit.drops.count)),
+      dropped_messages_total: sum(accounts.map(({ queueLimit }) => queueLimit.droppedCount)),
       oversized_messages_total: sum(accounts.map(({ oversized }) => oversized.count)),
       expired_messages_total: sum(accounts.map(({ expiries }) => expiries.removedCount)),
       takeovers_total: sum(accounts.map(({ sessions }) => sessions.takeoverCount)),
@@ -109,8 +111,13 @@ export class MqttListener {
   }
 
   drops(): MqttDropFacts[] {
-    return [...this.service.accounts.values()].flatMap(({ js, oversized, queueLimit }) =>
-      Object.entries({ max_payload: oversized, max_queued_messages: queueLimit.drops })
+    return [...this.service.accounts.values()].flatMap(({ js, oversized, queueLimit, denied }) =>
+      Object.entries({
+        max_payload: oversized,
+        max_queued_messages: queueLimit.drops,
+        store: queueLimit.dropsForSpace,
+        permissions: denied,
+      })
         .filter(([, { count }]) => count > 0)
         .map(([limit, { count, lastMs, who }]) => ({
           account: js.account.name,

@@ -17,11 +17,14 @@ export class SimDevices {
     this.cluster = cluster;
   }
 
-  dial(node: SimJsNode, hello: Hello = {}): TimedDevice {
+  dialPeer(node: SimJsNode): TimedPeer {
     const { platform } = this.cluster;
     const stream = platform.network.dial('10.0.9.1', { address: node.address, port: 1883 });
-    const peer = new TimedPeer({ platform, log: [] }, stream);
-    return new TimedDevice(peer, { username: 'a', password: 'a', ...hello });
+    return new TimedPeer({ platform, log: [] }, stream);
+  }
+
+  dial(node: SimJsNode, hello: Hello = {}): TimedDevice {
+    return new TimedDevice(this.dialPeer(node), { username: 'a', password: 'a', ...hello });
   }
 
   /** It tries again when it is closed, as devices do. */

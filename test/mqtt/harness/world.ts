@@ -160,12 +160,17 @@ export class World {
   }
 
   /**
-   * Writes into the stream of sessions, on a subject below `$MQTT.`. Clients may not publish there, but whoever may change
+   * Writes into the stream of sessions, or another one, on a subject below `$MQTT.`. Clients may not publish there, but whoever may change
    * the stream can give it a subject that leads there.
    */
-  async plant(subject: string, body: string | object, options?: RequestOptions): Promise<void> {
-    const { config } = await this.nats.api('STREAM.INFO.$MQTT_sess');
-    await this.nats.api('STREAM.UPDATE.$MQTT_sess', {
+  async plant(
+    subject: string,
+    body: string | object,
+    options?: RequestOptions,
+    stream = 'sess',
+  ): Promise<void> {
+    const { config } = await this.nats.api(`STREAM.INFO.$MQTT_${stream}`);
+    await this.nats.api(`STREAM.UPDATE.$MQTT_${stream}`, {
       ...config,
       subjects: [config.subjects[0], 'planted.>'],
       subject_transform: { src: 'planted.>', dest: '$MQTT.>' },

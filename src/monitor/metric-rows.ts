@@ -161,7 +161,7 @@ const protocols = {
   tnatsd_mqtt_connections_v5: gauge('Connected MQTT 5 clients'),
   tnatsd_mqtt_unacknowledged_messages: gauge('Messages with QoS 1 or 2 that connected clients have not acknowledged'),
   tnatsd_mqtt_retained_messages: gauge('Retained messages in the accounts that use MQTT on this server'),
-  tnatsd_mqtt_dropped_messages_total: counter('Messages that were dropped because of `max_queued_messages`'),
+  tnatsd_mqtt_dropped_messages_total: counter('Messages that were dropped from queues, because of `max_queued_messages` or a store that is nearly full'),
   tnatsd_mqtt_oversized_messages_total: counter('Messages that were dropped because of `max_payload`'),
   tnatsd_mqtt_expired_messages_total: counter('Stored messages that have expired'),
   tnatsd_mqtt_takeovers_total: counter('Connections that were closed because their client id connected again; if it keeps rising, two devices share an id'),

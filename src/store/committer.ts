@@ -132,9 +132,14 @@ export interface Committer {
   readonly isOutOfSpace?: boolean;
   /** Resolves when all that is staged would survive a power cut, even in interval mode. Rejects with the error of the disk. */
   syncAll?(): Promise<void>;
+  /** What is committed so far includes an erased message. It begins to leave the journal's files within `wipeDelayMs`. */
+  wipeSoon?(): void;
   /** Commits what is staged, checkpoints, empties the journal. */
   close(): Promise<void>;
 }
+
+/** Erasures are gathered for this long before their copies are removed, so that many cost no more than one. */
+export const wipeDelayMs = 10_000;
 
 /** Ends the key of a note that holds no data. A clean shutdown discards such a note if its owner was never opened. */
 export const dispensableSuffix = '.hint';

@@ -303,6 +303,8 @@ export interface StreamStore extends MessageReads {
    * push out are removed. The final result is the same, also after a crash.
    */
   readonly isLagging: boolean;
+  /** Rewrites the block that may still have this message, which was removed without an erasure. */
+  eraseRemoved?(sequence: number): void;
   /** Ask after `settled`: why the content of a message that was erased is still in a file. The store keeps trying. */
   erasureError?(sequence: number): Error | undefined;
   /** Messages from this sequence on must not be acknowledged yet, because the messages they push out are still there. Usually Infinity. */

@@ -24,12 +24,14 @@
  * 5. the flusher (flusher.ts)
  * 6. batches, which wait for the flusher when too many bytes wait for their files
  * 7. checkpoints (checkpoint.ts), and owners that wait for a batch because they replace or remove a file
- * 8. the end of the committer
+ * 8. a wipe of the journal after an erasure
+ * 9. the end of the committer
  */
 
 import { fileErrorText } from '../../base/error-text.ts';
 import { invariant } from '../../base/invariant.ts';
-import type { Scheduler, Timers } from '../../platform/clock.ts';
+import type { Chore } from '../../platform/chore.ts';
+import type { Clock, Scheduler, Timers } from '../../platform/clock.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { CommitFile, CommitParticipant, Committer, Leave } from '../committer.ts';
@@ -48,6 +50,7 @@ import { NewDirectories } from './new-directories.ts';
 import { Notes } from './notes.ts';
 import { Retirements } from './retirements.ts';
 import { wholeDisk } from './whole-disk.ts';
+import { wipeChore } from './wipe-chore.ts';
 import { isOutOfSpace } from './write-all.ts';
 
 /** The number of batches that are still committed for participants that keep writing while the committer closes. */
@@ -68,6 +71,7 @@ export interface BatchCommitterParts {
   readonly mode: 'always' | 'interval';
   readonly access: FileAccess;
   readonly journal: Journal;
+  readonly clock: Clock;
   readonly timers: Timers;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
@@ -101,6 +105,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   private readonly writer: BatchWriter;
   private readonly notes: Notes;
   private readonly checkpoints: Checkpoints;
+  private readonly wipes: Chore;
   private readonly onJournalRemoved: () => Promise<void>;
   private enlisted: CommitParticipant[] = [];
   private readonly enlistedSet = new Set<CommitParticipant>();
@@ -153,7 +158,10 @@ export class BatchCommitter implements Committer, CheckpointHost {
       logger: parts.logger,
       rules: parts.checkpoint,
     });
+    this.wipes = wipeChore(parts, 'the journal', () => this.wipe());
     if (parts.refused.size > 0) this.writer.addRefused(parts.refused);
+    // The last server may not have lived to do it. Otherwise a start deletes the old segments.
+    if (parts.isResumed) this.wipeSoon();
   }
 
   private onWritten(): void {
@@ -201,6 +209,16 @@ export class BatchCommitter implements Committer, CheckpointHost {
     await this.checkpoints.run();
     if (this.checkpoints.error !== undefined) throw new Error(this.checkpoints.error);
     await this.journal.sync();
+  }
+
+  wipeSoon(): void {
+    this.wipes.wake();
+  }
+
+  private async wipe(): Promise<boolean> {
+    // The batch under way may have the message.
+    await this.settled();
+    return this.journal.wipe(() => this.checkpoints.run(false));
   }
 
   async retire(path: string): Promise<void> {
@@ -409,6 +427,7 @@ export class BatchCommitter implements Committer, CheckpointHost {
   async close(): Promise<void> {
     const { checkpoints } = this;
     checkpoints.close();
+    await this.wipes.stop();
     await this.files.parted();
     for (let i = 0; i < lastBatchesMax && (this.isWanted || this.underWay); i++) {
       await this.settled().catch(() => {});

@@ -35,6 +35,8 @@ import { closeSegment, type Segment, SpareSegments } from './segments.ts';
 import { isOutOfSpace, writeParts } from './write-all.ts';
 
 const scratchKeptBytes = 4 << 20;
+/** The first may be under way already, and the second may begin while a batch is written to the old segment. */
+const wipeCheckpointsMax = 3;
 /** What may still be appended when there is no room for another segment. */
 export const smallBatchBytes = 64 << 10;
 
@@ -156,7 +158,7 @@ export class Journal {
     if (this.refusal !== undefined && base > this.base) await this.leaveOnlySegment();
     const segment = this.segmentWithCapacity(length) ?? (await this.turnSegment());
     const sync = durable !== 'nothing';
-    const parts = this.encode(entries, segment, base, sync);
+    const parts = this.encode(entries, segment, length, base, sync);
     try {
       await this.write(
         segment,
@@ -186,7 +188,7 @@ export class Journal {
     const current = this.segmentWithCapacity(length);
     const handle = current?.handle;
     if (current === undefined || handle?.writeNow === undefined) return false;
-    const parts = this.encode(entries, current, this.base, false);
+    const parts = this.encode(entries, current, length, this.base, false);
     const [first] = parts as [Buffer];
     const bytes = parts.length === 1 ? first : Buffer.concat(parts, length);
     try {
@@ -200,16 +202,18 @@ export class Journal {
 
   private encode(
     entries: readonly JournalEntry[],
-    { number }: Segment,
+    segment: Segment,
+    length: number,
     base: number,
     sync: boolean,
   ): Buffer[] {
     const { sequence, id } = this;
+    segment.usedBytes = Math.max(segment.usedBytes, segment.end + alignBatch(length));
     // After a crash of the machine there may be a gap before it.
     const unsynced = !sync || this.lastUnsynced >= base;
     const copied = copiedLength(entries);
     if (this.scratch.length < copied) this.scratch = Buffer.allocUnsafeSlow(scratchSize(copied));
-    const head = { sequence, base, segment: number, unsynced, id };
+    const head = { sequence, base, segment: segment.number, unsynced, id };
     const parts = encodeBatch(head, entries, this.scratch);
     if (this.scratch.length > scratchKeptBytes) this.scratch = noBytes;
     return parts;
@@ -312,10 +316,26 @@ export class Journal {
 
   // ---- segments ----
 
-  /** The current segment, when so much fits. */
+  /** The current segment, when so much fits, and it need not be left for a wipe. */
   private segmentWithCapacity(length: number): Segment | undefined {
-    const { current } = this;
-    return current !== undefined && current.end + length <= current.bytes ? current : undefined;
+    const { current, spares } = this;
+    if (current === undefined || current.end + length > current.bytes) return undefined;
+    return spares.needsWipe(current) && !spares.isEmpty ? undefined : current;
+  }
+
+  /**
+   * Removes the bytes of all batches so far from the journal's files: the next batch begins a clean segment, and `checkpoint` voids
+   * the others. No batch waits for that. Resolves with whether it has worked, or rejects with the error of the disk.
+   */
+  async wipe(checkpoint: () => Promise<void>): Promise<boolean> {
+    const { spares } = this;
+    // The spares and the reserve are needed for those who make room.
+    if (this.refusal !== undefined) return false;
+    await spares.wipeBelow(this.nextSegment);
+    const isInUse = (): boolean =>
+      [...this.filled, this.current].some((one) => one !== undefined && spares.needsWipe(one));
+    for (let i = 0; i < wipeCheckpointsMax && isInUse(); i++) await checkpoint();
+    return !isInUse() && spares.areWiped();
   }
 
   /** After a start on a full disk there may never be room for a second segment, and the only one is reused only when it was left. */
@@ -344,6 +364,7 @@ export class Journal {
     const isInUse = segment === this.current || this.filled.includes(segment);
     invariant(!isInUse, 'a segment is written over only after its batches are void');
     segment.number = this.nextSegment++;
+    segment.firstNumber = Math.min(segment.firstNumber, segment.number);
     segment.end = 0;
     segment.firstSequence = this.sequence;
     segment.lastSequence = 0;

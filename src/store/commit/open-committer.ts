@@ -113,11 +113,12 @@ export async function openCommitter(parts: CommitterParts): Promise<Committer> {
       'JetStream store: this file system cannot sync directories; after a power failure, new files may be lost, including acknowledged messages',
     );
   }
-  const { mode, syncIntervalMs, timers, scheduler } = parts;
+  const { mode, syncIntervalMs, clock, timers, scheduler } = parts;
   return new BatchCommitter({
     mode,
     access,
     journal,
+    clock,
     timers,
     scheduler,
     logger,

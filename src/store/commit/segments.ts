@@ -5,6 +5,9 @@
  * **Pace.** A disk takes about 20 ms to sync a whole segment, and the syncs of batches wait behind that. So a segment that is made
  * in advance is synced piece by piece, until the journal needs it.
  *
+ * **Wiping.** A segment that may have an erased message is filled with zeros again before it becomes a spare, as far as it was
+ * written. So wiping never writes more than the journal has.
+ *
  * **Full disks.** If the next segment cannot be created, `refusal` has the reason, and only small batches are accepted:
  * those that make room, and consumer acknowledgements. They get the rest of the current segment, and then a reserve.
  * A moment later, and until it works, a segment is looked for again: the refusal ends without any batch's help.
@@ -45,6 +48,9 @@ export interface Segment {
   bytes: number;
   number: number;
   end: number;
+  /** Its number in the first use since it had only zeros, or Infinity; and how far it was written since then. */
+  firstNumber: number;
+  usedBytes: number;
   /** The sequence that was next when it came into use, or 0 if that is unknown. */
   firstSequence: number;
   lastSequence: number;
@@ -69,6 +75,7 @@ export class SpareSegments {
   refusal: Error | undefined;
   readonly segmentBytes: number;
   private readonly parts: SegmentsParts;
+  private wipedBelow = 0;
   private nextFile: number;
   private spares: Segment[] = [];
   private reserve: Segment | undefined;
@@ -205,10 +212,7 @@ export class SpareSegments {
     let durable: FileHandle | undefined;
     try {
       durable = await openDurableWithCapacity(disk, path, makeRoom);
-      for (let at = 0; at < bytes; at += zeros.length) {
-        const piece = zeros.subarray(0, Math.min(zeros.length, bytes - at));
-        await writeAll((this.isInAdvance && durable) || handle, piece, at);
-      }
+      await writeZeros(bytes, () => (this.isInAdvance && durable) || handle);
       const segment = newSegment(path, handle, durable, bytes);
       await finish(segment);
       return segment;
@@ -226,14 +230,52 @@ export class SpareSegments {
     const makeRoom = () => access.open.makeRoom();
     const handle = await openWithCapacity(access.disk, path, 'r+', makeRoom);
     const durable = await openDurableWithCapacity(access.disk, path, makeRoom);
-    return { ...newSegment(path, handle, durable, bytes), number, end, lastSequence };
+    const segment = newSegment(path, handle, durable, bytes);
+    return { ...segment, number, end, lastSequence, firstNumber: number, usedBytes: bytes };
   }
 
   /** All batches of it are void. */
   reuse(segment: Segment): void {
     const fits = !segment.failed && (segment.bytes >= this.segmentBytes || !!this.refusal);
-    if (fits && this.spares.length < sparesMax) this.add(segment);
-    else this.removeLater(segment);
+    if (!fits || this.spares.length >= sparesMax) this.removeLater(segment);
+    else if (this.needsWipe(segment)) this.removing = this.removing.then(() => this.wipe(segment));
+    else this.add(segment);
+  }
+
+  needsWipe({ firstNumber }: Segment): boolean {
+    return firstNumber < this.wipedBelow;
+  }
+
+  /** Segments that were used under a lower number are wiped once they are void. Resolves when a clean spare is ready. */
+  async wipeBelow(number: number): Promise<void> {
+    this.wipedBelow = number;
+    const used = this.spares.filter((spare) => this.needsWipe(spare));
+    this.spares = this.spares.filter((spare) => !used.includes(spare));
+    for (const spare of used) this.reuse(spare);
+    await Promise.all([this.removing, this.preparing]);
+    if (this.isEmpty) this.add(await this.make(this.smallBytes));
+  }
+
+  private async wipe(segment: Segment): Promise<void> {
+    const { handle, durable = handle, usedBytes } = segment;
+    try {
+      await writeZeros(usedBytes, () => (this.closed ? handle : durable));
+      await this.parts.access.gate.run(() => handle.datasync());
+    } catch {
+      return this.remove(segment);
+    }
+    segment.firstNumber = Number.POSITIVE_INFINITY;
+    segment.usedBytes = 0;
+    if (this.spares.length < sparesMax) this.add(segment);
+    else await this.remove(segment);
+  }
+
+  /** Resolves with whether all segments that were given up are wiped or gone for good. */
+  async areWiped(): Promise<boolean> {
+    await this.removing;
+    for (const path of this.left.splice(0)) await this.unlink(path);
+    await this.parts.access.syncDirectory(this.parts.directory);
+    return this.left.length === 0;
   }
 
   /** The disk is full: those that wait go, but for the next. */
@@ -274,6 +316,11 @@ export class SpareSegments {
   }
 }
 
+async function writeZeros(bytes: number, handleNow: () => FileHandle): Promise<void> {
+  for (let at = 0; at < bytes; at += zeros.length)
+    await writeAll(handleNow(), zeros.subarray(0, Math.min(zeros.length, bytes - at)), at);
+}
+
 function newSegment(
   path: string,
   handle: FileHandle,
@@ -287,6 +334,8 @@ function newSegment(
     bytes,
     number: 0,
     end: 0,
+    firstNumber: Number.POSITIVE_INFINITY,
+    usedBytes: 0,
     firstSequence: 0,
     lastSequence: 0,
     unsynced: false,

@@ -146,6 +146,10 @@ export class FileStreamStore implements StreamStore {
     return this.changes.length > 0;
   }
 
+  eraseRemoved(sequence: number): void {
+    this.parts.remains.eraseRemoved(sequence);
+  }
+
   erasureError(sequence: number): Error | undefined {
     return this.parts.remains.erasureError(sequence);
   }

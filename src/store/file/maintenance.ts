@@ -5,12 +5,15 @@
  * A round begins at once for an erasure, and when there is much dead space (compaction-pace.ts). The latter does only what is
  * urgent. All other rounds are thorough, and one of those follows within `indexDelayMs` of any change.
  *
+ * After an erasure index.db is written sooner, because it may have the subject of the message.
+ *
  * A large stream writes index.db more often, because a start after a crash costs as much as what has changed since
  * (saved-state.ts).
  */
 
 import type { Timer } from '../../platform/clock.ts';
 import { isOutOfSpace } from '../commit/write-all.ts';
+import { wipeDelayMs } from '../committer.ts';
 import { storeSizes } from '../sizes.ts';
 import type { Block } from './block.ts';
 import type { FormerIndexes } from './block-index/former-indexes.ts';
@@ -18,6 +21,7 @@ import { type Compaction, type Conversion, fullDiskRetryMs } from './compaction.
 import type { CompactionPace } from './compaction-pace.ts';
 import { type IndexWrites, indexWrites } from './index-writes.ts';
 import type { Loader } from './loader.ts';
+import { staleIndexKey } from './remains-notes.ts';
 import { changesBetweenSaves, gainsFromSavedState } from './saved-state.ts';
 import type { StoreCore } from './store-core.ts';
 import type { StoreKeys } from './store-keys.ts';
@@ -53,6 +57,8 @@ export class Maintenance {
   /** The number of changes that index.db shows, and that it would show had the last attempt worked. */
   private indexed = 0;
   private tried = 0;
+  /** The number of erasures that index.db does not show. */
+  private erasures = 0;
   /** The start could not use index.db as it is, and no other has been written since. */
   private isOutdated: boolean;
   /** Called after each block, and when a round ends. */
@@ -81,6 +87,14 @@ export class Maintenance {
     if (this.running === undefined && this.isFarBehind()) this.start();
     else if (this.timer === undefined) this.wakeAfter(delayMs);
     if (!this.stopped && this.host.pace.isDue()) this.startRound();
+  }
+
+  onErased(): void {
+    if (this.erasures++ === 0) this.wakeAfter(delayMs);
+  }
+
+  private get indexDelayMs(): number {
+    return Math.min(storeSizes.indexDelayMs, this.erasures > 0 ? wipeDelayMs : Infinity);
   }
 
   /** Files were deleted, or a snapshot has let go of a block. That may make others worth compacting. */
@@ -123,6 +137,7 @@ export class Maintenance {
     this.isThorough = false;
     this.host.pace.onIdle();
     if (wasRefused) this.wakeAfter(fullDiskRetryMs);
+    else if (this.erasures > 0) this.wakeAfter(this.indexDelayMs);
     // Frequent short rounds must not put off the thorough one.
     else if (!isThorough && this.timer !== undefined) return;
     else if (!isThorough || hasWork || core.changes !== this.indexed)
@@ -140,9 +155,8 @@ export class Maintenance {
     const { core } = this;
     if (this.isOutdated && gainsFromSavedState(core)) return true;
     const factor = Math.max(1, core.subjects.size / storeSizes.subjectsPerIndexDelay);
-    const isTime =
-      core.parts.clock.monotonicMs() - this.indexMs >= storeSizes.indexDelayMs * factor;
-    return this.isFarBehind() || (isTime && core.changes !== this.indexed);
+    const isTime = core.parts.clock.monotonicMs() - this.indexMs >= this.indexDelayMs * factor;
+    return this.isFarBehind() || (isTime && (core.changes !== this.indexed || this.erasures > 0));
   }
 
   private next(): { readonly blocks: readonly Block[]; readonly isForSpace: boolean } {
@@ -234,9 +248,12 @@ export class Maintenance {
   /** Writes index.db. Nothing else of this class may be running. */
   async saveState(): Promise<void> {
     for (let tries = 0; tries < triesMax; tries++) {
-      const changes = await writeIndex(this.core, this.keys, this.loader);
+      const { core, erasures } = this;
+      const changes = await writeIndex(core, this.keys, this.loader);
       if (changes === undefined) continue;
       this.indexed = changes;
+      this.erasures -= erasures;
+      if (this.erasures === 0) core.parts.committer.dropNotes(staleIndexKey(core.parts));
       return;
     }
   }

@@ -6,6 +6,8 @@
  *
  * - A purge from the front writes no tombstones. Its note says through which sequence a start must ignore the messages.
  * - An erasure may have to rewrite its block, or to remove the block's index. Its note has the number of the block.
+ *
+ * The copies of an erased message in the journal, and its subject in index.db, go a few seconds later.
  */
 
 import type { Chore } from '../../platform/chore.ts';
@@ -18,6 +20,7 @@ import {
   numbersOf,
   purgedKeys,
   purgedThrough,
+  staleIndexKey,
 } from './remains-notes.ts';
 import { removalChore } from './removal-chore.ts';
 import type { Remover } from './remover.ts';
@@ -26,10 +29,10 @@ import type { StoreCore } from './store-core.ts';
 
 export interface RemainsParts {
   readonly core: StoreCore;
-  readonly staging: Pick<Staging, 'stream' | 'collectWith'>;
+  readonly staging: Pick<Staging, 'stream' | 'collectWith' | 'close'>;
   readonly indexer: Pick<Indexer, 'onErasing' | 'erase'>;
   readonly remover: Pick<Remover, 'isDrained' | 'finish'>;
-  readonly maintenance: Pick<Maintenance, 'rewrite'>;
+  readonly maintenance: Pick<Maintenance, 'rewrite' | 'onErased'>;
 }
 
 /** What has to leave the files of a block. */
@@ -56,7 +59,8 @@ export class Remains {
 
   /** Takes up the notes of the last run. Blocks without messages must have been handed to the remover. */
   async begin(): Promise<void> {
-    const { core } = this.parts;
+    const { core, maintenance } = this.parts;
+    if (numbersOf(core.parts, staleIndexKey(core.parts)).length > 0) maintenance.onErased();
     const erased = new Set(numbersOf(core.parts, erasedKey(core.parts)));
     const isPurged = purgedThrough(core.parts) > 0;
     this.hasNotes ||= isPurged || erased.size > 0;
@@ -87,10 +91,12 @@ export class Remains {
 
   /** Call it right after the removal was staged. `isOverwritten`: its batch overwrites the record. */
   onErasing(block: Block, sequence: number, isOverwritten: boolean): void {
-    const { core, staging, indexer } = this.parts;
+    const { core, staging, indexer, maintenance } = this.parts;
     if (indexer.onErasing(block)) this.add(block, 'erased subjects');
     const needsNote = !isOverwritten || this.due.has(block);
     const applied = staging.stream.act(() => {
+      core.parts.committer.wipeSoon?.();
+      maintenance.onErased();
       if (!isOverwritten) this.add(block, 'erased records');
       core.track(
         this.erase(block, isOverwritten, needsNote).catch((error: Error) => {
@@ -99,11 +105,22 @@ export class Remains {
       );
     });
     void this.track(applied);
-    if (!needsNote) return;
-    staging.collectWith((batch) =>
-      batch.note(erasedKey(core.parts), encodeNumberNote(block.number)),
-    );
-    this.hasNotes = true;
+    const note = encodeNumberNote(block.number);
+    staging.collectWith((batch) => {
+      batch.voidNotes(staleIndexKey(core.parts));
+      batch.note(staleIndexKey(core.parts), note);
+      if (needsNote) batch.note(erasedKey(core.parts), note);
+    });
+    this.hasNotes ||= needsNote;
+  }
+
+  /** As in StreamStore. */
+  eraseRemoved(sequence: number): void {
+    const { core, staging } = this.parts;
+    const block = core.blocks[core.blockFrom(sequence)] ?? core.blocks.at(-1)!;
+    if (block.size === 0) return;
+    staging.close(block);
+    this.onErasing(block, sequence, false);
   }
 
   /** Rejects if a file of the block still has something of the message. */

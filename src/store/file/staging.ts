@@ -264,12 +264,11 @@ export class Staging {
 
   /**
    * Returns false if the record has no fixed place in the file, or the journal has no room for so much. Then the block has
-   * to be written anew when the message is gone. Where a block is encrypted, the record stays as it is, as in nats-server.
+   * to be written anew when the message is gone.
    */
   private eraseInPlace(segment: Segment, at: number, { sequence, size }: FoundMsg): boolean {
     const { block } = segment;
     const { committer, random } = this.core.parts;
-    if (block.cipher !== undefined) return true;
     const isMoving = block.swapping !== undefined || block.unsettled;
     const isPlain = block.fileSize < 0 && this.core.config.mayHaveStubs !== true;
     if (!isPlain || isMoving || committer.refusal !== undefined) return false;

@@ -234,6 +234,12 @@ export class DeferredCommitter implements Committer, CommitBatch {
     await this.real.syncAll?.();
   }
 
+  /** The deferred bytes may have the message too, unless they are discarded. */
+  wipeSoon(): void {
+    this.real.wipeSoon?.();
+    if (this.isDeferring) this.addDeferred(() => this.real.wipeSoon?.());
+  }
+
   syncLater(path: string): void {
     this.real.syncLater?.(path);
   }

@@ -61,7 +61,7 @@ export class FrameBuilder {
   /** The empty frame. */
   readonly end: Buffer;
   private readonly key: HighwayKey;
-  private buffer: Buffer = Buffer.alloc(0);
+  private buffer: Buffer = Buffer.alloc(entriesAt + checksumBytes + endBytes);
   private at = entriesAt;
 
   constructor(run: string) {

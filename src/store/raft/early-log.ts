@@ -29,6 +29,7 @@ export const earlyLimits = {
   bytesMax: 32 << 20,
 };
 const reopenMs = 5000;
+const ignore = (): void => {};
 
 export interface EarlyLogParts {
   readonly disk: Disk;
@@ -171,6 +172,8 @@ export class EarlyLog {
   private readonly flush = (): void => {
     const { log, waiting } = this;
     this.isFlushAsked = false;
+    // A wipe has begun in this turn, and asks again when it ends.
+    if (this.underWay !== undefined) return;
     this.waiting = [];
     if (log === undefined || this.state === 'closed') return;
     const written = log.frames.isEmpty ? undefined : this.write(log);
@@ -230,6 +233,32 @@ export class EarlyLog {
     } catch {
       return 'failed';
     }
+  }
+
+  /** Empties both files, as soon as the journal has their entries. Resolves with whether it has, or rejects with the error of the disk. */
+  async wipe(): Promise<boolean> {
+    while (this.underWay !== undefined) await this.underWay;
+    if (this.state !== 'open') return true;
+    const wiped = this.wipeFiles(this.log!);
+    this.track(wiped.then(ignore, ignore));
+    return wiped;
+  }
+
+  private async wipeFiles(log: OpenLog): Promise<boolean> {
+    const { writes } = this.parts;
+    const { current, other } = log;
+    await writes.settled();
+    if (Math.max(current.needs, other.needs) > writes.storedCount) return false;
+    // This frame says that no earlier one is needed, so a kill between the two files leaves no gap.
+    const first = new FrameBuilder(log.run).take(this.nextFrame, this.nextFrame);
+    await writeAll(other.handle, first, 0);
+    [log.current, log.other] = [other, current];
+    other.end = first.length - endBytes;
+    this.firstFrame = this.neededFrame = this.nextFrame++;
+    await other.handle.truncate(first.length);
+    await writeAll(current.handle, log.frames.end, 0);
+    await current.handle.truncate(endBytes);
+    return true;
   }
 
   private track(work: Promise<void>): void {

@@ -30,6 +30,8 @@ import type { RaftGroupParts } from './raft-group-parts.ts';
 /** Each piece costs the journal an entry. */
 const joinedBytesMax = 1 << 10;
 
+const none: readonly number[] = [];
+
 const lastOf = ({ first, starts }: LogBlock): number => first + starts.length - 1;
 
 /** Classifies an entry found on disk: it belongs to the log, a snapshot covers it, or it does not follow the previous entry. */
@@ -49,6 +51,9 @@ export class RaftLog {
   private isClosed = false;
   /** The index of the newest snapshot, which need not be durable yet. */
   private covered = 0;
+  /** How many removals of blocks are under way, and the blocks that the disk has refused to remove. */
+  private removals = 0;
+  private unremoved: readonly number[] = none;
 
   constructor(parts: RaftGroupParts, keys: StoreKeys) {
     this.parts = parts;
@@ -218,6 +223,20 @@ export class RaftLog {
     });
   }
 
+  /**
+   * Prepares to get the entries through `index` out of the files, and returns the index that a snapshot must cover for that, which
+   * may be 0. Returns undefined once they are out.
+   */
+  endBlockOf(index: number): number | undefined {
+    this.remove(this.unremoved);
+    this.unremoved = none;
+    // A block that was found at the start may begin with entries that a snapshot covers.
+    const block = this.blocks.findLast(({ first, starts }) => first <= index || starts[0]! > 0);
+    if (block === undefined) return this.removals > 0 ? 0 : undefined;
+    if (block === this.blocks.at(-1)) this.isClosed = true;
+    return lastOf(block);
+  }
+
   /** Removes blocks that are no longer needed, once everything staged before is durable. */
   private remove(numbers: readonly number[], onRemoved?: () => void): void {
     if (numbers.length === 0) return;
@@ -233,9 +252,14 @@ export class RaftLog {
       }
     };
     const paths = names.map((name) => `${this.path}/${name}`);
+    // Files that remain are found at the next start, and are not needed then either.
+    const onRefused = (): void => void (this.unremoved = [...this.unremoved, ...numbers]);
+    this.removals++;
     writes.whenStored(() => {
-      // Files that remain are found at the next start, and are not needed then either.
-      writes.committer.remove(paths, leave).then(onRemoved, () => {});
+      void writes.committer
+        .remove(paths, leave)
+        .then(onRemoved, onRefused)
+        .finally(() => this.removals--);
     });
   }
 

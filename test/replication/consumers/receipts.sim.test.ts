@@ -181,6 +181,7 @@ test('a leader sends an entry before it begins its own sync', async (t) => {
 
 const strict = {
   max_deliver: { consumer: { max_deliver: 3 } },
+  'max_ack_pending: 1': { consumer: { max_ack_pending: 1 } },
   'order per key': { consumer: { metadata: { 'tnatsd.order': 'subject' } } },
   'dead letters': { consumer: { metadata: { 'tnatsd.dead_letter': 'term' } } },
   'a stream that insists on syncs': { stream: { metadata: { 'tnatsd.durability': 'synced' } } },

@@ -1,6 +1,6 @@
 /**
  * What a delivery promises, checked whenever a replicated consumer lets a message out. Every later leader has the entry of that
- * delivery, unless a machine has lost power or data since it was proposed. With `max_deliver`, order per key or dead letters, the
+ * delivery, unless a machine has lost power or data since it was proposed. With `max_deliver`, `max_ack_pending: 1`, order per key or dead letters, the
  * entry is committed.
  */
 import type { Consumer } from '../../../src/jetstream/consumer/consumer.ts';
@@ -67,11 +67,11 @@ export class DeliveryWatch {
     const sent = this.sent.get(log) ?? [];
     while (sent.length > 0 && sent[0]!.ops < op) sent.shift();
     const [entry] = sent;
-    const { max_deliver = 0, metadata } = (log['consumer'] as Consumer).config;
+    const { max_deliver = 0, max_ack_pending, metadata } = (log['consumer'] as Consumer).config;
     const hasFeature = /"tnatsd\.(order|dead_letter)"/.test(JSON.stringify(metadata ?? {}));
     this.early++;
     if (entry === undefined) this.fail(`${name} delivers before it has sent the entry`);
-    else if ((max_deliver > 0 || hasFeature) && entry.index > core.commitIndex)
+    else if ((max_deliver > 0 || Number(max_ack_pending) === 1 || hasFeature) && entry.index > core.commitIndex)
       this.fail(`${name} delivers before entry ${entry.index} is committed`);
     else if (rules.inMemory !== true) this.released.set(name, entry);
   }

@@ -121,6 +121,7 @@ export class RaftCommitLog implements CommitLog, Proposer {
     const { settings, stream, leader } = this.consumer;
     return (
       settings.maxDeliver > 0 ||
+      settings.maxAckPending === 1 ||
       settings.flowControl ||
       (settings.order ?? settings.deadLetters ?? leader?.features.order) !== undefined ||
       stream.name.startsWith(mqttStreamPrefix) ||

@@ -3,7 +3,10 @@
 import type { Timer, Timers } from '../../../platform/clock.ts';
 import { encodePeerState } from '../../../raft/peer-state.ts';
 import type { RaftCore } from '../../../raft/raft-core.ts';
+import { wipeDelayMs } from '../../../store/committer.ts';
 import type { GroupFiles } from '../../../store/raft/group-files.ts';
+import { RaftLog } from '../../../store/raft/raft-log.ts';
+import type { Condition } from '../../context/condition.ts';
 import type { ApplyQueue } from './apply-queue.ts';
 import { manyGroups } from './group-rules.ts';
 import type { SnapshotTurns } from './snapshot-turns.ts';
@@ -24,6 +27,7 @@ interface SnapshotParts {
   readonly timers: Timers;
   readonly turns: SnapshotTurns;
   readonly groups: { readonly size: number };
+  readonly changes: Condition;
 }
 
 export class GroupSnapshots {
@@ -37,6 +41,8 @@ export class GroupSnapshots {
   private stateBytes = 0;
   private underWay = 0;
   private timer: Timer | undefined;
+  private erasedIndex = 0;
+  private wipeTimer: Timer | undefined;
   private isClosed = false;
 
   constructor(parts: SnapshotParts) {
@@ -71,6 +77,26 @@ export class GroupSnapshots {
     this.timer = undefined;
     void this.take();
   };
+
+  /** The entries through `index` must leave the disk soon. */
+  wipeThrough(index: number): void {
+    const { timers, turns } = this.parts;
+    this.erasedIndex = index;
+    if (this.isClosed) return;
+    this.wipeTimer ??= timers.after(wipeDelayMs, () => turns.ask(() => void this.wipe()));
+  }
+
+  /** Only whole blocks leave a log, so the snapshot has to reach the end of one. It is repeated until the files are gone. */
+  private async wipe(): Promise<void> {
+    const { files, queue, changes } = this.parts;
+    this.wipeTimer = undefined;
+    if (this.isClosed || !(files.log instanceof RaftLog)) return;
+    const end = files.log.endBlockOf(this.erasedIndex);
+    if (end === undefined) return;
+    this.wipeThrough(this.erasedIndex);
+    await changes.until(() => queue.applied >= end, wipeDelayMs / 2);
+    if (end > this.index && this.underWay === 0) await this.take();
+  }
 
   /** Resolves with whether one is staged, or was there, that covers what was applied. */
   async take(): Promise<boolean> {
@@ -120,6 +146,7 @@ export class GroupSnapshots {
   close(): void {
     this.isClosed = true;
     this.timer?.clear();
+    this.wipeTimer?.clear();
     this.parts.turns.withdraw(this.onTurn);
   }
 }

@@ -148,6 +148,7 @@ export class RaftGroup implements Sleeper {
       timers,
       turns: host.snapshotTurns,
       groups: host.groups,
+      changes: this.changes,
     });
     this.snapshots.index = found.snapshot?.index ?? 0;
     if (found.snapshot !== undefined) this.queue.install(found.snapshot);
@@ -589,6 +590,13 @@ export class RaftGroup implements Sleeper {
       this.link?.lead(leads && this.machine.onForwarded !== undefined);
       this.machine.onLeader(leads);
     }
+  }
+
+  /** The entry with this index has erased a message, which earlier entries may have. */
+  onErased(index: number): void {
+    if (this.rules.inMemory === true) return;
+    this.snapshots.wipeThrough(index);
+    this.host.early?.wipes.wake();
   }
 
   private onApplied(index: number): void {

@@ -289,6 +289,7 @@ export class RaftGroups {
     this.host.wakeTurns.close();
     this.host.snapshotTurns.close();
     await this.parts.committer.settled().catch(() => {});
+    await this.early?.wipes.stop();
     await this.early?.log.close();
     await this.host.receipts.files.close();
     this.host.writes.close();

@@ -30,6 +30,7 @@ import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { AppliedConfig } from './applied-config.ts';
 import { Correction } from './correction.ts';
 import type { StreamEnd } from './id-transfer.ts';
+import { erasedIndexOf } from './logged-erasure.ts';
 import type { MissingIds } from './missing-ids.ts';
 import { decodePosition } from './position-entry.ts';
 import { validatedReply } from './proposals.ts';
@@ -56,6 +57,8 @@ export interface ApplierHost {
   isMixed(): boolean;
   /** An entry or a snapshot has set positions of the mirror or the sources. */
   onPositions?(): void;
+  /** As `RaftGroup.onErased`. */
+  onErased?(index: number): void;
   /** Resolves when the store has everything through this sequence, from a leader that has applied `index`. */
   fetch(through: number, index: number): Promise<void>;
 }
@@ -79,7 +82,11 @@ export class StreamApplier {
   private readonly host: ApplierHost;
   /** The last sequence as the log has it. */
   position = 0;
+  /** The index of the last entry that has erased a message; 0: none is known. */
+  erasedIndex = 0;
   private index = 0;
+  /** The last sequence that an earlier run may have stored. */
+  private readonly formerSequence: number;
   /** Messages of an atomic batch whose end has not come yet. */
   private batch: { readonly id: string; readonly ops: Entry[] } | undefined;
   private rules!: IngestRules;
@@ -90,6 +97,7 @@ export class StreamApplier {
 
   constructor(host: ApplierHost) {
     this.host = host;
+    this.formerSequence = host.store.local.tailSequence;
     this.correction = new Correction(host.stream, host.committer);
     this.onConfig();
   }
@@ -358,9 +366,18 @@ export class StreamApplier {
     const removing = mayPass ? undefined : this.finishRemovals();
     if (removing !== undefined) return removing.then(() => this.applyRemove(data));
     const { sequence, erase, isAsked } = decodeRemove(data);
-    this.local.stageRemove(sequence, isAsked ? 'delete' : 'ack', erase);
+    const isThere = this.local.stageRemove(sequence, isAsked ? 'delete' : 'ack', erase);
+    // A limit has removed it since the erasure was proposed.
+    if (erase && !isThere && this.position > this.formerSequence) this.local.eraseRemoved?.(sequence);
+    if (erase) this.onErased(this.index);
     this.host.store.proposals?.onApplied();
     return mayPass ? undefined : this.finishRemovals();
+  }
+
+  private onErased(index: number): void {
+    this.erasedIndex = index;
+    this.host.committer.wipeSoon();
+    this.host.onErased?.(index);
   }
 
   private async applyPurge(data: Buffer): Promise<void> {
@@ -415,37 +432,45 @@ export class StreamApplier {
     await config.applyAnnex(annex, index);
     this.end = await ids?.fetchIfPossible();
     if (this.end?.sequence === last && first > last) this.stageFetchedGap(last);
-    await this.adopt(state, index);
+    const erasedIndex = erasedIndexOf(annex);
+    const erases = erasedIndex > this.erasedIndex;
+    if (erases) this.onErased(erasedIndex);
+    await this.adopt(state, index, erases);
     if (before < last && !this.isStoreAhead)
       stream.ingest.lastMsgId = stream.ingest.dedupe.idOf(last);
   }
 
-  /** Takes the state that a member had at this index: removes what that did not have, and fetches what follows the store's end. */
-  async adopt(state: StreamState, index: number): Promise<void> {
+  /**
+   * Takes the state that a member had at this index: removes what that did not have, and fetches what follows the store's end.
+   * With `erases`, some of the removed messages may have been erased, so all are.
+   */
+  async adopt(state: StreamState, index: number, erases = this.erasedIndex > 0): Promise<void> {
     const { last, failed, sources } = state;
     const { host, local } = this;
     this.batch = undefined;
     this.failed = failed;
     this.position = last;
-    await this.removeGone(state);
+    await this.removeGone(state, erases);
     if (local.tailSequence < last) await host.fetch(last, index);
     for (const [name, at] of sources) host.stream.sources.positions.durable.set(name, at);
     host.onPositions?.();
   }
 
   /** Removes nothing after `last`. */
-  private async removeGone({ first, last, deleted }: StreamState): Promise<void> {
+  private async removeGone({ first, last, deleted }: StreamState, erases = false): Promise<void> {
     const { local } = this;
     await local.settled();
     const below = Math.min(first, last + 1);
     if (below > Math.max(1, local.state().firstSequence)) {
-      await this.purge({ filter: '', below, keep: 0 });
+      const purged = await this.purge({ filter: '', below, keep: 0 });
+      // The blocks before that one are deleted.
+      if (erases && purged > 0) local.eraseRemoved?.(below - 1);
     }
-    await this.removeRanges(deleted, Math.min(last, local.state().lastSequence));
+    await this.removeRanges(deleted, Math.min(last, local.state().lastSequence), erases);
   }
 
   /** Only messages that are still here are read. */
-  private async removeRanges(ranges: readonly number[], through: number): Promise<void> {
+  private async removeRanges(ranges: readonly number[], through: number, erases: boolean): Promise<void> {
     const { local } = this;
     const { scheduler } = this.host.stream.host;
     const { firstSequence } = local.state();
@@ -453,7 +478,7 @@ export class StreamApplier {
     for (let i = 0; i < ranges.length; i += 2) {
       const last = Math.min(ranges[i + 1]!, through);
       for (let at = Math.max(ranges[i]!, firstSequence); at <= last; at++) {
-        if (!local.stageRemove(at, 'purge')) at = endOfGap(local, at);
+        if (!local.stageRemove(at, 'purge', erases)) at = endOfGap(local, at);
         if (++steps % sliceMax > 0) continue;
         await local.settled();
         await workTurns(scheduler).nextOf(replication);

@@ -7,6 +7,7 @@ import { FileStreamStore } from '../../../store/file/file-store.ts';
 import type { ReplicaState } from '../../context/replica-state.ts';
 import type { StateMachine } from '../driver/state-machine.ts';
 import type { CopyPoll } from './copy-poll.ts';
+import { withErasedIndex } from './logged-erasure.ts';
 import { isBeyond, isChangedBy, lacksMessagesOf } from './lost-messages.ts';
 import type { MissingIds } from './missing-ids.ts';
 import type { ReplicaFault } from './replica-fault.ts';
@@ -87,7 +88,7 @@ export class StreamMachine implements StateMachine {
   }
 
   encodeAnnex(): Buffer | undefined {
-    return this.host.config.encodeAnnex();
+    return withErasedIndex(this.host.config.encodeAnnex(), this.host.applier.erasedIndex);
   }
 
   isChangedBy(state: Buffer): boolean {

@@ -294,6 +294,10 @@ export class StreamReplica implements Replica {
     return this.reads.reach(point, withinMs);
   }
 
+  onErased(index: number): void {
+    this.group.onErased(index);
+  }
+
   onPositions(): void {
     if (this.stream.mirror?.withholdsGets) this.reads.leave();
   }

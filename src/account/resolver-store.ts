@@ -77,7 +77,8 @@ export class JwtStore {
   constructor(options: JwtStoreOptions, parts: JwtStoreParts) {
     this.options = options;
     this.parts = parts;
-    this.folder = new JwtFolder(parts.disk, options.directory, options.shard);
+    const { forLogins = parts.disk } = parts.disk;
+    this.folder = new JwtFolder(forLogins, options.directory, options.shard);
     this.index = this.emptyIndex();
   }
 

@@ -55,6 +55,8 @@ export interface LockedFile {
 export type OpenMode = 'r' | 'r+' | 'w' | 'w+' | 'a' | 'wx';
 
 export interface Disk {
+  /** The same disk for files that a login needs. Its calls do not wait behind those of a store whose volume hangs. */
+  readonly forLogins?: Disk;
   open(path: string, mode: OpenMode, permissions?: number): Promise<FileHandle>;
   /**
    * Opens an existing file for writing; a write resolves once its bytes are durable, in one step where write and

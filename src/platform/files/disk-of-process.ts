@@ -46,6 +46,8 @@ export function diskOfProcess(disk: Disk, admit: () => boolean = () => true): Pr
   const guard = <T extends object>(real: T, wrap: (key: PropertyKey, result: unknown) => unknown) =>
     new Proxy(real, {
       get(_, key) {
+        // Its calls would pass the guard.
+        if (key === 'forLogins') return undefined;
         const value: unknown = Reflect.get(real, key);
         if (typeof value !== 'function') return value;
         return (...args: unknown[]): unknown => {

@@ -4,8 +4,9 @@ import { activity } from '../activity.ts';
 import type { Disk } from '../disk.ts';
 import { hasDurableWrites, onceClosed, syncIfPossible } from '../files/disk-differences.ts';
 import { taskBytesMax } from '../files/file-tasks.ts';
+import { type DiskLane, freeLane, storeLane } from './disk-lanes.ts';
 import { NodeFile } from './node-file.ts';
-import { syncThread, fileThread as thread } from './node-file-threads.ts';
+import { syncThread } from './node-file-threads.ts';
 import { hold, isGone, isHeld, openAlone, scopeOf } from './node-locked-file.ts';
 import { nodeTimers } from './node-timers.ts';
 
@@ -35,18 +36,18 @@ async function syncDirectory(path: string): Promise<boolean> {
 const whenClosed = <T>(work: () => Promise<T>, isEmptied = false): Promise<T> =>
   onceClosed(process.platform, nodeTimers, work, isEmptied);
 
-async function readFile(path: string): Promise<Buffer> {
+async function readFile({ thread, inPool }: DiskLane, path: string): Promise<Buffer> {
   const bytes = await thread.run('readFile', path);
   return bytes
     ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
-    : fs.promises.readFile(path);
+    : inPool(() => fs.promises.readFile(path));
 }
 
-async function statOrUndefined(path: string) {
+async function statOrUndefined({ thread, inPool }: DiskLane, path: string) {
   try {
     const task = thread.run('stat', path);
     if (task !== undefined) return await task;
-    const stat = await fs.promises.stat(path);
+    const stat = await inPool(() => fs.promises.stat(path));
     return { size: stat.size, isDirectory: stat.isDirectory(), mtimeMs: stat.mtimeMs };
   } catch (error) {
     if (isMissing(error)) return undefined;
@@ -58,32 +59,35 @@ async function statOrUndefined(path: string) {
 const DEFAULT_PERMISSIONS = 0o640;
 const DIRECTORY_PERMISSIONS = 0o750;
 
-export const nodeDisk: Disk = {
+const diskOn = (lane: DiskLane): Disk => ({
   ...(hasDurableWrites(process.platform)
-    ? { openDurable: (path) => NodeFile.openDurable(path) }
+    ? { openDurable: (path) => NodeFile.openDurable(lane, path) }
     : {}),
-  open: (path, mode, permissions = DEFAULT_PERMISSIONS) => NodeFile.open(path, mode, permissions),
-  readFile,
+  open: (path, mode, permissions = DEFAULT_PERMISSIONS) =>
+    NodeFile.open(lane, path, mode, permissions),
+  readFile: (path) => readFile(lane, path),
   writeFile: (path, data, permissions = DEFAULT_PERMISSIONS) =>
-    fs.promises.writeFile(path, data, { mode: permissions }),
+    lane.inPool(() => fs.promises.writeFile(path, data, { mode: permissions })),
   writeAndRename(from, to, data, permissions) {
     // Windows may refuse a rename for a moment.
     if (data.length > taskBytesMax || process.platform === 'win32') return undefined;
-    return thread.run('writeAndRename', from, to, new Uint8Array(data), permissions);
+    return lane.thread.run('writeAndRename', from, to, new Uint8Array(data), permissions);
   },
-  rename: (from, to) => whenClosed(() => fs.promises.rename(from, to)),
-  unlink: (path) => whenClosed(() => fs.promises.unlink(path)),
+  rename: (from, to) => whenClosed(() => lane.inPool(() => fs.promises.rename(from, to))),
+  unlink: (path) => whenClosed(() => lane.inPool(() => fs.promises.unlink(path))),
   async mkdir(path, { recursive = false, permissions = DIRECTORY_PERMISSIONS } = {}) {
-    const task = recursive ? undefined : thread.run('mkdir', path, permissions);
-    await (task ?? fs.promises.mkdir(path, { recursive, mode: permissions }));
+    const task = recursive ? undefined : lane.thread.run('mkdir', path, permissions);
+    await (task ?? lane.inPool(() => fs.promises.mkdir(path, { recursive, mode: permissions })));
   },
-  rmdir: (path, isEmptied) => whenClosed(() => fs.promises.rmdir(path), isEmptied),
-  readdir: (path) => thread.run('readdir', path) ?? fs.promises.readdir(path),
-  stat: statOrUndefined,
+  rmdir: (path, isEmptied) =>
+    whenClosed(() => lane.inPool(() => fs.promises.rmdir(path)), isEmptied),
+  readdir: (path) =>
+    lane.thread.run('readdir', path) ?? lane.inPool(() => fs.promises.readdir(path)),
+  stat: (path) => statOrUndefined(lane, path),
   hold,
   isHeld,
   ...(openAlone === undefined ? { isGone, scopeOf } : { openAlone }),
-  syncDirectory,
+  syncDirectory: (path) => lane.inPool(() => syncDirectory(path)),
   syncDirectoryInLine(path) {
     const task = process.platform === 'win32' ? undefined : syncThread.run('syncDirectory', path);
     if (task !== undefined) activity.syncs++;
@@ -95,4 +99,6 @@ export const nodeDisk: Disk = {
   },
   unlinkSync: (path) => fs.unlinkSync(path),
   existsSync: (path) => fs.existsSync(path),
-};
+});
+
+export const nodeDisk: Disk = { ...diskOn(storeLane), forLogins: diskOn(freeLane) };

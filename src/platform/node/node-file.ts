@@ -4,8 +4,9 @@ import { promisify } from 'node:util';
 import { fileErrorText } from '../../base/error-text.ts';
 import { activity } from '../activity.ts';
 import type { FileHandle, FileNote } from '../disk.ts';
+import type { DiskLane } from './disk-lanes.ts';
 import { isRealNode } from './is-node.ts';
-import { inBatchIfCrowded, journalThread, syncThread } from './node-file-threads.ts';
+import { journalThread, syncThread } from './node-file-threads.ts';
 import { performance } from './real-time.ts';
 
 /**
@@ -53,28 +54,33 @@ export class NodeFile implements FileHandle {
   private fd: number;
   private readonly path: string;
   private readonly syncsPerWrite: 0 | 1;
+  private readonly lane: DiskLane;
   /** The descriptor is closed only after these calls, because the next file that is opened gets its number. */
   private underWay = 0;
   private onStill: (() => void) | undefined;
   private closing: Promise<void> | undefined;
 
-  private constructor(fd: number, path: string, syncsPerWrite: 0 | 1) {
+  private constructor(lane: DiskLane, fd: number, path: string, syncsPerWrite: 0 | 1) {
+    this.lane = lane;
     this.fd = fd;
     this.path = path;
     this.syncsPerWrite = syncsPerWrite;
   }
 
-  static async open(path: string, mode: string, permissions: number): Promise<NodeFile> {
-    const alone = (): Promise<number> => calls.open(path, mode, permissions);
-    return new NodeFile(await inBatchIfCrowded(alone, 'open', path, mode, permissions), path, 0);
+  static async open(
+    lane: DiskLane,
+    path: string,
+    mode: string,
+    permissions: number,
+  ): Promise<NodeFile> {
+    const alone = (): Promise<number> => lane.inPool(() => calls.open(path, mode, permissions));
+    const fd = await lane.inBatchIfCrowded(alone, 'open', path, mode, permissions);
+    return new NodeFile(lane, fd, path, 0);
   }
 
-  static async openDurable(path: string): Promise<NodeFile> {
-    return new NodeFile(
-      await calls.open(path, fs.constants.O_RDWR | fs.constants.O_DSYNC),
-      path,
-      1,
-    );
+  static async openDurable(lane: DiskLane, path: string): Promise<NodeFile> {
+    const flags = fs.constants.O_RDWR | fs.constants.O_DSYNC;
+    return new NodeFile(lane, await lane.inPool(() => calls.open(path, flags)), path, 1);
   }
 
   get descriptor(): number {
@@ -93,14 +99,30 @@ export class NodeFile implements FileHandle {
     }
   }
 
+  /** The journal's writes do not wait behind all the reads of other files. */
+  private counted(
+    begin: (done: (error: Error | null, count: number) => void) => void,
+  ): Promise<number> {
+    const call = (): Promise<number> =>
+      new Promise((resolve, reject) =>
+        begin((error, count) => (error === null ? resolve(count) : reject(error))),
+      );
+    return this.lane.inPool(call, this.syncsPerWrite > 0 ? this : undefined);
+  }
+
+  private callInPool<T>(work: (fd: number) => Promise<T>): Promise<T> {
+    return this.call((fd) => this.lane.inPool(() => work(fd)));
+  }
+
   /** Reads in the middle of a file may wait for the disk, so they stay with Node's threads, which wait side by side. */
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     return this.call(async (fd) => {
-      const alone = () => counted((done) => fs.read(fd, buffer, offset, length, position, done));
+      const alone = () =>
+        this.counted((done) => fs.read(fd, buffer, offset, length, position, done));
       try {
         const isSmallFile = position === 0 && length <= smallBytes;
         const read = await (isSmallFile
-          ? inBatchIfCrowded(alone, 'readStart', fd, length)
+          ? this.lane.inBatchIfCrowded(alone, 'readStart', fd, length)
           : alone());
         if (typeof read === 'number') return read;
         return Buffer.from(read, 'latin1').copy(buffer, offset);
@@ -114,10 +136,11 @@ export class NodeFile implements FileHandle {
   write(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
     activity.syncs += this.syncsPerWrite;
     return this.call((fd) => {
-      const alone = () => counted((done) => fs.write(fd, buffer, offset, length, position, done));
+      const alone = () =>
+        this.counted((done) => fs.write(fd, buffer, offset, length, position, done));
       if (this.syncsPerWrite > 0 || length > smallBytes) return alone();
       const text = Buffer.from(buffer.buffer, buffer.byteOffset + offset, length).latin1Slice();
-      return inBatchIfCrowded(alone, 'write', fd, text, position);
+      return this.lane.inBatchIfCrowded(alone, 'write', fd, text, position);
     });
   }
 
@@ -146,12 +169,12 @@ export class NodeFile implements FileHandle {
 
   writev(buffers: readonly Uint8Array[], position: number): Promise<number> {
     activity.syncs += this.syncsPerWrite;
-    return this.call((fd) => counted((done) => fs.writev(fd, buffers, position, done)));
+    return this.call((fd) => this.counted((done) => fs.writev(fd, buffers, position, done)));
   }
 
   datasync(): Promise<void> {
     activity.syncs++;
-    return this.call(calls.datasync);
+    return this.callInPool(calls.datasync);
   }
 
   datasyncInLine(): Promise<void> | undefined {
@@ -162,15 +185,15 @@ export class NodeFile implements FileHandle {
 
   sync(): Promise<void> {
     activity.syncs++;
-    return this.call(calls.sync);
+    return this.callInPool(calls.sync);
   }
 
   truncate(length: number): Promise<void> {
-    return this.call((fd) => calls.truncate(fd, length));
+    return this.callInPool((fd) => calls.truncate(fd, length));
   }
 
   async size(): Promise<number> {
-    return (await this.call((fd) => calls.stat(fd))).size;
+    return (await this.callInPool((fd) => calls.stat(fd))).size;
   }
 
   close(): Promise<void> {
@@ -181,14 +204,6 @@ export class NodeFile implements FileHandle {
     const { fd } = this;
     this.fd = -1;
     if (this.underWay > 0) await new Promise<void>((resolve) => (this.onStill = resolve));
-    await inBatchIfCrowded(() => calls.close(fd), 'close', fd);
+    await this.lane.inBatchIfCrowded(() => this.lane.inPool(() => calls.close(fd)), 'close', fd);
   }
-}
-
-function counted(
-  begin: (done: (error: Error | null, count: number) => void) => void,
-): Promise<number> {
-  return new Promise((resolve, reject) =>
-    begin((error, count) => (error === null ? resolve(count) : reject(error))),
-  );
 }

@@ -4,7 +4,9 @@ import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryFolder } from '../../conformance/spawned-server.ts';
+import { Issuer, logIn, startServer, whoIs } from '../../oidc/issuer.ts';
 import { ProcessJsCluster } from '../harness/process-js-cluster.ts';
 import { addConsumer, addStream } from '../steps/meta-steps.ts';
 
@@ -38,8 +40,9 @@ function hangingDisk(t: TestContext, writes: Writes = 'synced') {
     [`-DSYNCED=${Number(writes === 'synced')}`, '-shared', '-fPIC', '-o', library, '-xc', '-'],
     { input: source },
   );
-  const under = ['env', `LD_PRELOAD=${library}`, `HANGS_WHILE=${mark}`, 'UV_USE_IO_URING=0'];
-  return { mark, under };
+  const env = { LD_PRELOAD: library, HANGS_WHILE: mark, UV_USE_IO_URING: '0' };
+  const under = ['env', ...Object.entries(env).map((pair) => pair.join('='))];
+  return { mark, under, env };
 }
 
 async function start(t: TestContext, writes: Writes, num_replicas: number) {
@@ -89,6 +92,34 @@ test('core messages pass while the receipt of a delivery cannot be written', asy
   for (let i = 0; i < 50; i++) await client.ack((await client.fetch('S', 'C'))[0]!);
   const [last] = await hangDuring(() => client.fetch('S', 'C', 1, 30_000));
   assert.equal(`${last!.payload}`, 'job 50');
+});
+
+test('a token logs in while the writes of many streams hang', async (t) => {
+  const { mark, env } = hangingDisk(t, 'unsynced');
+  const issuer = await Issuer.start(t);
+  const text = `jetstream { store_dir: "${temporaryFolder(t)}" }\n${issuer.config()}`;
+  const server = await startServer(t, { text, env });
+  const nc = await logIn(t, server, { token: issuer.token() });
+  const names = Array.from({ length: 20 }, (_, n) => `S${n}`);
+  const api = (verb: string, name: string) =>
+    nc.request(`$JS.API.STREAM.${verb}.${name}`, JSON.stringify({ name }), { timeout: 60_000 });
+  for (const name of names) {
+    await api('CREATE', name);
+    await nc.request(name, 'x', { timeout: 60_000 });
+  }
+  writeFileSync(mark, '');
+  try {
+    // Each stream writes its index soon after an erasure, at the latest after ten seconds.
+    for (const name of names)
+      nc.publish(`$JS.API.STREAM.MSG.DELETE.${name}`, '{"seq":1}', { reply: 'x' });
+    for (const name of names)
+      nc.publish(`$JS.API.STREAM.CREATE.N${name}`, `{"name":"N${name}"}`, { reply: 'x' });
+    await sleep(2000);
+    const other = await logIn(t, server, { token: issuer.token({ sub: 'bob' }), timeout: 5000 });
+    assert.match(await whoIs(other), /^bob@/);
+  } finally {
+    rmSync(mark);
+  }
 });
 
 test('a server whose disk hangs says so, stays alive, and keeps the others from stopping', async (t) => {

@@ -5,9 +5,10 @@ import type { StoreConfig } from '../stream-store.ts';
 import { bench, benchOn, into, msg, openBench, runUntil } from '../test-support/store-testing.ts';
 import { encodeGone } from './gone-file.ts';
 import { restoreMessages } from './restore-messages.ts';
+import type { FileStoreParts } from './store-parts.ts';
 
-async function setUp(config: Partial<StoreConfig>) {
-  const one = bench(7, { blockBytesMax: 40_000 });
+async function setUp(config: Partial<StoreConfig>, more: Partial<FileStoreParts> = {}) {
+  const one = bench(7, { blockBytesMax: 40_000, ...more });
   const { platform, parts } = one;
   const wait = <T>(promise: Promise<T>) => runUntil(platform, promise);
   const open = () =>
@@ -122,6 +123,19 @@ for (const rebuilds of [false, true]) {
     await world.restart(rebuilds);
     await world.remove(2, true);
     assert.ok(!world.file('1.blk').includes(secret));
+  });
+}
+
+for (const cipher of ['aes', 'chacha'] as const) {
+  test(`an erasure overwrites a record that is encrypted with ${cipher}`, async () => {
+    const world = await setUp({}, { encryption: { key: 'k', cipher, account: '$G' } });
+    await world.put('a', kilobyte, 3);
+    const middle = Buffer.from(world.file('1.blk').subarray(1500, 1532));
+    await world.remove(2, true);
+    assert.ok(!world.file('1.blk').includes(middle));
+    await world.restart(true);
+    await world.wait(world.store.warm(3));
+    assert.deepEqual([world.store.state().msgs, world.store.read(3, into)], [2, 'ok']);
   });
 }
 

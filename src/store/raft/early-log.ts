@@ -4,7 +4,7 @@
  * The entries are also staged for the journal as always, but nobody waits for that, and it happens ten times a second.
  *
  * So the journal and all other files stay as they are by default, and a sync never holds up an early write. One file is
- * written until the journal has everything that is in the other, which is then written over.
+ * written until the journal has everything that is in the other, which is then written over. After an erasure both are emptied.
  *
  * The receipt log (receipt-log.ts) is another instance, with its own files.
  */

@@ -1,6 +1,7 @@
 /** An erased message leaves every file of every server within the time that the manual states. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { Journal } from '../../../src/store/commit/journal.ts';
 import { GroupFiles } from '../../../src/store/raft/group-files.ts';
 import { SimJsCluster, type SimJsClusterOptions } from '../harness/sim-js-cluster.ts';
@@ -9,7 +10,7 @@ import { messagesOf, store, streamOf } from '../meta/reconcile-world.ts';
 import { addStream } from '../steps/meta-steps.ts';
 
 const promisedMs = 30_000;
-const groupOf = (node: SimJsNode) => streamOf(node, 'S')!.replica!.group;
+const groupOf = (node: SimJsNode) => streamOf(node, 'S')!.replica!.group as RaftGroup;
 
 class World {
   readonly cluster: SimJsCluster;
@@ -17,6 +18,8 @@ class World {
   readonly erased = new Map<string, number>();
   /** The payloads that must stay, by sequence. */
   readonly kept = new Map<number, string>();
+  /** Where searches have found erased marks, in time or not. */
+  seen = '';
   client!: ReturnType<SimJsCluster['client']>;
   leader!: SimJsNode;
   private marks = 0;
@@ -68,7 +71,8 @@ class World {
       disk.filesBelow('/data').flatMap((path) => {
         const bytes = disk.readFileSync(path);
         for (let at = bytes.indexOf('secret-'); at >= 0; at = bytes.indexOf('secret-', at + 1)) {
-          const [mark] = /^secret-\d+-mark/.exec(bytes.latin1Slice(at, Math.min(at + 20, bytes.length))) ?? [];
+          const [mark] =
+            /^secret-\d+-mark/.exec(bytes.latin1Slice(at, Math.min(at + 20, bytes.length))) ?? [];
           if (mark !== undefined && isWanted(mark)) return [`${name} ${path} ${mark}`];
         }
         return [];
@@ -78,19 +82,20 @@ class World {
 
   assertNoneOverdue(): void {
     const dueMs = this.cluster.time.nowMs() - promisedMs;
+    this.seen += this.filesWith((mark) => this.erased.has(mark));
     assert.deepEqual(
       this.filesWith((mark) => (this.erased.get(mark) ?? Infinity) <= dueMs),
       [],
     );
   }
 
-  /** Each step stores messages, and erases the one of five steps ago. Every file is searched twice in ten seconds. */
+  /** Each step stores messages, and erases the one of five steps ago. Every file is searched every seven seconds. */
   async load(seconds: number): Promise<void> {
     const marked = [];
     for (let step = 1; step <= 4 * seconds; step++) {
       const [stored] = await Promise.all([this.storeMarked(), this.storeKept(3)]);
       if (marked.push(stored) > 5) await this.erase(marked.shift()!);
-      if (step % 20 === 0) this.assertNoneOverdue();
+      if (step % 28 === 0) this.assertNoneOverdue();
       await this.cluster.sleep(250);
     }
     for (const rest of marked) await this.erase(rest);
@@ -108,7 +113,10 @@ class World {
       assert.equal(atob(message.data), payload);
     }
     const errors = cluster.nodes.flatMap(({ log }) => log.filter((one) => one.startsWith('[ERR]')));
-    assert.deepEqual(errors.filter((line) => /JetStream|Raft/.test(line)), []);
+    assert.deepEqual(
+      errors.filter((line) => /JetStream|Raft/.test(line)),
+      [],
+    );
   }
 }
 
@@ -118,9 +126,8 @@ for (const durability of ['synced', 'replicated']) {
     const { cluster } = world;
     await world.load(45);
     // The search finds the newest marks in each kind of file.
-    const found = world.filesWith((mark) => world.erased.has(mark)).join();
-    for (const name of [/\.journal/, /_js_.*\.blk/]) assert.match(found, name);
-    assert.equal(/early\.\d/.test(found), durability === 'replicated');
+    for (const name of [/\.journal/, /_js_\S*\.blk/, /index\.db/]) assert.match(world.seen, name);
+    assert.equal(/early\.\d/.test(world.seen), durability === 'replicated');
     await world.leader.kill();
     await cluster.startAll();
     await world.connect();

@@ -71,7 +71,10 @@ export class DeliveryWatch {
     const hasFeature = /"tnatsd\.(order|dead_letter)"/.test(JSON.stringify(metadata ?? {}));
     this.early++;
     if (entry === undefined) this.fail(`${name} delivers before it has sent the entry`);
-    else if ((max_deliver > 0 || Number(max_ack_pending) === 1 || hasFeature) && entry.index > core.commitIndex)
+    else if (
+      (max_deliver > 0 || Number(max_ack_pending) === 1 || hasFeature) &&
+      entry.index > core.commitIndex
+    )
       this.fail(`${name} delivers before entry ${entry.index} is committed`);
     else if (rules.inMemory !== true) this.released.set(name, entry);
   }

@@ -368,7 +368,8 @@ export class StreamApplier {
     const { sequence, erase, isAsked } = decodeRemove(data);
     const isThere = this.local.stageRemove(sequence, isAsked ? 'delete' : 'ack', erase);
     // A limit has removed it since the erasure was proposed.
-    if (erase && !isThere && this.position > this.formerSequence) this.local.eraseRemoved?.(sequence);
+    if (erase && !isThere && this.position > this.formerSequence)
+      this.local.eraseRemoved?.(sequence);
     if (erase) this.onErased(this.index);
     this.host.store.proposals?.onApplied();
     return mayPass ? undefined : this.finishRemovals();
@@ -470,7 +471,11 @@ export class StreamApplier {
   }
 
   /** Only messages that are still here are read. */
-  private async removeRanges(ranges: readonly number[], through: number, erases: boolean): Promise<void> {
+  private async removeRanges(
+    ranges: readonly number[],
+    through: number,
+    erases: boolean,
+  ): Promise<void> {
     const { local } = this;
     const { scheduler } = this.host.stream.host;
     const { firstSequence } = local.state();

@@ -26,13 +26,14 @@ let underWay = 0;
 
 /** For tasks with a descriptor. Runs the task in the thread for files while other such calls are under way, and otherwise calls `alone`. */
 export async function inBatchIfCrowded<Name extends keyof FileTasks, Result>(
+  thread: Pick<FileThread, 'run'>,
   alone: () => Promise<Result>,
   name: Name,
   ...args: Parameters<FileTasks[Name]>
 ): Promise<Result | ReturnType<FileTasks[Name]>> {
   const isCrowded = underWay++ >= aloneMax && isRealNode;
   try {
-    return await ((isCrowded ? fileThread.run(name, ...args) : undefined) ?? alone());
+    return await ((isCrowded ? thread.run(name, ...args) : undefined) ?? alone());
   } finally {
     underWay--;
   }

@@ -6,7 +6,7 @@ import { activity } from '../activity.ts';
 import type { FileHandle, FileNote } from '../disk.ts';
 import type { DiskLane } from './disk-lanes.ts';
 import { isRealNode } from './is-node.ts';
-import { journalThread, syncThread } from './node-file-threads.ts';
+import { inBatchIfCrowded, journalThread, syncThread } from './node-file-threads.ts';
 import { performance } from './real-time.ts';
 
 /**
@@ -74,7 +74,7 @@ export class NodeFile implements FileHandle {
     permissions: number,
   ): Promise<NodeFile> {
     const alone = (): Promise<number> => lane.inPool(() => calls.open(path, mode, permissions));
-    const fd = await lane.inBatchIfCrowded(alone, 'open', path, mode, permissions);
+    const fd = await inBatchIfCrowded(lane.thread, alone, 'open', path, mode, permissions);
     return new NodeFile(lane, fd, path, 0);
   }
 
@@ -122,7 +122,7 @@ export class NodeFile implements FileHandle {
       try {
         const isSmallFile = position === 0 && length <= smallBytes;
         const read = await (isSmallFile
-          ? this.lane.inBatchIfCrowded(alone, 'readStart', fd, length)
+          ? inBatchIfCrowded(this.lane.thread, alone, 'readStart', fd, length)
           : alone());
         if (typeof read === 'number') return read;
         return Buffer.from(read, 'latin1').copy(buffer, offset);
@@ -140,7 +140,7 @@ export class NodeFile implements FileHandle {
         this.counted((done) => fs.write(fd, buffer, offset, length, position, done));
       if (this.syncsPerWrite > 0 || length > smallBytes) return alone();
       const text = Buffer.from(buffer.buffer, buffer.byteOffset + offset, length).latin1Slice();
-      return this.lane.inBatchIfCrowded(alone, 'write', fd, text, position);
+      return inBatchIfCrowded(this.lane.thread, alone, 'write', fd, text, position);
     });
   }
 
@@ -204,6 +204,11 @@ export class NodeFile implements FileHandle {
     const { fd } = this;
     this.fd = -1;
     if (this.underWay > 0) await new Promise<void>((resolve) => (this.onStill = resolve));
-    await this.lane.inBatchIfCrowded(() => this.lane.inPool(() => calls.close(fd)), 'close', fd);
+    await inBatchIfCrowded(
+      this.lane.thread,
+      () => this.lane.inPool(() => calls.close(fd)),
+      'close',
+      fd,
+    );
   }
 }

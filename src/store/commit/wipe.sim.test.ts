@@ -17,7 +17,8 @@ async function fill(world: CommitWorld, mode: 'always' | 'interval') {
   const committer = await world.open(mode, rules);
   const writer = world.writer(committer);
   for (let n = 0; n < 30; n++) {
-    writer.write('a/1.blk', 0, n < 29 ? 'secret' : 'erased');
+    // Later small batches do not reach so far into their pages.
+    writer.write('a/1.blk', 0, (n < 29 ? 'secret' : 'erased').padStart(2000));
     await writer.committed();
     await world.sleep(5);
   }
@@ -29,7 +30,7 @@ async function fill(world: CommitWorld, mode: 'always' | 'interval') {
 for (const mode of ['always', 'interval'] as const) {
   test(`a crash at each step of a busy wipe loses nothing: ${mode}`, async () => {
     for (let step = 0, isWiped = false; !isWiped; step += 3) {
-      assert.ok(step < 1000, 'the wipe ends');
+      assert.ok(step < 500, 'the wipe ends');
       await new CommitWorld(step).run(async (world) => {
         const writer = await fill(world, mode);
         await world.sleep(wipeDelayMs - 1);
@@ -52,7 +53,7 @@ for (const mode of ['always', 'interval'] as const) {
         world.onOperation = () => true;
         await world.sleep(100);
         await world.open(mode, rules);
-        assert.equal(world.content('a/1.blk'), 'erased');
+        assert.equal(world.content('a/1.blk').trim(), 'erased');
         assert.ok(world.content('b/1.blk').startsWith(confirmed), `step ${step}`);
         assert.deepEqual([segmentsWithSecret(world), world.log], [[], []]);
       });

@@ -109,7 +109,7 @@ test('a token logs in while the writes of many streams hang', async (t) => {
   }
   writeFileSync(mark, '');
   try {
-    // Each stream writes its index soon after an erasure, at the latest after ten seconds.
+    // Erasures and new streams write many files at once.
     for (const name of names)
       nc.publish(`$JS.API.STREAM.MSG.DELETE.${name}`, '{"seq":1}', { reply: 'x' });
     for (const name of names)

@@ -228,7 +228,8 @@ test('a message is erased although a limit removes it while the erasure is repli
   const world = await World.start(3, {}, { max_msgs: 2 });
   const marked = await world.storeMarked();
   await world.storeKept();
-  await Promise.all([world.storeKept(), world.erase(marked)]);
+  for (const { disk } of world.cluster.nodes) disk.costMs = { read: 0, sync: 20 };
+  await Promise.all([world.storeKept(), world.cluster.sleep(5).then(() => world.erase(marked))]);
   await world.finish();
 });
 

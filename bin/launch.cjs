@@ -205,6 +205,8 @@ function raiseHeapLimit() {
 }
 
 raiseHeapLimit();
+// A store may take three quarters of these threads. Node reads the variable when it first needs one.
+process.env.UV_THREADPOOL_SIZE ||= '8';
 
 const program = {
   parts: new Map(),

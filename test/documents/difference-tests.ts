@@ -233,6 +233,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['The startup log and /varz (`jetstream.durability`)', 'test/jetstream/options.slow.test.ts', 'sync_interval: whether an acknowledgement waits for the disk, in the log and in /varz'],
   ['When the encryption key changes, only', 'test/jetstream/options.slow.test.ts', 'key, prev_key and cipher: nothing is readable on disk, and keys change'],
   ['A start with `key` converts the', 'test/replication/streams/keys.slow.test.ts', 'an account without JetStream has its streams converted, and finds them later'],
+  ['An [erasure](SECURITY.md#erased-messages) also overwrites', 'src/store/file/rewrites.test.ts', 'an erasure overwrites a record that is encrypted with ${cipher}'],
   ['`sched.db` of an encrypted stream is', 'test/replication/streams/keys.interop.test.ts', 'nats-server opens what tnatsd has converted'],
   ['A new store without `store_dir`', 'test/options/default-store.slow.test.ts', 'the default store outlives the folder for temporary files'],
   ['If accounts lie directly in `store_dir`,', 'test/jetstream/misplaced-accounts.sim.test.ts', 'a store whose accounts are all misplaced is refused until they are moved'],

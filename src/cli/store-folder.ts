@@ -4,13 +4,13 @@ import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { ownerFile } from '../jetstream/context/owner-file.ts';
 import { findStreamPath, storedStreams } from '../jetstream/context/stored-streams.ts';
-import { restoredNote } from '../jetstream/recovery/restored-note.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import {
   orphanPlace,
   orphansFolder,
   removeEmptyParents,
 } from '../jetstream/replication/quarantine.ts';
+import { restoredNote } from '../jetstream/stream/restored-note.ts';
 import type { Disk } from '../platform/disk.ts';
 import { namesIn, removeTree, visibleFoldersIn } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';

@@ -17,7 +17,7 @@ export function addDeclared(
     text.add('tnatsd_declared_assets', count, [...labels, ['state', state]]);
 }
 
-/** It appears with the first backup that is reported to this server after its start. */
+/** It appears with the first backup that is reported to this server. */
 export function addBackup(text: MetricsText, atMs: number | undefined, labels: Labels): void {
   if (atMs === undefined) return;
   text.add('tnatsd_backup_completed_timestamp_seconds', Math.floor(atMs / 1000), labels);

@@ -94,7 +94,7 @@ function* addAccount(
   text.add('jetstream_account_max_storage', stats.reserved_storage, labels);
   text.add('jetstream_account_storage_used', stats.storage, labels);
   text.add('jetstream_account_memory_used', stats.memory, labels);
-  addBackup(text, account.backupCompletedMs, labels);
+  addBackup(text, account.js.backupTimes.ms.get(account.name), labels);
   for (const stream of account.streams.values()) {
     if (--room.streams < 0) return;
     const named: Labels = [

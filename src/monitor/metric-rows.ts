@@ -71,7 +71,7 @@ const accounts = {
   jetstream_account_memory_used: gauge('Bytes of streams in memory'),
   jetstream_account_max_storage: gauge('Bytes that are reserved on disk'),
   jetstream_account_max_memory: gauge('Bytes that are reserved in memory'),
-  tnatsd_backup_completed_timestamp_seconds: gauge('When the last complete backup ended; one server has it, until it restarts'),
+  tnatsd_backup_completed_timestamp_seconds: gauge('When the last complete backup ended; only the servers to which a backup was reported have it'),
 };
 
 // biome-ignore format: a table

@@ -135,7 +135,7 @@ test('a stream that was deleted before the last backup is named, and does not bl
   await rig.assertDelivers(2, 3);
 });
 
-test('only a complete backup sets the metric of its account', async (t) => {
+test('only a complete backup sets the metric of its account, which outlives a crash', async (t) => {
   const rig = await Rig.start(t, { servers: 1 });
   const { url, host, ports } = rig.nodes[0]!;
   const completed = async (): Promise<number> => {
@@ -150,4 +150,6 @@ test('only a complete backup sets the metric of its account', async (t) => {
   await rig.run(`backup create b ${url}`, complete);
   const seconds = await completed();
   assert.ok(seconds >= beganSeconds && seconds <= Date.now() / 1000, `${seconds}`);
+  await rig.restart('kill');
+  assert.equal(await completed(), seconds);
 });

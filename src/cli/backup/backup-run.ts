@@ -170,11 +170,14 @@ export class BackupRun {
     const offloadId = this.options.includesOffloaded ? undefined : bucketIdOf(config);
     if (offloadId !== undefined) return saveWithoutMessages(found, folder, offloadId);
     try {
-      const { hasPositions } = await withProgress(`Saving ${name}`, (onProgress) =>
+      const { hasPositions, loss } = await withProgress(`Saving ${name}`, (onProgress) =>
         saveArchive({ login, stream, folder }, pace, onProgress),
       );
-      const whole = { ...place, hasPositions, files: await checksums(folder) };
-      return { whole, lines: [`Saved and validated ${name}`] };
+      const whole = { ...place, hasPositions, loss, files: await checksums(folder) };
+      return {
+        whole,
+        lines: [loss ? `Saved what is left of ${name}` : `Saved and validated ${name}`],
+      };
     } catch (error) {
       if (!errorText(error).endsWith('no impl')) throw error;
       await this.forget(found);
@@ -189,7 +192,7 @@ async function saveWithoutMessages(
   offloadId: string,
 ): Promise<Outcome> {
   const name = labelOf(place);
-  const { files, history } = await withProgress(`Uploading ${name}`, () =>
+  const { files, history, loss } = await withProgress(`Uploading ${name}`, () =>
     saveOffloaded(login, stream, folder),
   );
   const note = leftOutText(stream, history ?? offloadId);
@@ -198,5 +201,5 @@ async function saveWithoutMessages(
     lines.unshift(
       `Warning: the newest messages of ${name} may not be in the bucket. Upgrade its servers, which cannot upload them on request.`,
     );
-  return { offloaded: { ...place, files, offloadId: history ?? offloadId, note }, lines };
+  return { offloaded: { ...place, loss, files, offloadId: history ?? offloadId, note }, lines };
 }

@@ -8,7 +8,7 @@ import { say } from '../terminal.ts';
 import { beginBackup, lastBackupsOf, nextBackup, renameBackup } from './backup-folders.ts';
 import { BackupRun } from './backup-run.ts';
 import { streamsGoneBetween, streamsLostBetween } from './lost-streams.ts';
-import { type SavedStream, writeManifest } from './manifest.ts';
+import { lossesIn, type SavedStream, writeManifest } from './manifest.ts';
 import { withoutOffloadedText } from './offloaded-streams.ts';
 import { deleteOldBackups, makeRoom } from './old-backups.ts';
 import type { Logins } from './open-logins.ts';
@@ -41,6 +41,8 @@ export async function createBackup(
   if (system !== undefined) errors.push(...(await leftOutAccounts(system, logins)));
   await run.saveAll(room);
   const { streams, offloaded } = run.contents;
+  const losses = lossesIn([...streams, ...offloaded]);
+  errors.push(...losses);
   // An empty cluster must not displace the backups from which it is about to be restored.
   if (streams.length + offloaded.length + errors.length === 0)
     errors.push('these accounts have no streams to save');
@@ -55,6 +57,10 @@ export async function createBackup(
   const lost = await lastBackupsOf(streamsLostBetween, latest);
   if (keep !== undefined) await deleteOldBackups({ latest, isGone, lost, say }, keep);
   await warnOfLastBackups(latest, errors.length === 0);
+  if (losses.length > 0)
+    errors.push(
+      'restore a damaged stream from an earlier backup, or run "tnatsd repair <stream> --accept-loss"',
+    );
   if (run.lacksSpace)
     errors.push(
       `${directory} is full: enlarge its volume, or delete the oldest backups and the folders ending in -kept that you do not need`,

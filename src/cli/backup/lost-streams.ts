@@ -1,11 +1,12 @@
 /** Finds the streams that are gone since an earlier backup, or have gone back, as one with a single replica does when its disk is lost. */
 import { dirname } from 'node:path';
 import { countOf, type Json, textOf } from '../../base/foreign-json.ts';
+import { gapEndMin } from '../../jetstream/stream/sequence-gap.ts';
 import { placeText } from '../client/login.ts';
 import { backupsIn } from './backup-folders.ts';
 import { readManifest, type StreamPlace, streamFolder } from './manifest.ts';
 import { Receipts } from './restore-receipts.ts';
-import { readDescription } from './saved-contents.ts';
+import { readContents, readDescription } from './saved-contents.ts';
 
 export const labelOf = (saved: StreamPlace): string => `${placeText(saved)} > ${saved.stream}`;
 
@@ -16,11 +17,18 @@ export async function streamsLostBetween(earlier: string, later: string): Promis
   for (const saved of (await readManifest(earlier)).streams) {
     const successor = now.get(labelOf(saved));
     if (successor === undefined) continue;
-    const { config, state: was } = await readDescription(streamFolder(earlier, saved));
+    const {
+      config,
+      state: was,
+      created: before,
+    } = await readDescription(streamFolder(earlier, saved));
     const { state: is, created } = await readDescription(streamFolder(later, successor));
     if (config.storage === 'memory' || countOf(was.messages) === 0) continue;
-    if (hasGoneBack(was, is) || (await isAnother(was, is, created, later, successor)))
-      lost.push(labelOf(saved));
+    const isLost =
+      hasGoneBack(was, is) ||
+      (await isAnother(was, is, created, later, successor)) ||
+      (created !== before && (await isFromOlderBackup(was, earlier, later, successor)));
+    if (isLost) lost.push(labelOf(saved));
   }
   return lost;
 }
@@ -51,6 +59,22 @@ async function isAnother(
     if ((await Receipts.read(backup)).hasRestored(labelOf(successor), created)) return false;
   }
   return true;
+}
+
+/** Such a stream has not gone back, because it continues after a gap. But it lacks the last message of the earlier backup. */
+async function isFromOlderBackup(
+  was: Json,
+  earlier: string,
+  later: string,
+  successor: StreamPlace,
+): Promise<boolean> {
+  const folder = streamFolder(later, successor);
+  const { state, created } = await readDescription(folder);
+  if (countOf(state.last_seq) < gapEndMin) return false;
+  for (const backup of (await backupsIn(dirname(later))).filter((one) => one >= earlier)) {
+    if ((await Receipts.read(backup)).hasRestored(labelOf(successor), created)) return false;
+  }
+  return (await readContents(folder, countOf(was.last_seq))).sampleTimeMs === undefined;
 }
 
 export async function streamsGoneBetween(earlier: string, later: string): Promise<string[]> {

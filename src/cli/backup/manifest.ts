@@ -5,6 +5,7 @@ import { open, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { errorText } from '../../base/error-text.ts';
 import { isTexts, listOf, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { placeText } from '../client/login.ts';
 
 export interface StreamPlace {
   readonly account: string;
@@ -19,6 +20,8 @@ export interface SavedStream extends StreamPlace {
   readonly hasSources: boolean;
   /** The archive says how far the mirror or the sources had read, and not only in the headers of its messages. */
   readonly hasPositions?: boolean;
+  /** Names the messages that damage had cost the stream. Undefined: it was whole. */
+  readonly loss?: string | undefined;
   /** The SHA-256 of each file, by its name. */
   readonly files: Readonly<Record<string, string>>;
 }
@@ -124,7 +127,7 @@ function decodeOffloaded(value: unknown): OffloadedStream {
 }
 
 function decodeStream(value: unknown): SavedStream {
-  const { account, domain, hasDomainFolder, stream, hasSources, hasPositions, files } =
+  const { account, domain, hasDomainFolder, stream, hasSources, hasPositions, loss, files } =
     objectOf(value);
   const sums = Object.entries(objectOf(files)).map(([name, sum]) => [name, textOf(sum)] as const);
   return {
@@ -134,9 +137,19 @@ function decodeStream(value: unknown): SavedStream {
     stream: textOf(stream),
     hasSources: hasSources === true,
     hasPositions: hasPositions === true,
+    loss: textOf(loss) || undefined,
     files: Object.fromEntries(sums),
   };
 }
+
+/** One line for each stream that was saved without its lost messages. */
+export const lossesIn = (streams: readonly SavedStream[]): string[] =>
+  streams
+    .filter(({ loss }) => loss !== undefined)
+    .map(
+      (one) =>
+        `the backup of ${placeText(one)} > ${one.stream} lacks messages, because its files were damaged. ${one.loss}`,
+    );
 
 /** One line for each stream whose files are not those that were written. */
 export async function damageOf(backup: string, streams: readonly SavedStream[]): Promise<string[]> {

@@ -3,6 +3,7 @@
  * a stream that only followed its configuration is not reported. This is pure, and its cases are in compare-stream.test.ts.
  */
 import { countOf, type Json, listOf, objectOf, textOf } from '../../base/foreign-json.ts';
+import { sequencesPerMs } from '../../jetstream/stream/sequence-gap.ts';
 import type { SavedContents } from './saved-contents.ts';
 
 export interface LiveStream {
@@ -19,11 +20,16 @@ const unknownBytesMax = 8 << 20;
 export const limitOf = (limit: unknown): number =>
   typeof limit === 'number' && limit > 0 ? limit : all;
 
-const addedMessages = (saved: SavedContents, state: Json): number =>
-  countOf(state.last_seq) - saved.lastSequence;
+/** A state has `kept` if a restore may have left a gap behind the saved messages. The result is a lower bound then. */
+function addedMessages(saved: SavedContents, state: Json): number {
+  const last = countOf(state.last_seq);
+  if (state.kept === undefined) return last - saved.lastSequence;
+  return Math.max(countOf(state.messages) - countOf(state.kept), last % sequencesPerMs);
+}
 
 /** How many of the saved messages a stream with this state still has. */
 export function keptMessages(saved: SavedContents, state: Json): number {
+  if (state.kept !== undefined) return countOf(state.kept);
   const newerGaps = listOf(state.deleted).filter((one) => countOf(one) > saved.lastSequence).length;
   return Math.max(0, countOf(state.messages) - (addedMessages(saved, state) - newerGaps));
 }

@@ -23,6 +23,7 @@ import type { Login } from '../client/login.ts';
 import { compareConfigs } from './compare-stream.ts';
 import { checksums, type SavedStream } from './manifest.ts';
 import type { Target } from './restored-stream.ts';
+import { lossIn } from './save-archive.ts';
 
 const fileName = 'offloaded.json';
 /** A consumer with another deliver policy cannot be reset to a sequence. */
@@ -47,6 +48,7 @@ export interface SavedOffloaded {
   readonly files: SavedStream['files'];
   /** The id under which the bucket has all its messages. Undefined: its leader runs version 0.8.0, which cannot upload on request. */
   readonly history: string | undefined;
+  readonly loss: string | undefined;
 }
 
 /** The consumers are read first, so that none is ahead of the stream. Rejects if the bucket does not get all messages. */
@@ -57,11 +59,15 @@ export async function saveOffloaded(
 ): Promise<SavedOffloaded> {
   const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
   const { config, created, state } = await login.api(`STREAM.INFO.${stream}`);
-  const history = await uploadThrough(login, stream, countOf(objectOf(state).last_seq));
+  const uploaded = await uploadThrough(login, stream, countOf(objectOf(state).last_seq));
   await mkdir(folder, { recursive: true, mode: 0o700 });
   const json = JSON.stringify({ config, created, state, consumers }, null, 2);
   await writeFile(join(folder, fileName), `${json}\n`);
-  return { files: await checksums(folder), history };
+  return {
+    files: await checksums(folder),
+    history: uploaded && textOf(uploaded.history),
+    loss: lossIn(uploaded ?? {}),
+  };
 }
 
 /** It gives up when attempts have failed for as long as the timeout. */
@@ -69,13 +75,13 @@ async function uploadThrough(
   login: Login,
   stream: string,
   through: number,
-): Promise<string | undefined> {
+): Promise<Json | undefined> {
   for (let endMs = Number.POSITIVE_INFINITY; ;) {
     try {
       const response = await login.api(`STREAM.SNAPSHOT.${stream}`, {
         tnatsd_upload_through: through,
       });
-      if (response.uploaded === true) return textOf(response.history);
+      if (response.uploaded === true) return response;
     } catch (error) {
       if (/unknown field|deliver subject/.test(errorText(error))) return undefined;
       endMs = Math.min(endMs, performance.now() + login.timeoutMs);

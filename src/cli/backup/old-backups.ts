@@ -1,5 +1,6 @@
 /**
- * What `--keep` deletes. The last backup of a stream that was deleted, or that has begun again, is never deleted. Its backup is
+ * What `--keep` deletes. The last backup of a stream that was deleted, or that has begun again, is never deleted, and neither is the last
+ * whole one of a damaged stream. Its backup is
  * reduced to such streams instead, so that it does not take the space of a whole one.
  */
 import { rm } from 'node:fs/promises';
@@ -7,6 +8,7 @@ import { dirname } from 'node:path';
 import { backupsIn, deleteBackup, kindOf, renameBackup } from './backup-folders.ts';
 import { labelOf } from './lost-streams.ts';
 import {
+  lossesIn,
   type Manifest,
   readManifest,
   type SavedStream,
@@ -62,7 +64,7 @@ async function discard(path: string, present: Present): Promise<void> {
     time: manifest.time,
     streams: manifest.streams.filter((saved) => lasts.has(saved)),
     offloaded: manifest.offloaded.filter((saved) => lasts.has(saved)),
-    errors: [],
+    errors: lossesIn([...lasts]),
   });
   const labels = [...lasts].map(labelOf).join(', ');
   present.say(`Deleted the old backup ${path}, except for ${labels}, which ${kept} has now`);
@@ -76,18 +78,18 @@ async function lastOfTheirStreams(
   present: Present,
 ): Promise<SavedStream[]> {
   const later = (await backupsIn(dirname(path))).filter((one) => one > path);
-  const inLater = new Set<string>();
+  const [whole, damaged] = [new Set<string>(), new Set<string>()];
   let inNext: Set<string> | undefined;
   for (const one of later) {
-    const labels = (await readManifest(one).then(allOf, () => [])).map(labelOf);
-    for (const label of labels) inLater.add(label);
-    if (kindOf(one) === 'complete') inNext ??= new Set(labels);
+    const streams = await readManifest(one).then(allOf, () => []);
+    for (const saved of streams) (saved.loss ? damaged : whole).add(labelOf(saved));
+    if (kindOf(one) === 'complete') inNext ??= new Set(streams.map(labelOf));
   }
   return allOf(manifest).filter((saved) => {
     const label = labelOf(saved);
     // A stream that has this name again may be another one.
     const wasDeleted = kindOf(path) === 'complete' && inNext?.has(label) === false;
-    const isLast = present.isGone(saved) && !inLater.has(label);
+    const isLast = !whole.has(label) && (damaged.has(label) ? !saved.loss : present.isGone(saved));
     return wasDeleted || isLast || present.lost.get(label) === path;
   });
 }

@@ -8,9 +8,10 @@ import { countOf } from '../../base/foreign-json.ts';
 import { streams as mqttStreams } from '../../mqtt/stored/names.ts';
 import { type Login, placeText } from '../client/login.ts';
 import { QueuesRefusedError } from '../restore/append/append-queues.ts';
-import { appendStream } from '../restore/append/append-stream.ts';
+import { appendLacking, appendStream } from '../restore/append/append-stream.ts';
 import { bringStream } from '../restore/bring-stream.ts';
 import { deleteAbandonedQueues, isMqttStream, restoreMqttStream } from '../restore/mqtt-streams.ts';
+import { mayHaveGap, warnOfReusedSequences } from '../restore/reused-sequences.ts';
 import { archiveSource } from '../restore/send-archive.ts';
 import { removeIfUnused } from '../restore/unused-stream.ts';
 import { meantStream } from '../stream-names.ts';
@@ -18,7 +19,7 @@ import { say, withProgress } from '../terminal.ts';
 import { chooseBackup, doubtsAbout } from './choose-backup.ts';
 import { mirrorAgain, warnOfNewOrigins } from './copies-of-new-origins.ts';
 import { holdsSavedMessage, type Relation } from './existing-stream.ts';
-import { damageOf, type OffloadedStream, readManifest } from './manifest.ts';
+import { damageOf, lossesIn, type OffloadedStream, readManifest } from './manifest.ts';
 import { bucketCommand, completeOffloaded } from './offloaded-streams.ts';
 import type { Logins } from './open-logins.ts';
 import { pauseNote, pausingConversion, resumeConsumers } from './paused-consumers.ts';
@@ -42,6 +43,11 @@ const mayChange: readonly Relation[] = ['absent', 'unused', 'other'];
 /** A backup of nats-server or of version 0.9.0 has the position of a source only in the headers of its messages. */
 const mayLackPositions =
   'has sources, and had removed messages before the backup. If the newest copy from a source was among them, it may copy messages of that source again, or skip those that it had not copied yet';
+
+const fromOlderBackup = {
+  isError: true,
+  text: 'it was restored from an older backup, so it lacks the saved messages from there on',
+};
 
 /** Resolves with the errors. */
 export async function restoreBackup(
@@ -78,6 +84,12 @@ export async function restoreBackup(
   await restoreStreams(steps, options, receipts, errors);
   await forEach(offloaded, 'was not restored', errors, (step) => complete(step, options));
   if (errors.length > 0) return [...errors, 'fix the cause, and repeat the command'];
+  const losses = lossesIn(planned);
+  if (losses.length > 0)
+    return [
+      ...losses,
+      'the remaining messages were restored: an earlier backup may have the lost ones',
+    ];
   say(`The restore of ${backup} is finished.`);
   return [];
 }
@@ -122,7 +134,7 @@ async function restoreStreams(
       if (error instanceof QueuesRefusedError) await receipts.add(step, 'refused');
       throw error;
     });
-    if (outcome === 'appended') appended.push(step);
+    if (outcome === 'appended' && !appended.includes(step)) appended.push(step);
     if (outcome !== undefined) {
       outcomes.set(step, outcome);
       await receipts.add(step, outcome);
@@ -243,6 +255,8 @@ async function restore(
   { appended, hasOtherSequences, isLast, onPause }: Progress,
 ): Promise<Outcome | undefined> {
   const { login, stream, folder, relation, conversion } = step;
+  if (relation === 'appended' && !isMqttStream(stream))
+    return (await appendLacking(step, ifUsed === 'append')) ? 'appended' : undefined;
   if (!mayChange.includes(relation)) return undefined;
   if (isMqttStream(stream))
     return restoreMqttStream(step, { replicas, mayRepeat: ifUsed === 'append', hasOtherSequences });
@@ -250,7 +264,9 @@ async function restore(
   if (mayMirror && (await mirrorAgain(step, appended, replicas))) return 'appended';
   const pausing = isLast || relation === 'other' ? undefined : await pausingConversion(step);
   if (pausing !== undefined) onPause();
-  const source = archiveSource(folder, pausing ?? conversion);
+  // A copy under another name has no clients yet.
+  const leavesGap = !conversion && (await mayHaveGap(step, (await readDescription(folder)).config));
+  const source = archiveSource(folder, pausing ?? conversion, leavesGap);
   if (relation !== 'other' && (await bringStream({ login, stream, replicas }, source)))
     return 'restored';
   if (ifUsed !== 'append') return undefined;
@@ -268,9 +284,7 @@ async function finish(
   const { label, relation } = step;
   if (outcome === 'appended') return;
   if (relation === 'appended')
-    return say(
-      `Skipped ${label}, to which the saved messages were added earlier. If they were removed since, get a copy with --as.`,
-    );
+    return say(`Skipped ${label}, to which the saved messages were added earlier`);
   if (replicas !== undefined) await scaleConsumers(step, replicas);
   if (outcome === undefined) {
     if (relation === 'unknown' && isMqttStream(step.stream)) throw new Error('it does not respond');
@@ -279,6 +293,7 @@ async function finish(
   say(
     `Restored ${label}${relation === 'absent' ? '' : ', in place of a stream that held no message'}`,
   );
+  if (!step.conversion && !isMqttStream(step.stream)) await warnOfReusedSequences(step);
   if (!step.hasSources || step.hasPositions) return;
   const { state } = await readDescription(step.folder);
   if (countOf(state.messages) < countOf(state.last_seq))
@@ -302,6 +317,7 @@ async function compare(step: Step, mayLackAll: boolean): Promise<string[]> {
   const head = `stream ${step.label} differs from the backup`;
   const errors: string[] = [];
   const differences = await differencesOf(step);
+  if (step.relation === 'earlier') differences.splice(0, Infinity, fromOlderBackup);
   for (const { isError, text, lacksAll } of differences) {
     // Devices change the streams of MQTT at any moment.
     if (isError && !isMqttStream(step.stream)) errors.push(`${head}: ${text}`);
@@ -314,7 +330,8 @@ async function compare(step: Step, mayLackAll: boolean): Promise<string[]> {
   if (errors.length === 0) return [];
   const command = restoreCommandOf(step);
   const append =
-    mayLackAll && step.relation !== 'older' && !differences.some(({ isPurged }) => isPurged)
+    step.relation === 'earlier' ||
+    (mayLackAll && step.relation !== 'older' && !differences.some(({ isPurged }) => isPurged))
       ? ''
       : `add the saved messages with "${command} --append", `;
   return [

@@ -1,10 +1,12 @@
 /** Decides which saved stream goes to which login, and what prevents a restore. It changes nothing. */
 import { type Login, placeText } from '../client/login.ts';
+import { lackingMessages } from '../restore/append/lacking-messages.ts';
 import { isMqttStream } from '../restore/mqtt-streams.ts';
 import { nameOfCopy, renamedCopy } from '../restore/renamed-copy.ts';
 import { type Evidence, type Relation, relationOf } from './existing-stream.ts';
 import { type SavedStream, streamFolder } from './manifest.ts';
 import { differencesOf, type Target } from './restored-stream.ts';
+import { readDescription } from './saved-contents.ts';
 
 export interface RestoreOptions {
   readonly path: string;
@@ -83,7 +85,13 @@ export async function planSteps(
 
 async function wasPurged(target: Target): Promise<boolean> {
   if (isMqttStream(target.stream)) return false;
-  return (await differencesOf(target)).some(({ isPurged }) => isPurged);
+  const differences = await differencesOf(target);
+  if (differences.some(({ isPurged }) => isPurged)) return true;
+  // Limits can explain what a purge has removed.
+  if (!differences.some(({ lacksAll }) => lacksAll !== undefined)) return false;
+  const { config } = await readDescription(target.folder);
+  const isLog = config.retention === 'limits' && !config.mirror && !config.allow_msg_counter;
+  return isLog && (await lackingMessages(target, config)).state.messages > 0;
 }
 
 function renamed(placed: Placed, newName: string): Placed {

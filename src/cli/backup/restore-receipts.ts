@@ -8,9 +8,7 @@ import { createHash } from 'node:crypto';
 import { appendFile, readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { type Json, parseObject } from '../../base/foreign-json.ts';
-import type { RecoveryServer } from '../../jetstream/recovery/recovery-protocol.ts';
-import { SilenceError } from '../client/client-errors.ts';
-import { labelOf, receiptsIn, serversOf, surveyServers } from '../client/named-stream.ts';
+import { keepersOf, labelOf, receiptsIn, surveyServers } from '../client/named-stream.ts';
 import { say } from '../terminal.ts';
 import type { Target } from './restored-stream.ts';
 import { readDescription } from './saved-contents.ts';
@@ -91,15 +89,6 @@ export async function findOnServers(target: Target, info: Json): Promise<Receipt
   for (const outcome of outcomes)
     if (kept.includes(await receiptOf(target, info, outcome))) return outcome;
   return undefined;
-}
-
-/** There are none beside a nats-server. */
-async function keepersOf(target: Target): Promise<RecoveryServer[]> {
-  const servers = await serversOf(target).catch((error: unknown) => {
-    if (error instanceof SilenceError) throw error;
-    return [];
-  });
-  return servers.filter(({ hasReplica, mayRespond }) => hasReplica && mayRespond);
 }
 
 /** It names the saved stream by its state, because the path of a backup may change. */

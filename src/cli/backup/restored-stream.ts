@@ -1,10 +1,14 @@
 /** Scales the consumers of a restored stream, and fetches what is needed to compare it with its backup. */
 
+import { errorText } from '../../base/error-text.ts';
 import { countOf, type Json, objectOf, textOf } from '../../base/foreign-json.ts';
 import { parseRfc3339, rfc3339 } from '../../base/rfc3339.ts';
 import { shellWord } from '../../base/shell-word.ts';
+import type { RecoveryRequest } from '../../jetstream/recovery/recovery-protocol.ts';
+import { gapEndMin } from '../../jetstream/stream/sequence-gap.ts';
 import { ResponseError } from '../client/client-errors.ts';
 import type { Login } from '../client/login.ts';
+import { askServer, keepersOf, type NamedStream } from '../client/named-stream.ts';
 import type { Conversion } from '../restore/converted-archive.ts';
 import { compareStream, type Difference } from './compare-stream.ts';
 import { removesMessages } from './missing-messages.ts';
@@ -50,6 +54,34 @@ export async function scaleConsumers(
   }
 }
 
+/** Resolves with undefined if that server cannot carry out the request, like a nats-server. `info` is that of the stream. */
+export async function askLeader(
+  target: NamedStream,
+  info: Json,
+  request: RecoveryRequest,
+): Promise<Json | undefined> {
+  const servers = await keepersOf(target);
+  const leader = objectOf(info.cluster).leader;
+  const server = servers.find(({ name }) => name === (leader ?? name))?.name;
+  if (server === undefined) return undefined;
+  return askServer(target, { ...request, server }).catch((error: unknown) => {
+    if (!errorText(error).includes('does not know this request')) throw error;
+    return undefined;
+  });
+}
+
+/** How many messages the stream has up to the end of a backup. Undefined unless a restore may have left a gap since. */
+export async function keptBeforeGap(
+  target: Target,
+  info: Json,
+  through: number,
+): Promise<number | undefined> {
+  const last = countOf(objectOf(info.state).last_seq);
+  if (last < gapEndMin || last <= through) return undefined;
+  const response = await askLeader(target, info, { action: 'count', through });
+  return response && countOf(response.messages);
+}
+
 export async function differencesOf(target: Target): Promise<Difference[]> {
   const { login, stream, folder, conversion } = target;
   // In this order, the consumers account for all that workers have removed from the stream.
@@ -58,8 +90,10 @@ export async function differencesOf(target: Target): Promise<Difference[]> {
   const live = { info, consumers, nowMs: Date.parse(textOf(info.ts)) || Date.now() };
   const state = objectOf(info.state);
   const saved = converted(await readContents(folder, countOf(state.first_seq)), conversion);
+  state.kept = await keptBeforeGap(target, info, saved.lastSequence);
+  const isUncertain = state.kept === undefined && state.last_seq !== saved.lastSequence;
   // The list of gaps can be long, so it is only fetched if it decides the result.
-  if (state.num_deleted && state.last_seq !== saved.lastSequence && !removesMessages(saved, live)) {
+  if (state.num_deleted && isUncertain && !removesMessages(saved, live)) {
     const detailed = await login.api(`STREAM.INFO.${stream}`, { deleted_details: true });
     state.deleted = objectOf(detailed.state).deleted;
   }

@@ -12,7 +12,7 @@ import {
 import { type CommandLine, UsageError } from '../command-line.ts';
 import { meantStream } from '../stream-names.ts';
 import type { Job } from '../terminal.ts';
-import { isApiError } from './client-errors.ts';
+import { isApiError, SilenceError } from './client-errors.ts';
 import { Login, placeText, serverTimeoutOf } from './login.ts';
 
 export interface NamedStream {
@@ -73,6 +73,15 @@ export async function serversOf({ login, stream }: NamedStream): Promise<Recover
   throw new Error(
     'the server, or the meta leader of its cluster, is a nats-server or a tnatsd before 0.9.0: upgrade it, or let another server lead',
   );
+}
+
+/** The tnatsd servers that have the stream. There are none beside a nats-server. */
+export async function keepersOf(target: NamedStream): Promise<RecoveryServer[]> {
+  const servers = await serversOf(target).catch((error: unknown) => {
+    if (error instanceof SilenceError) throw error;
+    return [];
+  });
+  return servers.filter(({ hasReplica, mayRespond }) => hasReplica && mayRespond);
 }
 
 export async function surveyServers(

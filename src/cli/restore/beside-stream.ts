@@ -34,17 +34,19 @@ export async function restoreBeside(
   const { login, stream, replicas } = to;
   const label = labelOf(to);
   const errors = await inTemporaryFolder(async (folder) => {
-    const config = await withProgress(`Reading ${label} from ${copy.server}`, (onProgress) =>
-      fetchCopy(to, copy, folder, onProgress),
+    const { config, loss } = await withProgress(
+      `Reading ${label} from ${copy.server}`,
+      (onProgress) => fetchCopy(to, copy, folder, onProgress),
     );
     const { account, domain } = login;
     const hasSources = listOf(config.sources).length > 0;
     const saved = { account, domain, hasDomainFolder: false, stream, hasSources, files: {} };
     const ifUsed = newName === undefined ? 'append' : 'compare';
-    return restoreTemporary(
+    const failures = await restoreTemporary(
       { ...saved, login, label, folder, sourceFlags: flagsOfCopy(copy) },
       { path: folder, only: stream, newName, replicas, ifUsed, isPartial: true },
     );
+    return loss === undefined ? failures : [...failures, loss];
   });
   if (errors.length > 0) throw new Error(errors.join('\n'));
   const isFromBucket = copy.entry.includes(`/${bucketFolderPrefix}`);
@@ -77,13 +79,13 @@ async function inTemporaryFolder<Result>(
   }
 }
 
-/** Resolves with the configuration of the copy. */
+/** Resolves with the configuration of the copy, and with an error if it lacks messages. */
 async function fetchCopy(
   to: Destination,
   { server, entry, created }: CopyReport,
   folder: string,
   onProgress: OnProgress,
-): Promise<Json> {
+): Promise<{ config: Json; loss: string | undefined }> {
   let bytes = 0;
   const { config } = await receiveArchive(
     { login: to.login, folder },
@@ -98,11 +100,8 @@ async function fetchCopy(
   await writeFile(path, goJson({ config, state, tnatsd_created: created }));
   const { messages } = await readContents(folder);
   const lost = countOf(state.messages) - messages + listOf(objectOf(state.lost).msgs).length;
-  if (lost > 0 || state.lost)
-    say(
-      `Warning: the copy on ${server} is damaged, and lacks at least ${counted(lost, 'message')}`,
-    );
-  return objectOf(config);
+  const loss = `the copy on ${server} is damaged, and lacks at least ${counted(lost, 'message')}`;
+  return { config: objectOf(config), loss: lost > 0 || state.lost ? loss : undefined };
 }
 
 async function stateIn(folder: string): Promise<Json> {

@@ -2,6 +2,16 @@
 import { bestCopy } from '../../jetstream/replication/check/best-copy.ts';
 import { type CopyReport, wasCurrent } from '../../jetstream/replication/check/copy-report.ts';
 
+/** Whether the copy is known to end where the last stream of its name has ended. */
+export function hasLastSequence(chosen: CopyReport, all: readonly CopyReport[]): boolean {
+  const current = all.filter((one) => one.created === chosen.created && wasCurrent(one));
+  const best = bestCopy(all, 'restore');
+  const isLatest = best?.created === chosen.created && best.lastSequence <= chosen.lastSequence;
+  return (
+    chosen.deletedMs > 0 && !chosen.isFaulty && isLatest && current.length >= chosen.replicas / 2
+  );
+}
+
 export function* doubtsAbout(chosen: CopyReport, all: readonly CopyReport[]): Generator<string> {
   const { server, replicas } = chosen;
   const siblings = all.filter(({ created }) => created === chosen.created);

@@ -15,8 +15,9 @@ import { addReplicas, wantedReplicasOf } from './add-replicas.ts';
 import { flagsOfCopy, restoreBeside } from './beside-stream.ts';
 import { bringStream, type Destination, type Source, stopCreatorAdvice } from './bring-stream.ts';
 import { checkObjects } from './check-objects.ts';
-import { doubtsAbout } from './copy-doubts.ts';
+import { doubtsAbout, hasLastSequence } from './copy-doubts.ts';
 import { type FoundCopies, findCopies, printCopies } from './find-copies.ts';
+import { checkTaken, noteTaken } from './taken-messages.ts';
 import { isNameWanted, isUnused, removeIfUnused } from './unused-stream.ts';
 
 export interface Provider {
@@ -50,16 +51,18 @@ export async function restoreCopy(
     say(`Continuing the earlier restore of ${label}.`);
   else if (existing !== undefined && restoredFrom !== undefined && provider.offers(restoredFrom)) {
     await checkObjects(to, existing);
+    await checkTaken(to, found.receipts);
     return say(
       `An earlier command has restored ${label} from ${restoredFrom}, so nothing was changed.`,
     );
   } else if (existing !== undefined && !isUnused(existing)) return addToExisting(to, provider);
-  else if (!(await bringStream(to, copySource(await provider.provide(copies)))))
+  else if (!(await bringStream(to, copySource(await provider.provide(copies), copies))))
     return addToExisting(to, provider);
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
     if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
     return addReplicas(to, onProgress);
   });
+  await noteTaken(to, info);
   await checkObjects(to, info);
   const { messages, consumer_count } = objectOf(info.state);
   const replicas = counted(countOf(objectOf(info.config).num_replicas), 'replica');
@@ -79,6 +82,7 @@ Add the old messages to it with --append, or restore them beside it with --as <n
     );
   const copy = await provider.provide(copies);
   if (!receipts.includes(receiptOfTaken(copy.created))) return restoreBeside(to, copy, undefined);
+  await checkTaken(to, receipts);
   say(
     `An earlier command has restored ${label} from another copy, so nothing was changed. --as <name> restores this one beside it.`,
   );
@@ -113,13 +117,17 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
   return { provide, flagsOf, offers: (one) => one === (entry ?? one) };
 }
 
-function copySource({ server, entry }: CopyReport): Source {
+function copySource(copy: CopyReport, all: readonly CopyReport[]): Source {
+  const { server, entry } = copy;
+  const leaves_gap = !hasLastSequence(copy, all);
   return async (to, onProgress) => {
     onProgress(`${server} opens the files`);
-    await askServer(to, { action: 'take', server, entry, replicas: to.replicas }).catch((error) => {
-      // A large stream may need longer than the timeout.
-      if (!(error instanceof SilenceError)) throw error;
-    });
+    await askServer(to, { action: 'take', server, entry, replicas: to.replicas, leaves_gap }).catch(
+      (error) => {
+        // A large stream may need longer than the timeout.
+        if (!(error instanceof SilenceError)) throw error;
+      },
+    );
     await awaitArrival(to, server, onProgress);
   };
 }

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { countOf, type Json, objectOf, parseObject, textOf } from '../../base/foreign-json.ts';
+import { gapMark } from '../../jetstream/stream/sequence-gap.ts';
 import { sizeText } from '../../monitor/findings/wording.ts';
 import { archiveIn, descriptionName } from '../backup/saved-contents.ts';
 import { checked } from '../client/client-errors.ts';
@@ -16,11 +17,13 @@ const chunkBytesMax = 128 << 10;
 const slowest = { bytesPerMs: 2000, messagesPerMs: 10, msPerConsumer: 100 } as const;
 const lastChunkMsMax = 3_600_000;
 
-export function archiveSource(folder: string, conversion?: Conversion): Source {
+/** `leavesGap`: the stream is to continue after sequences that its clients cannot know (jetstream/stream/sequence-gap.ts). */
+export function archiveSource(folder: string, conversion?: Conversion, leavesGap = false): Source {
   return async ({ login, stream, replicas }, onProgress) => {
     const saved = parseExactly(await readFile(join(folder, descriptionName)));
     const config = conversion?.config(objectOf(saved.config)) ?? objectOf(saved.config);
     const state = objectOf(saved.state);
+    if (leavesGap) state.last_ts = gapMark;
     config.num_replicas = replicas ?? config.num_replicas;
     const archive = await archiveIn(folder);
     const { size } = await stat(archive);

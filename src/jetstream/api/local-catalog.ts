@@ -1,6 +1,6 @@
 /** The catalog of a single server: its streams and consumers themselves. A change is answered when it is on disk. */
 
-import { utf8FromLatin1 } from '../../base/go-json.ts';
+import { goJson, utf8FromLatin1 } from '../../base/go-json.ts';
 import { reportedOfStream, setConsumerLevel } from '../config/asset-metadata.ts';
 import { checkStreamConfig } from '../config/check-stream-config.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
@@ -46,11 +46,12 @@ export const localCatalog: Catalog = {
     return { success: true };
   },
 
-  restoreStream({ account, js, request }, config) {
+  restoreStream({ account, js, request }, config, state) {
     const session = beginRestore(
       account,
       checkRestore(account, config),
       advisedClient(js, request),
+      goJson(state),
     );
     return { deliver_subject: utf8FromLatin1(session.subject) };
   },

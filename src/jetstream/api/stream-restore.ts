@@ -17,6 +17,7 @@ import type { StreamConfig } from '../config/stream-config.ts';
 import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { JsAccount } from '../local/js-account.ts';
+import { gapMark } from '../stream/sequence-gap.ts';
 import type { ApiCall } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
 
@@ -44,11 +45,12 @@ function restorable(account: JsAccount, given: StreamConfig): StreamConfig {
   return { ...config, metadata: new Map(kept) };
 }
 
-/** `config` passed every check; `client`: for advisories. Throws ApiError. */
+/** `config` passed every check; `client`: for advisories; `state`: the JSON in the request. Throws ApiError. */
 export function beginRestore(
   account: JsAccount,
   config: StreamConfig,
   client: object | undefined,
+  state: string,
   inCluster?: RestoreInCluster,
 ): RestoreSession {
   if (account.restores.size >= restoresMax) throw apiError('JSStreamRestore', 'too many restores');
@@ -60,7 +62,9 @@ export function beginRestore(
         throw new Error(
           `error adding stream: ${apiError('JSStreamReplicasNotSupported').message} (10074)`,
         );
-      return StreamRestore.open(account, config, inCluster);
+      const restore = await StreamRestore.open(account, config, inCluster);
+      restore.leavesGap = state.includes(gapMark);
+      return restore;
     },
     onEnd(isComplete) {
       end(session.total, isComplete);

@@ -1,6 +1,7 @@
 /**
  * STREAM.SNAPSHOT.<stream>: `{"deliver_subject","no_consumers","chunk_size","window_size","jsck"}` → configuration
  * and state; then the backup goes to the deliver subject in chunks (backup/send-snapshot.ts).
+ * If damage has cost the stream messages, `tnatsd_lost` in the response names them. It is empty when the loss was accepted.
  *
  * With `{"tnatsd_backup_complete":true}`, `tnatsd backup create` reports a complete backup of the account, for /metrics.
  */
@@ -20,6 +21,7 @@ import { Advisories, advisoryTypes } from '../context/advisories.ts';
 import { apiError } from '../errors/error-table.ts';
 import type { Stream } from '../local/stream.ts';
 import { addFirstTime, type StreamStateInfo, streamState } from '../local/stream-info.ts';
+import { lossOf } from '../stream/damage-mark.ts';
 import { afterLongChanges } from '../stream/settled-soon.ts';
 import { type ApiCall, advisedClient } from './api-call.ts';
 import type { ApiHandler } from './api-handler.ts';
@@ -36,9 +38,12 @@ export const streamSnapshot: ApiHandler = {
     const stream = await call.caughtUpStream(call.token(2));
     const body = call.decode(requestShape) as RequestBody;
     if (body.tnatsd_upload_through !== undefined)
-      return uploadThrough(stream, Number(body.tnatsd_upload_through));
+      return {
+        ...(await uploadThrough(stream, Number(body.tnatsd_upload_through))),
+        tnatsd_lost: lossOf(stream),
+      };
     if (body.tnatsd_backup_complete === true) {
-      call.account.backupCompletedMs = call.js.host.clock.nowMs();
+      await call.js.backupTimes.note(call.account.name);
       return { success: true };
     }
     const request = snapshotRequestOf(body);
@@ -51,7 +56,8 @@ export const streamSnapshot: ApiHandler = {
     call.account.snapshots++;
     call.afterwards = () => void backUp(call, stream, request, { state, messages, positions });
     await addFirstTime(stream, state);
-    return { config: withOffloadId(stream.config, undefined), state };
+    const tnatsd_lost = lossOf(stream) ?? (state.lost && '');
+    return { config: withOffloadId(stream.config, undefined), state, tnatsd_lost };
   },
 };
 

@@ -32,7 +32,10 @@ export interface BackupSource {
   readonly positions?: readonly SavedPosition[] | undefined;
 }
 
-type StreamView = Pick<Stream, 'account' | 'host' | 'closed'>;
+type StreamView = Pick<Stream, 'account' | 'host' | 'closed'> & { readonly isSuspect?: boolean };
+
+/** A backup that has met damage ends with an error that has these words. The next one has the remaining messages. */
+export const metDamage = 'damaged files have cost the stream';
 
 /** The number of messages that are sent before other work gets a turn. */
 const pieceMsgs = 1000;
@@ -85,7 +88,8 @@ export async function sendEntries(
   }
   if (stream.closed) throw new Error('stream closed');
   const msg = new StoredMsg();
-  for (let count = 1, sequence = 1; ; count++) {
+  let count = 0;
+  for (let sequence = 1; ;) {
     let result = messages.readNext(sequence, msg);
     for (; result === 'cold'; result = messages.readNext(sequence, msg))
       await warmPatiently(stream, messages, sender);
@@ -94,9 +98,12 @@ export async function sendEntries(
     sequence = msg.sequence + 1;
     const bytes = writer.take();
     if (bytes.length > 0) await sender.send(bytes);
-    if (count % pieceMsgs === 0) await turnsOfAccount(account).next();
+    if (++count % pieceMsgs === 0) await turnsOfAccount(account).next();
     if (stream.closed) throw new Error('stream closed');
   }
+  // Otherwise the missing ones were erased meanwhile.
+  if (count < state.messages && stream.isSuspect)
+    throw new Error(`${metDamage} ${state.messages - count} of its ${state.messages} messages`);
   writer.end();
   await sender.send(writer.take());
 }

@@ -39,6 +39,7 @@ import {
   openStream,
   prepareStream,
 } from '../local/stream-life.ts';
+import { leaveGap } from '../stream/sequence-gap.ts';
 import { ArchiveFiles } from './archive-files.ts';
 import { createdType, type RestorePlan } from './restore-session.ts';
 import { RestoreError, RestoreTarget } from './restore-target.ts';
@@ -66,6 +67,8 @@ export interface RestoreInCluster {
 
 export class StreamRestore implements RestorePlan {
   readonly target: RestoreTarget;
+  /** New messages are to get sequences that the lost stream cannot have used. */
+  leavesGap = false;
   private readonly account: JsAccount;
   private readonly config: StreamConfig;
   private readonly files: ArchiveFiles;
@@ -142,6 +145,7 @@ export class StreamRestore implements RestorePlan {
     const { account, inCluster } = this;
     if (this.target.state === undefined) await this.openFiles();
     else await this.completeStream();
+    if (this.leavesGap) await leaveGap(this.stream);
     if (inCluster === undefined) return account.life.change(undefined, () => this.show());
     await account.life.change(this.config.name, () => this.handOver());
     await inCluster.spread(this.stream);

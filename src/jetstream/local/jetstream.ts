@@ -25,6 +25,7 @@ import type { JetStreamContext } from '../context/jetstream-context.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import { Upstreams } from '../context/upstreams.ts';
 import { ApiListener, type ApiRequest } from './api-listener.ts';
+import { BackupTimes } from './backup-times.ts';
 import { CacheSweeper } from './cache-sweeper.ts';
 import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
@@ -71,6 +72,8 @@ export class JetStream implements JetStreamContext {
   offload: OffloadService | undefined;
   /** The server sets it before streams are recovered. */
   deletedStreams: StreamKeeper | undefined;
+  damageScan: { stop(): void } | undefined;
+  readonly backupTimes: BackupTimes;
   readonly folders: StreamFolders;
   readonly deletionMarks: DeletionMarks;
   readonly upstreams = new Upstreams();
@@ -138,6 +141,7 @@ export class JetStream implements JetStreamContext {
     this.committer = parts.committer;
     this.storeDir = parts.storeDir;
     this.folders = new StreamFolders(host, parts.storeDir);
+    this.backupTimes = new BackupTimes(host, parts.storeDir);
     this.deletionMarks = new DeletionMarks(host, parts.storeDir);
     this.diskSpace = new DiskSpace({
       disk: host.disk,
@@ -308,6 +312,7 @@ export class JetStream implements JetStreamContext {
   async close(): Promise<void> {
     this.closing = true;
     this.sweeping.clear();
+    this.damageScan?.stop();
     this.listener.close();
     if (this.cluster !== undefined) await this.cluster.stop();
     const remove = (name: string): void => void this.removeAccount(name);

@@ -26,6 +26,7 @@ import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { LetterTarget } from '../context/letter-targets.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
+import { lossText } from '../stream/damage-mark.ts';
 import { maxBytesOf } from './account-limits.ts';
 import { AccountUsage } from './account-usage.ts';
 import type { JetStream } from './jetstream.ts';
@@ -65,8 +66,6 @@ export class JsAccount implements AccountContext {
   readonly restoring = new Set<string>();
   /** Backups under way. */
   snapshots = 0;
-  /** When `tnatsd backup create` has last reported a complete backup to this server. */
-  backupCompletedMs: number | undefined = undefined;
   readonly ids: Nuid;
   readonly usage: AccountUsage;
   /** API requests of this account. */
@@ -180,9 +179,10 @@ export class JsAccount implements AccountContext {
 
   onDamage(stream: Stream, report: DamageReport): void {
     const { file, what, lost, quarantine } = report;
+    const loss = lost.length === 0 ? '' : `. ${lossText(lost)} from this copy`;
     const quarantined = quarantine === undefined ? '' : `, kept in ${quarantine}`;
     this.host.logger.error(
-      `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${quarantined}${lossText(lost)}`,
+      `JetStream stream '${this.name} > ${stream.name}': ${what} in ${file}${quarantined}${loss}`,
     );
   }
 
@@ -210,12 +210,4 @@ export class JsAccount implements AccountContext {
     this.interest.close();
     this.client.close();
   }
-}
-
-function lossText(lost: DamageReport['lost']): string {
-  if (lost.length === 0) return '';
-  const count = lost.reduce((sum, { first, last }) => sum + last - first + 1, 0);
-  const { first } = lost[0]!;
-  if (count === 1) return `. Message ${first} is lost from this copy`;
-  return `. ${count} messages from sequence ${first} to ${lost.at(-1)!.last} are lost from this copy`;
 }

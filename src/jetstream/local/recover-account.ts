@@ -16,6 +16,9 @@ import { checkStreamKeys } from '../config/check-feature-keys.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import { isAlone } from '../stream/damage-mark.ts';
+import { restoredNote } from '../stream/restored-note.ts';
+import { leaveGap } from '../stream/sequence-gap.ts';
 import type { JsAccount } from './js-account.ts';
 import { recoverConsumers } from './recover-consumers.ts';
 import type { Stream } from './stream.ts';
@@ -98,6 +101,7 @@ async function recoverStream(
     warnOfKeys(stream);
     await stream.offload?.onFound();
     await recoverConsumers(stream);
+    await leaveNotedGap(stream);
     const { msgs } = stream.store.state();
     const took = formatDuration(BigInt(Math.round((clock.monotonicMs() - beganMs) * 1e6)));
     // As text, with commas; Node's own way loads 16 ms of rules for all languages first.
@@ -109,6 +113,12 @@ async function recoverStream(
     await stream?.stop(false).catch(() => {});
     return undefined;
   }
+}
+
+async function leaveNotedGap(stream: Stream): Promise<void> {
+  if (!isAlone(stream)) return;
+  const { disk, directory } = stream.account.storeParts(stream.name);
+  await leaveGap(stream, (await restoredNote.read(disk, directory)).gapEnd ?? 0);
 }
 
 /** nats-server stores whatever metadata it is given. */

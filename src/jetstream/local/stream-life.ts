@@ -24,7 +24,7 @@ import { prepareCleanup } from '../sourcing/consumer-cleanup.ts';
 import { Mirror } from '../sourcing/mirror.ts';
 import { SourceTransforms } from '../sourcing/source-transforms.ts';
 import { Sources } from '../sourcing/sources.ts';
-import { isMarkedLost } from '../stream/damage-mark.ts';
+import { markedLosses } from '../stream/damage-mark.ts';
 import { DirectGet } from '../stream/direct/direct-get.ts';
 import { certainTime, extendsMaxAge } from '../stream/expiry-time.ts';
 import { exceedsCensus } from '../stream/forgotten-removals.ts';
@@ -124,7 +124,7 @@ export async function openStream(
     account.host.logger.warn(
       `Stream '${account.name} > ${config.name}': persist_mode async has no effect; to acknowledge before the sync, set sync_interval`,
     );
-  stream.hasLostMessages = clear === undefined && (await isMarkedLost(stream));
+  if (clear === undefined) stream.losses = await markedLosses(stream);
   stream.store = await (clear === undefined ? reopenStore(stream) : openStore(stream, clear));
   try {
     stream.onStoreOpened(stream.store);

@@ -31,7 +31,7 @@ import type { StreamConsumers } from '../consumer/stream-consumers.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { Mirror } from '../sourcing/mirror.ts';
 import type { Sources } from '../sourcing/sources.ts';
-import { isAlone, isOfMessages, markLost, unmarkLost } from '../stream/damage-mark.ts';
+import { isAlone, isOfMessages, lossText, markLost, unmarkLost } from '../stream/damage-mark.ts';
 import type { DirectGet } from '../stream/direct/direct-get.ts';
 import { StrongReads } from '../stream/direct/strong-reads.ts';
 import type { StreamIngest } from '../stream/ingest.ts';
@@ -79,8 +79,10 @@ export class Stream implements StreamContext, StoreListener {
   private countedPromise = 0;
   /** Damage that was found, for health and monitoring; bounded. */
   readonly damage: DamageReport[] = [];
-  /** It has lost messages while it had no peer to repair it, also before this start. */
-  hasLostMessages = false;
+  /** It has lost messages while it had no peer to repair it, also before this start. These texts name them, as far as that is known. */
+  losses: readonly string[] | undefined = undefined;
+  /** A read has met damage, so others may pass over messages that are not counted as lost yet. */
+  isSuspect = false;
   /** It is kept here, because faults are found while the store is opened, before the stream joins its group. */
   readonly replicaFile = new ReplicaFile(() =>
     this.config.storage === 'file' ? this.account.storeParts(this.name) : undefined,
@@ -104,6 +106,10 @@ export class Stream implements StreamContext, StoreListener {
 
   get name(): string {
     return this.config.name;
+  }
+
+  get hasLostMessages(): boolean {
+    return this.losses !== undefined;
   }
 
   /** For the log. */
@@ -298,13 +304,14 @@ export class Stream implements StreamContext, StoreListener {
 
   onSuspect(file: string): void {
     if (!isOfMessages({ file })) return;
+    this.isSuspect = true;
     if (!isAlone(this)) void this.replicaFile.raise('damaged');
     for (const part of this.parts) part.onSuspect?.();
   }
 
   onDamage(report: DamageReport): void {
     this.onSuspect(report.file);
-    if (isOfMessages(report)) void this.markLossAlone();
+    if (isOfMessages(report)) void this.markLossAlone(report.lost);
     if (this.damage.length < damageMax) this.damage.push(report);
     this.account.onDamage(this, report);
   }
@@ -318,16 +325,18 @@ export class Stream implements StreamContext, StoreListener {
     await (isAlone(this) ? this.markLossAlone() : this.replicaFile.raise('damaged'));
   }
 
-  private async markLossAlone(): Promise<void> {
-    if (!isAlone(this) || this.hasLostMessages || this.closed) return;
-    this.hasLostMessages = true;
-    await markLost(this);
+  private async markLossAlone(lost: DamageReport['lost'] = []): Promise<void> {
+    if (!isAlone(this) || (this.hasLostMessages && lost.length === 0) || this.closed) return;
+    const named = lost.length === 0 ? [] : [lossText(lost)];
+    this.losses = [...new Set([...(this.losses ?? []), ...named])].slice(0, damageMax);
+    await markLost(this, this.losses);
   }
 
   /** Call it when the store was repaired from a peer. */
   async forgetLoss(): Promise<void> {
     if (this.hasLostMessages) await unmarkLost(this);
-    this.hasLostMessages = false;
+    this.losses = undefined;
+    this.isSuspect = false;
   }
 
   /** Accepts what damage has cost. The unreadable bytes are removed from `local`, or the next start would report them again. */

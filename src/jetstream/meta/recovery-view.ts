@@ -18,6 +18,7 @@ export function recoveryViewOf(cluster: ClusterView): RecoveryCluster {
       return meta.group.core.members.peers.map((peer) => ({
         name: peers.table.nameOf(peer),
         mayRespond: peers.table.isOnline(peer) && !peers.table.isForeign(peer),
+        isForeign: peers.table.isForeign(peer),
         hasReplica: holders.includes(peer),
       }));
     },

@@ -1,7 +1,7 @@
 /** Keeps the receipts of restores with a stream, for commands that cannot write them into their backup. */
 import type { JsAccount } from '../local/js-account.ts';
 import type { Stream } from '../local/stream.ts';
-import { restoredNote } from './restored-note.ts';
+import { restoredNote } from '../stream/restored-note.ts';
 
 /** The oldest ones give way. */
 export const receiptsMax = 32;

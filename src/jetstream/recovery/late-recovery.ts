@@ -25,6 +25,8 @@ export function recoveryRequestOf({ subject, payload }: ApiRequest): RecoveryReq
     entry: textOf(asked.entry),
     deliver_subject: textOf(asked.deliver_subject),
     replicas: countOf(asked.replicas),
+    leaves_gap: asked.leaves_gap === true,
+    through: countOf(asked.through),
     consumers: listOf(asked.consumers).map(objectOf),
     receipt: textOf(asked.receipt),
   };

@@ -5,6 +5,8 @@ import { findMissing } from '../api/offload-requests.ts';
 import { isAssetName } from '../config/asset-names.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
+import type { Stream } from '../local/stream.ts';
+import { leaveGap } from '../stream/sequence-gap.ts';
 import { addQueues } from './add-queues.ts';
 import { keepReceipt, receiptsOf } from './kept-receipts.ts';
 import { describeCopies } from './quarantined-copies.ts';
@@ -25,6 +27,24 @@ export function processRecovery(
   });
 }
 
+function ledStream(call: ApiCall, name: string): Stream {
+  const stream = call.stream(name);
+  if (!stream.leads) throw new Error('the stream has got another leader');
+  return stream;
+}
+
+function countThrough(store: Stream['store'], through: number): number {
+  const { msgs, firstSequence, lastSequence } = store.state();
+  const end = Math.min(through, lastSequence);
+  let count = msgs === 0 ? 0 : Math.max(0, end - firstSequence + 1);
+  if (count === 0) return 0;
+  store.deletedRanges((first, last) => {
+    count -= Math.max(0, Math.min(last, end) - first + 1);
+    return last < end;
+  });
+  return count;
+}
+
 async function carryOut(
   call: ApiCall,
   {
@@ -33,6 +53,8 @@ async function carryOut(
     entry = '',
     deliver_subject = '',
     replicas,
+    leaves_gap = false,
+    through = 0,
     consumers = [],
     receipt = '',
   }: RecoveryRequest,
@@ -63,7 +85,7 @@ async function carryOut(
     case 'replica':
       return { replica: reportReplica(call, name, cluster) };
     case 'take':
-      await takeCopy({ account, name, entry, replicas, cluster });
+      await takeCopy({ account, name, entry, replicas, leavesGap: leaves_gap, cluster });
       return { success: true };
     case 'send':
       return sendCopy(call, entry, deliver_subject);
@@ -73,6 +95,11 @@ async function carryOut(
     case 'keep_receipt':
       await keepReceipt(account, name, receipt);
       return { success: true };
+    case 'leave_gap':
+      await leaveGap(ledStream(call, name));
+      return { success: true };
+    case 'count':
+      return { messages: countThrough(ledStream(call, name).store, through) };
     case 'check_objects':
       return { missing: await findMissing(call.stream(name)) };
     case 'accept':

@@ -30,7 +30,7 @@ export const receiptOfTaken = (created: string): string => `taken ${created}`;
 export const queuesPerRequestMax = 16;
 
 export interface RecoveryRequest {
-  /** `servers`, `copies`, `take`, `send`, `add_queues`, `keep_receipt`, `check_objects`, `replica`, `accept` or `discard`. */
+  /** `servers`, `copies`, `take`, `send`, `add_queues`, `keep_receipt`, `leave_gap`, `count`, `check_objects`, `replica`, `accept` or `discard`. */
   readonly action: string;
   readonly server?: string;
   /** For `take` and `send`. */
@@ -39,6 +39,10 @@ export interface RecoveryRequest {
   readonly deliver_subject?: string;
   /** For `take`. */
   readonly replicas?: number | undefined;
+  /** For `take`: the copy may lack the last messages of its stream. */
+  readonly leaves_gap?: boolean;
+  /** For `count`: the messages up to this sequence. */
+  readonly through?: number;
   /** For `add_queues`: their configurations. */
   readonly consumers?: readonly Json[];
   /** For `keep_receipt`. */
@@ -49,11 +53,18 @@ export interface RecoveryServer {
   readonly name: string;
   /** It is online, and a tnatsd. */
   readonly mayRespond: boolean;
+  /** It is a nats-server. */
+  readonly isForeign?: boolean;
   /** The stream is assigned to it. */
   readonly hasReplica: boolean;
 }
 
 export function decodeServer(value: unknown): RecoveryServer {
-  const { name, mayRespond, hasReplica } = objectOf(value);
-  return { name: textOf(name), mayRespond: mayRespond === true, hasReplica: hasReplica === true };
+  const { name, mayRespond, isForeign, hasReplica } = objectOf(value);
+  return {
+    name: textOf(name),
+    mayRespond: mayRespond === true,
+    isForeign: isForeign === true,
+    hasReplica: hasReplica === true,
+  };
 }

@@ -25,6 +25,8 @@ import { clearPlace, definitionOf } from '../local/stream-life.ts';
 import { moveTree } from '../replication/move-tree.ts';
 import { removeEmptyParents } from '../replication/quarantine.ts';
 import { replicaFile } from '../stream/replica-file.ts';
+import { restoredNote } from '../stream/restored-note.ts';
+import { gapEndAfter } from '../stream/sequence-gap.ts';
 import { deletedNote } from './deleted-folder.ts';
 import {
   checkEntry,
@@ -36,7 +38,6 @@ import {
 } from './quarantined-copies.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 import { bucketFolderPrefix, receiptOfTaken, wantedReplicasKey } from './recovery-protocol.ts';
-import { restoredNote } from './restored-note.ts';
 
 export interface Taking {
   readonly account: JsAccount;
@@ -44,6 +45,8 @@ export interface Taking {
   readonly entry: string;
   /** Without it, the stream gets as many as it had. */
   readonly replicas: number | undefined;
+  /** The stream may have used later sequences than the copy has. */
+  readonly leavesGap: boolean;
   readonly cluster: RecoveryCluster | undefined;
 }
 
@@ -93,8 +96,13 @@ async function take(taking: Taking): Promise<void> {
   if (keys !== undefined)
     await convertFolder({ disk, random, keys }, streamFolder(keys.account, name, directory));
   const { config, createdNs } = newDefinition(taking, await readDefinition(parts));
-  const receipts = [receiptOfTaken((await describeCopy(parts, entry)).created)];
-  await restoredNote.replace(disk, directory, { entry, receipts });
+  const { created, lastSequence } = await describeCopy(parts, entry);
+  const gapEnd = taking.leavesGap ? gapEndAfter(lastSequence, host.clock.nowMs()) : undefined;
+  await restoredNote.replace(disk, directory, {
+    entry,
+    receipts: [receiptOfTaken(created)],
+    gapEnd,
+  });
   await prepareFiles(parts, { config, createdNs }, cluster !== undefined);
   await moveIn(account, config, directory);
   await reopenStream({ account, config, createdNs, name });

@@ -192,6 +192,7 @@ export const scenes: Record<StoreFileKind, Scene | string> = {
     leaves: 2,
   },
   'stream owner': { isVital: true },
+  'backup times': 'only a metric shows it',
   'restore note': 'only a repeated restore reads it',
   'configuration index': { prepare: limitForAWhile, finish: limitForAWhile, leaves: 2 },
   correction: { prepare: catchUpBySnapshot, leaves: 4 },

@@ -11,12 +11,12 @@ import { headerEntries, headerValue } from '../../../deliver/message-header.ts';
 import { restoredHeader } from '../../../jetstream/sourcing/former-position.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
 import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
-import { parseMessageTtl } from '../../../store/message-ttl.ts';
 import type { Target } from '../../backup/restored-stream.ts';
 import { readIdentity } from '../../backup/saved-contents.ts';
 import { bucketPrefixes } from '../../stream-names.ts';
 import type { OnProgress } from '../../terminal.ts';
 import { entriesOf, originOf } from '../converted-archive.ts';
+import { ageMsOf, hasExpired, ttlOf } from './lacking-messages.ts';
 import { type Preimages, preimagesOf } from './subject-preimages.ts';
 
 const subjectsAtOnce = 64;
@@ -90,14 +90,13 @@ class KeyAppender {
   private readonly last = new Map<string, Last>();
   private readonly target: Target;
   private readonly identity: string;
-  /** 0: there is no limit. */
-  private readonly ageMsMax: number;
+  private readonly config: Json;
   private readonly preimageOf: Preimages;
 
   constructor(target: Target, identity: string, config: Json) {
     this.target = target;
     this.identity = identity;
-    this.ageMsMax = Number(config.max_age ?? 0) / 1e6;
+    this.config = config;
     this.preimageOf = preimagesOf(config);
   }
 
@@ -138,12 +137,9 @@ class KeyAppender {
 
   /** Undefined: the message has expired. */
   private headersOf(entry: ArchiveEntry): [string, string][] | undefined {
-    const ageMs = Date.now() - Number(timeNsOf(entry) / 1_000_000n);
-    const ttl = parseMessageTtl(headerValue(entry.header, 'Nats-TTL') ?? '') ?? 0;
-    const secondsLeft = Math.ceil(ttl - ageMs / 1000);
-    const hasExpired =
-      ttl === 0 ? this.ageMsMax > 0 && ageMs >= this.ageMsMax : ttl > 0 && secondsLeft < 1;
-    if (hasExpired) return undefined;
+    if (hasExpired(entry, this.config)) return undefined;
+    const ttl = ttlOf(entry);
+    const secondsLeft = Math.max(1, Math.ceil(ttl - ageMsOf(entry) / 1000));
     const headers = headerEntries(entry.header)
       .filter(
         ([name, value]) =>

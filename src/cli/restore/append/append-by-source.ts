@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { countOf, type Json, listOf, objectOf } from '../../../base/foreign-json.ts';
 import { carrierPrefixOf } from '../../../jetstream/config/carriers.ts';
 import { restoredHeader } from '../../../jetstream/sourcing/former-position.ts';
-import { withHeaderSet } from '../../../jetstream/stream/header-edit.ts';
+import { withHeaderSet, withoutHeader } from '../../../jetstream/stream/header-edit.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
 import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
 import type { Target } from '../../backup/restored-stream.ts';
@@ -17,8 +17,14 @@ import type { OnProgress } from '../../terminal.ts';
 import { bringStream } from '../bring-stream.ts';
 import { type Conversion, originOf } from '../converted-archive.ts';
 import { archiveSource } from '../send-archive.ts';
-import { carrierMetadataOf, type EarlierCarrier, earlierCarriersOf } from './earlier-carriers.ts';
-import type { Selection } from './purged-messages.ts';
+import {
+  carrierMetadataOf,
+  type EarlierCarrier,
+  earlierCarriersOf,
+  settledDeliveries,
+  settledKey,
+} from './earlier-carriers.ts';
+import type { Selection } from './lacking-messages.ts';
 import { refusal } from './refusals.ts';
 import { checkRoomPerSubject } from './subject-limits.ts';
 import { preimagesOf } from './subject-preimages.ts';
@@ -57,7 +63,7 @@ export async function appendBySource(
   return (earlier.length > 0 ? leftOut : '') + carrierAdvice(name);
 }
 
-async function fillOwnCarrier(
+export async function fillOwnCarrier(
   target: Target,
   info: Json,
   name: string,
@@ -76,17 +82,20 @@ async function fillOwnCarrier(
   const message = (entry: ArchiveEntry): ArchiveEntry | undefined => {
     if (!wanted.has(entry) || earlier.some((one) => one.has(entry))) return undefined;
     // A stream that sums up this counter must not pass over the new totals.
-    const marked = isCounter ? entry : withOrigin(entry, identity);
+    const marked = isCounter ? entry : withOrigin(entry, identity, wanted.werePurged === true);
     return { ...marked, name: preimageOf(entry.name) ?? entry.name };
   };
   // A later restore must not leave out messages that this one does not bring.
   const isWhole = wanted.state.messages === (await readDescription(target.folder)).state.messages;
-  const metadata = isWhole ? await carrierMetadataOf(target, info) : undefined;
+  const part = isWhole ? await carrierMetadataOf(target, info) : undefined;
+  const metadata = { ...part, [settledKey]: String(await settledDeliveries(target)) };
   await fillCarrier(target, name, config, message, metadata);
 }
 
-function withOrigin(entry: ArchiveEntry, identity: string): ArchiveEntry {
-  const header = entry.header.length > 0 ? entry.header : undefined;
+/** A stream remembers the ids of purged messages, and would drop these as duplicates. */
+function withOrigin(entry: ArchiveEntry, identity: string, wasPurged: boolean): ArchiveEntry {
+  const saved = entry.header.length > 0 ? entry.header : undefined;
+  const header = saved && wasPurged ? withoutHeader(saved, 'Nats-Msg-Id') : saved;
   return { ...entry, header: withHeaderSet(header, restoredHeader, originOf(entry, identity)) };
 }
 

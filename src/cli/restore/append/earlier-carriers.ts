@@ -9,12 +9,35 @@ import { isCarrierOf } from '../../../jetstream/config/carriers.ts';
 import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
 import type { Target } from '../../backup/restored-stream.ts';
 import { readDescription, readIdentity } from '../../backup/saved-contents.ts';
+import type { NamedStream } from '../../client/named-stream.ts';
 
 const partKey = '_tnatsd.saved_part';
+/** The result of `settledDeliveries` before the carrier has brought anything. */
+export const settledKey = '_tnatsd.settled';
 
 export interface EarlierCarrier {
   readonly name: string;
   has(entry: ArchiveEntry): boolean;
+}
+
+/** The deliveries of the stream's consumers that are no longer pending. */
+export async function settledDeliveries({ login, stream }: NamedStream): Promise<number> {
+  const infos = await login.whenAvailable(() => login.consumerInfos(stream));
+  return infos.reduce(
+    (sum, { delivered, num_ack_pending }) =>
+      sum + countOf(objectOf(delivered).consumer_seq) - countOf(num_ack_pending),
+    0,
+  );
+}
+
+/** The infos of the carriers that were made for the stream with this info. */
+export async function carriersOf({ login, stream }: Target, { created }: Json): Promise<Json[]> {
+  const infos: Json[] = [];
+  for (const name of await login.whenAvailable(() => login.streamNames())) {
+    const info = isCarrierOf(stream, name) ? await login.streamInfo(name) : undefined;
+    if (info && Date.parse(textOf(info.created)) >= Date.parse(textOf(created))) infos.push(info);
+  }
+  return infos;
 }
 
 /** `info` is that of the stream. */
@@ -26,18 +49,18 @@ export async function carrierMetadataOf({ folder }: Target, { created }: Json): 
 
 /** Those that have brought messages of the same saved stream into this one, other than `own`. */
 export async function earlierCarriersOf(
-  { login, stream, folder }: Target,
-  { created }: Json,
+  target: Target,
+  info: Json,
   own: string,
 ): Promise<EarlierCarrier[]> {
-  const identity = await readIdentity(folder);
+  const identity = await readIdentity(target.folder);
   if (identity === '') return [];
   const earlier: EarlierCarrier[] = [];
-  for (const name of await login.whenAvailable(() => login.streamNames())) {
-    if (name === own || !isCarrierOf(stream, name)) continue;
-    const { metadata } = objectOf((await login.streamInfo(name))?.config);
+  for (const { config } of await carriersOf(target, info)) {
+    const [name, { metadata }] = [textOf(objectOf(config).name), objectOf(config)];
+    if (name === own) continue;
     const part = parseObject(textOf(objectOf(metadata)[partKey]));
-    if (part?.from !== identity || part.to !== created) continue;
+    if (part?.from !== identity || part.to !== info.created) continue;
     // A stream that has come back from the bucket may have used its sequences again.
     const lastNs = parseRfc3339(textOf(part.last_ts)) ?? 0n;
     const has = ({ sequence, timeHi, timeLo }: ArchiveEntry): boolean =>

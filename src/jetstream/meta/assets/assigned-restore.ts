@@ -64,6 +64,7 @@ export class AssignedRestore {
         account,
         config,
         { ...client, alts: undefined },
+        assignment.restore_state?.text ?? '',
         {
           createdNs: createdNsOf(assignment),
           spread: (stream) => this.spread(stream),

@@ -18,7 +18,7 @@ export interface StreamPlanParts {
 const recentMax = 50_000;
 /** So many of them are compared again for a member that asks. */
 const recentOfWanted = 2048;
-const passEveryMs = 24 * 3_600_000;
+export const passEveryMs = 24 * 3_600_000;
 
 export class StreamPlan implements CheckPlan {
   private readonly parts: StreamPlanParts;

@@ -8,11 +8,11 @@ const append = 'restore S --backup b --append';
 const saved = ['a1', 'b1', 'a2', 'b2'];
 
 async function publish(rig: Rig, texts: string[]): Promise<void> {
-  for (const text of texts) await rig.client.store(`s.${text[0]}`, text);
+  for (const text of texts) await rig.client.store(`s.${text[0]}`, text, { headers: { 'Nats-Msg-Id': text } });
 }
 
 async function backedUp(t: Parameters<typeof Rig.start>[0], config = {}, servers = 1) {
-  const rig = await Rig.start(t, { servers });
+  const rig = await Rig.start(t, { servers, jetstream: 'keep_deleted: 1h' });
   const stream = { name: 'S', subjects: ['s.*'], num_replicas: servers, ...config };
   await rig.client.api('STREAM.CREATE.S', stream);
   await publish(rig, saved);
@@ -47,10 +47,63 @@ describe('after a purge', { concurrency: 2 }, () => {
       await rig.run('restore S --backup b', /add the saved messages with .* --append.*exit 1$/s);
       await rig.run(append, finished);
       assert.deepEqual(await textsOf(rig), expected);
-      await rig.run(append, /added earlier.*--as.*exit 0$/s);
+      await rig.run(append, /Skipped A > S, to which .* added earlier.*exit 0$/s);
       assert.deepEqual(await textsOf(rig), expected);
     });
   }
+
+  const again: [string, object, number?][] = [
+    ['a log', {}, 3],
+    ['a work queue', { retention: 'workqueue' }],
+    ['the last values', { max_msgs_per_subject: 2 }],
+    ['messages that may expire', { allow_msg_ttl: true }],
+  ];
+  for (const [name, config, servers] of again) {
+    test(`of ${name}, --append brings the messages back after each further one`, async (t) => {
+      const rig = await backedUp(t, config, servers);
+      for (let round = 0; round < 3; round++) {
+        await rig.client.api('STREAM.PURGE.S');
+        await rig.run(append, finished);
+        assert.deepEqual((await textsOf(rig)).sort(), saved.toSorted());
+      }
+      await rig.client.api('STREAM.PURGE.S', { filter: 's.a' });
+      await rig.run('restore S --backup b', /2 of them have been removed.*--append.*exit 1$/s);
+    });
+  }
+
+  test('of a restored stream, and of one that got its messages from the quarantine', async (t) => {
+    const rig = await backedUp(t);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run('restore S', /Restored A > S.*exit 0$/s);
+    await rig.client.api('STREAM.PURGE.S');
+    await rig.run('restore S', /messages have been removed from it since.*exit 1$/s);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run('restore S --backup b', /exit 0$/);
+    const assertRefills = async (command: string): Promise<void> => {
+      for (let round = 0; round < 2; round++) {
+        await rig.client.api('STREAM.PURGE.S');
+        for (let run = 0; run < 2; run++) await rig.run(command, /exit 0$/);
+        assert.deepEqual(await textsOf(rig), saved);
+      }
+    };
+    await assertRefills(append);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.client.api('STREAM.CREATE.S', { name: 'S', subjects: ['s.*'] });
+    await publish(rig, ['c1']);
+    await assertRefills('restore S --append');
+  });
+
+  test('of a work queue whose workers have done some added jobs, --append fails', async (t) => {
+    const rig = await backedUp(t, { retention: 'workqueue' });
+    const config = { durable_name: 'C', ack_policy: 'explicit' };
+    await rig.client.api('CONSUMER.CREATE.S.C', { stream_name: 'S', config });
+    await rig.client.api('STREAM.PURGE.S');
+    await rig.run(append, finished);
+    assert.ok(await rig.client.ack((await rig.client.fetch('S', 'C', 1, 10_000))[0]!));
+    await rig.run(append, /Skipped.*exit 0$/s);
+    await rig.client.api('STREAM.PURGE.S');
+    await rig.run(append, /4 of them have been removed since.*--as.*exit 1$/s);
+  });
 
   test('of another subject, a later backup brings that one back too', async (t) => {
     const rig = await backedUp(t);

@@ -1,4 +1,4 @@
-import { listOf, textOf } from '../../base/foreign-json.ts';
+import { countOf, listOf, textOf } from '../../base/foreign-json.ts';
 import { SmallFile } from '../../store/small-file.ts';
 
 export interface RestoredNote {
@@ -6,6 +6,8 @@ export interface RestoredNote {
   readonly entry?: string | undefined;
   /** What else was restored into the stream (cli/backup/restore-receipts.ts). */
   readonly receipts?: readonly string[];
+  /** The stream continues after this sequence (sequence-gap.ts). It is noted before the folder enters the store, so no crash can prevent that. */
+  readonly gapEnd?: number | undefined;
 }
 
 /** By this file in the folder of a stream, a repeated restore finds its work done. */
@@ -13,8 +15,9 @@ export const restoredNote = new SmallFile<RestoredNote>({
   name: 'restored.tnatsd',
   ifMissing: {},
   ifDamaged: {},
-  decode: ({ entry, receipts }) => ({
+  decode: ({ entry, receipts, gapEnd }) => ({
     entry: textOf(entry) || undefined,
     receipts: listOf(receipts).map(textOf),
+    gapEnd: countOf(gapEnd) || undefined,
   }),
 });

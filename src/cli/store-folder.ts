@@ -11,6 +11,7 @@ import {
   removeEmptyParents,
 } from '../jetstream/replication/quarantine.ts';
 import { restoredNote } from '../jetstream/stream/restored-note.ts';
+import { gapEndAfter } from '../jetstream/stream/sequence-gap.ts';
 import type { Disk } from '../platform/disk.ts';
 import { namesIn, removeTree, visibleFoldersIn } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';
@@ -134,8 +135,11 @@ export class StoreFolder {
         await moveTree(disk, there, place);
         replaced = place.slice(this.quarantine.length + 1);
       }
+      // A copy from a cluster may become a replica again, which must follow from its log alone.
+      const isAlone = kind === 'stream' && (await ownerFile.read(disk, from)).owner === undefined;
+      const gapEnd = isAlone ? gapEndAfter(0, this.platform.clock.nowMs()) : undefined;
+      await restoredNote.replace(disk, from, { entry: id, gapEnd });
       if (kind === 'stream') await ownerFile.replace(disk, from, { owner: 'detached' });
-      await restoredNote.replace(disk, from, { entry: id });
       await moveTree(disk, from, to);
     });
     await removeEmptyParents(this.disk, this.quarantine, id);

@@ -107,7 +107,7 @@ test('a restore reports success only for what it has compared', async (t) => {
 
   await t.test('a skipped stream may be ahead, but must not lack anything', async () => {
     for (let n = 0; n < 3; n++) await request('S');
-    await api('STREAM.MSG.DELETE.S', { seq: 102 });
+    await api('STREAM.MSG.DELETE.S', { seq: (await api('STREAM.INFO.S')).state.last_seq - 1 });
     await site.backup(
       'restore --skip-existing b app',
       /^Server: .*\nSkipped.*\n.*is finished\.\nexit 0/,

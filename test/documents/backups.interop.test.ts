@@ -126,7 +126,8 @@ test('two accounts are backed up twice, and restored into a new cluster', async 
     const output = await once('tnatsd backup restore --partial --skip-existing purged billing');
     assert.match(output, /Restored BILLING > ALL\n(?!Warning)/);
     await site.type('nats --context billing kv put RATES tip 10');
-    await site.type('nats --context billing stream get ALL 2', 'RATES.tip');
+    await site.type("nats --context billing stream get ALL --last-for '$KV.RATES.tip'", '10');
+    await site.type('nats --context billing stream info ALL --json', '"messages": 1,');
   });
 
   await site.type('nats stream rm ORDERS --force');

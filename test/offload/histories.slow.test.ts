@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { gapEndMin } from '../../src/jetstream/stream/sequence-gap.ts';
 import { storeDirectory } from '../../src/jetstream/test-support/api-world.ts';
 import { Sweeps } from '../../src/store/offload/sweeps.ts';
 import { Patches } from '../sim/replication/patches.ts';
@@ -290,11 +291,28 @@ test('a restore leaves out what was purged, explains its gaps, and uses no seque
     assert.match(await rig.restore(), done);
     await rig.startServer();
     assert.deepEqual(await all(), before);
-    assert.equal((await world.publish('s.1')).seq, 101);
+    assert.ok((await world.publish('s.1')).seq > gapEndMin);
     await rig.loseStore();
     assert.match(await rig.restore({ includesRemoved: true, allowsGaps: true }), /60 messages/);
     for (const [key, bytes] of world.s3.objects) if (key.includes('/record-')) bytes[20]! ^= 1;
     assert.match(await rig.restore(), /^error: the record of what was removed cannot be read/);
+  }));
+
+test('a restored stream is restored again without a flag for its gap, and uses no sequence twice', () =>
+  play(async (world) => {
+    await world.prepare(50);
+    let last = 0;
+    for (const count of [50, 51, 52]) {
+      const rig = new RestoreRig(world);
+      rig.id = await idOf(world);
+      await rig.loseStore();
+      assert.match(await rig.restore(), RegExp(`: ${count} messages.*done$`, 's'));
+      await rig.startServer();
+      const { seq = 0 } = await world.publish('s.1');
+      assert.ok(seq > Math.max(last, gapEndMin));
+      last = seq;
+      await api(world, 'STREAM.SNAPSHOT.S', { tnatsd_upload_through: seq });
+    }
   }));
 
 test('a restore has every key, also one that is overwritten all the time', () =>
@@ -355,7 +373,7 @@ for (const count of [0, 50]) {
       assert.match(await rig.list(), / A +S /);
       assert.match(await rig.restore(), /: 0 messages.*done$/s);
       await rig.startServer();
-      assert.equal((await world.publish('s.1')).seq, count + 1);
+      assert.ok((await world.publish('s.1')).seq > gapEndMin);
     }));
 }
 

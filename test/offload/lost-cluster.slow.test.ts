@@ -1,6 +1,7 @@
 /** A cluster loses all its disks, and gets its stream back from the bucket. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { gapEndMin } from '../../src/jetstream/stream/sequence-gap.ts';
 import { runProgram } from './client.ts';
 import { MockS3 } from './mock-s3.ts';
 import { blockOf, OffloadProcesses } from './offload-processes.ts';
@@ -45,8 +46,8 @@ test('every uploaded message is restored into one store, adopted and replicated'
   await cluster.until('the update', async () => !(await world.configure('UPDATE', { metadata })));
   for (const node of cluster.nodes)
     await cluster.until('stubs', async () => (await world.metric(node, 'offloaded_bytes')) > 8e6);
-  await world.publish(1);
-  await world.assertMessages(upTo(601));
+  assert.ok((await world.client.store('S')) > gapEndMin);
+  await world.assertMessages(upTo(600));
   await world.client.api('STREAM.DELETE.S');
   await cluster.until('the deletion', () =>
     [...s3.objects.keys()].every((key) => key.includes(id)),

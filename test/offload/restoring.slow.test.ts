@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { overlapsMax } from '../../src/cli/offload/restore/merge-objects.ts';
+import { gapEndMin } from '../../src/jetstream/stream/sequence-gap.ts';
 import { diskError } from '../../src/platform/sim/sim-disk.ts';
 import { SimRandom } from '../../src/platform/sim/sim-random.ts';
 import { sequenceAt, sizeAt } from '../../src/store/file/record.ts';
@@ -119,12 +120,15 @@ test('a restored stream is the same, and its whole life leaves the old objects a
     const idKey = '_nats.tnatsd.offload_id';
     assert.notEqual(after.config.metadata[idKey], rig.id);
     after.config.metadata[idKey] = rig.id;
-    assert.deepEqual({ ...after, ts: '' }, { ...before, ts: '' });
+    const { last_seq } = after.state;
+    assert.ok(last_seq >= gapEndMin);
+    const state = { ...before.state, last_seq, num_deleted: last_seq - 1095 };
+    assert.deepEqual({ ...after, ts: '' }, { ...before, state, ts: '' });
     assert.deepEqual(await storedOf(world, upTo(1095, 1001)), messages);
     await world.sleep(1000);
     assert.ok(world.status.offloadedBytes > 30_000 && world.status.waitingBytes === 0);
     assert.equal((await world.publish('s.1', '', 'Nats-Msg-Id: 1')).seq, 1001);
-    assert.equal((await world.publish('s.1')).seq, 1096);
+    assert.equal((await world.publish('s.1')).seq, last_seq + 1);
     await world.ask('STREAM.PURGE.S', { seq: 1050 });
     await world.sleep(20_000);
     await world.ask('STREAM.DELETE.S');
@@ -277,7 +281,10 @@ test('without a record, limits, rollups and TTLs remove again what they had remo
     assert.match(await rig.restore(), /exceeds max_msgs_per_subject/);
     assert.match(await rig.restore({ appliesLimits: true }), /have removed 20 messages.*done$/s);
     await rig.startServer();
-    assert.deepEqual((await info(world)).state, before.state);
+    const { state } = await info(world);
+    const gap = state.last_seq - 112;
+    const num_deleted = before.state.num_deleted + gap;
+    assert.deepEqual(state, { ...before.state, last_seq: 112 + gap, num_deleted });
     assert.deepEqual(await storedOf(world, upTo(112)), messages);
     await world.sleep(1_001_000);
     assert.equal(await world.get(112), '404');
@@ -393,7 +400,10 @@ for (const link of [{ mirror: { name: 'O' } }, { sources: [{ name: 'O' }] }]) {
       await rig.startServer();
       await world.until('the rest', has(60));
       await world.sleep(5000);
-      await world.assertMessages(60);
+      const { messages, last_seq } = (await info(world)).state;
+      assert.equal(messages, 60);
+      for (const n of upTo(60))
+        assert.equal(await world.get(n > 50 ? last_seq - 60 + n : n), payloadOf(n));
     }));
 }
 

@@ -109,7 +109,7 @@ describe('--append', { concurrency: 2 }, () => {
       await rig.run(append, finished);
       await store('new', 'b');
       assert.deepEqual(await messagesOf(rig), ['S new', 'S monday', 'S tuesday', 'S other']);
-      const { message } = await rig.client.api('STREAM.MSG.GET.S', { seq: 3 });
+      const [message] = await rig.messagesAt('S', 2);
       assert.match(atob(message.hdrs), /Nats-Msg-Id: a\r/);
     });
   }

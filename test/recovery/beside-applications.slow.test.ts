@@ -200,7 +200,7 @@ describe('a restore', { concurrency: 2 }, () => {
       const { child, output } = rig.spawn('backup restore --append b');
       await rig.cluster.until(
         'the first copy',
-        async () => (await rig.info()).state.last_seq > 2,
+        async () => (await rig.info()).state.messages > 1,
         30_000,
         1,
       );
@@ -227,7 +227,7 @@ describe('a restore', { concurrency: 2 }, () => {
     await rig.client.api('STREAM.CREATE.S', config);
     await rig.client.store('S', 'new');
     const { output } = rig.spawn('backup restore --timeout 10s --append b');
-    await rig.cluster.until('a copy', async () => (await rig.info()).state.last_seq > 1, 30_000, 1);
+    await rig.cluster.until('a copy', async () => (await rig.info()).state.messages > 1, 30_000, 1);
     await rig.client.api('STREAM.UPDATE.S', config);
     assert.match(await output, finished);
     const saved = Array.from({ length: 19 }, (_, n) => payloadOf(n + 2));
@@ -371,7 +371,7 @@ describe('a restore', { concurrency: 2 }, () => {
     await rig.client.store('S', 'newer');
     await rig.run('restore S --backup b --append', /1 subject had newer ones.*exit 0$/s);
     const { state } = await rig.info();
-    assert.deepEqual([state.first_seq, state.last_seq], [1, 1]);
+    assert.deepEqual([state.first_seq, state.messages], [1, 1]);
   });
 
   test('a key-value bucket is found by its name, and keeps the values that were put since', async (t) => {

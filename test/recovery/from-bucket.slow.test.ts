@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { describe, type TestContext, test } from 'node:test';
+import { gapEndMin } from '../../src/jetstream/stream/sequence-gap.ts';
 import { MockS3 } from '../offload/mock-s3.ts';
 import { blockOf } from '../offload/offload-processes.ts';
 import { sumOfMetric } from '../offload/offload-server.ts';
@@ -12,13 +13,10 @@ const metadata = { 'tnatsd.offload': 's3', 'tnatsd.offload.local_bytes': '1MB' }
 const [count, bytes] = [200, 100_000];
 const ends = [payloadOf(1, bytes), payloadOf(count, bytes)];
 
-function payloadsAt({ client }: Rig, stream: string, ...sequences: number[]): Promise<string[]> {
-  return Promise.all(
-    sequences.map(async (seq) => {
-      const { message } = await client.api(`STREAM.MSG.GET.${stream}`, { seq });
-      return Buffer.from(message.data, 'base64').toString();
-    }),
-  );
+/** The places count from 1. */
+async function payloadsAt(rig: Rig, stream: string, ...places: number[]): Promise<string[]> {
+  const messages = await rig.messagesAt(stream, ...places.map((place) => place - 1));
+  return messages.map(({ data }) => atob(data));
 }
 
 async function offloaded(t: TestContext, servers: number, more = '', deleteAfter = '1h') {
@@ -69,6 +67,7 @@ describe('an offloaded stream', { concurrency: 2 }, () => {
       await rig.run('restore S --backup b', /Restored the consumers.*exit 0$/s);
       if (servers > 1) await rig.nodes[0]!.stop();
       await rig.assertDelivers(2, count, bytes);
+      assert.ok((await rig.client.store('S')) > gapEndMin);
     });
 
     test(`keeps its objects for keep_deleted, and for good after an undelete: ${servers}`, async (t) => {

@@ -23,7 +23,8 @@ test('streams that have lost their only replica wait for a restore, or for the l
     `backup restore b ${rig.nodes[0]!.url} --skip-existing`,
     /Restored A > T.*Restored A > U.*exit 0$/s,
   );
-  assert.equal(await rig.client.store('T'), 2);
+  await rig.client.store('T');
+  assert.equal((await rig.info('T')).state.messages, 2);
   await rig.untilHealthy();
 
   await rig.nodes[2]!.wipe();

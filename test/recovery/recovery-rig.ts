@@ -110,6 +110,16 @@ export class Rig {
     });
   }
 
+  /** The stored messages at these places, counted from 0. It passes over gaps. */
+  async messagesAt(stream: string, ...places: number[]): Promise<Json[]> {
+    const all: Json[] = [];
+    while (all.length <= Math.max(...places)) {
+      const request = { seq: (all.at(-1)?.seq ?? 0) + 1, next_by_subj: '>' };
+      all.push((await this.client.api(`STREAM.MSG.GET.${stream}`, request)).message);
+    }
+    return places.map((place) => all[place]);
+  }
+
   /** Has the consumer C deliver and acknowledge these messages. */
   async assertDelivers(first: number, last: number, bytes = 0): Promise<void> {
     if (this.nodes.length > 1) await this.cluster.leaderOf('S', 'C');

@@ -40,7 +40,7 @@ describe('a second restore', { concurrency: 2 }, () => {
     await rig.run('restore S --backup b', finished);
     for (const text of ['new 1', 'new 2']) await rig.client.store('S', text);
     await rig.run('restore S --backup b --append', finished);
-    const output = await rig.run('restore S --append', /message 3 is not the one.*exit 1$/s);
+    const output = await rig.run('restore S --append', /restored from an older backup.*exit 1$/s);
     const [, words = ''] = /restore a copy with "tnatsd (.*?)"/.exec(output) ?? [];
     await rig.run(words.replaceAll("'", '').replace('<name>', 'OLD'), finished);
     const { message } = await rig.client.api('STREAM.MSG.GET.OLD', { seq: 3 });
@@ -65,7 +65,7 @@ describe('a second restore', { concurrency: 2 }, () => {
       `{"folder":"A/S","outcome":"${outcome}","stream":"A > S","created":"${created}"}\n`;
     const receipts = `${rig.folder}/b/${readdirSync(`${rig.folder}/b`)[0]}/.restores`;
     writeFileSync(receipts, lineOf('unknown') + lineOf('appended'));
-    await rig.run('backup restore b', /were added earlier.*exit 0$/s);
+    await rig.run('backup restore b', /an earlier command has added them, and 2 .*exit 1$/s);
   });
 
   test('it goes on with a carrier that does not say which part it has', async (t) => {
@@ -86,8 +86,7 @@ describe('a second restore', { concurrency: 2 }, () => {
     assert.equal((await rig.info()).state.messages, 2);
     // Nothing says what the two have in common, so that is added again instead of being lost.
     await rig.run('restore S --append', finished);
-    const textOf = async (seq: number): Promise<string> =>
-      atob((await rig.client.api('STREAM.MSG.GET.S', { seq })).message.data);
-    assert.deepEqual([await textOf(3), await textOf(4)], [payloadOf(1), 'after the backup']);
+    const texts = (await rig.messagesAt('S', 2, 3)).map(({ data }) => atob(data));
+    assert.deepEqual(texts, [payloadOf(1), 'after the backup']);
   });
 });

@@ -77,7 +77,7 @@ async function endsEarly(
 ): Promise<boolean> {
   const isYounger = Date.parse(textOf(info.created)) > lastTimeMs;
   const kept = isYounger ? await keptBeforeGap(target, info, lastSequence) : undefined;
-  if (kept === undefined || kept >= messages) return false;
+  if (kept === undefined || kept.messages >= messages) return false;
   const next = await target.login.message(target.stream, { seq: lastSequence, next_by_subj: '>' });
   return next === undefined || Date.parse(textOf(next.time)) > Date.parse(textOf(info.created));
 }

@@ -22,7 +22,7 @@ import { counted } from '../../monitor/findings/wording.ts';
 import type { Login } from '../client/login.ts';
 import { compareConfigs } from './compare-stream.ts';
 import { checksums, type SavedStream } from './manifest.ts';
-import type { Target } from './restored-stream.ts';
+import { keptBeforeGap, type Target } from './restored-stream.ts';
 import { lossIn } from './save-archive.ts';
 
 const fileName = 'offloaded.json';
@@ -102,7 +102,9 @@ export async function completeOffloaded(
   const saved = parseObject(await readFile(join(folder, fileName), 'utf8')) ?? {};
   const live = await login.whenAvailable(() => login.api(`STREAM.INFO.${stream}`));
   const warn = (text: string): void => say(`Warning: ${label}: ${text}`);
-  const shared = await lastShared(target, objectOf(saved.state), objectOf(live.state));
+  const kept = await keptBeforeGap(target, live, countOf(objectOf(saved.state).last_seq));
+  const shared =
+    kept?.last || (await lastShared(target, objectOf(saved.state), objectOf(live.state)));
   for (const text of compareOffloaded(saved, live, shared)) warn(text);
   const infos = await login.whenAvailable(() => login.consumerInfos(stream));
   const present = new Map(infos.map((info) => [info.name, info]));

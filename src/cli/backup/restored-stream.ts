@@ -70,27 +70,28 @@ export async function askLeader(
   });
 }
 
-/** How many messages the stream has up to the end of a backup. Undefined unless a restore may have left a gap since. */
+/** How many messages the stream has up to the end of a backup, and the sequence of the last of them. Undefined unless a restore may have left a gap since. */
 export async function keptBeforeGap(
   target: Target,
   info: Json,
   through: number,
-): Promise<number | undefined> {
+): Promise<{ messages: number; last: number } | undefined> {
   const last = countOf(objectOf(info.state).last_seq);
   if (last < gapEndMin || last <= through) return undefined;
   const response = await askLeader(target, info, { action: 'count', through });
-  return response && countOf(response.messages);
+  return response && { messages: countOf(response.messages), last: countOf(response.last) };
 }
 
 export async function differencesOf(target: Target): Promise<Difference[]> {
   const { login, stream, folder, conversion } = target;
   // In this order, the consumers account for all that workers have removed from the stream.
   const info = await login.whenAvailable(() => login.api(`STREAM.INFO.${stream}`));
+  const state = objectOf(info.state);
+  const through = countOf((await readDescription(folder)).state.last_seq);
+  state.kept = (await keptBeforeGap(target, info, through))?.messages;
   const consumers = await login.whenAvailable(() => login.consumerInfos(stream));
   const live = { info, consumers, nowMs: Date.parse(textOf(info.ts)) || Date.now() };
-  const state = objectOf(info.state);
   const saved = converted(await readContents(folder, countOf(state.first_seq)), conversion);
-  state.kept = await keptBeforeGap(target, info, saved.lastSequence);
   const isUncertain = state.kept === undefined && state.last_seq !== saved.lastSequence;
   // The list of gaps can be long, so it is only fetched if it decides the result.
   if (state.num_deleted && isUncertain && !removesMessages(saved, live)) {

@@ -17,7 +17,7 @@ import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import { isAlone } from '../stream/damage-mark.ts';
-import { restoredNote } from '../stream/restored-note.ts';
+import { bucketFolderPrefix, restoredNote } from '../stream/restored-note.ts';
 import { leaveGap } from '../stream/sequence-gap.ts';
 import type { JsAccount } from './js-account.ts';
 import { recoverConsumers } from './recover-consumers.ts';
@@ -118,7 +118,8 @@ async function recoverStream(
 async function leaveNotedGap(stream: Stream): Promise<void> {
   if (!isAlone(stream)) return;
   const { disk, directory } = stream.account.storeParts(stream.name);
-  await leaveGap(stream, (await restoredNote.read(disk, directory)).gapEnd ?? 0);
+  const { gapEnd = 0, entry = bucketFolderPrefix } = await restoredNote.read(disk, directory);
+  await leaveGap(stream, gapEnd, !entry.includes(bucketFolderPrefix));
 }
 
 /** nats-server stores whatever metadata it is given. */

@@ -33,16 +33,19 @@ function ledStream(call: ApiCall, name: string): Stream {
   return stream;
 }
 
-function countThrough(store: Stream['store'], through: number): number {
+/** `last` is the sequence of the last of these messages. */
+function countThrough(store: Stream['store'], through: number): { messages: number; last: number } {
   const { msgs, firstSequence, lastSequence } = store.state();
   const end = Math.min(through, lastSequence);
-  let count = msgs === 0 ? 0 : Math.max(0, end - firstSequence + 1);
-  if (count === 0) return 0;
+  if (msgs === 0 || end < firstSequence) return { messages: 0, last: 0 };
+  const result = { messages: end - firstSequence + 1, last: end };
   store.deletedRanges((first, last) => {
-    count -= Math.max(0, Math.min(last, end) - first + 1);
+    if (first > end) return false;
+    result.messages -= Math.min(last, end) - first + 1;
+    if (last >= end) result.last = first - 1;
     return last < end;
   });
-  return count;
+  return result;
 }
 
 async function carryOut(
@@ -99,7 +102,7 @@ async function carryOut(
       await leaveGap(ledStream(call, name));
       return { success: true };
     case 'count':
-      return { messages: countThrough(ledStream(call, name).store, through) };
+      return countThrough(ledStream(call, name).store, through);
     case 'check_objects':
       return { missing: await findMissing(call.stream(name)) };
     case 'accept':

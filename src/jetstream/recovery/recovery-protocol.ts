@@ -10,8 +10,7 @@ import { shellWord } from '../../base/shell-word.ts';
 export const recoveryMember = 'tnatsd_recovery';
 /** A restored stream has this metadata until it has got that number of replicas, so that a repeated command can go on. */
 export const wantedReplicasKey = '_tnatsd.restore_replicas';
-/** The folder in `strays` of a copy that was made from the bucket begins with this. */
-export const bucketFolderPrefix = 'bucket-';
+export { bucketFolderPrefix } from '../stream/restored-note.ts';
 
 /** A restore pauses its consumers until this date, which tells that pause from an operator's. */
 export const restorePausesUntil = '2222-02-22T22:22:22Z';

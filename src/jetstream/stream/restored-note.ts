@@ -1,6 +1,9 @@
 import { countOf, listOf, textOf } from '../../base/foreign-json.ts';
 import { SmallFile } from '../../store/small-file.ts';
 
+/** The folder in `strays` of a copy that was made from the bucket begins with this. */
+export const bucketFolderPrefix = 'bucket-';
+
 export interface RestoredNote {
   /** The entry of the quarantine from which the folder has come back. */
   readonly entry?: string | undefined;

@@ -3,6 +3,7 @@
  * continues after a gap. The gap ends at the number of microseconds since 2026, which no stream with less than a million messages
  * a second can have reached, however often and from whichever backup it was restored before.
  */
+import type { RemovalLedger } from '../../store/file/removal-ledger.ts';
 import type { StreamContext } from './stream-context.ts';
 
 const epochMs = Date.UTC(2026, 0);
@@ -22,12 +23,25 @@ export function gapEndAfter(lastSequence: number, nowMs: number): number {
   return Number.isSafeInteger(end + gapEndMin) ? end : lastSequence;
 }
 
-/** Resolves when the gap is durable. A mirror gets none, because its sequences are those of its origin. */
+type StreamView = Pick<StreamContext, 'config' | 'store' | 'host'> & {
+  readonly offload: { readonly ledger: RemovalLedger } | undefined;
+};
+
+/**
+ * Resolves when the gap is durable. A mirror gets none, because its sequences are those of its origin. `mayHaveObjects`: the stream
+ * is an old copy, so the bucket may have messages in the gap, which must not count as removed.
+ */
 export async function leaveGap(
-  { config, store, host }: Pick<StreamContext, 'config' | 'store' | 'host'>,
-  end = gapEndAfter(store.stagedLastSequence, host.clock.nowMs()),
+  { config, store, host, offload }: StreamView,
+  last = gapEndAfter(store.stagedLastSequence, host.clock.nowMs()),
+  mayHaveObjects = false,
 ): Promise<void> {
-  if (config.mirror !== undefined || config.sealed || end <= store.stagedLastSequence) return;
-  store.stageSkip(end, store.stagedLastTimeHi, store.stagedLastTimeLo);
+  const first = store.stagedLastSequence + 1;
+  if (config.mirror !== undefined || config.sealed || last < first) return;
+  store.stageSkip(last, store.stagedLastTimeHi, store.stagedLastTimeLo);
   await store.settled();
+  if (mayHaveObjects) return;
+  // Otherwise a later restore from the bucket would take the gap for lost objects.
+  offload?.ledger.learn([{ first, last }]);
+  await offload?.ledger.catchUp();
 }

@@ -139,7 +139,7 @@ async function applyLimits(restore: Restore, store: FileStreamStore): Promise<Re
 function sequencesText({ first, last }: { first: number; last: number }): string {
   return first > 0 && first <= last
     ? `sequences ${rangesText([{ first, last }])}`
-    : `next sequence ${last + 1}`;
+    : `last sequence ${last}`;
 }
 
 function removalsText({ record, last }: RestorePlan, { msgs, firstSequence }: StoreState): string {
@@ -161,7 +161,7 @@ async function reportOf(restore: Restore, label: string, result: Result): Promis
     `${folder.target.isLive ? 'Copied' : 'Restored'} and checked ${label}: ${counted(msgs, 'message')} with ${sizeText(bytes)}, ${sequencesText({ first, last })}. Its new id is ${state.id}.`,
     msgs === 0
       ? 'The stream was empty, and has no consumers. --include-removed restores removed messages whose objects still exist.'
-      : `The newest message is from ${lastTime}. Later ones were not restored, and their sequences will be used again. The stream has no consumers.`,
+      : `The newest message is from ${lastTime}. Later ones were not restored, and new ones will follow after a gap in the sequences. The stream has no consumers.`,
     removalsText(plan, result),
     plan.first > 1 &&
       !plan.removed.has(plan.first - 1) &&

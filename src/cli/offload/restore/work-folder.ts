@@ -5,6 +5,8 @@
 
 import { dirname } from 'node:path';
 import { ownerFile } from '../../../jetstream/context/owner-file.ts';
+import { restoredNote } from '../../../jetstream/stream/restored-note.ts';
+import { gapEndAfter } from '../../../jetstream/stream/sequence-gap.ts';
 import { namesIn, removeIfThere, removeTree } from '../../../platform/files/read-if-there.ts';
 import { makeDirectory } from '../../../platform/files/replace-file.ts';
 import { journalDirectoryName } from '../../../store/commit/open-committer.ts';
@@ -103,6 +105,8 @@ export class WorkFolder {
       throw new Error('the files of the stream could not be written completely');
     if (!this.target.isLive && (await this.target.isOfCluster()))
       await ownerFile.replace(this.target.disk, this.streamDirectory(state), { owner: 'offered' });
+    const gapEnd = gapEndAfter(state.through, this.context.host.clock.nowMs());
+    await restoredNote.replace(this.target.disk, this.streamDirectory(state), { gapEnd });
     state.step = 'moving';
     await this.save(state);
     await this.target.moveIn(this.streamDirectory(state), state);

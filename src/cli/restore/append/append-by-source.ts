@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { countOf, type Json, listOf, objectOf } from '../../../base/foreign-json.ts';
 import { carrierPrefixOf } from '../../../jetstream/config/carriers.ts';
 import { restoredHeader } from '../../../jetstream/sourcing/former-position.ts';
-import { withHeaderSet, withoutHeader } from '../../../jetstream/stream/header-edit.ts';
+import { withHeaderSet } from '../../../jetstream/stream/header-edit.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
 import type { ArchiveEntry } from '../../../store/format/snapshot-archive.ts';
 import type { Target } from '../../backup/restored-stream.ts';
@@ -82,7 +82,7 @@ export async function fillOwnCarrier(
   const message = (entry: ArchiveEntry): ArchiveEntry | undefined => {
     if (!wanted.has(entry) || earlier.some((one) => one.has(entry))) return undefined;
     // A stream that sums up this counter must not pass over the new totals.
-    const marked = isCounter ? entry : withOrigin(entry, identity, wanted.werePurged === true);
+    const marked = isCounter ? entry : withOrigin(entry, identity);
     return { ...marked, name: preimageOf(entry.name) ?? entry.name };
   };
   // A later restore must not leave out messages that this one does not bring.
@@ -92,10 +92,8 @@ export async function fillOwnCarrier(
   await fillCarrier(target, name, config, message, metadata);
 }
 
-/** A stream remembers the ids of purged messages, and would drop these as duplicates. */
-function withOrigin(entry: ArchiveEntry, identity: string, wasPurged: boolean): ArchiveEntry {
-  const saved = entry.header.length > 0 ? entry.header : undefined;
-  const header = saved && wasPurged ? withoutHeader(saved, 'Nats-Msg-Id') : saved;
+function withOrigin(entry: ArchiveEntry, identity: string): ArchiveEntry {
+  const header = entry.header.length > 0 ? entry.header : undefined;
   return { ...entry, header: withHeaderSet(header, restoredHeader, originOf(entry, identity)) };
 }
 

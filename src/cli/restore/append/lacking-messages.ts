@@ -19,7 +19,6 @@ import { isKeyed, presentCounts } from './subject-limits.ts';
 export interface Selection {
   /** Has `messages` and `bytes`, like the state of a stream. */
   readonly state: Json;
-  readonly werePurged?: boolean;
   has(entry: ArchiveEntry): boolean;
 }
 
@@ -49,7 +48,7 @@ export async function lackingMessages(target: Target, config: Json): Promise<Lac
       }
     }
   }
-  return { state, deleted, werePurged: true, has: ({ sequence }) => purged.has(sequence) };
+  return { state, deleted, has: ({ sequence }) => purged.has(sequence) };
 }
 
 export const ageMsOf = ({ timeHi, timeLo }: ArchiveEntry): number =>

@@ -45,7 +45,7 @@ export const storeFiles = {
     effect: 'A stopped server does not need it. Do not remove it while the server runs.' },
   'cluster reserve': { folder: 'store', names: ['reserve.<n>.tnatsd'], holds: 'space for compaction, and in a cluster for purges and deletes, on [a full disk](TROUBLESHOOTING.md#the-disk-is-full)', format: 'mark', hasChecksum: false,
     effect: 'Only its size counts. It is written again after the next start.' },
-  'backup times': { folder: 'store', names: ['backups.tnatsd'], holds: 'when each account had its last complete [backup](BACKUPS.md#the-alert)', format: 'JSON', hasChecksum: true,
+  'backup times': { folder: 'store', names: ['.tnatsd.backups'], holds: 'when each account had its last complete [backup](BACKUPS.md#the-alert)', format: 'JSON', hasChecksum: true,
     effect: 'The metric of that time is missing or too old until the next backup.' },
   'offloaded streams': { folder: 'store', names: ['<account>/offloaded.tnatsd'], holds: 'the folders of [offloaded streams](OFFLOAD.md), with the same files as in `streams`', format: 'binary', hasChecksum: true,
     effect: 'These streams are lost. Their objects stay in the bucket.' },

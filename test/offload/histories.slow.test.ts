@@ -291,7 +291,7 @@ test('a restore leaves out what was purged, explains its gaps, and uses no seque
     assert.match(await rig.restore(), done);
     await rig.startServer();
     assert.deepEqual(await all(), before);
-    assert.ok((await world.publish('s.1')).seq > gapEndMin);
+    assert.ok((await world.publish('s.1')).seq! > gapEndMin);
     await rig.loseStore();
     assert.match(await rig.restore({ includesRemoved: true, allowsGaps: true }), /60 messages/);
     for (const [key, bytes] of world.s3.objects) if (key.includes('/record-')) bytes[20]! ^= 1;
@@ -373,7 +373,7 @@ for (const count of [0, 50]) {
       assert.match(await rig.list(), / A +S /);
       assert.match(await rig.restore(), /: 0 messages.*done$/s);
       await rig.startServer();
-      assert.ok((await world.publish('s.1')).seq > gapEndMin);
+      assert.ok((await world.publish('s.1')).seq! > gapEndMin);
     }));
 }
 

@@ -34,7 +34,10 @@ async function assertSafeFor(rig: Rig, seen: number): Promise<number> {
   const watch = { stream_name: 'KV_BANK', config: { ...config, ack_policy: 'none' } };
   assert.ok((await rig.client.api('CONSUMER.CREATE.KV_BANK', watch)).num_pending >= 5);
   const expected = { 'Nats-Expected-Last-Subject-Sequence': String(seen) };
-  await assert.rejects(rig.client.store('$KV.BANK.joe', 'stale', { headers: expected }), /wrong last sequence/);
+  await assert.rejects(
+    rig.client.store('$KV.BANK.joe', 'stale', { headers: expected }),
+    /wrong last sequence/,
+  );
   return revision;
 }
 
@@ -108,8 +111,8 @@ for (const retention of ['limits', 'workqueue', 'interest']) {
     const { ack_floor, num_pending } = await rig.client.api('CONSUMER.INFO.S.C');
     assert.deepEqual([ack_floor.stream_seq, num_pending], [last, 0]);
     for (const { host, ports } of rig.nodes) {
-      const { findings } = await (await fetch(`http://${host}:${ports.http}/findings`)).json();
-      assert.doesNotMatch(JSON.stringify(findings), /"stream":"S"/);
+      const findings = await (await fetch(`http://${host}:${ports.http}/findings`)).text();
+      assert.doesNotMatch(findings, /"stream": ?"S"/);
     }
     await rig.client.api('STREAM.PURGE.S');
     assert.equal((await rig.info()).state.first_seq, last + 1);

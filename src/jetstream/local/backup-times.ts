@@ -4,7 +4,7 @@ import { SmallFile } from '../../store/small-file.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 
 const file = new SmallFile<ReadonlyMap<string, number>>({
-  name: 'backups.tnatsd',
+  name: '.tnatsd.backups',
   ifMissing: new Map(),
   ifDamaged: new Map(),
   decode: ({ accounts }) =>

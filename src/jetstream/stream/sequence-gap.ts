@@ -24,7 +24,7 @@ export function gapEndAfter(lastSequence: number, nowMs: number): number {
 }
 
 type StreamView = Pick<StreamContext, 'config' | 'store' | 'host'> & {
-  readonly offload: { readonly ledger: RemovalLedger } | undefined;
+  readonly offload: { readonly ledger: Pick<RemovalLedger, 'learn'> } | undefined;
 };
 
 /**
@@ -43,5 +43,4 @@ export async function leaveGap(
   if (mayHaveObjects) return;
   // Otherwise a later restore from the bucket would take the gap for lost objects.
   offload?.ledger.learn([{ first, last }]);
-  await offload?.ledger.catchUp();
 }

@@ -115,7 +115,8 @@ async function addAgain(target: Target, lacking: Lacking, onProgress: OnProgress
   await checkAddable(target, config, byKey);
   if (byKey) {
     if (config.discard !== 'new') checkRoom(info, lacking.state);
-    return void (await appendByKey(target, config, onProgress));
+    await appendByKey(target, config, onProgress);
+    return;
   }
   const name = carrierName(stream, [await carrierOf(target, info), objectOf(info.state).last_seq]);
   await fillOwnCarrier(target, info, name, [], lacking);

@@ -47,10 +47,10 @@ export async function appendStream(target: Target, isPurged = false): Promise<vo
     if (isEmpty) return 'The backup has none.';
     if (lacking?.state.messages === 0) return 'None had been purged.';
     const isSuccessor = !isPurged && !hasBegun && saved.created !== info.created;
-    if (isSuccessor) await leaveGapIn(target, info);
     const wanted = lacking ?? { state: saved.state, has: () => true };
+    if (!hasBegun && !(byKey && config.discard === 'new')) checkRoom(info, wanted.state);
+    if (isSuccessor) await leaveGapIn(target, info);
     if (!byKey) return appendBySource(target, info, wanted, onProgress);
-    if (config.discard !== 'new') checkRoom(info, wanted.state);
     return appendByKey(target, config, onProgress);
   });
   if (leavesOut && !isEmpty) await appendLacking(target, true);

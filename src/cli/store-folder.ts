@@ -4,13 +4,14 @@ import { basename, dirname } from 'node:path';
 import { isAssetName } from '../jetstream/config/asset-names.ts';
 import { ownerFile } from '../jetstream/context/owner-file.ts';
 import { findStreamPath, storedStreams } from '../jetstream/context/stored-streams.ts';
-import { restoredNote } from '../jetstream/recovery/restored-note.ts';
 import { moveTree } from '../jetstream/replication/move-tree.ts';
 import {
   orphanPlace,
   orphansFolder,
   removeEmptyParents,
 } from '../jetstream/replication/quarantine.ts';
+import { restoredNote } from '../jetstream/stream/restored-note.ts';
+import { gapEndAfter } from '../jetstream/stream/sequence-gap.ts';
 import type { Disk } from '../platform/disk.ts';
 import { namesIn, removeTree, visibleFoldersIn } from '../platform/files/read-if-there.ts';
 import { silentLogger } from '../platform/logger.ts';
@@ -134,8 +135,11 @@ export class StoreFolder {
         await moveTree(disk, there, place);
         replaced = place.slice(this.quarantine.length + 1);
       }
+      // A copy from a cluster may become a replica again, which must follow from its log alone.
+      const isAlone = kind === 'stream' && (await ownerFile.read(disk, from)).owner === undefined;
+      const gapEnd = isAlone ? gapEndAfter(0, this.platform.clock.nowMs()) : undefined;
+      await restoredNote.replace(disk, from, { entry: id, gapEnd });
       if (kind === 'stream') await ownerFile.replace(disk, from, { owner: 'detached' });
-      await restoredNote.replace(disk, from, { entry: id });
       await moveTree(disk, from, to);
     });
     await removeEmptyParents(this.disk, this.quarantine, id);

@@ -17,8 +17,14 @@ import type { OnProgress } from '../../terminal.ts';
 import { bringStream } from '../bring-stream.ts';
 import { type Conversion, originOf } from '../converted-archive.ts';
 import { archiveSource } from '../send-archive.ts';
-import { carrierMetadataOf, type EarlierCarrier, earlierCarriersOf } from './earlier-carriers.ts';
-import type { Selection } from './purged-messages.ts';
+import {
+  carrierMetadataOf,
+  type EarlierCarrier,
+  earlierCarriersOf,
+  settledDeliveries,
+  settledKey,
+} from './earlier-carriers.ts';
+import type { Selection } from './lacking-messages.ts';
 import { refusal } from './refusals.ts';
 import { checkRoomPerSubject } from './subject-limits.ts';
 import { preimagesOf } from './subject-preimages.ts';
@@ -57,7 +63,7 @@ export async function appendBySource(
   return (earlier.length > 0 ? leftOut : '') + carrierAdvice(name);
 }
 
-async function fillOwnCarrier(
+export async function fillOwnCarrier(
   target: Target,
   info: Json,
   name: string,
@@ -81,7 +87,8 @@ async function fillOwnCarrier(
   };
   // A later restore must not leave out messages that this one does not bring.
   const isWhole = wanted.state.messages === (await readDescription(target.folder)).state.messages;
-  const metadata = isWhole ? await carrierMetadataOf(target, info) : undefined;
+  const part = isWhole ? await carrierMetadataOf(target, info) : undefined;
+  const metadata = { ...part, [settledKey]: String(await settledDeliveries(target)) };
   await fillCarrier(target, name, config, message, metadata);
 }
 

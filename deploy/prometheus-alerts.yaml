@@ -425,7 +425,7 @@ groups:
           description: Start the server, or check the network between Prometheus and it.
   - name: tnatsd-backups
     rules:
-      # For nightly backups; see docs/BACKUPS.md. A server forgets the time when it restarts, so the rule looks back for two weeks.
+      # For nightly backups; see docs/BACKUPS.md. The rule looks back for two weeks, in case the servers that have the time are down.
       - alert: NatsBackupTooOld
         expr: >-
           time() - max by (job, namespace, account) (max_over_time(tnatsd_backup_completed_timestamp_seconds[14d])) > 26 * 3600

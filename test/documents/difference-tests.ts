@@ -209,6 +209,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['A consumer whose filters are removed', 'src/jetstream/consumer/consumer-truth.test.ts', 'a consumer whose filters are taken away gets everything that comes'],
   ['With `replay_policy: original`, pull requests expire', 'test/jetstream/option-effects/in-the-middle.sim.test.ts', 'a replay keeps its pace across requests that expire, and across redeliveries'],
   ['A message that waits for a', 'test/jetstream/option-effects/in-the-middle.sim.test.ts', 'a reset or a purge ends the wait of a replay'],
+  ['A backup that meets damage ends', 'test/recovery/damaged-backups.slow.test.ts', 'ends the snapshot of any client with an error'],
   ['A backup has the positions of', 'test/recovery/consistent-backups.slow.test.ts', 'a drained queue keeps the position of its source, also over a crash: ${servers} servers'],
   ['A restore brings back all consumers,', 'test/recovery/backups.slow.test.ts', 'a stream comes back with more consumers than its limit, which was lowered'],
   ['A consumer that is ahead of', 'src/jetstream/consumer/state/recovered-state.test.ts', 'a consumer that is ahead of its stream does not get acknowledged messages again'],

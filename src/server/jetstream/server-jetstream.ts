@@ -23,6 +23,7 @@ import { JetStream } from '../../jetstream/local/jetstream.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import * as lateCluster from '../../jetstream/meta/jetstream-cluster.ts';
+import { DamageScan } from '../../jetstream/recovery/damage-scan.ts';
 import { DeletedStreams } from '../../jetstream/recovery/deleted-streams.ts';
 import { recoveryHandler, recoveryRequestOf } from '../../jetstream/recovery/late-recovery.ts';
 import * as lateCopy from '../../jetstream/replication/complete-copy.ts';
@@ -191,6 +192,7 @@ export class ServerJetStream {
       memoryLimit: memoryLimitOf(platform),
       syncsAlways: syncsAlways(options),
     });
+    await jetstream.backupTimes.load();
     if (clusterClock !== undefined) await this.openCluster(jetstream, clusterClock);
     else serveAlone(jetstream);
     await openOffload(jetstream, platform, server.network).catch(async (error: unknown) => {
@@ -214,6 +216,7 @@ export class ServerJetStream {
     clusterOf(jetstream)?.start();
     jetstream.offload?.start();
     jetstream.deletedStreams?.watch();
+    jetstream.damageScan = new DamageScan(jetstream);
     if (!dynamicStore) return;
     const ofUsed = () => Math.floor(jetstream.usedStore / 4) * 3;
     jetstream.maxStore += ofUsed();

@@ -1,15 +1,25 @@
 /** A watch or an ordered consumer whose connection breaks while its server goes on. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Json, Received } from '../replication/harness/js-client.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
 import { OrderedReader } from '../replication/reads/ordered-reader.ts';
 import { addConsumer } from '../replication/steps/peers-world.ts';
 
-async function start(replicas: number) {
+const watch = { ack_policy: 'none', flow_control: true, idle_heartbeat: 30e9, max_deliver: 1 };
+const kindsOf = (got: Received[]): string[] =>
+  got.map(({ header }) => header.slice(9, 12) || 'message');
+
+async function start(replicas: number, more: Json = {}) {
   const cluster = await (replicas > 1 ? SimJsCluster.start() : SimJsCluster.alone());
   const client = cluster.client();
-  await client.api('STREAM.CREATE.S', { name: 'S', subjects: ['S.*'], num_replicas: replicas });
+  await client.api('STREAM.CREATE.S', {
+    name: 'S',
+    subjects: ['S.*'],
+    num_replicas: replicas,
+    ...more,
+  });
   await client.store('S.a');
   return { cluster, client };
 }
@@ -85,17 +95,117 @@ for (const mode of ['push', 'pull'] as const) {
   }
 }
 
-test('a pull request is ended if its client subscribes again and does not repeat it', async () => {
-  const { cluster, client } = await start(1);
-  const config = { name: 'R_1', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
-  await addConsumer(client, 'S', config);
-  const got = client.collect('inbox');
-  client.publish('$JS.API.CONSUMER.MSG.NEXT.S.R_1', { batch: 10, expires: 30e9 }, {}, 'inbox');
+for (const replicas of [1, 3]) {
+  for (const mode of ['push', 'pull'] as const) {
+    for (const isLost of [false, true]) {
+      test(`a ${mode} reader from a time with ${replicas} replicas goes on at the limit of consumers, ${isLost ? 'after a loss' : 'and keeps its consumer if nothing was lost'}`, async () => {
+        const { cluster, client } = await start(replicas, { max_consumers: 1 });
+        await cluster.sleep(1000);
+        const opt_start_time = (await client.api('STREAM.INFO.S')).ts;
+        const config = { deliver_policy: 'by_start_time', opt_start_time };
+        const options = { stream: 'S', id: 'R', mode, config };
+        const one = await OrderedReader.start(cluster, cluster.nodes[0]!, options);
+        // The first round loses the first message, and the second a later one.
+        for (const node of [cluster.nodes.at(-1)!, cluster.nodes[0]!]) {
+          if (isLost) one.goDeaf();
+          await client.store('S.a');
+          await cluster.sleep(100);
+          await one.reconnect(node);
+          await cluster.sleep(1500);
+        }
+        assert.deepEqual([one.sequences, one.restarts > 0], [[2, 3], isLost]);
+      });
+    }
+  }
+
+  test(`consumers that only look ordered get nothing twice with ${replicas} replicas`, async () => {
+    const { cluster, client } = await start(replicas);
+    const plain = { ack_policy: 'none', inactive_threshold: 60e9, num_replicas: 1 };
+    await addConsumer(client, 'S', { ...plain, name: 'cache_1', mem_storage: true });
+    await addConsumer(client, 'S', { ...plain, ...watch, name: 'door_1', deliver_subject: 'to.1' });
+    const got: Received[][] = [];
+    for (const node of [cluster.nodes[0]!, cluster.nodes.at(-1)!, cluster.nodes[0]!]) {
+      const listener = cluster.client(node);
+      got.push(listener.collect('to.1'), listener.collect('in'));
+      listener.publish(
+        '$JS.API.CONSUMER.MSG.NEXT.S.cache_1',
+        { batch: 9, expires: 30e9 },
+        {},
+        'in',
+      );
+      await cluster.sleep(2000);
+      listener.close();
+      await cluster.sleep(100);
+    }
+    assert.deepEqual(got.map(kindsOf), [['message'], ['message'], ['100'], [], ['100'], []]);
+  });
+}
+
+for (const hasEnded of [false, true]) {
+  test(`a pull request that ${hasEnded ? 'has ended unheard gets a status' : 'still waits goes on'} if its client subscribes again and does not repeat it`, async () => {
+    const { cluster, client } = await start(1);
+    const config = { name: 'R', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
+    await addConsumer(client, 'S', config);
+    const unsubscribe = client.subscribe('inbox', () => {});
+    client.publish('$JS.API.CONSUMER.MSG.NEXT.S.R', { batch: 10, expires: 30e9 }, {}, 'inbox');
+    await cluster.sleep(100);
+    unsubscribe();
+    if (hasEnded) await client.store('S.a');
+    await cluster.sleep(100);
+    const got = client.collect('inbox');
+    await cluster.sleep(1100);
+    await client.store('S.a');
+    await cluster.sleep(100);
+    assert.deepEqual(kindsOf(got), [hasEnded ? '408' : 'message']);
+  });
+}
+
+for (const [awayMs, expected] of [
+  [100, 'message'],
+  [1000, '100'],
+] as const) {
+  test(`a list of JavaScript gets no heartbeat until a PONG has proved its end: ${awayMs} ms`, async () => {
+    const cluster = await SimJsCluster.alone();
+    const first = await cluster.connect();
+    await first.api('STREAM.CREATE.KV_B', { name: 'KV_B', subjects: ['B.*'] });
+    await first.store('B.a');
+    first.collect('to.1');
+    const name = `oc_${'A'.repeat(22)}_1`;
+    await addConsumer(first, 'KV_B', { ...watch, name, deliver_subject: 'to.1' });
+    await cluster.sleep(awayMs);
+    first.close();
+    const got = cluster.client().collect('to.1');
+    await cluster.sleep(500);
+    assert.deepEqual(kindsOf(got), [expected]);
+  });
+}
+
+test('at the limit of consumers, only one that was left after a reconnect makes room, and only for its like', async () => {
+  const { cluster, client } = await start(1, { max_consumers: 1 });
+  const create = async (name: string, more: Json) => {
+    const config = { ...watch, deliver_subject: name, ...more };
+    return (await client.tryApi(`CONSUMER.CREATE.S.${name}`, { stream_name: 'S', config })).error
+      ?.err_code;
+  };
+  const next = { deliver_policy: 'by_start_sequence', opt_start_seq: 2 };
+  const first = client.subscribe('A', () => {});
+  await create('A', {});
   await cluster.sleep(100);
-  cluster.client().collect('inbox');
-  await cluster.sleep(1100);
-  assert.equal(got.length, 2);
-  assert.match(got[1]!.header, /408 Request Timeout\r\nNats-Pending-Messages: 10\r/);
+  first();
+  assert.equal(await create('B', next), 10026);
+  const second = client.subscribe('A', () => {});
+  assert.equal(await create('B', next), 10026);
+  second();
+  assert.deepEqual([await create('B', {}), await create('B', next)], [10026, undefined]);
+  assert.equal(await create('C', next), 10026);
+});
+
+test('a consumer that is not ordered may not have two starts', async () => {
+  const { client } = await start(1);
+  const starts = { opt_start_seq: 1, opt_start_time: '2020-01-01T00:00:00Z' };
+  const config = { ack_policy: 'none', deliver_policy: 'by_start_sequence', ...starts };
+  const response = await client.tryApi('CONSUMER.CREATE.S.R', { stream_name: 'S', config });
+  assert.equal(response.error.err_code, 10094);
 });
 
 test('an ordered consumer that has lost count and asks for no message gets the usual batch', async () => {

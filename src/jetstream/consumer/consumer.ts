@@ -31,7 +31,7 @@ import { noteCopierStart } from './copier-start.ts';
 import type { FirstValues } from './first-values.ts';
 import { ConsumerLeader } from './leader/consumer-leader.ts';
 import { LocalCommitLog } from './local-commit-log.ts';
-import { isOrdered, OrderedClient } from './ordered-client.ts';
+import { mayBeOrdered, OrderedClient } from './ordered-client.ts';
 import { PendingCount } from './pending-count.ts';
 import type { Retention } from './retention.ts';
 import { DeliveryState } from './state/delivery-state.ts';
@@ -71,7 +71,7 @@ export class Consumer implements ConsumerContext {
   settings: ConsumerSettings;
   readonly store: ConsumerStore | undefined;
   readonly keeper: ReaderKeeper | undefined;
-  /** Set for a watch or an ordered consumer. */
+  /** Set if it may be a watch or an ordered consumer. */
   readonly ordered: OrderedClient | undefined;
   readonly committed: DeliveryState;
   readonly skipList = new SkipList();
@@ -105,7 +105,7 @@ export class Consumer implements ConsumerContext {
     this.count = new PendingCount(this, parts.consumers);
     this.events = new ConsumerEvents(this);
     this.localLog = new LocalCommitLog(this);
-    const isWatch = parts.stream.config.retention === 'limits' && isOrdered(this.name, this.config);
+    const isWatch = parts.stream.config.retention === 'limits' && mayBeOrdered(this.config);
     this.ordered = isWatch ? new OrderedClient(this) : undefined;
     if (!this.isAssigned) this.lead();
   }

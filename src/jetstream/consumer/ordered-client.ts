@@ -1,55 +1,65 @@
 /**
- * Tells the client of a watch or an ordered consumer that messages may have been lost on their way to it. That happens when a server
+ * Lets the client of a watch or an ordered consumer find out at once whether it has lost messages. That can happen when a server
  * crashes, and whenever the client's connection breaks, which shows here as a new subscription to its inbox.
  *
- * Such a client notices a gap from the consumer sequence of its next message, and starts again. But there may be no next message for a
- * long time, and only some clients look at the sequence in a heartbeat. So if nothing is pending, the last message is sent again with a
- * sequence that no client expects.
+ * Only the client knows what has arrived. The consumer sequence of its next message tells it of a gap. If no message is pending, the
+ * next heartbeat is sent now. It is true, so a client that has everything does nothing, and it harms no other kind of client.
+ *
+ * JavaScript's lists are the exception, because any heartbeat ends them, complete or not. Unless a PONG has proved that such a list
+ * has arrived, it gets its last message again with a gap in the sequence, which it discards. Nothing else is ever sent twice.
  */
+import type { Connection } from '../../connection/connection.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { roles } from '../../subject/subscription.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { isReaderLike } from '../config/consumer-rules.ts';
 import type { ConsumerContext } from './consumer-context.ts';
+import type { ConsumerLeader } from './leader/consumer-leader.ts';
+import { heartbeatHeader } from './leader/heartbeat.ts';
 import { type PullLeft, pendingStatus } from './leader/pull-request.ts';
-import type { WaitingRequest, WaitQueue } from './leader/wait-queue.ts';
-import { type PacedConsumer, restartPace } from './restart-pace.ts';
+import type { WaitingRequest } from './leader/wait-queue.ts';
 import { lastMatch } from './state/start-position.ts';
 
-type ConsumerView = PacedConsumer &
-  Pick<
-    ConsumerContext,
-    | 'host'
-    | 'account'
-    | 'config'
-    | 'settings'
-    | 'state'
-    | 'count'
-    | 'replica'
-    | 'changed'
-    | 'complain'
-  >;
+type ConsumerView = ConsumerContext & { readonly leader: ConsumerLeader | undefined };
 
 /** More than a client can be ahead by messages that were removed since. */
 const sequenceGap = 1_000_000;
-/** How long a client that has subscribed again may take to pull again by itself. */
-const pullAgainMs = 1000;
+/** How long a client may take to pull again by itself. */
+export const pullAgainMs = 1000;
+/** Most lists are over by then, and need no PING. */
+const confirmMs = 250;
 /** What JavaScript's `consume()` asks for by default. */
 const usualBatch = 100;
 
-/**
- * Whether it is configured as the official clients configure a watch or an ordered consumer. Those discard a message whose consumer
- * sequence is not the next one, and start again after the last message that they have taken.
- */
-export function isOrdered(name: string, config: ConsumerConfig): boolean {
+/** Whether it is configured as the official clients configure a watch or an ordered consumer. Other programs may do so too. */
+export function mayBeOrdered(config: ConsumerConfig): boolean {
   if (!isReaderLike(config)) return false;
   if (config.deliver_subject)
     return config.flow_control === true && config.max_deliver === 1 && !config.deliver_group;
-  return config.mem_storage === true && config.num_replicas === 1 && /_\d+$/.test(name);
+  return config.mem_storage === true && config.num_replicas === 1;
+}
+
+/** Whether it can be `keys()` or `history()` of nats.js. Only the library makes such a name, and it repeats the number in the inbox. */
+function mayBeJavaScriptList({ name, config, stream }: ConsumerView): boolean {
+  const [, serial] = /^oc_[0-9A-Za-z]{22}_(\d+)$/.exec(name) ?? [];
+  const { deliver_subject = '', deliver_policy: policy, headers_only } = config;
+  const isList = policy === 'all' || (headers_only === true && policy !== 'new');
+  const isGenerated = serial !== undefined && deliver_subject.endsWith(`.${serial}`);
+  return isGenerated && isList && stream.name.startsWith('KV_') && !config.opt_start_time;
+}
+
+/** JavaScript and Python keep their start time when they replace a consumer. Sequence 1 means that they have got no message yet. */
+export function chooseOneStart(config: ConsumerConfig): void {
+  const { deliver_policy, opt_start_seq, opt_start_time } = config;
+  if (deliver_policy !== 'by_start_sequence' || !opt_start_seq || !opt_start_time) return;
+  if (!mayBeOrdered(config)) return;
+  if (opt_start_seq > 1n) config.opt_start_time = undefined;
+  else Object.assign(config, { deliver_policy: 'by_start_time', opt_start_seq: undefined });
 }
 
 export class OrderedClient {
   /** When messages may have been lost last. */
-  lossAtMs: number | undefined;
+  doubtedAtMs: number | undefined;
   private readonly consumer: ConsumerView;
   /** The deliver subject, or the reply subject of the last pull request. */
   private inbox = '';
@@ -57,13 +67,15 @@ export class OrderedClient {
   private deliveredBefore = 0;
   /** The most that it has asked for at once. */
   private asked: PullLeft = { messages: 0, bytes: 0 };
-  /** It has not pulled since a loss. */
-  private isInterrupted = false;
-  private pullTimer: Timer | undefined;
+  private isHeartbeatDue = false;
+  private mayBeListing: boolean;
+  private timer: Timer | undefined;
 
   constructor(consumer: ConsumerView) {
     this.consumer = consumer;
     if (consumer.settings.push) this.listenAt(consumer.settings.deliverSubject);
+    this.mayBeListing = mayBeJavaScriptList(consumer);
+    if (this.mayBeListing) this.timer = consumer.host.timers.every(confirmMs, () => this.confirm());
   }
 
   /** Call it for the client of an earlier server. */
@@ -79,29 +91,22 @@ export class OrderedClient {
     this.inbox = inbox;
     this.deliveredBefore = state.deliveredConsumer;
     this.asked = { messages: 0, bytes: 0 };
-    this.isInterrupted = false;
     account.interest.watch(inbox, this.onInterest);
   }
 
   onRequest(request: WaitingRequest): void {
-    // JavaScript's `consume()` asks its new consumer for no message if it has pulled from the old one while it started again.
-    // It pulls again only when a quarter of what it believes to have requested has arrived.
-    if (request.left === 0 && request.heartbeatMs > 0)
-      request.left = Math.min(usualBatch, Number(this.consumer.config.max_batch) || usualBatch);
+    const { name, config } = this.consumer;
+    // Before 3.5, JavaScript's `consume()` keeps its count when it replaces its consumer, and asks the new one for no message.
+    if (request.left === 0 && request.heartbeatMs > 0 && /_\d+$/.test(name))
+      request.left = Math.min(usualBatch, Number(config.max_batch) || usualBatch);
     const { reply, left, bytesLeft } = request;
     if (reply !== this.inbox) this.listenAt(reply);
     const { messages, bytes } = this.asked;
     if (left > messages || bytesLeft > bytes)
       this.asked = { messages: Math.max(left, messages), bytes: Math.max(bytesLeft, bytes) };
-    if (!this.isInterrupted) return;
-    this.isInterrupted = false;
-    // JavaScript's `consume()` keeps its count of requested messages when it starts again, and would ask its new consumer for none.
-    // This is the only status that clears the count without causing another request. A request for one message needs none.
-    if (this.asked.messages > 1) this.sendStatus(409, 'Batch Completed');
-  }
-
-  private sendStatus(code: number, text: string): void {
-    this.consumer.leader?.sendStatus(this.inbox, pendingStatus(code, text, this.asked));
+    if (!this.isHeartbeatDue) return;
+    this.isHeartbeatDue = false;
+    if (request.heartbeatMs > 0) this.revealSoon();
   }
 
   private readonly onInterest = (hasInterest: boolean): void => {
@@ -110,66 +115,77 @@ export class OrderedClient {
 
   /** Call it when the client may have subscribed to its inbox again. It may run in the middle of a SUB. */
   onSubscribed(): void {
-    const { consumer } = this;
-    const { state, leader, replica, host } = consumer;
+    const { state, leader, replica, host } = this.consumer;
     const isServedAlone = leader?.isServing === true && replica === undefined;
     if (!isServedAlone || state.deliveredConsumer <= this.deliveredBefore) return;
-    if (leader.pull !== null) this.awaitNewPull(leader.pull.waiting);
-    const release = consumer.halt();
-    host.scheduler.endOfTurn(() => void this.reveal().finally(release));
+    this.onDoubt();
+    this.timer?.clear();
+    this.timer = host.timers.after(pullAgainMs, () => this.remind());
   }
 
-  /** A client that has reconnected forgets its requests. If only a link between servers was down, it has to be told. */
-  private awaitNewPull(waiting: WaitQueue): void {
-    while (waiting.head?.reply === this.inbox) waiting.remove(null, waiting.head);
-    this.isInterrupted = true;
-    this.pullTimer?.clear();
-    this.pullTimer = this.consumer.host.timers.after(pullAgainMs, () => {
-      if (this.isInterrupted) this.sendStatus(408, 'Request Timeout');
+  /** Call it when deliveries may not have reached the client. */
+  onDoubt(): void {
+    const { leader, steadyMs, settings, host } = this.consumer;
+    this.doubtedAtMs = steadyMs;
+    // A request for flow control may be among the lost messages.
+    const push = leader?.isServing ? leader.push : null;
+    push?.resume({ ...push.note(), unanswered: 0, asked: '', askedBytes: 0 }, steadyMs);
+    // A subscription behind a gateway may not be known here yet, so that client gets a second one.
+    this.isHeartbeatDue = !settings.push || host.deliverer.beyond !== null;
+    if (settings.push) this.revealSoon();
+  }
+
+  /** A client does not pull again if only a link between servers was down. It must hear of a request that has ended meanwhile. */
+  private remind(): void {
+    const { leader, settings } = this.consumer;
+    if (!this.isHeartbeatDue) return;
+    let request = leader?.pull?.waiting.head;
+    while (request && request.reply !== this.inbox) request = request.next;
+    if (settings.push || request?.heartbeatMs) this.revealSoon();
+    else if (!request)
+      leader?.sendStatus(this.inbox, pendingStatus(408, 'Request Timeout', this.asked));
+  }
+
+  private revealSoon(): void {
+    const { consumer } = this;
+    const { state, count, host } = consumer;
+    const delivered = state.deliveredConsumer;
+    const isQuiet = (): boolean =>
+      !consumer.closed && count.reported === 0 && state.deliveredConsumer === delivered;
+    if (delivered === 0 || !isQuiet()) return;
+    host.scheduler.endOfTurn(() => {
+      if (!isQuiet()) return;
+      if (this.mayBeListing) this.repeatLast(isQuiet).catch((error) => consumer.complain(error));
+      else consumer.leader?.sendStatus(this.inbox, heartbeatHeader(consumer, ''));
     });
   }
 
-  /** Call it when deliveries may not have reached the client. Never rejects. */
-  onLoss(): Promise<void> {
-    this.isInterrupted = true;
-    return this.reveal();
-  }
-
-  private async reveal(): Promise<void> {
-    const { consumer } = this;
-    if (consumer.closed) return;
-    this.lossAtMs = consumer.steadyMs;
-    this.resetFlowControl();
-    const release = consumer.halt();
-    const isRewound = await this.rewind().catch((error) => consumer.complain(error));
-    if (consumer.count.reported > 0 && !consumer.closed)
-      restartPace(consumer.host).add(consumer, isRewound === true);
-    release();
-  }
-
-  /** A request for flow control may be among the lost messages, and nothing would be sent before the next heartbeat. */
-  private resetFlowControl(): void {
-    const { leader, steadyMs } = this.consumer;
-    const push = leader?.isServing ? leader.push : null;
-    push?.resume({ ...push.note(), unanswered: 0, asked: '', askedBytes: 0 }, steadyMs);
-  }
-
-  /** Resolves with whether the last message is going to be sent again. */
-  private async rewind(): Promise<boolean> {
+  private async repeatLast(isQuiet: () => boolean): Promise<void> {
     const { consumer } = this;
     const { state, count, stream, settings } = consumer;
-    if (state.deliveredConsumer === 0 || count.reported > 0) return false;
     const last = await lastMatch(stream.store, settings.filters);
-    if (last === 0 || last >= state.nextSequence || count.reported > 0) return false;
+    if (last === 0 || last >= state.nextSequence || !isQuiet()) return;
     state.nextSequence = last;
     state.deliveredConsumer += sequenceGap;
     count.value++;
     consumer.changed();
-    return true;
+    consumer.leader?.signal();
+  }
+
+  /** A PONG behind the end of the list proves that all of it has arrived. Only a client of this server can be asked. */
+  private confirm(): void {
+    const { account, count, isHalted } = this.consumer;
+    if (count.reported > 0 || isHalted) return;
+    this.timer?.clear();
+    const { subs } = account.account.sublist.matchString(this.inbox).plain;
+    const sub = subs.find(({ role, subject }) => role === roles.client && subject === this.inbox);
+    const client = sub?.owner as Connection | undefined;
+    if (!client?.firstPongSent || this.doubtedAtMs !== undefined) return;
+    void client.pings.roundTrip().then(() => (this.mayBeListing &&= client.closed));
   }
 
   stop(): void {
-    this.pullTimer?.clear();
+    this.timer?.clear();
     this.consumer.account.interest.unwatch(this.inbox, this.onInterest);
   }
 }

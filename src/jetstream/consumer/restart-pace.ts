@@ -1,28 +1,25 @@
 /**
- * After a crash or a lost connection, ordered clients replace their readers as soon as they get a message. Thousands at once would make their requests time
+ * After a crash, ordered clients may have to replace their readers as soon as they get a message. Thousands at once would make their requests time
  * out, and each retry would leave a reader behind. So only some are let go at a time, and the next ones when those are replaced.
  */
+import { perOwner } from '../../base/per-owner.ts';
 import type { Timer, Timers } from '../../platform/clock.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { ConsumerContext } from './consumer-context.ts';
-import { hasClient } from './has-client.ts';
-import type { ConsumerLeader } from './leader/consumer-leader.ts';
+import { hasClient, type Served } from './has-client.ts';
 
-export type PacedConsumer = Pick<
-  ConsumerContext,
-  'stream' | 'keeper' | 'closed' | 'steadyMs' | 'halt'
-> & { readonly leader: ConsumerLeader | undefined };
+type PacedConsumer = Pick<ConsumerContext, 'closed' | 'steadyMs' | 'halt'> & Served;
 
 const windowSize = 64;
 const stepMs = 20;
 /** Of the waiting readers, so many are looked at in one step. */
 const looksMax = 1024;
-/** How long a reader keeps its place if its client has to replace it, if it only may, and after its client has left it. */
-const placeMs = { certain: 5000, possible: 100, left: 250 } as const;
+/** How long a reader keeps its place, unless it is replaced before. */
+const placeMs = 100;
 
 export class RestartPace {
   private readonly timers: Timers;
-  private readonly waiting = new Map<PacedConsumer, { release(): void; ms: number }>();
+  private readonly waiting = new Map<PacedConsumer, () => void>();
   /** With the time at which each loses its place. */
   private readonly going = new Map<PacedConsumer, number>();
   private timer: Timer | undefined;
@@ -32,10 +29,8 @@ export class RestartPace {
   }
 
   /** Holds the consumer's deliveries until it has a client and a place. */
-  add(consumer: PacedConsumer, isCertain: boolean): void {
-    if (this.waiting.has(consumer)) return;
-    const ms = isCertain ? placeMs.certain : placeMs.possible;
-    this.waiting.set(consumer, { release: consumer.halt(), ms });
+  add(consumer: PacedConsumer): void {
+    this.waiting.set(consumer, consumer.halt());
     this.timer ??= this.timers.every(stepMs, () => this.step());
   }
 
@@ -47,24 +42,17 @@ export class RestartPace {
 
   private step(): void {
     const { waiting, going } = this;
-    for (const [consumer, untilMs] of going) {
-      const { keeper, stream, closed, steadyMs } = consumer;
-      // In a cluster, the leader of the stream sees the new reader.
-      const seesNew = keeper !== undefined && stream.leads;
-      if ((closed && !seesNew) || steadyMs >= untilMs) going.delete(consumer);
-      // Not every client deletes the reader that it replaces.
-      else if (!seesNew && !hasClient(consumer))
-        going.set(consumer, Math.min(untilMs, steadyMs + placeMs.left));
-    }
+    for (const [consumer, untilMs] of going)
+      if (consumer.steadyMs >= untilMs) going.delete(consumer);
     let looks = Math.min(waiting.size, looksMax);
-    for (const [consumer, one] of waiting) {
+    for (const [consumer, release] of waiting) {
       if (looks-- === 0 || going.size >= windowSize) break;
       waiting.delete(consumer);
       if (consumer.closed) continue;
-      if (!hasClient(consumer)) waiting.set(consumer, one);
+      if (!hasClient(consumer)) waiting.set(consumer, release);
       else {
-        going.set(consumer, consumer.steadyMs + one.ms);
-        one.release();
+        going.set(consumer, consumer.steadyMs + placeMs);
+        release();
       }
     }
     if (waiting.size === 0 && going.size === 0) this.stop();
@@ -76,10 +64,4 @@ export class RestartPace {
   }
 }
 
-const paceOf = new WeakMap<JetStreamHost, RestartPace>();
-
-export function restartPace(host: JetStreamHost): RestartPace {
-  let pace = paceOf.get(host);
-  if (pace === undefined) paceOf.set(host, (pace = new RestartPace(host.timers)));
-  return pace;
-}
+export const restartPace = perOwner((host: JetStreamHost) => new RestartPace(host.timers));

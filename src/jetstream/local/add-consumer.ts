@@ -23,9 +23,12 @@ import { consumerConfigOf } from '../config/decode-config.ts';
 import { deadLettersOf } from '../config/feature-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { Consumer } from '../consumer/consumer.ts';
+import { hasClient } from '../consumer/has-client.ts';
+import { chooseOneStart, mayBeOrdered } from '../consumer/ordered-client.ts';
 import { consumerRules } from '../context/account-tiers.ts';
 import { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
+import { keptLists } from './lists/kept-lists.ts';
 import type { Stream } from './stream.ts';
 
 /** '' makes what is not there and changes what is. */
@@ -59,6 +62,7 @@ export function checkConsumerRequest(
 ): ConsumerConfig {
   const { rules } = around;
   const config = consumerConfigOf(request.config);
+  if (!request.pedantic) chooseOneStart(config);
   setConsumerDefaults(config, rules, request.pedantic);
   checkConsumerConfig(config, rules);
   const complete = consumerConfigOf(config);
@@ -107,10 +111,16 @@ function checkChange(
 export async function addConsumer(stream: Stream, request: ConsumerRequest): Promise<Consumer> {
   if (stream.closed) throw apiError('JSStreamInvalid');
   const { consumers, account } = stream;
+  // After a loss, a client may create its next ordered consumer before it deletes the one that it has left, or never delete that.
+  const isReplaced = (name: string): boolean => {
+    const old = consumers.get(name);
+    const mayReplace = request.config.opt_start_seq !== undefined && mayBeOrdered(request.config);
+    return mayReplace && old?.ordered?.doubtedAtMs !== undefined && !hasClient(old);
+  };
   const config = checkConsumerRequest(request, {
     rules: consumerRules(stream, request.config),
     known: (name) => consumers.get(name)?.config,
-    neighbours: () => [...consumers.neighbours()],
+    neighbours: () => [...consumers.neighbours()].filter(({ name }) => !isReplaced(name)),
     count: consumers.neighboursMax,
     hasInterest: (subject) => account.client.hasInterest(subject),
     streams: () => account.configs(),
@@ -140,8 +150,15 @@ async function makeConsumer(
   config: ConsumerConfig,
   restored: ConsumerRequest['restored'],
 ): Promise<Consumer> {
+  const isAlone = !stream.account.js.isClustered && restored === undefined;
+  const lists = isAlone && config.deliver_subject ? keptLists(stream.host) : undefined;
+  const request = { config, inbox: wireSubject(config.deliver_subject ?? '') };
   try {
-    const consumer = await stream.consumers.create(config, restored);
+    lists?.prepare(stream, request);
+    const list = lists?.find(stream, request);
+    const consumer = await stream.consumers.create(config, { ...restored, list });
+    const through = () => (consumer.closed ? undefined : (consumer.firstValues?.through ?? 0));
+    lists?.onReader(stream, request, { name: consumer.name, through });
     if (config.sourcing && consumer.isLeader) await consumer.reset(0n);
     return consumer;
   } catch (error) {

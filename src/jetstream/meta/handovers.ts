@@ -34,7 +34,7 @@ type ClusterView = Pick<
   readonly api: { readonly dispatch: { readonly pace: RequestPace } };
   readonly readers: {
     leave(): Promise<void>;
-    onRouteClosed(interest: ReadonlyMap<string, ReadonlySet<string>>): void;
+    onRouteClosed(): void;
   };
 };
 
@@ -246,7 +246,7 @@ export class Handovers implements ClusterPart {
   onRouteClosed(server: string, interest: ReadonlyMap<string, ReadonlySet<string>>): void {
     const { js, meta, isStopped } = this.cluster;
     if (isStopped) return;
-    this.cluster.readers.onRouteClosed(interest);
+    this.cluster.readers.onRouteClosed();
     const lost = nameHash(server);
     const routed = this.routed();
     routed.delete(lost);

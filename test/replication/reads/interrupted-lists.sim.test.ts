@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { firstSeed as seed } from '../../../src/base/test-support/seeds.ts';
+import { keptListMs, keptListsMax } from '../../../src/jetstream/local/lists/kept-lists.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
-import { keptListMs, keptListsMax } from '../../../src/jetstream/meta/readers/kept-lists.ts';
 import type { JsClient, Json, Received } from '../harness/js-client.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
 import { serversOf } from '../steps/peers-world.ts';
@@ -61,19 +61,28 @@ class GoWatch {
   }
 
   private listen(): void {
-    this.unsubscribe = this.client.subscribe(`to.${this.serial}`, (msg) => this.process(msg));
+    const { client } = this;
+    this.unsubscribe = client.subscribe(`to.${this.serial}`, (msg) => {
+      if (client === this.client) this.process(msg);
+    });
   }
 
-  private process({ subject, reply }: Received): void {
-    if (this.listed.length >= this.heardMax || reply === '') return;
+  replace(): void {
+    this.client.publish(`$JS.API.CONSUMER.DELETE.S.L${this.serial}`);
+    void this.create({ deliver_policy: 'by_start_sequence', opt_start_seq: this.last + 1 });
+  }
+
+  private process({ subject, reply, header }: Received): void {
+    if (this.listed.length >= this.heardMax) return;
+    if (Number(/Nats-Last-Consumer: (\d+)/.exec(header)?.[1]) > this.delivered) this.replace();
+    if (reply === '') return;
     if (!reply.startsWith('$JS.ACK.')) {
       this.client.publish(reply);
       return;
     }
     const [sequence = 0, delivery, , left] = reply.split('.').slice(-4).map(Number);
     if (delivery !== ++this.delivered) {
-      this.client.publish(`$JS.API.CONSUMER.DELETE.S.L${this.serial}`);
-      void this.create({ deliver_policy: 'by_start_sequence', opt_start_seq: this.last + 1 });
+      this.replace();
       return;
     }
     this.last = sequence;
@@ -131,6 +140,32 @@ for (const { client, crashed, next } of crashes) {
       await cluster.sleep(300);
       await nodes[crashed].kill();
       list.hearAgain(next === client ? undefined : cluster.client(nodes[next]));
+      await cluster.sleep(2000);
+      assert.deepEqual([list.listed, list.hasEnded], [keys, true]);
+      assert.deepEqual(list.later.slice(-keys.length), keys);
+    });
+  }
+}
+
+for (const [stream, valueBytes] of buckets) {
+  for (const how of ['closes', 'stays open', 'is away until the consumer is gone']) {
+    test(`a list from a single server is complete if its connection ${how}: ${JSON.stringify(stream)}`, async () => {
+      const cluster = await SimJsCluster.alone({ seed });
+      const [writer, first] = [cluster.client(), await cluster.connect()];
+      await writer.api('STREAM.CREATE.S', { name: 'S', subjects: ['S.*', 'T'], ...stream });
+      for (const key of keys) await writer.store(`S.${key}`, Buffer.alloc(valueBytes));
+      const list = new GoWatch(first, 3);
+      await list.start();
+      await cluster.sleep(50);
+      if (how !== 'stays open') first.close();
+      await overwrite(writer);
+      const isAway = how.startsWith('is away');
+      await cluster.sleep(isAway ? 20_000 : 300);
+      const second = await cluster.connect();
+      list.hearAgain(second);
+      await cluster.sleep(2000);
+      // It has missed its heartbeats.
+      if (isAway) list.replace();
       await cluster.sleep(2000);
       assert.deepEqual([list.listed, list.hasEnded], [keys, true]);
       assert.deepEqual(list.later.slice(-keys.length), keys);

@@ -1,7 +1,6 @@
 /**
- * A watch or an ordered consumer as nats.js runs it, which of the official clients notices least: it ignores the sequence in a
- * heartbeat, and starts again after a wrong consumer sequence or a minute of silence. It keeps its count of requested
- * messages when it starts again.
+ * A watch or an ordered consumer as nats.js 3.5 runs it. It starts again after a wrong consumer sequence in a message or a
+ * heartbeat, and after a minute of silence. It keeps its start time when it does.
  */
 import type { Timer } from '../../../src/platform/clock.ts';
 import type { JsClient, Json, Received } from '../harness/js-client.ts';
@@ -109,7 +108,6 @@ export class OrderedReader {
     this.silence?.clear();
     this.silence = this.cluster.time.after(2 * heartbeatMs, () => {
       this.silences++;
-      this.asked = 0;
       this.restart();
     });
   }
@@ -125,7 +123,7 @@ export class OrderedReader {
     if (this.isClosed) return;
     this.unsubscribe?.();
     const serial = ++this.serial;
-    [this.delivered, this.info] = [0, undefined];
+    [this.delivered, this.asked, this.info] = [0, 0, undefined];
     this.listen();
     const push = { deliver_subject: this.inbox, flow_control: true };
     const config = {
@@ -168,7 +166,9 @@ export class OrderedReader {
       this.asked = Math.max(0, this.asked - 1);
       this.pull();
     } else if (reply !== '') this.client.publish(reply);
-    else if (/^NATS\/1.0 40[89]/.test(header)) {
+    else if (header.startsWith('NATS/1.0 100')) {
+      if (!header.includes(`Nats-Last-Consumer: ${this.delivered}\r`)) this.restart();
+    } else if (/^NATS\/1.0 40[89]/.test(header)) {
       this.asked -= Number(/Nats-Pending-Messages: (\d+)/.exec(header)?.[1] ?? 0);
       if (header.startsWith('NATS/1.0 408')) this.pull();
     }

@@ -125,7 +125,7 @@ class Scene {
     const isPrompt = noticed.includes(fault);
     const isShort = !isPrompt && random.chance(0.3);
     await this.pass(isShort ? random.below(6000) : isPrompt ? promptMs / 2 : electedMs, others);
-    if (!isShort && fault !== 'loses one neighbour') {
+    if (!isShort) {
       await this.expectAll(others, isPrompt ? promptMs / 2 : recoveredMs, random.chance(0.5));
       this.check(others);
     }

@@ -6,17 +6,17 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
 import { hasClient } from '../../consumer/has-client.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
-import { isOrdered } from '../../consumer/ordered-client.ts';
+import { mayBeOrdered, pullAgainMs } from '../../consumer/ordered-client.ts';
+import { restartPace } from '../../consumer/restart-pace.ts';
+import type { KeptList } from '../../local/lists/kept-list.ts';
+import type { KeptLists } from '../../local/lists/kept-lists.ts';
 import type { Stream } from '../../local/stream.ts';
 import { endedStatus } from '../../replication/consumer/known-pullers.ts';
 import { rebuildSkipList } from '../../replication/consumer/resume-skip-list.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import type { KeptList } from './kept-list.ts';
-import type { KeptLists } from './kept-lists.ts';
 import type { LateInterest } from './late-interest.ts';
 import { anyEpoch, type ReaderDirectory } from './reader-directory.ts';
 import {
-  inboxesOf,
   isNewer,
   type Phase,
   type Position,
@@ -66,8 +66,10 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   /** The list of keys that it continues, until it has begun. */
   private list: KeptList | undefined;
   /** Only a client of this server uses it. */
-  private isPrivate = false;
+  isPrivate = false;
   private pulls: readonly Pull[];
+  /** Those of the former host, until a request with the same reply subject comes here. */
+  private formerPulls: readonly Pull[];
   private phase: Phase = 'running';
   private endHalt: (() => void) | undefined;
   private isMoved = false;
@@ -75,7 +77,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   private constructor(parts: HostParts, from: Position | undefined) {
     this.parts = parts;
     this.from = from;
-    this.pulls = from?.pulls ?? [];
+    this.pulls = this.formerPulls = from?.pulls ?? [];
   }
 
   /**
@@ -93,8 +95,9 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     const isFree = (): boolean => stream.consumers.get(name) === undefined;
     if (!isFree()) await cluster.changes.until(isFree, namesakeMs);
     const reader = new HostedReader(parts, former?.position);
-    reader.isPrivate = isClientHere && isOrdered(name, config);
-    reader.list = parts.lists.find(definition, former);
+    const isUnshared = definition.inbox !== '' || /_\d+$/.test(name);
+    reader.isPrivate = isClientHere && isUnshared && mayBeOrdered(config);
+    reader.list = parts.lists.find(stream, definition, former?.position.valuesThrough);
     const options = { name, createdNs, keeper: reader, recovering: former !== undefined };
     const consumer = await stream.consumers.create(config, options);
     reader.consumer = consumer;
@@ -111,9 +114,6 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     }
     reader.entry = entry;
     hosted.set(entry, reader);
-    if (former?.position.phase === 'running') await consumer.ordered?.onLoss();
-    if (consumer.closed) return undefined;
-    entry.position = reader.position();
     directory.announce(entry);
     parts.wake();
     return reader;
@@ -135,9 +135,9 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   /** After a crash, its client may be creating another reader, or has done so and left this one behind. */
   get mayBeReplaced(): boolean {
     const { consumer } = this;
-    const lossAtMs = consumer.ordered?.lossAtMs;
-    if (lossAtMs === undefined) return false;
-    return consumer.steadyMs - lossAtMs < replacingMs || consumer.leader?.push?.active === false;
+    const sinceMs = consumer.ordered?.doubtedAtMs;
+    if (sinceMs === undefined) return false;
+    return consumer.steadyMs - sinceMs < replacingMs || consumer.leader?.push?.active === false;
   }
 
   get hasOrderedClient(): boolean {
@@ -187,12 +187,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   begin(consumer: Consumer): Promise<void> | undefined {
     const { from, list } = this;
     this.list = undefined;
-    if (from === undefined) {
-      if (list === undefined) return undefined;
-      const sequence = Math.max(1, Number(consumer.config.opt_start_seq ?? 0n));
-      consumer.startAt({ sequence, skipList: null, resume: 0 });
-      return list.continueIn(consumer);
-    }
+    if (from === undefined) return list?.begin(consumer);
     const { state, ordered } = consumer;
     this.endHalt = consumer.halt();
     consumer.startAt({ sequence: from.nextSequence, skipList: null, resume: 0 });
@@ -212,11 +207,14 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   onChanged(): void {
     if (this.isMoved) return;
     this.isMoved = true;
+    this.version++;
     this.parts.moved.add(this);
   }
 
   /** A successor must know where the client waits, so a new reply subject is announced at once. */
   onRequest({ reply, left, bytesLeft }: WaitingRequest): void {
+    if (this.formerPulls.length > 0)
+      this.formerPulls = this.formerPulls.filter(([known]) => known !== reply);
     const [, messages = 0, bytes = 0] = this.pulls.find(([known]) => known === reply) ?? [];
     if (left <= messages && bytesLeft <= bytes) return;
     const others = this.pulls.filter(([known]) => known !== reply).slice(1 - pullsMax);
@@ -237,11 +235,6 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   // ---- moving ----
 
-  /** Whether its client listens on one of these subjects. */
-  deliversTo(subjects: ReadonlySet<string>): boolean {
-    return inboxesOf(this.consumer.config, this.pulls).some((inbox) => subjects.has(inbox));
-  }
-
   halt(): void {
     this.endHalt ??= this.consumer.halt();
   }
@@ -259,11 +252,20 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     this.release();
   }
 
-  /** Call it when the other servers know that it runs here. A host that still runs ends its waiting pull requests itself. */
+  /** Call it when the other servers know that it runs here. */
   resume(): void {
-    const { from } = this;
-    if (from !== undefined && from.phase !== 'held')
-      for (const [reply, messages, bytes] of from.pulls) this.endPull(reply, messages, bytes);
+    const { from, consumer } = this;
+    const { ordered, count, host } = consumer;
+    const endAll = (pulls: readonly Pull[]): void => {
+      for (const pull of consumer.closed ? [] : pulls) this.endPull(...pull);
+    };
+    if (from?.phase === 'running' && ordered !== undefined) {
+      ordered.onDoubt();
+      if (count.reported > 0) restartPace(host).add(consumer);
+    }
+    // A host that has given it up ends its waiting pull requests itself, unless it stops or crashes before it hears of this.
+    if (from?.phase !== 'held') endAll(from?.pulls ?? []);
+    else if (from.pulls.length > 0) host.timers.after(pullAgainMs, () => endAll(this.formerPulls));
     this.release();
   }
 

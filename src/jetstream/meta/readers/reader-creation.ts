@@ -78,7 +78,7 @@ export class ReaderCreation {
     request: ConsumerCreateRequest,
     permit: Permit,
   ): Promise<ApiResponse> {
-    const { claims, lists } = this.parts;
+    const { claims, lists, directory } = this.parts;
     const { name } = request;
     const stream = call.stream(assignment.stream);
     if (claims.isTaken(assignment, name)) {
@@ -90,7 +90,10 @@ export class ReaderCreation {
     const definition = new ReaderDefinition(scope, name, stream.host.clock.nowNs(), config);
     claims.add(scope, definition, this.cluster.self);
     try {
-      lists.announce(stream, definition);
+      // The other replicas must hear of a list before they can get ahead of it.
+      const list = lists.prepare(stream, definition);
+      if (list && stream.replica) directory.channel.send(['keep', scope, list.filters, list.inbox]);
+      if (list) directory.channel.flush();
       this.parts.wake();
       await permit(stream, definition);
       return await this.open(call, assignment, stream, definition);
@@ -129,8 +132,9 @@ export class ReaderCreation {
     const isClientHere = requester.client.server === js.host.serverName;
     const { lists } = this.parts;
     // The new inbox of a client on another server takes another route than its request.
-    if (!isClientHere && lists.mayContinue(definition)) await responses.whenAnnounced(requester);
-    if (!stream.leads && isClientHere && lists.find(definition)?.isComplete === false)
+    if (!isClientHere && lists.mayContinue(stream, definition))
+      await responses.whenAnnounced(requester);
+    if (!stream.leads && isClientHere && lists.find(stream, definition)?.isComplete === false)
       throw new LeftToSuccessor();
     const opening = HostedReader.open(this.parts, stream, definition, { isClientHere });
     const reader = await opening.catch((error) => {
@@ -141,7 +145,7 @@ export class ReaderCreation {
     const { consumer } = reader;
     const info = { ...reportedInfo(consumer) };
     await Promise.all([
-      this.parts.questions.whenKnown(assignment, reader, requester),
+      this.parts.questions.whenKnown(assignment, reader),
       consumer.settings.push || isClientHere ? undefined : responses.whenAnnounced(requester),
     ]);
     if (consumer.isPaused) consumer.events.paused(true, consumer.config.pause_until);

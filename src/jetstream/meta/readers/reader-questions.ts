@@ -3,8 +3,6 @@ import { type Json, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { goJson } from '../../../base/go-json.ts';
 import type { PeerId } from '../../../raft/words.ts';
 import { isValidLiteralSubject } from '../../../subject/validate.ts';
-import type { Consumer } from '../../consumer/consumer.ts';
-import type { Requester } from '../../context/requester.ts';
 import type { ClusterContext } from '../cluster-context.ts';
 import type { StreamAssignment } from '../group/assignment.ts';
 import type { ReaderChannel } from './reader-channel.ts';
@@ -63,13 +61,8 @@ export class ReaderQuestions {
    * The same for the servers that respond about names: the meta leader and the leader of the stream. Nothing is waited for if the
    * reader is private to a client of this server, because that client's next request travels behind the announcement.
    */
-  whenKnown(
-    stream: StreamAssignment,
-    { consumer }: { readonly consumer: Consumer },
-    { client }: Requester,
-  ): Promise<void> {
+  whenKnown(stream: StreamAssignment, { isPrivate }: { isPrivate: boolean }): Promise<void> {
     const { meta, assets } = this.cluster;
-    const isPrivate = consumer.ordered !== undefined && client.server === consumer.host.serverName;
     const leader = assets.of(stream)?.stream.replica?.group.core.leader ?? '';
     return this.whenKnownTo(isPrivate ? [] : [meta.group.core.leader, leader]);
   }

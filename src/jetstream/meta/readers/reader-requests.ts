@@ -332,7 +332,7 @@ export class ReaderRequests {
     if (handler === consumerDelete) {
       const deleteConsumer = async (): Promise<ApiResponse> => {
         await reader.delete();
-        await questions.whenKnown(stream, reader, call.requester);
+        await questions.whenKnown(stream, reader);
         return { success: true };
       };
       return handler.handle(call, { ...localCatalog, deleteConsumer });

@@ -3,17 +3,19 @@
  * and no file of their own. README.md in this folder says how they work. This file connects the parts, and looks after them four times a second
  * while there are any.
  */
-import { parseObject, textOf } from '../../../base/foreign-json.ts';
+import { isTexts, parseObject, textOf } from '../../../base/foreign-json.ts';
 import { JsonText } from '../../../base/go-json.ts';
 import type { Timer } from '../../../platform/clock.ts';
+import { isValidSubject } from '../../../subject/validate.ts';
 import type { Listed } from '../../api/catalog.ts';
 import { listedInfo } from '../../consumer/reported-info.ts';
 import { restartPace } from '../../consumer/restart-pace.ts';
+import { type KeptLists, keptLists } from '../../local/lists/kept-lists.ts';
+import type { Stream } from '../../local/stream.ts';
 import type { ClusterContext, ReaderList } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
 import { accountOf, type StreamAssignment } from '../group/assignment.ts';
 import type { HostedReader, HostParts } from './hosted-reader.ts';
-import { KeptLists } from './kept-lists.ts';
 import { LateInterest } from './late-interest.ts';
 import { tickMs } from './reader-channel.ts';
 import { ReaderClaims } from './reader-claims.ts';
@@ -72,11 +74,11 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
         if (hasUnhosted) this.lookSoon();
       },
       onEntry: (entry) => this.onEntry(entry),
-      onKeep: (fields) => this.lists.processKeep(fields),
+      onKeep: (fields) => this.processKeep(fields),
       onReturned: (entry) => this.hosted.get(entry)?.consumer.ordered?.onSubscribed(),
       onSuperseded: (entry, isRemoved) => this.hosted.get(entry)?.onSuperseded(isRemoved),
     });
-    this.lists = new KeptLists(cluster, this.directory);
+    this.lists = keptLists(cluster.js.host);
     this.returning = new ReturningClients(cluster, this.directory);
     this.saved = new SavedReaders(cluster.js);
     this.questions = new ReaderQuestions(cluster, this.directory.channel);
@@ -84,7 +86,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.creation = new ReaderCreation(cluster, this);
     this.lateInterest = new LateInterest(cluster.js.host.timers);
     this.takeovers = new Takeovers(cluster, this, this.questions);
-    this.stranded = new StrandedClients(cluster, this.directory);
+    this.stranded = new StrandedClients(cluster, this.directory, this.questions);
     this.questions.answers.set('info', ({ scope, name }) => {
       const entry = this.directory.get({ scope: textOf(scope), name: textOf(name) });
       const reader = entry && this.hosted.get(entry);
@@ -161,13 +163,25 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
 
   // ---- what happens ----
 
-  private onEntry(entry: ReaderEntry): void {
-    const { assets, js } = this.cluster;
-    const { scope, name } = entry.definition;
-    this.lists.onEntry(entry);
+  private replicaOf(scope: string): Stream | undefined {
+    const assignment = this.directory.streamOf(scope);
+    return assignment && this.cluster.assets.of(assignment)?.stream;
+  }
+
+  private processKeep([scope, filters, inbox]: readonly unknown[]): void {
+    const stream = this.replicaOf(textOf(scope));
+    const isValid = isTexts(filters) && filters.length > 0 && filters.every(isValidSubject);
+    if (stream !== undefined && isValid) this.lists.add(stream, filters, textOf(inbox));
+  }
+
+  private onEntry({ definition, host, epoch }: ReaderEntry): void {
+    const { scope, name } = definition;
+    const through = () => this.directory.get(definition)?.position.valuesThrough;
+    const stream = this.lists.isEmpty ? undefined : this.replicaOf(scope);
+    if (stream) this.lists.onReader(stream, definition, { name, through }, epoch > 1);
     this.returning.isOutdated = true;
-    const stream = this.claims.end(scope, name, entry.host) && this.directory.streamOf(scope);
-    if (stream && assets.of(stream)?.leads) restartPace(js.host).onCreated();
+    if (this.claims.end(scope, name, host) && this.replicaOf(scope)?.leads)
+      restartPace(this.cluster.js.host).onCreated();
   }
 
   onAssetLeader(asset: LocalAsset): void {
@@ -178,13 +192,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     if (assignment.kind === 'stream' && this.directory.of(assignment).size > 0) this.lookSoon();
   }
 
-  /** What was on its way to the clients of that server is lost. */
-  onRouteClosed(interest: ReadonlyMap<string, ReadonlySet<string>>): void {
-    for (const reader of this.hosted.values()) {
-      const subjects = interest.get(reader.consumer.account.name);
-      if (subjects !== undefined && reader.deliversTo(subjects))
-        void reader.consumer.ordered?.onLoss();
-    }
+  onRouteClosed(): void {
     if (!this.isEmpty) this.lookSoon();
   }
 
@@ -213,7 +221,6 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   stop(): void {
     restartPace(this.cluster.js.host).stop();
     this.lateInterest.stop();
-    this.lists.stop();
     this.returning.stop();
     this.timer?.clear();
   }
@@ -232,16 +239,15 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     this.moved.clear();
     this.directory.tick();
     this.claims.tick();
-    this.lists.tick();
     this.returning.tick();
     const isSlow = ++this.ticks % slowTicks === 0;
     if (isSlow) this.dropUnknown();
     this.look(isSlow);
-    this.stranded.look();
+    this.stranded.look(isSlow);
     this.saveLasting();
     // A list of keys may have ended.
     if (this.takeovers.isLeaving) this.cluster.changes.notify();
-    const isIdle = this.isEmpty && this.claims.isEmpty && this.lists.isEmpty;
+    const isIdle = this.isEmpty && this.claims.isEmpty;
     this.idleTicks = isIdle ? this.idleTicks + 1 : 0;
     if (this.idleTicks < idleTicksMax) return;
     this.timer?.clear();
@@ -286,7 +292,8 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
         else if (reader?.isHalted === false) own.push(reader);
       }
       this.endDisplaced(stream, own, isSlow);
-      if (own.length > 0 && takeovers.mustGiveUp(stream)) void takeovers.giveUp(stream, own);
+      if (own.length > 0 && (takeovers.mustGiveUp(stream) || this.stranded.missesChanges(stream)))
+        void takeovers.giveUp(stream, own);
       if (unhosted.length > 0) this.lookAfterUnhosted(stream, unhosted, isSlow);
     }
   }

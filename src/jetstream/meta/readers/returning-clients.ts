@@ -4,8 +4,8 @@
  */
 import type { Account } from '../../../account/account.ts';
 import { roles, type Subscription } from '../../../subject/subscription.ts';
+import { Inboxes } from '../../local/lists/inboxes.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import { Inboxes } from './inboxes.ts';
 import type { ReaderDirectory } from './reader-directory.ts';
 import { namesOfScope, type ReaderEntry } from './reader-entry.ts';
 

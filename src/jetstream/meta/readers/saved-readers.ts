@@ -3,7 +3,7 @@
  * other server remembers them. The file is only a hint: without it they start again when they miss their heartbeats.
  *
  * A clean shutdown saves all readers that could not move. While the server runs, the file has only the ordered readers whose client
- * has stayed for a while, so short reads write nothing. Their positions are not kept up to date, because those clients notice that.
+ * has stayed for a while, so short reads write nothing. It follows their positions with a pause between two writes.
  *
  *     JSON { "readers": [entry, …] }, or in an encrypted store { "key": key file, "sealed": that list }, both in base64
  */

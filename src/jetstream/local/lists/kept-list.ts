@@ -4,8 +4,13 @@ import { SequenceSet } from '../../../store/format/sequence-set.ts';
 import { StoreClosedError, type StoreSnapshot } from '../../../store/stream-store.ts';
 import type { Consumer } from '../../consumer/consumer.ts';
 import type { OverwriteListener } from '../../consumer/first-values.ts';
-import type { Stream } from '../../local/stream.ts';
-import type { ReaderDefinition } from './reader-entry.ts';
+import type { Stream } from '../stream.ts';
+
+export interface ListReader {
+  readonly name: string;
+  /** The end of its list while that is under way, and otherwise 0. Undefined: the reader is deleted. */
+  through(): number | undefined;
+}
 
 export class KeptList implements OverwriteListener {
   readonly stream: Stream;
@@ -13,12 +18,12 @@ export class KeptList implements OverwriteListener {
   /** Where its client listens now. */
   inbox: string;
   /** The reader that delivers it, once that is announced. */
-  reader: ReaderDefinition | undefined;
+  reader: ListReader | undefined;
   /** The end of the stream when the list began. It is known with the reader. */
   through = Number.MAX_SAFE_INTEGER;
   /** Its client has been seen to listen. */
   wasHeard = false;
-  /** Its reader has moved, or its client has reconnected. So the client may replace the reader. */
+  /** Its reader has moved, or its client has lost its connection. So the client may replace the reader. */
   isInterrupted = false;
   idleTicks = 0;
   /** The end of this replica when it began to keep the list. */
@@ -53,6 +58,13 @@ export class KeptList implements OverwriteListener {
 
   onOverwritten(sequence: number): void {
     if (sequence <= this.through) this.overwritten.add(sequence);
+  }
+
+  /** The same as `continueIn` for one that replaces the list's reader. */
+  begin(consumer: Consumer): Promise<void> {
+    const sequence = Math.max(1, Number(consumer.config.opt_start_seq ?? 0n));
+    consumer.startAt({ sequence, skipList: null, resume: 0 });
+    return this.continueIn(consumer);
   }
 
   /** Has a consumer that is being created deliver the rest of the list, from its next sequence on. */

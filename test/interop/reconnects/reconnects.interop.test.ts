@@ -1,0 +1,164 @@
+/**
+ * Every way to read of the official clients loses its connection once, on both servers. tnatsd may not end, repeat or stall a reader
+ * that nats-server serves well, nor make it replace its consumer where nothing was lost.
+ */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { Objm } from '@nats-io/obj';
+import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { mapConcurrently } from '../../../src/base/concurrently.ts';
+import { sample } from '../../../src/base/test-support/sample.ts';
+import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
+import { startTarget, type TargetKind } from '../../conformance/target.ts';
+import { freePort } from '../../free-port.ts';
+import type { Json } from '../../replication/harness/js-client.ts';
+import { BreakingLink } from './breaking-link.ts';
+import { type Client, lists, startClients, ways } from './clients.ts';
+
+/** With the first sequence that each delivers. The stream has four messages when the reader begins. */
+const policies = {
+  all: 1,
+  last: 4,
+  new: 5,
+  by_start_sequence: 3,
+  by_start_time: 3,
+  last_per_subject: 1,
+};
+type Policy = keyof typeof policies;
+
+/** How long a reader may take to begin, and to get a message. The first heartbeats are missed after ten seconds. */
+const waitMs = { begin: 30_000, ofReference: 4000, ofOurs: 9000 };
+
+function policiesOf(language: string, way: string): Policy[] {
+  if (lists.includes(way)) return ['all'];
+  if (way !== 'watch') return Object.keys(policies) as Policy[];
+  const more: Policy[] = language === 'Python' ? [] : ['new', 'by_start_sequence'];
+  return ['all', 'last_per_subject', ...more];
+}
+
+const table = (Object.keys(ways) as (keyof typeof ways)[]).flatMap((language) =>
+  ways[language].flatMap((way) =>
+    policiesOf(language, way).flatMap((policy) =>
+      [true, false].flatMap((isAtLimit) =>
+        (lists.includes(way) ? [false] : [true, false]).map((isIdle) => ({
+          name: `${language} ${way}, ${policy}, ${isAtLimit ? 'at' : 'below'} the limit, ${isIdle ? 'idle' : 'in a delivery'}`,
+          ...{ language, way, policy, isAtLimit, isIdle },
+        })),
+      ),
+    ),
+  ),
+);
+type Row = (typeof table)[number];
+
+async function startServer(t: Cleanup, kind: TargetKind) {
+  const port = await freePort();
+  const text = `listen: "127.0.0.1:${port}"\njetstream { store_dir: ${JSON.stringify(temporaryFolder(t))} }`;
+  const target = await startTarget(kind, { text, flags: [] });
+  const nc = await connect({ port });
+  t.after(() => nc.close().finally(() => target.stop()));
+  return { port, nc, patienceMs: kind === 'tnatsd' ? waitMs.ofOurs : waitMs.ofReference };
+}
+
+async function within(ms: number, isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (const endMs = performance.now() + ms; performance.now() < endMs && !(await isDone());)
+    await sleep(100);
+}
+
+/** Makes the bucket, and the consumer if the client does not. */
+async function prepare(nc: NatsConnection, id: string, { language, way, policy, isAtLimit }: Row) {
+  const jsm = await jetstreamManager(nc);
+  const stream = `${way === 'object' ? 'OBJ' : 'KV'}_${id}`;
+  const put = (n: number) => jsm.jetstream().publish(`$KV.${id}.k${n}`, 'x');
+  const start: Json = { deliver_policy: policy };
+  if (way === 'object') {
+    const object = { name: 'o', options: { max_chunk_size: 1 } };
+    await (await new Objm(nc).create(id)).putBlob(object, Uint8Array.of(1, 2, 3, 4));
+  } else {
+    await jsm.streams.add({ name: stream, subjects: [`$KV.${id}.>`], max_msgs_per_subject: 2 });
+    for (const n of [1, 2, 3, 4]) {
+      if (n === 3 && policy === 'by_start_time') {
+        start.opt_start_time = await sleep(5).then(() => new Date().toISOString());
+        await sleep(5);
+      }
+      await put(n);
+    }
+  }
+  if (policy === 'by_start_sequence') start.opt_start_seq = 3;
+  if (isAtLimit) await jsm.streams.update(stream, { max_consumers: 1 } as Json);
+  const plain = { ...start, name: 'cache_1', ack_policy: 'none', filter_subject: `$KV.${id}.>` };
+  const push = { deliver_subject: `${id}.1`, flow_control: true, idle_heartbeat: 5e9 };
+  if (way === 'plain pull')
+    await jsm.consumers.add(stream, { ...plain, mem_storage: true, num_replicas: 1 });
+  if (way === 'plain push' && language === 'JavaScript')
+    await jsm.consumers.add(stream, { ...plain, ...push, max_deliver: 1 });
+  const isRead = async (): Promise<boolean> =>
+    (await jsm.consumers.list(stream).next()).some((one) => one.push_bound || one.num_waiting);
+  return { start, put, isRead };
+}
+
+type Server = Awaited<ReturnType<typeof startServer>>;
+
+async function play({ nc, port, patienceMs }: Server, client: Client, id: string, row: Row) {
+  const { start, put, isRead } = await prepare(nc, id, row);
+  const link = new BreakingLink(port);
+  const seen: string[] = [];
+  const has = (n: number): boolean => seen.some((one) => one === `${n}` || one.startsWith('ended'));
+  const isList = lists.includes(row.way);
+  if (isList) link.deliveriesLeft = 2;
+  client({ id, url: await link.open(), way: row.way, start }, (what) => seen.push(what));
+  if (!isList) {
+    await within(waitMs.begin, async () => has(0) || (await isRead()));
+    await put(5);
+    await within(patienceMs, () => has(5));
+    await within(waitMs.begin, async () => has(0) || (await isRead()));
+    await sleep(1000);
+    if (row.isIdle) link.break();
+    else link.deliveriesLeft = 0;
+    if (!row.isIdle) await put(6);
+  }
+  const before = link.creations;
+  await within(waitMs.begin, () => has(0) || link.connections > 1);
+  await sleep(1500);
+  const replaced = link.creations - before;
+  for (const n of isList ? [] : row.isIdle ? [6, 7] : [7]) await put(n);
+  const last = isList ? 4 : 7;
+  await within(patienceMs, () => has(last));
+  const all = [1, 2, 3, 4, 5, 6, 7].slice(policies[row.policy] - 1, last).map(String);
+  const outcome = { seen: [...seen], isWell: isDeepStrictEqual(seen, all), replaced };
+  link.close();
+  return outcome;
+}
+
+test('tnatsd never ends, repeats or stalls a reader that nats-server serves well', async (t) => {
+  const clients = startClients(t);
+  const servers = await Promise.all([startServer(t, 'tnatsd'), startServer(t, 'nats-server')]);
+  const rows = sample(table, {
+    oneIn: 6,
+    nameOf: ({ name }) => name,
+    areasOf: ({ language, way, policy, isIdle }) => [`${language} ${way} ${isIdle}`, policy],
+  });
+  const problems: string[] = [];
+  const compared = new Set<string>();
+  await mapConcurrently(rows, 32, async (row) => {
+    const { name, language, way, isIdle } = row;
+    const [ours, theirs] = await Promise.all(
+      servers.map((server, i) =>
+        play(server, clients[language], `B${i}x${table.indexOf(row)}`, row),
+      ),
+    );
+    const { seen, isWell, replaced } = ours!;
+    const text = `${name}: ${JSON.stringify({ ours, theirs })}`;
+    if (theirs!.isWell || isWell) compared.add(`${language} ${way}`);
+    if (!isWell) t.diagnostic(text);
+    const mustBeWell = theirs!.isWell || lists.includes(way);
+    const isNoticed = isIdle && theirs!.isWell && replaced > theirs!.replaced;
+    if ((mustBeWell && !isWell) || isNoticed || new Set(seen).size < seen.length)
+      problems.push(text);
+  });
+  assert.deepEqual(problems, []);
+  const unserved = rows.filter(({ language, way }) => !compared.has(`${language} ${way}`));
+  assert.deepEqual(unserved, [], 'each way to read must work in some row');
+});

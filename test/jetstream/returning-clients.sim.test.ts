@@ -98,7 +98,8 @@ for (const mode of ['push', 'pull'] as const) {
 for (const replicas of [1, 3]) {
   for (const mode of ['push', 'pull'] as const) {
     for (const isLost of [false, true]) {
-      test(`a ${mode} reader from a time with ${replicas} replicas goes on at the limit of consumers, ${isLost ? 'after a loss' : 'and keeps its consumer if nothing was lost'}`, async () => {
+      const outcome = isLost ? 'after a loss' : 'and keeps its consumer if nothing was lost';
+      test(`a ${mode} reader from a time with ${replicas} replicas goes on at the limit of consumers, ${outcome}`, async () => {
         const { cluster, client } = await start(replicas, { max_consumers: 1 });
         await cluster.sleep(1000);
         const opt_start_time = (await client.api('STREAM.INFO.S')).ts;
@@ -159,6 +160,24 @@ for (const hasEnded of [false, true]) {
     assert.deepEqual(kindsOf(got), [hasEnded ? '408' : 'message']);
   });
 }
+
+test('a pull request that is repeated after a reconnect takes the place of the first', async () => {
+  const { cluster, client } = await start(1);
+  await addConsumer(client, 'S', { name: 'R', ack_policy: 'none', mem_storage: true, num_replicas: 1 });
+  const pull = async (times: number) => {
+    const listener = cluster.client();
+    const got = listener.collect('in');
+    for (let i = 0; i < times; i++)
+      listener.publish('$JS.API.CONSUMER.MSG.NEXT.S.R', { batch: 1, expires: 30e9 }, {}, 'in');
+    await cluster.sleep(100);
+    return { listener, got };
+  };
+  (await pull(2)).listener.close();
+  const { got } = await pull(1);
+  for (let i = 0; i < 2; i++) await client.store('S.a');
+  await cluster.sleep(100);
+  assert.deepEqual(kindsOf(got), ['message']);
+});
 
 for (const [awayMs, expected] of [
   [100, 'message'],

@@ -26,8 +26,8 @@ type ConsumerView = ConsumerContext & { readonly leader: ConsumerLeader | undefi
 const sequenceGap = 1_000_000;
 /** How long a client may take to pull again by itself. */
 export const pullAgainMs = 1000;
-/** Most lists are over by then, and need no PING. */
-const confirmMs = 250;
+/** Most lists are over by then and need no PING, and a gateway has told of a new subscription. */
+const soonMs = 250;
 /** What JavaScript's `consume()` asks for by default. */
 const usualBatch = 100;
 
@@ -75,7 +75,7 @@ export class OrderedClient {
     this.consumer = consumer;
     if (consumer.settings.push) this.listenAt(consumer.settings.deliverSubject);
     this.mayBeListing = mayBeJavaScriptList(consumer);
-    if (this.mayBeListing) this.timer = consumer.host.timers.every(confirmMs, () => this.confirm());
+    if (this.mayBeListing) this.timer = consumer.host.timers.every(soonMs, () => this.confirm());
   }
 
   /** Call it for the client of an earlier server. */
@@ -95,7 +95,7 @@ export class OrderedClient {
   }
 
   onRequest(request: WaitingRequest): void {
-    const { name, config } = this.consumer;
+    const { name, config, leader } = this.consumer;
     // Before 3.5, JavaScript's `consume()` keeps its count when it replaces its consumer, and asks the new one for no message.
     if (request.left === 0 && request.heartbeatMs > 0 && /_\d+$/.test(name))
       request.left = Math.min(usualBatch, Number(config.max_batch) || usualBatch);
@@ -106,6 +106,9 @@ export class OrderedClient {
       this.asked = { messages: Math.max(left, messages), bytes: Math.max(bytesLeft, bytes) };
     if (!this.isHeartbeatDue) return;
     this.isHeartbeatDue = false;
+    // A client that asks for all again has forgotten its earlier requests, and would not take their messages.
+    const waiting = left >= messages && bytesLeft >= bytes && leader?.pull?.waiting;
+    while (waiting && waiting.head?.reply === reply) waiting.remove(null, waiting.head);
     if (request.heartbeatMs > 0) this.revealSoon();
   }
 
@@ -120,7 +123,7 @@ export class OrderedClient {
     if (!isServedAlone || state.deliveredConsumer <= this.deliveredBefore) return;
     this.onDoubt();
     this.timer?.clear();
-    this.timer = host.timers.after(pullAgainMs, () => this.remind());
+    this.timer = host.timers.after(leader.pull === null ? soonMs : pullAgainMs, () => this.remind());
   }
 
   /** Call it when deliveries may not have reached the client. */

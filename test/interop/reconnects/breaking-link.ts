@@ -47,7 +47,9 @@ export class BreakingLink {
         kept += text.slice(from, index);
         from = index + line.length + Number(size) + 2;
       }
-      near.write(kept + text.slice(from), 'latin1');
+      kept += text.slice(from);
+      // A PONG would be a proof that nothing was lost.
+      near.write(this.deliveriesLeft < 0 ? kept.replaceAll('PING\r\n', '') : kept, 'latin1');
     });
   }
 

@@ -163,7 +163,12 @@ for (const hasEnded of [false, true]) {
 
 test('a pull request that is repeated after a reconnect takes the place of the first', async () => {
   const { cluster, client } = await start(1);
-  await addConsumer(client, 'S', { name: 'R', ack_policy: 'none', mem_storage: true, num_replicas: 1 });
+  await addConsumer(client, 'S', {
+    name: 'R',
+    ack_policy: 'none',
+    mem_storage: true,
+    num_replicas: 1,
+  });
   const pull = async (times: number) => {
     const listener = cluster.client();
     const got = listener.collect('in');

@@ -43,8 +43,12 @@ test('thousands of watchers survive the crash of their server together', async (
   await change('before');
   await cluster.sleep(500);
 
+  // The other servers have not heard of these deliveries yet, so their clients all replace their consumers.
+  const leader = await cluster.leaderOf('KV_W');
+  await Promise.all(keys.map((key) => bucket.put(key, 'during')));
+  await cluster.until('most have it', () => (seen.get('during') ?? 0) > watchers / 2, 60_000, 5);
   beganMs = performance.now();
-  await (await cluster.leaderOf('KV_W')).kill();
+  await leader.kill();
   await change('after');
   t.diagnostic(`all saw a change ${Math.round(performance.now() - beganMs)} ms after the kill`);
   assert.equal(seen.get('before'), watchers);

@@ -112,9 +112,7 @@ export class OrderedClient {
     if (request.heartbeatMs > 0) this.revealSoon();
   }
 
-  private readonly onInterest = (hasInterest: boolean): void => {
-    if (hasInterest) this.onSubscribed();
-  };
+  private readonly onInterest = (hasInterest: boolean) => hasInterest && this.onSubscribed();
 
   /** Call it when the client may have subscribed to its inbox again. It may run in the middle of a SUB. */
   onSubscribed(): void {
@@ -123,7 +121,9 @@ export class OrderedClient {
     if (!isServedAlone || state.deliveredConsumer <= this.deliveredBefore) return;
     this.onDoubt();
     this.timer?.clear();
-    this.timer = host.timers.after(leader.pull === null ? soonMs : pullAgainMs, () => this.remind());
+    this.timer = host.timers.after(leader.pull === null ? soonMs : pullAgainMs, () =>
+      this.remind(),
+    );
   }
 
   /** Call it when deliveries may not have reached the client. */

@@ -61,7 +61,9 @@ export class KeptLists {
     const { account } = stream.account;
     if (stream.closed) return undefined;
     this.inboxes.get(account, inbox)?.end();
-    this.makeRoom([...(this.streams.get(stream) ?? [])]);
+    const all = [...(this.streams.get(stream) ?? [])];
+    const isOver = (one: KeptList): boolean => !one.isInterrupted && !one.reader?.through();
+    if (all.length >= keptListsMax) (all.find(isOver) ?? all[0])?.end();
     const lists = this.streams.get(stream) ?? new Set();
     const list: KeptList = new KeptList(stream, filters, inbox, () => {
       this.inboxes.delete(account, list.inbox);
@@ -73,11 +75,6 @@ export class KeptLists {
     this.streams.set(stream, lists.add(list));
     this.inboxes.set(account, inbox, list);
     return list;
-  }
-
-  private makeRoom(all: readonly KeptList[]): void {
-    const isOver = (list: KeptList): boolean => !list.isInterrupted && !list.reader?.through();
-    if (all.length >= keptListsMax) (all.find(isOver) ?? all[0])?.end();
   }
 
   /** The inbox is decoded only if the stream has a list. */

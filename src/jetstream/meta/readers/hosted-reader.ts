@@ -7,7 +7,6 @@ import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
 import { hasClient } from '../../consumer/has-client.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
 import { mayBeOrdered, pullAgainMs } from '../../consumer/ordered-client.ts';
-import { restartPace } from '../../consumer/restart-pace.ts';
 import type { KeptList } from '../../local/lists/kept-list.ts';
 import type { KeptLists } from '../../local/lists/kept-lists.ts';
 import type { Stream } from '../../local/stream.ts';
@@ -134,10 +133,9 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   /** After a crash, its client may be creating another reader, or has done so and left this one behind. */
   get mayBeReplaced(): boolean {
-    const { consumer } = this;
-    const sinceMs = consumer.ordered?.doubtedAtMs;
-    if (sinceMs === undefined) return false;
-    return consumer.steadyMs - sinceMs < replacingMs || consumer.leader?.push?.active === false;
+    const { ordered, steadyMs, leader } = this.consumer;
+    if (ordered?.doubtedAtMs === undefined) return false;
+    return steadyMs - ordered.doubtedAtMs < replacingMs || leader?.push?.active === false;
   }
 
   get hasOrderedClient(): boolean {
@@ -213,8 +211,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   /** A successor must know where the client waits, so a new reply subject is announced at once. */
   onRequest({ reply, left, bytesLeft }: WaitingRequest): void {
-    if (this.formerPulls.length > 0)
-      this.formerPulls = this.formerPulls.filter(([known]) => known !== reply);
+    this.formerPulls = this.formerPulls.filter(([known]) => known !== reply);
     const [, messages = 0, bytes = 0] = this.pulls.find(([known]) => known === reply) ?? [];
     if (left <= messages && bytesLeft <= bytes) return;
     const others = this.pulls.filter(([known]) => known !== reply).slice(1 - pullsMax);
@@ -255,17 +252,10 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   /** Call it when the other servers know that it runs here. */
   resume(): void {
     const { from, consumer } = this;
-    const { ordered, count, host } = consumer;
-    const endAll = (pulls: readonly Pull[]): void => {
-      for (const pull of consumer.closed ? [] : pulls) this.endPull(...pull);
-    };
-    if (from?.phase === 'running' && ordered !== undefined) {
-      ordered.onDoubt();
-      if (count.reported > 0) restartPace(host).add(consumer);
-    }
+    if (from?.phase === 'running') consumer.ordered?.onDoubt();
     // A host that has given it up ends its waiting pull requests itself, unless it stops or crashes before it hears of this.
-    if (from?.phase !== 'held') endAll(from?.pulls ?? []);
-    else if (from.pulls.length > 0) host.timers.after(pullAgainMs, () => endAll(this.formerPulls));
+    if (from?.phase !== 'held') this.endPulls(from?.pulls ?? []);
+    else consumer.host.timers.after(pullAgainMs, () => this.endPulls(this.formerPulls));
     this.release();
   }
 
@@ -274,8 +264,9 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     this.endHalt = undefined;
   }
 
-  private endPull(reply: string, messages: number, bytes: number): void {
-    this.consumer.leader?.sendStatus(reply, endedStatus({ messages, bytes }));
+  private endPulls(pulls: readonly Pull[]): void {
+    for (const [reply, messages, bytes] of this.consumer.closed ? [] : pulls)
+      this.consumer.leader?.sendStatus(reply, endedStatus({ messages, bytes }));
   }
 
   // ---- the end ----
@@ -298,7 +289,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     this.parts.hosted.delete(this.entry);
     const waiting = isRemoved ? undefined : consumer.leader?.pull?.waiting;
     for (let request = waiting?.head; request; request = request.next)
-      this.endPull(request.reply, request.left, request.bytesLeft);
+      this.endPulls([[request.reply, request.left, request.bytesLeft]]);
     this.end(!isRemoved).catch((error) => consumer.complain(error));
   }
 

@@ -71,14 +71,13 @@ export class ReaderClaims {
     this.scopes.set(scope, claims.set(name, { name, config, host, ticks: 0 }));
   }
 
-  /** Returns whether that host had the claim. */
-  end(scope: string, name: string, host: PeerId): boolean {
+  /** Does nothing unless that host has the claim. */
+  end(scope: string, name: string, host: PeerId): void {
     const claims = this.scopes.get(scope);
-    if (claims?.get(name)?.host !== host) return false;
+    if (claims?.get(name)?.host !== host) return;
     claims.delete(name);
     if (claims.size === 0) this.scopes.delete(scope);
     this.cluster.changes.notify();
-    return true;
   }
 
   tick(): void {

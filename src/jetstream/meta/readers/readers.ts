@@ -9,7 +9,6 @@ import type { Timer } from '../../../platform/clock.ts';
 import { isValidSubject } from '../../../subject/validate.ts';
 import type { Listed } from '../../api/catalog.ts';
 import { listedInfo } from '../../consumer/reported-info.ts';
-import { restartPace } from '../../consumer/restart-pace.ts';
 import { type KeptLists, keptLists } from '../../local/lists/kept-lists.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { ClusterContext, ReaderList } from '../cluster-context.ts';
@@ -180,8 +179,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
     const stream = this.lists.isEmpty ? undefined : this.replicaOf(scope);
     if (stream) this.lists.onReader(stream, definition, { name, through }, epoch > 1);
     this.returning.isOutdated = true;
-    if (this.claims.end(scope, name, host) && this.replicaOf(scope)?.leads)
-      restartPace(this.cluster.js.host).onCreated();
+    this.claims.end(scope, name, host);
   }
 
   onAssetLeader(asset: LocalAsset): void {
@@ -219,7 +217,6 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
   }
 
   stop(): void {
-    restartPace(this.cluster.js.host).stop();
     this.lateInterest.stop();
     this.returning.stop();
     this.timer?.clear();

@@ -18,6 +18,7 @@ import type { ReaderDirectory } from './reader-directory.ts';
 import { inboxesOf, type ReaderEntry } from './reader-entry.ts';
 import type { ReaderQuestions } from './reader-questions.ts';
 
+type Reader = [StreamAssignment, ReaderEntry];
 /** How long a source may take to respond to this server and to a neighbour, and how long the neighbour may take. */
 const waitMs = { source: 5000, second: 1000, neighbour: 1500 } as const;
 
@@ -57,7 +58,7 @@ export class StrandedClients {
     for (const peer of sources) void this.probe(peer);
   }
 
-  private *readers(): Generator<[StreamAssignment, ReaderEntry]> {
+  private *readers(): Generator<Reader> {
     for (const [scope, entries] of this.directory.scopes) {
       const stream = this.directory.streamOf(scope);
       if (stream !== undefined) for (const entry of entries.values()) yield [stream, entry];
@@ -99,18 +100,14 @@ export class StrandedClients {
     this.sendAway(problem, (stream, { host }) => this.sourcesOf(stream, host).includes(peer));
   }
 
-  private sendAway(
-    problem: string,
-    isStranded: (stream: StreamAssignment, entry: ReaderEntry) => boolean,
-  ): void {
+  private sendAway(problem: string, isStranded: (...reader: Reader) => boolean): void {
     const { host } = this.cluster.js;
     const clients = new Set<Connection>();
     for (const [stream, entry] of this.readers().filter((reader) => isStranded(...reader))) {
       const sublist = host.account(accountOf(stream))?.sublist;
-      for (const inbox of inboxesOf(entry.definition.config, entry.position.pulls)) {
-        const owners = sublist?.matchString(inbox).plain.subs.map(({ owner }) => owner) ?? [];
-        for (const owner of owners as Connection[]) if (canGoElsewhere(owner)) clients.add(owner);
-      }
+      for (const inbox of inboxesOf(entry.definition.config, entry.position.pulls))
+        for (const { owner } of sublist?.matchString(inbox).plain.subs ?? [])
+          if (canGoElsewhere(owner as Connection)) clients.add(owner as Connection);
     }
     if (clients.size === 0) return;
     host.logger.warn(

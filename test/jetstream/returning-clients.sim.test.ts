@@ -161,6 +161,20 @@ for (const hasEnded of [false, true]) {
   });
 }
 
+test('a pull request that has got nothing, and is dropped while its client is away, gets a status', async () => {
+  const { cluster, client } = await start(1);
+  const config = { name: 'R', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
+  await addConsumer(client, 'S', { ...config, deliver_policy: 'new' });
+  const unsubscribe = client.subscribe('inbox', () => {});
+  client.publish('$JS.API.CONSUMER.MSG.NEXT.S.R', { batch: 1, expires: 30e9 }, {}, 'inbox');
+  await cluster.sleep(100);
+  unsubscribe();
+  assert.equal((await client.api('CONSUMER.INFO.S.R')).num_waiting, 0);
+  const got = client.collect('inbox');
+  await cluster.sleep(1100);
+  assert.deepEqual(kindsOf(got), ['408']);
+});
+
 test('a pull request that is repeated after a reconnect takes the place of the first', async () => {
   const { cluster, client } = await start(1);
   await addConsumer(client, 'S', {

@@ -63,8 +63,6 @@ export class OrderedClient {
   private readonly consumer: ConsumerView;
   /** The deliver subject, or the reply subject of the last pull request. */
   private inbox = '';
-  /** The number of deliveries when the client began to listen there. */
-  private deliveredBefore = 0;
   /** The most that it has asked for at once. */
   private asked: PullLeft = { messages: 0, bytes: 0 };
   private isHeartbeatDue = false;
@@ -81,17 +79,14 @@ export class OrderedClient {
   /** Call it for the client of an earlier server. */
   expectPulls(reply: string, asked: PullLeft): void {
     this.listenAt(reply);
-    this.deliveredBefore = 0;
     this.asked = asked;
   }
 
   private listenAt(inbox: string): void {
-    const { account, state } = this.consumer;
     this.stop();
     this.inbox = inbox;
-    this.deliveredBefore = state.deliveredConsumer;
     this.asked = { messages: 0, bytes: 0 };
-    account.interest.watch(inbox, this.onInterest);
+    this.consumer.account.interest.watch(inbox, this.onInterest);
   }
 
   onRequest(request: WaitingRequest): void {
@@ -118,7 +113,7 @@ export class OrderedClient {
   onSubscribed(): void {
     const { state, leader, replica, host } = this.consumer;
     const isServedAlone = leader?.isServing === true && replica === undefined;
-    if (!isServedAlone || state.deliveredConsumer <= this.deliveredBefore) return;
+    if (!isServedAlone || (leader.pull === null && state.deliveredConsumer === 0)) return;
     this.onDoubt();
     this.timer?.clear();
     this.timer = host.timers.after(leader.pull === null ? soonMs : pullAgainMs, () =>

@@ -6,17 +6,16 @@ import type { Consumer } from '../../consumer/consumer.ts';
 import type { ReaderKeeper } from '../../consumer/consumer-cluster.ts';
 import { hasClient } from '../../consumer/has-client.ts';
 import type { WaitingRequest } from '../../consumer/leader/wait-queue.ts';
-import { isOrdered } from '../../consumer/ordered-client.ts';
+import { mayBeOrdered, pullAgainMs } from '../../consumer/ordered-client.ts';
+import type { KeptList } from '../../local/lists/kept-list.ts';
+import type { KeptLists } from '../../local/lists/kept-lists.ts';
 import type { Stream } from '../../local/stream.ts';
 import { endedStatus } from '../../replication/consumer/known-pullers.ts';
 import { rebuildSkipList } from '../../replication/consumer/resume-skip-list.ts';
 import type { ClusterContext } from '../cluster-context.ts';
-import type { KeptList } from './kept-list.ts';
-import type { KeptLists } from './kept-lists.ts';
 import type { LateInterest } from './late-interest.ts';
 import { anyEpoch, type ReaderDirectory } from './reader-directory.ts';
 import {
-  inboxesOf,
   isNewer,
   type Phase,
   type Position,
@@ -66,8 +65,10 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   /** The list of keys that it continues, until it has begun. */
   private list: KeptList | undefined;
   /** Only a client of this server uses it. */
-  private isPrivate = false;
+  isPrivate = false;
   private pulls: readonly Pull[];
+  /** Those of the former host, until a request with the same reply subject comes here. */
+  private formerPulls: readonly Pull[];
   private phase: Phase = 'running';
   private endHalt: (() => void) | undefined;
   private isMoved = false;
@@ -75,7 +76,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   private constructor(parts: HostParts, from: Position | undefined) {
     this.parts = parts;
     this.from = from;
-    this.pulls = from?.pulls ?? [];
+    this.pulls = this.formerPulls = from?.pulls ?? [];
   }
 
   /**
@@ -93,8 +94,9 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     const isFree = (): boolean => stream.consumers.get(name) === undefined;
     if (!isFree()) await cluster.changes.until(isFree, namesakeMs);
     const reader = new HostedReader(parts, former?.position);
-    reader.isPrivate = isClientHere && isOrdered(name, config);
-    reader.list = parts.lists.find(definition, former);
+    const isUnshared = definition.inbox !== '' || /_\d+$/.test(name);
+    reader.isPrivate = isClientHere && isUnshared && mayBeOrdered(config);
+    reader.list = parts.lists.find(stream, definition, former?.position.valuesThrough);
     const options = { name, createdNs, keeper: reader, recovering: former !== undefined };
     const consumer = await stream.consumers.create(config, options);
     reader.consumer = consumer;
@@ -111,9 +113,6 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     }
     reader.entry = entry;
     hosted.set(entry, reader);
-    if (former?.position.phase === 'running') await consumer.ordered?.onLoss();
-    if (consumer.closed) return undefined;
-    entry.position = reader.position();
     directory.announce(entry);
     parts.wake();
     return reader;
@@ -134,10 +133,9 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   /** After a crash, its client may be creating another reader, or has done so and left this one behind. */
   get mayBeReplaced(): boolean {
-    const { consumer } = this;
-    const lossAtMs = consumer.ordered?.lossAtMs;
-    if (lossAtMs === undefined) return false;
-    return consumer.steadyMs - lossAtMs < replacingMs || consumer.leader?.push?.active === false;
+    const { ordered, steadyMs, leader } = this.consumer;
+    if (ordered?.doubtedAtMs === undefined) return false;
+    return steadyMs - ordered.doubtedAtMs < replacingMs || leader?.push?.active === false;
   }
 
   get hasOrderedClient(): boolean {
@@ -187,12 +185,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   begin(consumer: Consumer): Promise<void> | undefined {
     const { from, list } = this;
     this.list = undefined;
-    if (from === undefined) {
-      if (list === undefined) return undefined;
-      const sequence = Math.max(1, Number(consumer.config.opt_start_seq ?? 0n));
-      consumer.startAt({ sequence, skipList: null, resume: 0 });
-      return list.continueIn(consumer);
-    }
+    if (from === undefined) return list?.begin(consumer);
     const { state, ordered } = consumer;
     this.endHalt = consumer.halt();
     consumer.startAt({ sequence: from.nextSequence, skipList: null, resume: 0 });
@@ -212,11 +205,13 @@ export class HostedReader implements ReaderKeeper<Consumer> {
   onChanged(): void {
     if (this.isMoved) return;
     this.isMoved = true;
+    this.version++;
     this.parts.moved.add(this);
   }
 
   /** A successor must know where the client waits, so a new reply subject is announced at once. */
   onRequest({ reply, left, bytesLeft }: WaitingRequest): void {
+    this.formerPulls = this.formerPulls.filter(([known]) => known !== reply);
     const [, messages = 0, bytes = 0] = this.pulls.find(([known]) => known === reply) ?? [];
     if (left <= messages && bytesLeft <= bytes) return;
     const others = this.pulls.filter(([known]) => known !== reply).slice(1 - pullsMax);
@@ -237,11 +232,6 @@ export class HostedReader implements ReaderKeeper<Consumer> {
 
   // ---- moving ----
 
-  /** Whether its client listens on one of these subjects. */
-  deliversTo(subjects: ReadonlySet<string>): boolean {
-    return inboxesOf(this.consumer.config, this.pulls).some((inbox) => subjects.has(inbox));
-  }
-
   halt(): void {
     this.endHalt ??= this.consumer.halt();
   }
@@ -259,11 +249,13 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     this.release();
   }
 
-  /** Call it when the other servers know that it runs here. A host that still runs ends its waiting pull requests itself. */
+  /** Call it when the other servers know that it runs here. */
   resume(): void {
-    const { from } = this;
-    if (from !== undefined && from.phase !== 'held')
-      for (const [reply, messages, bytes] of from.pulls) this.endPull(reply, messages, bytes);
+    const { from, consumer } = this;
+    if (from?.phase === 'running') consumer.ordered?.onDoubt();
+    // A host that has given it up ends its waiting pull requests itself, unless it stops or crashes before it hears of this.
+    if (from?.phase !== 'held') this.endPulls(from?.pulls ?? []);
+    else consumer.host.timers.after(pullAgainMs, () => this.endPulls(this.formerPulls));
     this.release();
   }
 
@@ -272,8 +264,9 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     this.endHalt = undefined;
   }
 
-  private endPull(reply: string, messages: number, bytes: number): void {
-    this.consumer.leader?.sendStatus(reply, endedStatus({ messages, bytes }));
+  private endPulls(pulls: readonly Pull[]): void {
+    for (const [reply, messages, bytes] of this.consumer.closed ? [] : pulls)
+      this.consumer.leader?.sendStatus(reply, endedStatus({ messages, bytes }));
   }
 
   // ---- the end ----
@@ -296,7 +289,7 @@ export class HostedReader implements ReaderKeeper<Consumer> {
     this.parts.hosted.delete(this.entry);
     const waiting = isRemoved ? undefined : consumer.leader?.pull?.waiting;
     for (let request = waiting?.head; request; request = request.next)
-      this.endPull(request.reply, request.left, request.bytesLeft);
+      this.endPulls([[request.reply, request.left, request.bytesLeft]]);
     this.end(!isRemoved).catch((error) => consumer.complain(error));
   }
 

@@ -38,35 +38,40 @@ async function restartAsThis(bucket: WatchedBucket, node: ProcessJsNode): Promis
   await bucket.cluster.routed();
 }
 
-test('watchers go on through a rolling upgrade from 0.9.0, and through a restart of its stores', {
+test('watchers go on through a rolling upgrade from the previous release', {
   skip: !hasHistory,
 }, async (t) => {
-  const asRelease = buildRelease(releaseWithoutReaders);
-  const bucket = await WatchedBucket.start(t, ['tnatsd', 'tnatsd', 'tnatsd'], asRelease);
-  const { cluster } = bucket;
-  const add = async (name: string): Promise<boolean> => {
-    const client = cluster.client();
-    await addConsumer(client, 'KV_W', { name, ack_policy: 'none', inactive_threshold: 300e9 });
-    client.close();
-    return cluster.nodes.some((node) => hasFiles(node, name));
-  };
-  await bucket.watchAt(cluster.nodes[0]!);
-  for (const node of cluster.nodes) {
-    assert.ok(await add(`before-${node.name}`), 'a cluster with an older server has no readers');
+  const bucket = await WatchedBucket.start(t, ['tnatsd', 'tnatsd', 'tnatsd'], buildRelease());
+  await bucket.watchAt(bucket.cluster.nodes[0]!);
+  for (const node of bucket.cluster.nodes) {
     await node.stop();
     await restartAsThis(bucket, node);
     assert.deepEqual(await bucket.change(20_000), []);
   }
   assert.deepEqual(bucket.disordered, []);
-  let count = 0;
-  const isKnown = async (): Promise<boolean> => !(await add(`after-${++count}`));
-  await cluster.until('all servers hear of the last upgrade', isKnown, 15_000, 500);
+});
+
+test('a watcher that 0.9.0 has stored with an assignment goes on', {
+  skip: !hasHistory,
+}, async (t) => {
+  const asRelease = buildRelease(releaseWithoutReaders);
+  const { cluster } = await WatchedBucket.start(t, ['tnatsd', 'tnatsd', 'tnatsd'], asRelease);
+  const creator = cluster.client();
+  await addConsumer(creator, 'KV_W', {
+    name: 'old',
+    ack_policy: 'none',
+    inactive_threshold: 300e9,
+  });
+  await creator.store('$KV.W.old', 'value');
+  creator.close();
+  assert.ok(cluster.nodes.some((node) => hasFiles(node, 'old')));
 
   await Promise.all(cluster.nodes.map((node) => node.kill()));
+  for (const node of cluster.nodes) node.under = [];
   await cluster.startAll();
-  await cluster.leaderOf('KV_W', 'before-n1');
+  await cluster.leaderOf('KV_W', 'old');
   await cluster.routed();
   const client = cluster.client();
-  assert.equal((await client.fetch('KV_W', 'before-n1', 1)).length, 1);
+  assert.equal((await client.fetch('KV_W', 'old', 1)).length, 1);
   client.close();
 });

@@ -58,6 +58,8 @@ export interface ConsumerOptions {
   readonly store?: ConsumerStore | undefined;
   /** It is a reader in a cluster, and has no store. */
   readonly keeper?: ReaderKeeper<Consumer> | undefined;
+  /** The list of keys that it continues on a single server. */
+  readonly list?: Pick<ReaderKeeper<Consumer>, 'begin'> | undefined;
   /** The state of a consumer that is restored from a backup. */
   readonly state?: ConsumerState | undefined;
   /** The consumer existed before a restart. Its files are opened, and no advisory announces it as new. */
@@ -275,7 +277,7 @@ export class StreamConsumers implements StreamPart {
   private async prepare(consumer: Consumer, options: ConsumerOptions): Promise<void> {
     const { store: kept } = consumer;
     const recovered = options.state ?? kept?.recovered;
-    const continued = options.keeper?.begin(consumer);
+    const continued = (options.keeper ?? options.list)?.begin(consumer);
     if (continued !== undefined) await continued;
     else if (recovered !== undefined && !startsAnew(consumer.config, recovered)) {
       restoreState(consumer.state, recovered);

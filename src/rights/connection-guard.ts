@@ -3,7 +3,7 @@
  * or that fits a lane, allocates nothing.
  *
  * A request that depends on a stream or consumer waits while the server asks about them. Other messages of the connection pass it, but
- * the pulls and acknowledgements of one consumer keep their order. Their allowance is remembered, and renewed in the background.
+ * none passes a rollup. The allowance of pulls and acknowledgements is remembered.
  */
 import type { Account } from '../account/account.ts';
 import { isOfJetStream } from '../auth/rights.ts';
@@ -15,43 +15,34 @@ import { buildMsg } from '../deliver/build-msg.ts';
 import type { Deliverer } from '../deliver/deliver.ts';
 import { withHeader } from '../deliver/message-header.ts';
 import { withheldVerb } from '../jetstream/consumer/leader/ack-verb.ts';
-import type { ReadCheck } from '../jetstream/stream/direct/direct-get.ts';
 import { headerNames, headers } from '../jetstream/stream/header-scan.ts';
 import type { SubscriptionFilter } from '../subject/subscription.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { quotedErrors } from '../wire/protocol-errors.ts';
-import {
-  decide,
-  isQuestion,
-  isRefusal,
-  type Located,
-  locate,
-  noFacts,
-  unknownRow,
-} from './decide.ts';
-import { DeliveryScreen, revealsHidden } from './delivery-screen.ts';
+import { decide, isQuestion, isRefusal, type Located, locate, noFacts } from './decide.ts';
+import { DeliveryScreen, revealError } from './delivery-screen.ts';
 import { renamedToJetStream, resolveImport } from './imported-api.ts';
 import {
   type Allowance,
   destinationError,
   forbidden,
+  type Here,
+  isInbox,
   keyOf,
   type Refusal,
   type Request,
 } from './inquiry.ts';
-import { Lanes } from './lanes.ts';
-import { getLocally, sequenceIn } from './local-get.ts';
+import { asksForSequence, Lanes } from './lanes.ts';
 import { Policy, policyOf } from './policy.ts';
 import { hasOrders } from './publish-checks.ts';
 import { Questions, type Response } from './questions.ts';
-import { isOnlyForClientsHere, receptionOf } from './receivers.ts';
+import { hereOf, type JsOf, receptionOf } from './receivers.ts';
 import type { Form } from './request-table.ts';
-import { reviews, storedError } from './reviews.ts';
+import { reviews, withoutDenied } from './reviews.ts';
 import type { SubjectSet } from './subject-set.ts';
 
-/** An allowance is renewed when it is used after the first time, and is forgotten after the second. */
-export const renewalMs = 30_000;
+/** How long the allowance of pulls and acknowledgements is remembered. */
 export const allowedMs = 60_000;
 /** The connection is not read while so many of its messages wait. Beyond the maximum, which only HTTP can reach, they are refused. */
 export const waitingPause = 64;
@@ -59,11 +50,8 @@ export const waitingMax = 4096;
 export const questionsMax = 256;
 const rememberedMax = 4096;
 const reasonBytesMax = 600;
-/** Ends the key of an allowance for which JetStream has not responded. Without it, each pull would wait for that. */
-const forInboxes = ' inboxes';
 const dollar = 0x24;
-const underscore = 0x5f;
-const noPayload = Buffer.alloc(0);
+const noResponders = responseFor({ code: 503, errCode: 0, reason: '' }, 'status');
 const withheldPayload = Buffer.from(withheldVerb);
 
 /** A message that the guard has looked at more closely. */
@@ -79,65 +67,62 @@ interface Case {
   readonly key: string;
 }
 
-type Refused = Pick<Case, 'subject' | 'located'> & { readonly request: Pick<Request, 'reply'> };
-
-/** Whether a stream of this server's JetStream stores the subject, on whatever member. */
-export type IsStored = (account: Account, subject: string) => boolean;
-
-const questionsByAccount = new WeakMap<Account, Questions>();
-
 /** Null if the user's permissions need no guard. */
-export function guardOf(
-  connection: Connection,
-  deliverer: Deliverer,
-  isStored: IsStored,
-): Guard | null {
+export function guardOf(connection: Connection, deliverer: Deliverer, js: JsOf): Guard | null {
   const { permissions, link, account, host } = connection;
   // Such a leaf node is a member, and holds the streams itself.
   if (permissions === undefined || (link !== null && account === host.systemAccount)) return null;
   const policy = link === null ? policyOf(permissions) : new Policy(permissions, true);
-  return policy.isEmpty ? null : new ConnectionGuard(connection, deliverer, policy, isStored);
+  if (policy.isEmpty) return null;
+  return new ConnectionGuard(connection, deliverer, policy, hereOf(deliverer, account, js));
 }
+
+const questionsByAccount = new WeakMap<Account, Questions>();
 
 class ConnectionGuard implements Guard {
   private readonly connection: Connection;
   private readonly account: Account;
   private readonly deliverer: Deliverer;
   private readonly policy: Policy;
-  private readonly isStored: (subject: string) => boolean;
+  private readonly here: Here;
   private readonly lanes: Lanes;
+  private readonly questions: Questions;
   /** When each lasting allowance was last confirmed. */
   private readonly allowed = new Map<string, number>();
   private readonly deciding = new Map<string, Promise<Allowance | Refusal>>();
   /** The prefix under which each stream was last reached. An acknowledgement does not tell it. */
   private readonly prefixes = new Map<string, string>();
   private waiting = 0;
+  /** The messages behind one that waits, and that a stream must get first. */
+  private behind: Case[] | undefined = undefined;
   private resume: (() => void) | undefined = undefined;
   private imports: readonly unknown[] = [];
   private importCount = 0;
   private renamed: SubjectSet | undefined = undefined;
 
-  constructor(connection: Connection, deliverer: Deliverer, policy: Policy, isStored: IsStored) {
+  constructor(connection: Connection, deliverer: Deliverer, policy: Policy, here: Here) {
     this.connection = connection;
     this.account = connection.account;
     this.deliverer = deliverer;
     this.policy = policy;
-    this.isStored = (subject) => isStored(this.account, subject);
+    this.here = here;
     this.lanes = new Lanes(policy);
+    const { host, account } = connection;
+    this.questions = questionsByAccount.get(account) ?? new Questions(host, deliverer, account);
+    questionsByAccount.set(account, this.questions);
   }
 
   admits(msg: InboundMsg, sender: GuardedSender): boolean {
     const { buffer, subjectStart, subjectEnd, payloadStart, headerSize } = msg;
     const isRenamed = this.isRenamed(buffer, subjectStart, subjectEnd);
+    if (this.behind !== undefined) {
+      this.behind.push(copyOf(this.caseOf(msg, sender, isRenamed)));
+      this.countWaits(1);
+      return false;
+    }
     if (headerSize <= 0 || !hasOrders(buffer, payloadStart, payloadStart + headerSize)) {
       if (buffer[subjectStart] === dollar) {
-        const lane = this.lanes.find(msg, this.deliverer.nowMs);
-        if (lane !== undefined) {
-          if (lane.check === undefined) return true;
-          if (!getLocally(this.deliverer, this.account, msg, lane.check))
-            this.defer(copyOf(this.caseOf(msg, sender, isRenamed)));
-          return false;
-        }
+        if (this.lanes.find(msg, this.deliverer.nowMs) !== undefined) return true;
       } else if (!isRenamed) {
         const { hasRights, permissions } = this.policy;
         const isListed =
@@ -154,8 +139,8 @@ class ConnectionGuard implements Guard {
     const payload = body.buffer.subarray(body.start, body.end);
     const resolved = resolveImport(this.account, subject);
     if (!isOfJetStream(resolved.subject)) return undefined;
-    const { owner, policy, isStored } = this;
-    const request = { ...resolved, reply, header: undefined, payload, owner, isStored };
+    const { owner, policy, here } = this;
+    const request = { ...resolved, reply, header: undefined, payload, owner, here };
     const verdict = decide(policy, request, noFacts);
     if (isRefusal(verdict) || isQuestion(verdict) || verdict.review || verdict.payload)
       return false;
@@ -165,11 +150,12 @@ class ConnectionGuard implements Guard {
   withholds(msg: InboundMsg): boolean {
     const { hidden } = this.policy;
     const { buffer, subjectStart, subjectEnd, toStart, toEnd } = msg;
-    const first = buffer[subjectStart];
-    if ((first === dollar || first === underscore) && revealsHidden(this.policy, msg)) return true;
-    if (toStart === toEnd || !hidden.matchesBytes(buffer, subjectStart, subjectEnd)) return false;
-    const { rule } = hidden.touching(msg.subject()) ?? {};
-    this.onWithheld(msg, `a consumer has sent a message that is denied by ${rule}`);
+    const isHidden = toStart !== toEnd && hidden.matchesBytes(buffer, subjectStart, subjectEnd);
+    const why = isHidden
+      ? `is denied by ${hidden.touching(msg.subject())?.rule}`
+      : revealError(this.policy, msg);
+    if (why === undefined) return false;
+    this.onWithheld(msg, why);
     return true;
   }
 
@@ -183,16 +169,6 @@ class ConnectionGuard implements Guard {
     const { user, host, id } = this.connection;
     const isNamed = user !== undefined && user.name !== '' && user.isNameClaimed !== true;
     return `${this.account.name}/${isNamed ? user.name : ` ${host.copyInfo().server_id} ${id}`}`;
-  }
-
-  private get questions(): Questions {
-    const { account, connection, deliverer } = this;
-    let questions = questionsByAccount.get(account);
-    if (questions === undefined) {
-      questions = new Questions(connection.host, deliverer, account);
-      questionsByAccount.set(account, questions);
-    }
-    return questions;
   }
 
   private isRenamed(buffer: Buffer, start: number, end: number): boolean {
@@ -211,15 +187,8 @@ class ConnectionGuard implements Guard {
   private caseOf(msg: InboundMsg, sender: GuardedSender, isRenamed: boolean): Case {
     const subject = msg.subject();
     const resolved = isRenamed ? resolveImport(this.account, subject) : { subject, api: undefined };
-    const request = {
-      subject: resolved.subject,
-      api: resolved.api,
-      reply: msg.reply(),
-      header: msg.header(),
-      payload: msg.payload(),
-      owner: this.owner,
-      isStored: this.isStored,
-    };
+    const [reply, header, payload] = [msg.reply(), msg.header(), msg.payload()];
+    const request = { ...resolved, reply, header, payload, owner: this.owner, here: this.here };
     let located = locate(request);
     const { row, place } = located;
     if (row.pattern.startsWith('$JS.')) {
@@ -228,7 +197,9 @@ class ConnectionGuard implements Guard {
     } else if (row.pattern.startsWith('CONSUMER.'))
       remember(this.prefixes, place.stream, place.api);
     const { api, stream, consumer } = located.place;
-    const key = row.lasts ? `${row.pattern} ${api} ${stream} ${consumer}` : '';
+    const key = row.lasts
+      ? `${row.pattern} ${api} ${stream} ${consumer} ${isInbox(request.reply)}`
+      : '';
     return { request, located, subject, sender, queues: msg.queueNames ?? msg.queues(), key };
   }
 
@@ -241,62 +212,32 @@ class ConnectionGuard implements Guard {
       this.refuse(one, verdict, listed === undefined ? located.row.form : 'no responders');
       return false;
     }
-    if (!isQuestion(verdict)) {
-      if (verdict.ackError !== undefined) return this.admitsWithoutAck(one, verdict.ackError);
-      if (isGetBySequence(one, msg)) return this.admitsBySequence(one, msg, verdict);
-      if (verdict.review === undefined && verdict.payload === undefined) {
-        if (subject === request.subject) this.lanes.open(subject, located, Infinity);
-        return true;
-      }
-    } else if (key !== '' && this.isRemembered(one)) return true;
-    this.defer(copyOf(one));
-    return false;
-  }
-
-  /** The reply subject of a leaf node's request may have to find its way back, which only an ordinary delivery notes. */
-  private admitsBySequence(one: Case, msg: InboundMsg, { review }: Allowance): boolean {
-    if (review === undefined) {
-      this.lanes.openForSequences(one.subject, undefined);
-      return true;
+    const { nowMs } = this.deliverer;
+    const sinceMs = isQuestion(verdict) ? (this.allowed.get(key) ?? -Infinity) : nowMs;
+    const allowance = isQuestion(verdict) ? undefined : verdict;
+    if (allowance?.ackError !== undefined) return this.admitsWithoutAck(one, allowance.ackError);
+    if (Math.abs(nowMs - sinceMs) >= allowedMs || allowance?.review || allowance?.payload) {
+      this.defer(copyOf(one), allowance);
+      return false;
     }
-    if (this.connection.link === null) {
-      const check = this.readCheckOf(one.subject, one.located);
-      this.lanes.openForSequences(one.subject, check);
-      if (getLocally(this.deliverer, this.account, msg, check)) return false;
-    }
-    this.defer(copyOf(one));
-    return false;
-  }
-
-  private readCheckOf(subject: string, located: Located): ReadCheck {
-    return (stored, reply) => {
-      const error = storedError(this.policy, located.place.stream, stored);
-      if (error !== undefined)
-        this.refuse({ request: { reply }, subject, located }, forbidden(error), located.row.form);
-      return error === undefined;
-    };
+    const isTypical = located.row.pattern !== 'DIRECT.GET.<stream>' || asksForSequence(msg);
+    if (isTypical && subject === request.subject)
+      this.lanes.open(subject, located, key === '' ? Infinity : sinceMs + allowedMs);
+    return true;
   }
 
   /** Streams in other accounts and domains are not known here. A header keeps those from acknowledging. */
   private admitsWithoutAck(one: Case, ackError: string): boolean {
     const { subject, request } = one;
-    if (isOnlyForClientsHere(this.deliverer, this.account, subject)) return true;
-    if (this.isStored(subject)) this.refuse(one, forbidden(ackError), 'no responders');
+    if (this.here.isOnlyForClients(subject)) return true;
+    if (this.here.streamsOn(subject).length > 0)
+      this.refuse(one, forbidden(ackError), 'no responders');
     else {
       const name = headerNames[headers.noAck]!;
-      this.send(
-        one,
-        request.payload,
-        withHeader(request.header, name, utf8FromLatin1(request.reply)),
-      );
+      const header = withHeader(request.header, name, utf8FromLatin1(request.reply));
+      one.sender.sendAdmitted(msgOf(one, request.payload, header));
     }
     return false;
-  }
-
-  private send({ subject, request, queues, sender }: Case, payload: Buffer, header?: Buffer): void {
-    const msg = buildMsg(subject, request.reply, payload, header);
-    if (queues.length > 0) msg.queueNames = queues;
-    sender.sendAdmitted(msg);
   }
 
   /** The client has checked the lists of a user without rights. */
@@ -313,55 +254,58 @@ class ConnectionGuard implements Guard {
     );
   }
 
-  private isRemembered(one: Case): boolean {
-    const { nowMs } = this.deliverer;
-    const sureMs = this.allowed.get(one.key) ?? -Infinity;
-    const isInbox = one.request.reply.startsWith('_INBOX');
-    const guessedMs = isInbox ? this.allowed.get(one.key + forInboxes) : undefined;
-    const confirmedMs = Math.max(sureMs, guessedMs ?? -Infinity);
-    const ageMs = Math.abs(nowMs - confirmedMs);
-    if (ageMs >= allowedMs) return false;
-    if (ageMs >= renewalMs) void this.connection.watch(this.decideOnce(copyOf(one)));
-    else if (one.subject === one.request.subject && confirmedMs === sureMs)
-      this.lanes.open(one.subject, one.located, confirmedMs + renewalMs);
-    return true;
-  }
-
-  private defer(one: Case): void {
+  /** With a verdict, the request is on its way when this returns, and only its response is awaited. */
+  private defer(one: Case, verdict?: Allowance): void {
     if (this.waiting >= waitingMax) {
       const reason = 'too many requests of this connection wait for their check; try again';
       this.refuse(one, { code: 429, errCode: 0, reason }, one.located.row.form);
       return;
     }
-    if (++this.waiting >= waitingPause) this.resume ??= this.connection.reader?.suspend();
-    const done = this.decideOnce(one).then((verdict) => this.carryOut(one, verdict));
-    void this.connection.watch(done.finally(() => this.endWait()));
+    this.countWaits(1);
+    const isMessage = /^(?:>|\$(?:KV|O|JS)\.>)$/.test(one.located.row.pattern);
+    if (verdict === undefined && isMessage) this.behind = [];
+    const act = (decided: Allowance | Refusal): Promise<void> => {
+      const carried = this.carryOut(one, decided);
+      if (verdict === undefined && isMessage) this.admitBehind();
+      return carried;
+    };
+    const done = verdict ? act(verdict) : this.decideOnce(one).then(act);
+    void this.connection.watch(done.finally(() => this.countWaits(-1)));
   }
 
-  private endWait(): void {
-    if (--this.waiting > waitingPause / 2) return;
+  private admitBehind(): void {
+    const cases = this.behind ?? [];
+    this.behind = undefined;
+    while (cases.length > 0 && this.behind === undefined) {
+      const one = cases.shift()!;
+      const msg = msgOf(one);
+      const isSameUser = this.connection.account === this.account;
+      if (isSameUser && this.admits(msg, one.sender)) one.sender.sendAdmitted(msg);
+      this.countWaits(-1);
+    }
+    if (cases.length > 0) this.behind = cases;
+  }
+
+  private countWaits(change: number): void {
+    this.waiting += change;
+    if (this.waiting >= waitingPause) this.resume ??= this.connection.reader?.suspend();
+    if (this.waiting > waitingPause / 2) return;
     this.resume?.();
     this.resume = undefined;
   }
 
   /** Requests with the same key share one decision. What sets them apart, their reply subject, has been checked. */
   private decideOnce(one: Case): Promise<Allowance | Refusal> {
-    const { key, request } = one;
+    const { key } = one;
     if (key === '') return this.decideWithFacts(one);
-    const shared = `${key} ${request.reply.startsWith('_INBOX')}`;
-    let decision = this.deciding.get(shared);
+    let decision = this.deciding.get(key);
     if (decision === undefined) {
       decision = this.decideWithFacts(one).then((verdict) => {
-        this.deciding.delete(shared);
-        if (isRefusal(verdict)) {
-          if (verdict.code < 500) this.forget(key);
-        } else if (verdict.isProvisional !== 'missing') {
-          const kept = verdict.isProvisional ? key + forInboxes : key;
-          remember(this.allowed, kept, this.connection.host.clock.nowMs());
-        }
+        this.deciding.delete(key);
+        if (!isRefusal(verdict)) remember(this.allowed, key, this.connection.host.clock.nowMs());
         return verdict;
       });
-      this.deciding.set(shared, decision);
+      this.deciding.set(key, decision);
     }
     return decision;
   }
@@ -371,15 +315,20 @@ class ConnectionGuard implements Guard {
     while (facts.size < questionsMax) {
       const verdict = decide(this.policy, request, facts, located);
       if (!isQuestion(verdict)) return verdict;
-      const response = await this.questions.ask(verdict.subject, Buffer.from(verdict.body));
+      // The prefixes of domains are mappings.
+      const { mappings } = this.account;
+      const mapped = mappings?.match(verdict.subject, this.connection.host.clusterName);
+      const response = await this.questions.ask(
+        mapped ?? verdict.subject,
+        Buffer.from(verdict.body),
+      );
       facts.set(keyOf(verdict), response && parseObject(response.payload.toString()));
     }
     return forbidden(`its check needs more than ${questionsMax} requests; use a narrower filter`);
   }
 
-  private forget(key?: string): void {
-    if (key === undefined) this.allowed.clear();
-    else for (const one of [key, key + forInboxes]) this.allowed.delete(one);
+  private forget(): void {
+    this.allowed.clear();
     this.lanes.clear();
   }
 
@@ -391,65 +340,74 @@ class ConnectionGuard implements Guard {
     else if (verdict.review === undefined) {
       if (located.row.pattern.startsWith('CONSUMER.DELETE.')) this.forget();
       this.deliverer.nowMs = this.connection.host.clock.nowMs();
-      this.send(one, verdict.payload ?? request.payload, request.header);
+      if (verdict.ackError === undefined || this.admitsWithoutAck(one, verdict.ackError))
+        one.sender.sendAdmitted(msgOf(one, verdict.payload));
     } else if (request.reply !== '') {
       const { policy, questions } = this;
-      const reviewed = { policy, request, place: located.place, subject, questions };
+      const respond = (response: Response): void => this.respond(request.reply, response);
+      const reviewed = { policy, request, place: located.place, subject, questions, respond };
       const outcome = await reviews[verdict.review](reviewed);
-      if (outcome === undefined) this.respond(request.reply, statusOf(503, ''));
+      if (outcome === undefined) respond(noResponders);
       else if ('reason' in outcome) this.refuse(one, outcome, located.row.form);
-      else this.respond(request.reply, outcome);
+      else respond(outcome);
     }
   }
 
   // ---- refusals ----
 
-  private refuse({ request, subject, located }: Refused, refusal: Refusal, form: Form): void {
-    const { code, errCode } = refusal;
-    const isViolation = code === 403;
+  private refuse({ request, subject, located }: Case, refusal: Refusal, form: Form): void {
     const reason = printable(refusal.reason);
-    const text = isViolation ? `permission denied: ${reason}` : reason;
     const canRespond =
       isValidLiteralSubject(request.reply) && !destinationError(this.policy, request.reply);
-    if (isViolation) {
+    if (refusal.code === 403) {
       this.log(`Publish Violation - Subject "${printable(subject)}": ${reason}`);
       // Clients that pull in a loop pass over a status that they do not know.
-      if (
-        !canRespond ||
-        form === 'no responders' ||
-        located.row.lasts ||
-        located.row === unknownRow
-      )
+      const { row } = located;
+      const isPull = row.lasts && form === 'status';
+      const subs = isPull && canRespond ? receptionOf(this.connection, request.reply).own : [];
+      if (subs.length > 0) this.endReaders(subs, reason);
+      else if (!canRespond || form === 'no responders' || row.lasts || row.pattern === '$JS.>')
         this.sendErr(quotedErrors.publish(subject), reason);
     }
-    if (!canRespond) return;
-    const error = { code, err_code: errCode, description: utf8FromLatin1(text) };
-    const isStatus = form === 'status' && (isViolation || code === 400);
-    this.respond(
-      request.reply,
-      form === 'json'
-        ? { header: undefined, payload: Buffer.from(goJson({ error })) }
-        : statusOf(isStatus ? code : 503, text),
-    );
+    if (canRespond) this.respond(request.reply, responseFor(refusal, form));
+  }
+
+  /** Clients find the subscription by its subject and queue group, and give the error to whoever reads from it. */
+  private endReaders(subs: readonly { subject: string; queue: string }[], reason: string): void {
+    for (const { subject, queue } of subs)
+      this.sendErr(quotedErrors.subscribe(subject, queue), reason);
   }
 
   /** If another subscriber has taken the message, the delivery counts, and a status would disturb that subscriber. */
   private onWithheld(msg: InboundMsg, why: string): void {
     const [destination, subject, reply] = [msg.destination(), msg.subject(), msg.reply()];
+    if (reply === '') this.replace(destination, msg, why);
+    if (reply === '' || msg.toEnd === msg.toStart) return;
     this.deliverer.afterwards(() => {
       const { connection, account } = this;
-      const { isAddressed, isTaken } = receptionOf(connection, destination, subject);
-      if (!isAddressed) return;
+      const { own, isTaken } = receptionOf(connection, destination, subject);
+      if (connection.link !== null && own.length === 0) return;
       this.forget();
       if (!isTaken && reply.startsWith('$JS.ACK.'))
         this.deliverer.publish(account, reply, '', withheldPayload);
-      const reason = printable(why);
+      const reason = printable(`a consumer has sent a message that ${why}`);
       if (!this.log(`Subscription Violation - Subject "${printable(destination)}": ${reason}`))
         return;
-      this.sendErr(quotedErrors.subscribe(destination, ''), reason);
-      if (!isTaken && destination.startsWith('_INBOX'))
-        this.respond(destination, statusOf(403, `permission denied: ${reason}`));
+      this.endReaders(own.length > 0 ? own : [{ subject: destination, queue: '' }], reason);
+      if (!isTaken && isInbox(destination))
+        this.respond(destination, responseFor(forbidden(reason), 'status'));
     });
+  }
+
+  /** The user gets what it may see of a withheld response, unless the response is for somebody else. */
+  private replace(destination: string, msg: InboundMsg, why: string): void {
+    if (destination.startsWith('$') || !receptionOf(this.connection, destination).isAlone) return;
+    const reason = `the message ${why}`;
+    const left = withoutDenied(this.policy, msg.payload());
+    const isDirect = msg.headerSize > 0 || msg.toEnd > msg.toStart;
+    const response = left ?? responseFor(forbidden(reason), isDirect ? 'status' : 'json');
+    if (left === undefined) this.log(`Subscription Violation - a response: ${printable(reason)}`);
+    this.deliverer.afterwards(() => this.respond(destination, response));
   }
 
   /** A leaf node would take it for a wrong configuration, and disconnect. */
@@ -471,14 +429,20 @@ class ConnectionGuard implements Guard {
   }
 }
 
-function isGetBySequence({ subject, request, located }: Case, msg: InboundMsg): boolean {
-  const isDirect = located.row.pattern === 'DIRECT.GET.<stream>';
-  return isDirect && subject === request.subject && sequenceIn(msg) > 0;
+function msgOf(one: Case, payload = one.request.payload, header = one.request.header): InboundMsg {
+  const { subject, request, queues } = one;
+  const msg = buildMsg(subject, request.reply, payload, header);
+  if (queues.length > 0) msg.queueNames = queues;
+  return msg;
 }
 
-function statusOf(code: number, text: string): Response {
-  const header = Buffer.from(`${`NATS/1.0 ${code} ${text}`.trimEnd()}\r\n\r\n`, 'latin1');
-  return { header, payload: noPayload };
+function responseFor({ code, errCode, reason }: Refusal, form: Form): Response {
+  const text = `${code === 403 ? 'permission denied: ' : ''}${printable(reason)}`;
+  const error = { code, err_code: errCode, description: utf8FromLatin1(text) };
+  if (form === 'json') return { header: undefined, payload: Buffer.from(goJson({ error })) };
+  const status = form === 'status' && (code === 403 || code === 400) ? code : 503;
+  const header = Buffer.from(`${`NATS/1.0 ${status} ${text}`.trimEnd()}\r\n\r\n`, 'latin1');
+  return { header, payload: Buffer.alloc(0) };
 }
 
 /** A reason quotes the request, and goes into a line of the protocol or the log. */

@@ -2,34 +2,23 @@
  * The checks of requests about consumers. A consumer that a user creates with `read` is a reader. The server writes the user's name into
  * its metadata, so every server can tell whose it is, also after a restart.
  */
-import { type Json, listOf, objectOf, textOf } from '../base/foreign-json.ts';
+import { type Json, objectOf, textOf } from '../base/foreign-json.ts';
 import { goJson } from '../base/go-json.ts';
 import { consumerRequestShape } from '../jetstream/config/config-shapes.ts';
 import { deadLetterKey, deadLetterPrefix } from '../jetstream/config/feature-keys.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
 import { flatConfigIn } from './flat-create.ts';
-import {
-  type Allowance,
-  errorIn,
-  filterOf,
-  type Inquiry,
-  Interruption,
-  refuse,
-} from './inquiry.ts';
+import { type Allowance, errorIn, type Inquiry, isInbox, refuse } from './inquiry.ts';
+import { checkRollupsOn, checkUsesUp } from './removal-checks.ts';
 import { checkLeavesMessages, checkReads } from './stream-checks.ts';
-import { checkContents } from './stream-contents.ts';
+import { checkContents, filtersOf, findDenied, type Search } from './stream-contents.ts';
 
 /** Not below `tnatsd.`, where earlier versions refuse keys that they do not know. */
 export const ownerKey = 'tnatsd_owner';
 
 export const ownerOf = (info: Json): string =>
   textOf(objectOf(objectOf(info.config).metadata)[ownerKey]);
-
-function filtersOf({ filter_subject, filter_subjects }: Json): string[] {
-  const filters = [...(filter_subject ? [filter_subject] : []), ...listOf(filter_subjects)];
-  return filters.length === 0 ? ['>'] : filters.map(filterOf);
-}
 
 export function checkCreate(inquiry: Inquiry): Allowance {
   const { scope, request } = inquiry;
@@ -55,10 +44,12 @@ function checkConfig(inquiry: Inquiry, config: Json): string {
   const to = wireSubject(textOf(config.deliver_subject));
   if (to !== '') inquiry.checkDestination('the deliver subject', to);
   checkNotStored(inquiry, to);
+  const [name = ''] = namesOf(inquiry, config);
   if ((metadataOf(config)?.get(deadLetterKey.name) ?? 'none') !== 'none')
-    checkDeadLetters(inquiry, namesOf(inquiry, config)[0] ?? '');
+    checkDeadLetters(inquiry, name);
   const advice = 'give the consumer a filter that leaves them out';
-  checkContents(inquiry, place, { filters, depth: 'stored', advice });
+  checkContents(inquiry, searchFor(inquiry, filters, to), advice);
+  if (isValidLiteralSubject(name)) checkUsesUp(inquiry, name, true);
   return rule;
 }
 
@@ -79,12 +70,18 @@ function checkCreateReader(inquiry: Inquiry): Allowance {
 }
 
 /** A stream stores a delivery under the subject of the message, and not under the subject that it was sent to. */
-function checkNotStored({ policy, request }: Inquiry, to: string): void {
-  if (to === '' || !policy.limitsWrites || to.startsWith('_INBOX') || !request.isStored?.(to))
+function checkNotStored(inquiry: Inquiry, to: string): void {
+  if (to === '' || isInbox(to) || !checkRollupsOn(inquiry, to) || !inquiry.policy.limitsWrites)
     return;
   refuse(
     `a stream listens on "${to}", and could store the messages under subjects that the user may not publish to; use a source`,
   );
+}
+
+/** What goes to an inbox is screened. What goes elsewhere could enter a stream, and leave it in a backup. */
+function searchFor({ policy }: Inquiry, filters: string[], to: string): Search {
+  const isEnough = to === '' || isInbox(to) || policy.hiddenData.isEmpty;
+  return { filters, depth: isEnough ? 'configured' : 'stored' };
 }
 
 function checkDeadLetters({ policy, scope, place }: Inquiry, consumer: string): void {
@@ -133,25 +130,21 @@ export function checkUses(inquiry: Inquiry): Allowance {
 }
 
 export function checkPull(inquiry: Inquiry): Allowance {
-  const { policy, scope, place, request } = inquiry;
+  const { scope, place, request } = inquiry;
   checkNotStored(inquiry, request.reply);
   const allowance = checkUses(inquiry);
   const filters = (): string[] => filtersOf(objectOf(inquiry.learn(infoOf(inquiry)).config));
   // A reload may have narrowed the right since the reader was created.
   if (scope !== undefined && (scope.works(place.consumer) ?? scope.manages) === undefined)
     checkReads(inquiry, place.stream, filters());
-  if (policy.denied.isEmpty) return allowance;
-  try {
-    const advice = 'use a consumer whose filter leaves them out';
-    checkContents(inquiry, place, { filters: filters(), depth: 'configured', advice });
+  if (!findDenied(inquiry, searchFor(inquiry, ['>'], request.reply))) return allowance;
+  // Workers must not fail while a leader is elected. Each delivery to their inbox is still screened.
+  const info = inquiry.ask(infoOf(inquiry));
+  if (isInbox(request.reply) && (info === undefined || errorIn(info)?.code === 503))
     return allowance;
-  } catch (error) {
-    const outcome = error instanceof Interruption ? error.outcome : undefined;
-    const isUnknown = outcome !== undefined && 'code' in outcome && outcome.code !== 403;
-    // Workers must not fail while a leader is elected. Each delivery to their inbox is still checked.
-    if (!isUnknown || !request.reply.startsWith('_INBOX')) throw error;
-    return { rule: allowance.rule, isProvisional: outcome.code === 503 ? 'unanswered' : 'missing' };
-  }
+  const advice = 'use a consumer whose filter leaves them out';
+  checkContents(inquiry, searchFor(inquiry, filters(), request.reply), advice);
+  return allowance;
 }
 
 const infoOf = ({ place }: Inquiry): string => `CONSUMER.INFO.${place.stream}.${place.consumer}`;

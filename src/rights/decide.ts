@@ -14,6 +14,7 @@ import {
   type Refusal,
   type Request,
   refuse,
+  usualApi,
 } from './inquiry.ts';
 import type { Policy } from './policy.ts';
 import { checkMessage } from './publish-checks.ts';
@@ -30,34 +31,19 @@ export interface Located {
   readonly place: Place;
 }
 
-export const usualApi = '$JS.API';
 export const noFacts: Facts = new Map();
 
 /** A stream or a domain can be named `API`, so `$JS.ACK.API.…` is tried as an acknowledgement first. */
 const apiPrefix = /^\$JS\.(?:API|[^.]+\.API)(?=\.)/;
-const [apiPatterns, otherPatterns] = [patternsOf(apiRows), patternsOf(otherRows)];
+const [apiPatterns, otherPatterns] = [apiRows.map(patternOf), otherRows.map(patternOf)];
 
-/** The pattern of a row, prepared for `find`. */
-interface Pattern {
-  readonly row: Row;
-  /** Empty where any token fits. */
-  readonly words: readonly string[];
-  readonly takesRest: boolean;
-  readonly streamAt: number;
-  readonly consumerAt: number;
-}
-
-function patternsOf(rows: readonly Row[]): Pattern[] {
-  return rows.map((row) => {
-    const words = row.pattern.split('.');
-    return {
-      row,
-      words: words.map((word) => ('<*>'.includes(word[0]!) ? '' : word)),
-      takesRest: words.at(-1) === '>',
-      streamAt: words.indexOf('<stream>'),
-      consumerAt: words.indexOf('<consumer>'),
-    };
-  });
+function patternOf(row: Row): { row: Row; form: RegExp } {
+  const source = row.pattern
+    .replace(/[$.]/g, '\\$&')
+    .replaceAll('*', '[^.]+')
+    .replace(/\.>$/, '.(?<rest>.+)')
+    .replace(/(?<!\?)<\w+>/g, '(?$&[^.]+)');
+  return { row, form: new RegExp(`^${source}$`, 's') };
 }
 
 const messageRow: Row = { pattern: '>', form: 'json', lasts: false, check: checkMessage };
@@ -72,42 +58,24 @@ export const unknownRow: Row = {
 export function locate({ subject, api, payload }: Request): Located {
   const nowhere = { api: api ?? usualApi, stream: '', consumer: '', rest: '' };
   if (!isOfJetStream(subject)) return { row: messageRow, place: nowhere };
-  const tokens = subject.split('.');
-  if (tokens.includes('')) return { row: unknownRow, place: nowhere };
-  const other = find(otherPatterns, tokens, nowhere.api);
+  if (/\.\.|\.$/.test(subject)) return { row: unknownRow, place: nowhere };
+  const other = find(otherPatterns, subject, nowhere.api);
   if (other !== undefined) {
     const asksForNext = subject.startsWith('$JS.ACK.') && payload.latin1Slice().startsWith('+NXT');
     return asksForNext ? { row: nextRow, place: other.place } : other;
   }
   const prefix = apiPrefix.exec(subject)?.[0];
-  const found =
-    prefix && find(apiPatterns, tokens.slice(prefix === usualApi ? 2 : 3), api ?? prefix);
+  const found = prefix && find(apiPatterns, subject.slice(prefix.length + 1), api ?? prefix);
   return found || { row: unknownRow, place: nowhere };
 }
 
-function find(
-  patterns: readonly Pattern[],
-  tokens: readonly string[],
-  api: string,
-): Located | undefined {
-  const found = patterns.find((pattern) => matches(pattern, tokens));
+function find(patterns: typeof apiPatterns, subject: string, api: string): Located | undefined {
+  const found = patterns.find(({ form }) => form.test(subject));
   if (found === undefined) return undefined;
-  const { row, words, takesRest, streamAt, consumerAt } = found;
-  const rest = takesRest ? tokens.slice(words.length - 1).join('.') : '';
-  const stream = streamAt < 0 ? storeOf(words[0]!, tokens[1]!) : tokens[streamAt]!;
-  return { row, place: { api, stream, consumer: consumerAt < 0 ? '' : tokens[consumerAt]!, rest } };
-}
-
-function matches({ words, takesRest }: Pattern, tokens: readonly string[]): boolean {
-  if (takesRest ? tokens.length < words.length : tokens.length !== words.length) return false;
-  for (let i = 0; i < words.length; i++)
-    if (words[i] !== '' && words[i] !== tokens[i]) return false;
-  return true;
-}
-
-function storeOf(first: string, name: string): string {
-  if (first === '$KV') return `KV_${name}`;
-  return first === '$O' ? `OBJ_${name}` : '';
+  const { stream = '', consumer = '', rest = '' } = found.form.exec(subject)!.groups ?? {};
+  const [, kind, store] = /^\$(KV|O)\.([^.]+)/.exec(subject) ?? [];
+  const name = kind === undefined ? stream : `${kind === 'KV' ? 'KV' : 'OBJ'}_${store}`;
+  return { row: found.row, place: { api, stream: name, consumer, rest } };
 }
 
 /** For a user without rights, and for subjects that are not JetStream's, the lists of subjects must have allowed the message. */

@@ -1,17 +1,14 @@
 /**
  * Hot: the last check, of each message for a subscription of a user with denials or rights. Budget: no allocation, except for responses that
- * a wide subscription overhears. It catches what a request could not tell: a push consumer that somebody else has made, or a stream,
- * consumer or right that has changed since the request.
+ * tell of stored subjects. Whatever leaves a stream passes it, whoever has asked, whichever stream answers, and whatever has changed since.
  */
 import { ackTokenLength, isAckInbox, isPrivateInbox } from '../auth/rights.ts';
-import { objectOf, parseObject, textOf } from '../base/foreign-json.ts';
 import type { NumberedReply } from '../deliver/numbered-reply.ts';
 import type { StoredMsg } from '../store/stored-msg.ts';
 import type { SubscriptionFilter } from '../subject/subscription.ts';
-import { wireSubject } from '../subject/tokens.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import { type Policy, subjectsOfServers } from './policy.ts';
-import { subjectInHeader, subjectInPayload } from './reviews.ts';
+import { mayReveal, revealedBy } from './revealed.ts';
 import { hasPrefix, type SubjectSet } from './subject-set.ts';
 
 const dollar = 0x24;
@@ -19,17 +16,8 @@ const underscore = 0x5f;
 const ackPrefix = Buffer.from('$JS.ACK.');
 const inboxPrefix = Buffer.from('_INBOX');
 const ackInboxLength = '_INBOX..'.length + 2 * ackTokenLength;
-const responsePrefix = Buffer.from('{"type":"io.nats.jetstream.');
 
-/** The consumer of the last delivery. */
-interface Deliveries {
-  /** Of its reply subjects. */
-  readonly prefix: Buffer;
-  /** Undefined: all of its messages. */
-  readonly reads: SubjectSet | undefined;
-}
-
-/** Gets a withheld message and the reason. It is called in the middle of a delivery, and must not keep the message. */
+/** Gets a withheld message and the reason, such as "is denied by …". It is called in the middle of a delivery, and must not keep the message. */
 export type OnWithheld = (msg: InboundMsg, reason: string) => void;
 
 /** Such a subscription only overhears what consumers send to others. */
@@ -40,14 +28,15 @@ export class DeliveryScreen implements SubscriptionFilter {
   private readonly policy: Policy;
   private readonly base: SubscriptionFilter | undefined;
   private readonly onWithheld: OnWithheld;
-  /** Rights decide what consumers deliver to an inbox. Another subject is allowed by the user's list, which keeps its meaning. */
+  /** The deliveries of an MQTT session are checked by their topics. */
   private readonly checksRights: boolean;
   /** It may match the inboxes of other users. */
   private readonly isWide: boolean;
   private readonly takesAllInboxes: boolean;
   /** Only its short form allows the subscription. */
   private readonly takesOnlyAcks: boolean;
-  private last: Deliveries | undefined = undefined;
+  /** The prefix of the last delivery's reply subject, and what the user may get from that consumer. Undefined: everything. */
+  private last: { prefix: Buffer; reads: SubjectSet | undefined } | undefined = undefined;
   private lastReply: object | undefined = undefined;
 
   constructor(
@@ -59,7 +48,7 @@ export class DeliveryScreen implements SubscriptionFilter {
     this.policy = policy;
     this.base = base;
     this.onWithheld = onWithheld;
-    this.checksRights = policy.hasRights && subject.startsWith('_INBOX');
+    this.checksRights = policy.hasRights && !subject.startsWith('$MQTT.');
     this.isWide = !isPrivateInbox(subject) || isAckInbox(subject);
     this.takesOnlyAcks =
       policy.hasRights && isAckInbox(subject) && !policy.inboxes.covering(subject);
@@ -73,26 +62,31 @@ export class DeliveryScreen implements SubscriptionFilter {
 
   deniesBytes(buffer: Uint8Array, start: number, end: number, given?: object): boolean {
     const msg = given as InboundMsg | undefined;
-    if (msg !== undefined && msg.toEnd > msg.toStart)
-      return this.takesOnlyAcks || this.deniesDelivery(msg);
+    const isStored = msg !== undefined && msg.toEnd > msg.toStart;
+    if (isStored ? this.deniesStored(msg) : this.deniesSubject(buffer, start, end)) return true;
+    const why = msg && revealError(this.policy, msg);
+    return why !== undefined && this.withhold(msg!, why);
+  }
+
+  private deniesSubject(buffer: Uint8Array, start: number, end: number): boolean {
     if (this.takesOnlyAcks && end - start !== ackInboxLength) return true;
     if (this.base?.deniesBytes(buffer, start, end)) return true;
     const first = buffer[start];
     if (!this.isWide || (first !== dollar && first !== underscore)) return false;
     if (this.policy.hidden.matchesBytes(buffer, start, end)) return true;
-    if (this.policy.hasRights) {
-      if (subjectsOfServers.matchesBytes(buffer, start, end)) return true;
-      if (this.takesAllInboxes && hasPrefix(buffer, start, end, inboxPrefix)) return true;
-    }
-    return msg !== undefined && revealsHidden(this.policy, msg);
+    if (!this.policy.hasRights) return false;
+    if (subjectsOfServers.matchesBytes(buffer, start, end)) return true;
+    return this.takesAllInboxes && hasPrefix(buffer, start, end, inboxPrefix);
   }
 
   passesStored(stored: object, reply: object | string): boolean {
-    const { buffer, subjectStart, subjectEnd } = stored as StoredMsg;
+    const { buffer, subjectStart, subjectEnd, payloadStart, payloadEnd } = stored as StoredMsg;
+    const start = payloadStart - (stored as StoredMsg).headerSize;
     const { hidden, hasRights } = this.policy;
     if (this.base !== undefined || this.takesOnlyAcks || (hasRights && this.takesAllInboxes))
       return false;
     if (hidden.matchesBytes(buffer, subjectStart, subjectEnd)) return false;
+    if (!hidden.isEmpty && mayReveal(buffer, start, payloadStart, payloadEnd)) return false;
     if (!this.checksRights || reply === '') return true;
     if (typeof reply === 'string') return false;
     if (reply !== this.lastReply) {
@@ -104,15 +98,13 @@ export class DeliveryScreen implements SubscriptionFilter {
   }
 
   /** A message that goes elsewhere than its subject says: the delivery of a consumer, or the response to a direct get. */
-  private deniesDelivery(msg: InboundMsg): boolean {
+  private deniesStored(msg: InboundMsg): boolean {
+    if (this.takesOnlyAcks) return true;
     const { policy } = this;
     const { buffer, subjectStart, subjectEnd, replyStart, replyEnd, toStart, toEnd } = msg;
     if (policy.hasRights && this.takesAllInboxes && hasPrefix(buffer, toStart, toEnd, inboxPrefix))
       return true;
-    if (!msg.hasReply) {
-      const isKept = this.deniesBytes(buffer, subjectStart, subjectEnd);
-      return isKept || (this.isWide && revealsHidden(this.policy, msg));
-    }
+    if (!msg.hasReply) return this.deniesSubject(buffer, subjectStart, subjectEnd);
     if (policy.hidden.matchesBytes(buffer, subjectStart, subjectEnd))
       return this.withhold(msg, `is denied by ${policy.hidden.touching(msg.subject())?.rule}`);
     if (this.base?.deniesBytes(buffer, subjectStart, subjectEnd)) return true;
@@ -123,7 +115,7 @@ export class DeliveryScreen implements SubscriptionFilter {
   }
 
   private withhold(msg: InboundMsg, why: string): true {
-    if (!this.takesAllInboxes) this.onWithheld(msg, `a consumer has sent a message that ${why}`);
+    if (!this.takesAllInboxes || !msg.hasReply) this.onWithheld(msg, why);
     return true;
   }
 
@@ -142,23 +134,12 @@ export class DeliveryScreen implements SubscriptionFilter {
   }
 }
 
-/** Whether it is a response of JetStream, to whomever, that has a hidden message or subject. */
-export function revealsHidden({ hidden }: Policy, msg: InboundMsg): boolean {
-  if (hidden.isEmpty) return false;
-  if (msg.headerSize <= 0 && !hasPrefix(msg.buffer, msg.payloadStart, msg.end, responsePrefix))
-    return false;
-  return subjectsIn(msg).some((subject) => hidden.touching(subject));
-}
-
-function subjectsIn(msg: InboundMsg): string[] {
-  const response = { header: msg.header(), payload: msg.payload() };
-  const { payload } = response;
-  const direct = subjectInHeader(response);
-  if (direct !== undefined) return [direct];
-  if (!hasPrefix(payload, 0, payload.length, responsePrefix)) return [];
-  const outer = parseObject(payload.toString()) ?? {};
-  // The audit advisory repeats a response.
-  const { state } = parseObject(textOf(outer.response)) ?? outer;
-  const listed = Object.keys(objectOf(objectOf(state).subjects)).map(wireSubject);
-  return outer.message === undefined ? listed : [subjectInPayload(response) ?? ''];
+/** Why the user must not get what the message tells of. */
+export function revealError(policy: Policy, msg: InboundMsg): string | undefined {
+  const { buffer, payloadStart, headerSize, end } = msg;
+  if (policy.hidden.isEmpty) return undefined;
+  if (!mayReveal(buffer, payloadStart, payloadStart + Math.max(0, headerSize), end))
+    return undefined;
+  const denial = revealedBy(policy, { header: msg.header(), payload: msg.payload() });
+  return denial && `is denied by ${denial.rule}`;
 }

@@ -19,12 +19,11 @@ const namedMax = 20;
 
 const reviewTexts: Readonly<Record<Review, string>> = {
   message: 'the user gets the message only if it may read its subject',
-  'direct message': 'the user gets the message only if it may read its subject',
+  direct: 'the user gets the message only if it may read its subject',
+  counter: 'the response leaves out a value that the user may not read',
   subjects: 'the response lists only the subjects that the user may read',
-  'stream names': 'the list has only the streams that a right names',
-  'stream infos': 'the list has only the streams that a right names',
-  'consumer names': "the list has only the user's readers, and the consumers that a right names",
-  'consumer infos': "the list has only the user's readers, and the consumers that a right names",
+  streams: 'the list has only the streams that a right names',
+  consumers: "the list has only the user's readers, and the consumers that a right names",
 };
 
 const jobs: Readonly<Record<Right['verb'], string>> = {

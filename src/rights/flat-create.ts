@@ -13,12 +13,12 @@ const flatBody = new RegExp(
 );
 const bytesMax = 2048;
 
-/** The members of the configuration that tell what a consumer reads, and where it goes. Undefined if the body is not flat. */
+/** The members of the configuration that tell which consumer it is, what it reads, and where it goes. Undefined if the body is not flat. */
 export function flatConfigIn(payload: Buffer): Json | undefined {
   if (payload.length > bytesMax) return undefined;
   const text = payload.latin1Slice();
   if (!flatBody.test(text)) return undefined;
   const { config } = JSON.parse(text) as { config: Json };
-  const { filter_subject, deliver_subject } = config;
-  return { filter_subject, deliver_subject };
+  const { name, durable_name, filter_subject, deliver_subject } = config;
+  return { name, durable_name, filter_subject, deliver_subject };
 }

@@ -3,7 +3,7 @@ import type { Account } from '../account/account.ts';
 import type { ServiceImport } from '../account/imports.ts';
 import { isOfJetStream } from '../auth/rights.ts';
 import { matchesSubject, subjectsCollide } from '../subject/match.ts';
-import { SubjectSet } from './subject-set.ts';
+import { type SubjectSet, setWithoutRules } from './subject-set.ts';
 
 const bordersMax = 4;
 const prefixed = /^\$JS\.(?:API|[^.]+\.API)(\..+)$/;
@@ -11,18 +11,15 @@ const prefixed = /^\$JS\.(?:API|[^.]+\.API)(\..+)$/;
 /** The local subjects of imports that may rename a message to a subject of JetStream. */
 export function renamedToJetStream(account: Account): SubjectSet {
   const imports = account.serviceImports.filter((one) => leadsToJetStream(one, 1));
-  return new SubjectSet(imports.map(({ from }) => ({ subject: from, rule: '' })));
+  return setWithoutRules(imports.map(({ from }) => from));
 }
 
 function leadsToJetStream(service: ServiceImport, borders: number): boolean {
   const { from, to, account } = service;
   if (['$JS.>', '$KV.>', '$O.>'].some((one) => subjectsCollide(one, to))) return from !== to;
-  return (
-    borders < bordersMax &&
-    account.serviceImports.some(
-      (next) => subjectsCollide(next.from, to) && leadsToJetStream(next, borders + 1),
-    )
-  );
+  const leadsOn = (next: ServiceImport): boolean =>
+    subjectsCollide(next.from, to) && leadsToJetStream(next, borders + 1);
+  return borders < bordersMax && account.serviceImports.some(leadsOn);
 }
 
 /** `api` is as in `Request`. */

@@ -19,8 +19,18 @@ export interface Request {
   readonly payload: Buffer;
   /** Who asks, as the metadata of its readers names it. */
   readonly owner: string;
-  /** Whether a stream of this server's JetStream listens on a subject. Undefined where there is no server to ask. */
-  readonly isStored?: (subject: string) => boolean;
+  /** Undefined where there is no server to ask. */
+  readonly here?: Here;
+}
+
+/** What the user's server knows without a request. */
+export interface Here {
+  /** The configuration of a stream in the account's own JetStream. Null if that is not on this server. */
+  configOf(stream: string): Json | undefined | null;
+  /** The configurations of its streams that listen on subjects of the filter. */
+  streamsOn(filter: string): Json[];
+  /** No stream can get a message on this subject, because it leaves neither the server nor the account. */
+  isOnlyForClients(subject: string): boolean;
 }
 
 /** A request of the server itself, whose response a decision depends on. */
@@ -35,14 +45,7 @@ export type Facts = ReadonlyMap<string, Json | undefined>;
 export const keyOf = ({ subject, body }: Question): string => `${subject} ${body}`;
 
 /** Responses that the user gets only after the server has looked at them; see reviews.ts. */
-export type Review =
-  | 'message'
-  | 'direct message'
-  | 'subjects'
-  | 'stream names'
-  | 'stream infos'
-  | 'consumer names'
-  | 'consumer infos';
+export type Review = 'message' | 'direct' | 'counter' | 'subjects' | 'streams' | 'consumers';
 
 export interface Allowance {
   /** Empty if nothing but the absence of a denial allows it. */
@@ -52,8 +55,6 @@ export interface Allowance {
   readonly payload?: Buffer;
   /** Why no stream may acknowledge this ordinary message. Clients may still respond to it. */
   readonly ackError?: string;
-  /** The consumer or its stream is not known, so it holds only for a pull into an inbox. */
-  readonly isProvisional?: 'missing' | 'unanswered';
 }
 
 export interface Refusal {
@@ -63,13 +64,9 @@ export interface Refusal {
 }
 
 /** nats-server has no error for this, and its numbers are far below. */
-export const forbiddenErrCode = 19403;
-
-export const forbidden = (reason: string): Refusal => ({
-  code: 403,
-  errCode: forbiddenErrCode,
-  reason,
-});
+export function forbidden(reason: string): Refusal {
+  return { code: 403, errCode: 19403, reason };
+}
 
 export function unavailable(what: string): Refusal {
   const { code, errCode } = apiError('JSClusterNotAvail');
@@ -84,12 +81,12 @@ export function errorIn(response: Json): Refusal | undefined {
   return { code: countOf(code), errCode: countOf(err_code), reason };
 }
 
-/** Ends a check before it has allowed the request. */
+/** Ends a check early. */
 export class Interruption extends Error {
-  readonly outcome: Refusal | Question;
+  readonly outcome: Allowance | Refusal | Question;
 
-  constructor(outcome: Refusal | Question) {
-    super('the request is not allowed yet');
+  constructor(outcome: Allowance | Refusal | Question) {
+    super('the check has ended early');
     this.outcome = outcome;
   }
 }
@@ -103,6 +100,11 @@ export function filterOf(text: unknown): string {
   const filter = wireSubject(textOf(text));
   return isValidSubject(filter) ? filter : '>';
 }
+
+export const usualApi = '$JS.API';
+
+/** No stream of a restricted user listens there, so only screened subscriptions give it what is sent there. */
+export const isInbox = (subject: string): boolean => subject.startsWith('_INBOX');
 
 export interface Place {
   readonly api: string;
@@ -152,6 +154,8 @@ export class Inquiry {
       return decodeRequest(this.request.payload, shape, isStrict);
     } catch (error) {
       if (!(error instanceof GoDecodeError)) throw error;
+      // JetStream refuses it too, and in its own words.
+      if (!this.policy.hasRights) throw new Interruption({ rule: '' });
       const { code, errCode, message } = apiError('JSInvalidJSON', error.message);
       throw new Interruption({ code, errCode, reason: wireSubject(message) });
     }
@@ -170,19 +174,13 @@ const inboxOfServer = /^(?:\$JSC\.R|\$JS\.[MS]|\$MQTT\.(?:JSA|sub|deliver)|_R_|_
 /** Why the server may not publish there for the user. The user's inboxes are always allowed. */
 export function destinationError(policy: Policy, subject: string): string | undefined {
   const { permissions, barred, hasRights } = policy;
-  const isInbox = subject.startsWith('_INBOX') || (!hasRights && inboxOfServer.test(subject));
-  if (isInbox && permissions.canSubscribe(subject)) return undefined;
+  const isForResponses = isInbox(subject) || (!hasRights && inboxOfServer.test(subject));
+  if (isForResponses && permissions.canSubscribe(subject)) return undefined;
   const denial = barred.touching(subject);
   if (denial !== undefined) return `is denied by ${denial.rule}`;
   if (!hasRights || isPrivateInbox(subject)) return undefined;
-  return mayPublishAll(policy, subject)
-    ? undefined
-    : 'is neither an inbox of the user nor a subject that the user may publish to';
-}
-
-/** For a user with rights. JetStream's own subjects never count as allowed by a list. */
-function mayPublishAll({ publishable }: Policy, filter: string): boolean {
-  return (
-    !/^(?:\$(?:JS|KV|O)|\*|>)(?:\.|$)/.test(filter) && publishable.covering(filter) !== undefined
-  );
+  // JetStream's own subjects never count as allowed by a list.
+  if (!/^(?:\$(?:JS|KV|O)|\*|>)(?:\.|$)/.test(subject) && policy.publishable.covering(subject))
+    return undefined;
+  return 'is neither an inbox of the user nor a subject that the user may publish to';
 }

@@ -4,22 +4,17 @@
  * pass what `decide` would allow; test/rights/shortcuts.test.ts compares both.
  */
 import { ackTokenLength, inboxTokenMin } from '../auth/rights.ts';
-import type { ReadCheck } from '../jetstream/stream/direct/direct-get.ts';
 import type { InboundMsg } from '../wire/inbound-msg.ts';
 import type { Located } from './decide.ts';
-import { sequenceIn } from './local-get.ts';
 import type { Policy } from './policy.ts';
 import { hasPrefix, type SubjectSet } from './subject-set.ts';
 
 export interface Lane {
-  /** `any ack`: the rest of the subject does not matter, because a user without rights may acknowledge for every consumer. */
-  readonly kind: 'ack' | 'any ack' | 'pull' | 'get' | 'put' | 'sequence';
+  readonly kind: 'ack' | 'pull' | 'get' | 'put' | 'sequence';
   readonly prefix: Buffer;
   /** For a get or a put of a user with rights. */
   readonly subjects: SubjectSet | undefined;
   readonly untilMs: number;
-  /** For gets by sequence that are allowed only if the message passes this check. */
-  readonly check: ReadCheck | undefined;
 }
 
 /** A consumer takes two lanes, and so does a bucket. */
@@ -27,6 +22,8 @@ export const lanesMax = 64;
 const dot = 0x2e;
 const inboxPrefix = Buffer.from('_INBOX.');
 const anyInboxPrefix = Buffer.from('_INBOX');
+const sequencePrefix = Buffer.from('{"seq":');
+const closingBrace = 0x7d;
 const nextVerb = Buffer.from('+NXT');
 
 export class Lanes {
@@ -45,26 +42,19 @@ export class Lanes {
   open(subject: string, { row, place }: Located, untilMs: number): void {
     const scope = this.policy.hasRights ? this.policy.scopeOf(place.stream) : undefined;
     const add = (kind: Lane['kind'], text: string, subjects?: SubjectSet): void =>
-      this.add({ kind, prefix: Buffer.from(text, 'latin1'), subjects, untilMs, check: undefined });
+      this.add({ kind, prefix: Buffer.from(text, 'latin1'), subjects, untilMs });
     if (!subject.endsWith(place.rest)) return;
     const before = subject.slice(0, subject.length - place.rest.length);
     if (row.pattern === 'DIRECT.GET.<stream>.>') add('get', before, scope?.reads);
+    else if (row.pattern === 'DIRECT.GET.<stream>') add('sequence', subject);
     else if (row.pattern.startsWith('CONSUMER.MSG.NEXT.')) add('pull', subject);
     else if (row.pattern.startsWith('$JS.ACK.')) {
       const tokens = subject.split('.');
-      // With another rest, `$JS.ACK.API.…` could be a request to a domain named ACK.
-      const kind = scope === undefined && tokens[2] !== 'API' ? 'any ack' : 'ack';
-      if (tokens.length <= 11) add(kind, `${tokens.slice(0, -5).join('.')}.`);
+      if (tokens.length <= 11) add('ack', `${tokens.slice(0, -5).join('.')}.`);
     } else if (row.pattern === '$KV.>' || row.pattern === '$O.>') {
       if (before === row.pattern.slice(0, -1))
         add('put', `${before}${place.rest.split('.', 1)[0]}.`, scope?.writes);
     }
-  }
-
-  /** A get by sequence on this subject was allowed, and the verdict is the same for every sequence. */
-  openForSequences(subject: string, check: ReadCheck | undefined): void {
-    const prefix = Buffer.from(subject, 'latin1');
-    this.add({ kind: 'sequence', prefix, subjects: undefined, untilMs: Infinity, check });
   }
 
   private add(lane: Lane): void {
@@ -89,15 +79,17 @@ export class Lanes {
   private fits({ kind, prefix, subjects }: Lane, msg: InboundMsg): boolean {
     const { buffer, subjectStart, subjectEnd } = msg;
     const rest = subjectStart + prefix.length;
-    if (kind === 'sequence') return rest === subjectEnd && sequenceIn(msg) > 0;
-    if (kind === 'pull') {
-      const isInbox = hasPrefix(buffer, msg.replyStart, msg.replyEnd, anyInboxPrefix);
-      return rest === subjectEnd && (isInbox || !this.policy.limitsWrites);
-    }
     const payloadStart = msg.payloadStart + Math.max(0, msg.headerSize);
-    if (kind === 'ack' || kind === 'any ack') {
-      if (hasPrefix(buffer, payloadStart, msg.end, nextVerb)) return false;
-      return kind === 'any ack' || countPlainTokens(buffer, rest, subjectEnd) === 5;
+    if (kind === 'sequence' || kind === 'pull') {
+      const { hidden, limitsWrites } = this.policy;
+      const isInbox = hasPrefix(buffer, msg.replyStart, msg.replyEnd, anyInboxPrefix);
+      if (rest !== subjectEnd) return false;
+      if (kind === 'pull') return isInbox || (!limitsWrites && this.policy.hiddenData.isEmpty);
+      return (isInbox || hidden.isEmpty) && asksForSequence(msg);
+    }
+    if (kind === 'ack') {
+      const asksForNext = hasPrefix(buffer, payloadStart, msg.end, nextVerb);
+      return !asksForNext && countPlainTokens(buffer, rest, subjectEnd) === 5;
     }
     if (countPlainTokens(buffer, rest, subjectEnd) === 0) return false;
     if (kind === 'put') return subjects?.matchesBytes(buffer, subjectStart, subjectEnd) !== false;
@@ -125,6 +117,15 @@ export class Lanes {
       countPlainTokens(buffer, tokenStart, replyEnd) === 2
     );
   }
+}
+
+/** Whether the body has the form `{"seq":7}`, as all official clients write it. */
+export function asksForSequence({ buffer, payloadStart, headerSize, end }: InboundMsg): boolean {
+  const [start, brace] = [payloadStart + Math.max(0, headerSize), end - 3];
+  if (!hasPrefix(buffer, start, brace - 1, sequencePrefix)) return false;
+  for (let at = start + sequencePrefix.length; at < brace; at++)
+    if (buffer[at]! < 0x30 || buffer[at]! > 0x39) return false;
+  return buffer[brace] === closingBrace;
 }
 
 /** 0 if a token is empty, or there is a character that may be a wildcard or white space. */

@@ -4,7 +4,7 @@ import { type Right, rightText } from '../auth/rights.ts';
 import { perOwner } from '../base/per-owner.ts';
 import { deadLetterRoot } from '../jetstream/config/feature-keys.ts';
 import { directGetPrefix, factsPrefix } from './questions.ts';
-import { type Ruled, SubjectSet } from './subject-set.ts';
+import { type Ruled, SubjectSet, setWithoutRules } from './subject-set.ts';
 
 /** What a user's rights say about one stream. Texts are rules, and undefined where there is none. */
 export interface Scope {
@@ -22,6 +22,7 @@ export interface Scope {
 const ofCallouts: ReadonlySet<string> = new Set(['$SYS.REQ.USER.AUTH', '$SYS._INBOX.>']);
 /** Subjects of protocols, whose messages become neither dead letters nor MQTT messages. */
 const ofProtocols = /^(?:_INBOX|\$(?:SYS|JS|JSC|NRG|MQTT)\.)/;
+export const isData = ({ subject }: Ruled): boolean => !ofProtocols.test(subject);
 /** MQTT stores a message under its subject with one of these in front. */
 export const mqttPrefixes = ['$MQTT.msgs.', '$MQTT.rmsgs.'];
 /** These hold other messages, without showing their subjects in a way that a filter could tell. */
@@ -51,8 +52,9 @@ export class Policy {
   readonly barredData: Ruled | undefined;
   /** What a user with rights may publish to, apart from JetStream's own subjects. */
   readonly publishable: SubjectSet;
-  /** The subjects that `manage` names. */
-  readonly managed: SubjectSet;
+  /** The denials that keep the user from reading stored messages, and those that keep it from removing them. */
+  readonly unreadable: readonly Ruled[];
+  readonly unremovable: readonly Ruled[];
   /** The inboxes that the user's list of subscriptions names. A user with neither a list nor rights has all. */
   readonly inboxes: SubjectSet;
   private readonly scopes = new Map<string, Scope>();
@@ -64,25 +66,19 @@ export class Policy {
     this.hasRights = permissions.rights !== undefined;
     this.denied = new SubjectSet(denialsOf('subscribe', subscribe?.deny));
     this.hidden = new SubjectSet(hiddenBy(this.denied.entries, isLeafNode));
-    const data = this.denied.entries.filter(({ subject }) => !ofProtocols.test(subject));
+    const data = this.denied.entries.filter(isData);
     this.hiddenData = new SubjectSet(hiddenBy(data, isLeafNode));
     this.barred = new SubjectSet(denialsOf('publish', publish?.deny));
-    this.barredData = this.barred.entries.find(({ subject }) => !ofProtocols.test(subject));
+    this.barredData = this.barred.entries.find(isData);
+    this.unreadable = isLeafNode ? data : this.denied.entries;
+    const unwritable = this.barred.entries.filter((one) => !isLeafNode || isData(one));
+    this.unremovable = [...this.unreadable, ...unwritable];
     const allowed = (permissions.rights?.publishable ?? []).map(parseSubjectQueue);
-    this.publishable = new SubjectSet(
-      allowed.map(({ subject }) => ({ subject, rule: `publish: "${subject}"` })),
-    );
+    this.publishable = setWithoutRules(allowed.map(({ subject }) => subject));
     const unlisted = this.hasRights ? [] : ['_INBOX.>'];
     const named = (subscribe?.allow?.length ? subscribe.allow : unlisted).map(parseSubjectQueue);
-    this.inboxes = new SubjectSet(
-      named.flatMap(({ subject, queue }) =>
-        queue === '' && subject.startsWith('_INBOX') ? { subject, rule: '' } : [],
-      ),
-    );
-    const managing = permissions.rights?.granted.filter((one) => one.verb === 'manage' && one.part);
-    this.managed = new SubjectSet(
-      (managing ?? []).map((right) => ({ subject: right.part, rule: rightText(right) })),
-    );
+    const inboxes = named.filter(({ subject, queue }) => !queue && subject.startsWith('_INBOX'));
+    this.inboxes = setWithoutRules(inboxes.map(({ subject }) => subject));
   }
 
   /** Nothing about JetStream has to be checked. */
@@ -109,9 +105,7 @@ export class Policy {
 
 export const policyOf = perOwner((permissions: PermissionSet) => new Policy(permissions));
 
-export const subjectsOfServers = new SubjectSet(
-  ofServers.map((subject) => ({ subject, rule: '' })),
-);
+export const subjectsOfServers = setWithoutRules(ofServers);
 
 function denialsOf(list: string, entries: readonly string[] = []): Ruled[] {
   return entries
@@ -123,7 +117,7 @@ function denialsOf(list: string, entries: readonly string[] = []): Ruled[] {
 }
 
 function hiddenBy(denied: readonly Ruled[], isLeafNode: boolean): Ruled[] {
-  const data = denied.filter(({ subject }) => !ofProtocols.test(subject));
+  const data = denied.filter(isData);
   const under = (subjects: readonly string[], cause: Ruled | undefined): Ruled[] =>
     cause === undefined ? [] : subjects.map((subject) => ({ subject, rule: cause.rule }));
   const wrapped = (prefixes: readonly string[]): Ruled[] =>
@@ -185,15 +179,7 @@ function ownPrefixOf(stream: string): string | undefined {
 
 /** A `*` stands for any text. It does not stand for the `$` of the server's own streams, such as those of MQTT. */
 function matchesName(pattern: string, name: string): boolean {
-  const [first = '', ...others] = pattern.split('*');
-  const last = others.pop();
-  if (last === undefined) return pattern === name;
-  if (!name.startsWith(first) || (first === '' && name.startsWith('$'))) return false;
-  let at = first.length;
-  for (const piece of others) {
-    at = name.indexOf(piece, at);
-    if (at < 0) return false;
-    at += piece.length;
-  }
-  return name.length - at >= last.length && name.endsWith(last);
+  if (pattern.startsWith('*') && name.startsWith('$')) return false;
+  const pieces = pattern.split('*').map((piece) => piece.replace(/\W/g, '\\$&'));
+  return new RegExp(`^${pieces.join('.*')}$`, 's').test(name);
 }

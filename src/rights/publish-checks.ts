@@ -1,9 +1,14 @@
 /** The checks of messages that a stream may store: the keys of buckets, and headers that make a stream do more than store. */
 import { isOfJetStream } from '../auth/rights.ts';
+import { textOf } from '../base/foreign-json.ts';
 import { HeaderScan, headers } from '../jetstream/stream/header-scan.ts';
+import { isSubsetMatch, subjectsCollide } from '../subject/match.ts';
+import { wireSubject } from '../subject/tokens.ts';
 import { isValidSubject } from '../subject/validate.ts';
 import { type Allowance, destinationError, type Inquiry, refuse } from './inquiry.ts';
-import { mqttPrefixes, type Policy } from './policy.ts';
+import { mqttPrefixes } from './policy.ts';
+import { checkRemoves, checkRollup } from './removal-checks.ts';
+import { transformOf } from './stream-contents.ts';
 
 const scan = new HeaderScan();
 const ordering = [
@@ -28,8 +33,7 @@ export function checkWrite(inquiry: Inquiry, subject: string): Allowance {
   const rule =
     scope &&
     (scope.writes.covering(subject)?.rule ?? refuse(`no right allows writing "${subject}"`));
-  checkHeaders(inquiry, subject);
-  return { rule: rule ?? '' };
+  return { ...checkHeaders(inquiry, subject), rule: rule ?? '' };
 }
 
 /** Any other subject. The lists of subjects have allowed it. */
@@ -39,23 +43,25 @@ export function checkMessage(inquiry: Inquiry): Allowance {
   const denial = prefix && policy.barred.covering(request.subject.slice(prefix.length));
   if (denial) refuse(`MQTT devices would get it on a subject that ${denial.rule} covers`);
   const { reply } = request;
-  if (policy.hasRights && reply !== '' && !isOwnReply(policy, reply))
+  if (
+    policy.hasRights &&
+    reply !== '' &&
+    (isOfJetStream(reply) || !policy.permissions.canSubscribe(reply))
+  )
     inquiry.checkDestination('the reply subject', reply);
-  checkHeaders(inquiry, request.subject);
+  const allowance = checkHeaders(inquiry, request.subject);
   // Only the deliveries that a leaf node passes on have a reply subject of JetStream.
   const error =
     reply === '' || reply.startsWith('$JS.') ? undefined : destinationError(policy, reply);
-  if (error === undefined) return { rule: '' };
+  if (error === undefined) return allowance;
+  if (allowance.review) refuse(`the reply subject "${reply}" ${error}`);
   return { rule: '', ackError: `a stream would acknowledge it on "${reply}", which ${error}` };
 }
 
-function isOwnReply({ permissions }: Policy, reply: string): boolean {
-  return !isOfJetStream(reply) && permissions.canSubscribe(reply);
-}
-
-function checkHeaders(inquiry: Inquiry, subject: string): void {
+function checkHeaders(inquiry: Inquiry, subject: string): Allowance {
   const { policy, request, scope } = inquiry;
-  if (request.header === undefined || !hasOrders(request.header, 0, request.header.length)) return;
+  if (request.header === undefined || !hasOrders(request.header, 0, request.header.length))
+    return { rule: '' };
   for (const slot of [headers.scheduleTarget, headers.scheduler]) {
     const target = scan.text(slot);
     const isOwnKey = scope?.writes.covering(target) && !policy.barred.touching(target);
@@ -64,11 +70,23 @@ function checkHeaders(inquiry: Inquiry, subject: string): void {
   }
   const source = scan.text(headers.scheduleSource);
   if (source !== '') checkScheduleSource(inquiry, isValidSubject(source) ? source : '>');
-  const counter = scan.has(headers.incr) && request.reply !== '' && policy.denied.covering(subject);
-  if (counter) refuse(`the response would have the counter's value, which ${counter.rule} covers`);
-  const isWhole = scan.has(headers.rollup) && scan.text(headers.rollup).toLowerCase() !== 'sub';
-  if (isWhole && policy.hasRights && !managesStreamOf(inquiry, subject))
-    refuse('a rollup of the whole stream needs "manage"');
+  const [rollup, isCounted] = [scan.text(headers.rollup).toLowerCase(), scan.has(headers.incr)];
+  if (rollup !== '' && rollup !== 'sub') checkRollup(inquiry, subject);
+  if (rollup !== 'sub' && !isCounted) return { rule: '' };
+  const [config] = request.here?.streamsOn(subject) ?? [];
+  const stream = config === undefined ? inquiry.place.stream : wireSubject(textOf(config.name));
+  const { src, dest } = transformOf(config?.subject_transform);
+  const stored = dest !== undefined && subjectsCollide(src, subject) ? dest : subject;
+  // Who may publish to a subject may replace its messages, but not those of another one.
+  const isReplacing = rollup === 'sub' && stored !== subject;
+  if (isReplacing && (policy.hidden.touching(stored) ?? policy.barred.touching(stored)))
+    checkRemoves(inquiry, stored, stream);
+  const mayRead = !policy.hasRights || policy.scopeOf(stream).reads.covering(stored);
+  if (!isCounted || request.reply === '' || (mayRead && !policy.hidden.touching(stored)))
+    return { rule: '' };
+  if (request.reply.endsWith('.$FI'))
+    refuse('a fast batch would show the value of a counter that the user may not read');
+  return { rule: '', review: 'counter' };
 }
 
 /** The stream of an ordinary subject is not known here, so the user must be allowed to get the source by subscribing. */
@@ -76,14 +94,8 @@ function checkScheduleSource({ policy, scope }: Inquiry, source: string): void {
   const denial = policy.hidden.touching(source);
   if (denial !== undefined) refuse(`the source "${source}" is denied by ${denial.rule}`);
   if (!policy.hasRights || scope?.reads.covering(source)) return;
-  if (!policy.permissions.canSubscribe(source) && !isManaged(policy, source))
+  const managing = policy.permissions.rights!.granted.filter(({ verb }) => verb === 'manage');
+  const isManaged = managing.some(({ part }) => part !== '' && isSubsetMatch(source, part));
+  if (!policy.permissions.canSubscribe(source) && !isManaged)
     refuse(`the user may not subscribe to "${source}", the source of the schedule`);
-}
-
-function managesStreamOf({ policy, scope }: Inquiry, subject: string): boolean {
-  return scope?.manages !== undefined || isManaged(policy, subject);
-}
-
-function isManaged({ managed }: Policy, subject: string): boolean {
-  return managed.covering(subject) !== undefined;
 }

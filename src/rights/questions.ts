@@ -15,7 +15,8 @@ export interface Response {
 
 interface Pending {
   readonly resolve: (response: Response | undefined) => void;
-  readonly timer: Timer;
+  readonly isMore: ((response: Response) => boolean) | undefined;
+  timer: Timer;
 }
 
 /** No client can publish there, so none can forge what a decision rests on. */
@@ -39,22 +40,26 @@ export class Questions {
     this.client = new InternalClient(deliverer, account);
   }
 
-  /** Resolves with undefined if nobody responds in time. */
+  /** Resolves with undefined if nobody responds in time. While `isMore` is true of a response, it waits for the next one. */
   ask(
     subject: string,
     payload: Buffer,
     header?: Buffer,
     prefix = factsPrefix,
+    isMore?: Pending['isMore'],
   ): Promise<Response | undefined> {
     // A leaf node learns the inbox as it learns any interest, and may publish there. It must not be able to guess the rest.
     const reply = `${this.inboxes.get(prefix) ?? this.listen(prefix)}.${this.newToken()}`;
     return new Promise((resolve) => {
-      const timer = this.host.timers.after(responseMsMax, () => this.end(reply, undefined));
-      this.pending.set(reply, { resolve, timer });
+      this.pending.set(reply, { resolve, isMore, timer: this.timerFor(reply) });
       const { account } = this.client;
       if (this.deliverer.publish(account, subject, reply, payload, header) === 0)
         this.end(reply, undefined);
     });
+  }
+
+  private timerFor(reply: string): Timer {
+    return this.host.timers.after(responseMsMax, () => this.end(reply, undefined));
   }
 
   private newToken(): string {
@@ -72,8 +77,8 @@ export class Questions {
 
   private end(reply: string, response: Response | undefined): void {
     const pending = this.pending.get(reply);
-    this.pending.delete(reply);
     pending?.timer.clear();
-    pending?.resolve(response);
+    if (response !== undefined && pending?.isMore?.(response)) pending.timer = this.timerFor(reply);
+    else if (this.pending.delete(reply)) pending!.resolve(response);
   }
 }

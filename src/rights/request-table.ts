@@ -4,12 +4,12 @@
  */
 import { checkCreate, checkOwns, checkPull, checkUses } from './consumer-checks.ts';
 import { checkDirectGet, checkGet } from './get-checks.ts';
-import { type Allowance, type Inquiry, type Review, refuse } from './inquiry.ts';
+import { type Allowance, type Inquiry, refuse } from './inquiry.ts';
 import { checkWrite } from './publish-checks.ts';
+import { checkDeletesOne, checkPurge, checkRemoves, checkUsesUp } from './removal-checks.ts';
 import {
   checkInfo,
   checkManages,
-  checkPurge,
   checkRestore,
   checkSees,
   checkSnapshot,
@@ -32,29 +32,35 @@ function row(pattern: string, check: Row['check'], form: Form = 'json', lasts = 
 }
 
 const anyRight = 'any right';
-const checkAnyone = ({ policy }: Inquiry): Allowance => ({
-  rule: policy.hasRights ? anyRight : '',
-});
+const checkAnyone = ({ policy }: Inquiry) => ({ rule: policy.hasRights ? anyRight : '' });
 
 function checkOperator({ policy }: Inquiry): Allowance {
   return policy.hasRights ? refuse('no right allows this request') : { rule: '' };
 }
 
-function streamList(review: Review): Row['check'] {
-  return ({ policy }) => (policy.hasRights ? { rule: anyRight, review } : { rule: '' });
+function checkStreamList({ policy }: Inquiry): Allowance {
+  return policy.hasRights ? { rule: anyRight, review: 'streams' } : { rule: '' };
 }
 
-function consumerList(review: Review): Row['check'] {
+function checkConsumerList(inquiry: Inquiry): Allowance {
+  const [{ rule }, { scope }] = [checkSees(inquiry), inquiry];
+  return scope && scope.manages === undefined ? { rule, review: 'consumers' } : { rule };
+}
+
+/** `removal` is a check of removal-checks.ts. */
+function removing(check: Row['check'], removal: (inquiry: Inquiry) => unknown): Row['check'] {
   return (inquiry) => {
-    const { rule } = checkSees(inquiry);
-    const { scope } = inquiry;
-    return scope === undefined || scope.manages !== undefined ? { rule } : { rule, review };
+    const allowance = check(inquiry);
+    removal(inquiry);
+    return allowance;
   };
 }
 
-function write(prefix: string): Row['check'] {
-  return (inquiry) => checkWrite(inquiry, prefix + inquiry.place.rest);
-}
+const usingUp = (check: Row['check']): Row['check'] =>
+  removing(check, (inquiry) => checkUsesUp(inquiry, inquiry.place.consumer));
+
+const checkKey = (inquiry: Inquiry) => checkWrite(inquiry, `$KV.${inquiry.place.rest}`);
+const checkObject = (inquiry: Inquiry) => checkWrite(inquiry, `$O.${inquiry.place.rest}`);
 
 /** Below `$JS.API.`, or the same prefix of a domain. */
 export const apiRows: readonly Row[] = [
@@ -63,15 +69,15 @@ export const apiRows: readonly Row[] = [
   row('CONSUMER.MSG.NEXT.<stream>.<consumer>', checkPull, 'status', true),
   row('INFO', checkAnyone),
 
-  row('STREAM.NAMES', streamList('stream names')),
-  row('STREAM.LIST', streamList('stream infos')),
+  row('STREAM.NAMES', checkStreamList),
+  row('STREAM.LIST', checkStreamList),
   row('STREAM.INFO.<stream>', checkInfo),
   row('STREAM.MSG.GET.<stream>', checkGet),
   row('STREAM.CREATE.<stream>', checkStreamConfig),
-  row('STREAM.UPDATE.<stream>', checkStreamConfig),
-  row('STREAM.DELETE.<stream>', checkManages),
-  row('STREAM.PURGE.<stream>', checkPurge),
-  row('STREAM.MSG.DELETE.<stream>', checkManages),
+  row('STREAM.UPDATE.<stream>', (inquiry) => checkStreamConfig(inquiry, true)),
+  row('STREAM.DELETE.<stream>', removing(checkManages, checkRemoves)),
+  row('STREAM.PURGE.<stream>', (inquiry) => ({ rule: checkPurge(inquiry) })),
+  row('STREAM.MSG.DELETE.<stream>', removing(checkManages, checkDeletesOne)),
   row('STREAM.SNAPSHOT.<stream>', checkSnapshot),
   row('STREAM.RESTORE.<stream>', checkRestore),
   row('STREAM.LEADER.STEPDOWN.<stream>', checkManages),
@@ -79,16 +85,16 @@ export const apiRows: readonly Row[] = [
   row('STREAM.PEER.REMOVE.<stream>', checkManages),
   row('STREAM.PEER.EVACUATE.<stream>', checkManages),
 
-  row('CONSUMER.NAMES.<stream>', consumerList('consumer names')),
-  row('CONSUMER.LIST.<stream>', consumerList('consumer infos')),
+  row('CONSUMER.NAMES.<stream>', checkConsumerList),
+  row('CONSUMER.LIST.<stream>', checkConsumerList),
   row('CONSUMER.CREATE.<stream>', checkCreate),
   row('CONSUMER.CREATE.<stream>.<consumer>', checkCreate),
   row('CONSUMER.CREATE.<stream>.<consumer>.>', checkCreate),
   row('CONSUMER.DURABLE.CREATE.<stream>.<consumer>', checkCreate),
   row('CONSUMER.INFO.<stream>.<consumer>', checkUses),
-  row('CONSUMER.DELETE.<stream>.<consumer>', checkOwns),
+  row('CONSUMER.DELETE.<stream>.<consumer>', usingUp(checkOwns)),
   row('CONSUMER.PAUSE.<stream>.<consumer>', checkOwns),
-  row('CONSUMER.RESET.<stream>.<consumer>', checkOwns),
+  row('CONSUMER.RESET.<stream>.<consumer>', usingUp(checkOwns)),
   row('CONSUMER.UNPIN.<stream>.<consumer>', checkOwns),
   row('CONSUMER.LEADER.STEPDOWN.<stream>.<consumer>', checkManages),
   row('CONSUMER.PEER.REMOVE.<stream>.<consumer>', checkManages),
@@ -98,21 +104,21 @@ export const apiRows: readonly Row[] = [
   row('SERVER.>', checkOperator),
   row('ACCOUNT.>', checkOperator),
 
-  row('$KV.>', write('$KV.')),
-  row('$O.>', write('$O.')),
+  row('$KV.>', checkKey),
+  row('$O.>', checkObject),
 ];
 
 /** `+NXT` acknowledges a message, and asks for the next ones. */
-export const nextRow = row('$JS.ACK with +NXT', checkPull, 'status', true);
+export const nextRow = row('$JS.ACK with +NXT', usingUp(checkPull), 'status', true);
 
 /** Whole subjects. */
 export const otherRows: readonly Row[] = [
-  row('$JS.ACK.<stream>.<consumer>.*.*.*.*.*', checkUses, 'no responders', true),
-  row('$JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>', checkUses, 'no responders', true),
-  row('$JS.FC.<stream>.<consumer>.*', checkUses, 'no responders', true),
-  row('$JS.FC.*.*.<stream>.<consumer>.*', checkUses, 'no responders', true),
+  row('$JS.ACK.<stream>.<consumer>.*.*.*.*.*', usingUp(checkUses), 'no responders', true),
+  row('$JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>', usingUp(checkUses), 'no responders', true),
+  row('$JS.FC.<stream>.<consumer>.*', usingUp(checkUses), 'no responders', true),
+  row('$JS.FC.*.*.<stream>.<consumer>.*', usingUp(checkUses), 'no responders', true),
   row('$JS.SNAPSHOT.ACK.<stream>.>', checkManages, 'no responders'),
   row('$JS.SNAPSHOT.RESTORE.>', checkOperator),
-  row('$KV.>', write('$KV.')),
-  row('$O.>', write('$O.')),
+  row('$KV.>', checkKey),
+  row('$O.>', checkObject),
 ];

@@ -1,33 +1,19 @@
 /**
- * Requests whose responses may hold more than the user may see. The server sends them itself, and gives the user what is left of the
+ * Requests whose responses cannot be left to the screen. The server sends them itself, and gives the user what is left of the
  * response. So the unchecked response never travels to a subject of the user's choice.
  */
 import { countOf, type Json, listOf, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
 import { goJson, JsonText } from '../base/go-json.ts';
 import { GoDecodeError } from '../base/go-json-decode.ts';
 import { decodeRequest, type GoShape } from '../base/go-struct-decode.ts';
-import {
-  JsonNumber,
-  JsonObject,
-  type JsonTree,
-  JsonTreeError,
-  parseJsonTree,
-} from '../base/json-tree.ts';
 import { shapes } from '../jetstream/api/request-shapes.ts';
-import type { StoredMsg } from '../store/stored-msg.ts';
+import { decodeDirectRequest } from '../jetstream/stream/direct/direct-request.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { ownerOf } from './consumer-checks.ts';
-import {
-  errorIn,
-  forbidden,
-  type Place,
-  type Refusal,
-  type Request,
-  type Review,
-  unavailable,
-} from './inquiry.ts';
+import { forbidden, type Place, type Refusal, type Request, unavailable } from './inquiry.ts';
 import type { Policy } from './policy.ts';
-import { directGetPrefix, factsPrefix, type Questions, type Response } from './questions.ts';
+import { directGetPrefix, type Questions, type Response } from './questions.ts';
+import { revealedBy, subjectsInHeader } from './revealed.ts';
 
 export interface Reviewed {
   readonly policy: Policy;
@@ -36,200 +22,178 @@ export interface Reviewed {
   /** As the user has published it. */
   readonly subject: string;
   readonly questions: Questions;
+  /** Sends a response that is not the last one. */
+  readonly respond: (response: Response) => void;
 }
 
 /** Undefined: nobody has responded. */
 type Outcome = Response | Refusal | undefined;
 
 export const pagesMax = 256;
-const subjectLine = '\r\nNats-Subject: ';
 
-export const reviews: Readonly<Record<Review, (reviewed: Reviewed) => Promise<Outcome>>> = {
-  message: (reviewed) => reviewMessage(reviewed, false),
-  'direct message': (reviewed) => reviewMessage(reviewed, true),
-  subjects: reviewSubjects,
-  'stream names': (reviewed) => reviewStreams(reviewed, textOf),
-  'stream infos': (reviewed) =>
-    reviewStreams(reviewed, (info) => textOf(objectOf(objectOf(info).config).name)),
-  'consumer names': (reviewed) => reviewConsumers(reviewed, 'names'),
-  'consumer infos': (reviewed) => reviewConsumers(reviewed, 'list'),
-};
+export const reviews = { message, direct, counter, subjects, streams, consumers };
 
-/** The stored subject in the response to STREAM.MSG.GET. Undefined if that has no message. */
-export function subjectInPayload({ payload }: Response): string | undefined {
-  const message = parseObject(payload.toString())?.message;
-  return message === undefined ? undefined : wireSubject(textOf(objectOf(message).subject));
+function mayRead(policy: Policy, stream: string, subject: string): boolean {
+  if (policy.hidden.matching(subject)) return false;
+  return !policy.hasRights || policy.scopeOf(stream).reads.matching(subject) !== undefined;
 }
 
-/** The same for a direct get. The server's line comes after those that were stored. */
-export function subjectInHeader({ header }: Response): string | undefined {
-  const block = header?.latin1Slice() ?? '';
-  const at = block.lastIndexOf(subjectLine);
-  if (at < 0 || !block.includes('\r\nNats-Sequence: ')) return undefined;
-  return block.slice(at + subjectLine.length, block.indexOf('\r\n', at + 2));
+/** A refusal does not name the subject. */
+function checked({ policy, place }: Reviewed, got: Response, subject: string): Response | Refusal {
+  const denial = revealedBy(policy, got);
+  if (denial !== undefined) return forbidden(`the message is denied by ${denial.rule}`);
+  if (mayRead(policy, place.stream, subject)) return got;
+  return forbidden(`no right on the stream "${place.stream}" covers the subject of the message`);
 }
 
-/** Hot: why the user may not read a message of the stream. The text does not name the subject. */
-export function storedError(
-  policy: Policy,
-  stream: string,
-  { buffer, subjectStart, subjectEnd }: Pick<StoredMsg, 'buffer' | 'subjectStart' | 'subjectEnd'>,
-): string | undefined {
-  if (policy.hidden.matchesBytes(buffer, subjectStart, subjectEnd)) {
-    const subject = buffer.latin1Slice(subjectStart, subjectEnd);
-    return `the message is denied by ${policy.hidden.touching(subject)?.rule ?? 'a rule'}`;
-  }
-  if (
-    !policy.hasRights ||
-    policy.scopeOf(stream).reads.matchesBytes(buffer, subjectStart, subjectEnd)
-  )
-    return undefined;
-  return `no right on the stream "${stream}" covers the subject of the message`;
+async function message(reviewed: Reviewed): Promise<Outcome> {
+  const { questions, request, subject } = reviewed;
+  const got = await questions.ask(subject, request.payload, request.header);
+  const found = got && parseObject(got.payload.toString())?.message;
+  return found ? checked(reviewed, got!, wireSubject(textOf(objectOf(found).subject))) : got;
 }
 
-function readError({ policy, place }: Reviewed, subject: string): string | undefined {
-  const buffer = Buffer.from(subject, 'latin1');
-  return storedError(policy, place.stream, { buffer, subjectStart: 0, subjectEnd: buffer.length });
+/** It asks with headers, which tell the subjects, also if the user wants none. A batch ends with a status. */
+async function direct(reviewed: Reviewed): Promise<Outcome> {
+  const { questions, request, subject, respond } = reviewed;
+  const { noHeaders, batch = 0, multiLast = [] } = decodeDirectRequest(request.payload) ?? {};
+  const dropsHeaders = noHeaders === true && multiLast.length === 0;
+  const body = request.payload.latin1Slice().replace(/\}\s*$/, ',"no_hdr":false}');
+  const payload = dropsHeaders ? Buffer.from(body, 'latin1') : request.payload;
+  let outcome: Outcome;
+  const last = await questions.ask(subject, payload, request.header, directGetPrefix, (got) => {
+    const stored = subjectsInHeader(got.header).at(-1);
+    if (stored !== undefined) outcome = checked(reviewed, got, stored);
+    else outcome = got.payload.length === 0 ? got : forbidden('the response tells no subject');
+    if (stored === undefined || 'reason' in outcome) return false;
+    if (dropsHeaders) outcome = { header: undefined, payload: got.payload };
+    if (batch === 0 && multiLast.length === 0) return false;
+    respond(outcome);
+    return true;
+  });
+  return last && outcome;
 }
 
-async function reviewMessage(reviewed: Reviewed, isDirect: boolean): Promise<Outcome> {
-  const { questions, request } = reviewed;
-  const prefix = isDirect ? directGetPrefix : factsPrefix;
-  const response = await questions.ask(reviewed.subject, request.payload, request.header, prefix);
-  if (response === undefined) return undefined;
-  const subject = isDirect ? subjectInHeader(response) : subjectInPayload(response);
-  if (subject === undefined) {
-    const isError = response.payload.length === 0 || !isDirect;
-    return isError ? response : forbidden('the response does not tell the subject of its message');
-  }
-  const error = readError(reviewed, subject);
-  return error === undefined ? response : forbidden(error);
+/** A stream in another JetStream is known only from its acknowledgement. */
+async function counter({ policy, questions, request, subject }: Reviewed): Promise<Outcome> {
+  const isKnown = request.here?.streamsOn(subject).length;
+  const got = await questions.ask(subject, request.payload, request.header);
+  const text = got?.payload.latin1Slice() ?? '';
+  if (!isKnown && mayRead(policy, textOf(parseObject(text)?.stream), request.subject)) return got;
+  return got && { ...got, payload: Buffer.from(text.replace(/,"val":"[^"]*"/, ''), 'latin1') };
 }
 
-async function reviewSubjects(reviewed: Reviewed): Promise<Outcome> {
-  const asked = bodyOf(reviewed, shapes.info);
-  const info = await askExactly(reviewed, reviewed.subject, { ...asked, offset: 0 });
-  if (info === undefined || info.error !== undefined) return info && responseOf(info);
-  const state = objectOf(info.state);
-  const all = Object.entries(objectOf(state.subjects));
-  if (countOf(info.total) > all.length)
-    return forbidden('too many subjects match to check them all; use a narrower filter');
-  const shown = all.filter(([subject]) => readError(reviewed, wireSubject(subject)) === undefined);
-  const offset = offsetIn(asked, shown.length);
-  const page = shown.slice(offset);
-  state.subjects = page.length === 0 ? undefined : new Map(page);
-  return responseOf({ ...info, total: shown.length, offset });
+const subjectsOf = (info: Json) => Object.entries(objectOf(objectOf(info.state).subjects));
+
+function subjects(reviewed: Reviewed): Promise<Outcome> {
+  return reviewPages(reviewed, reviewed.subject, shapes.info, (pages, offset) =>
+    withReadable(reviewed.policy, pages, offset),
+  );
 }
 
-function reviewStreams(reviewed: Reviewed, nameOf: (item: unknown) => string): Promise<Outcome> {
-  const isNamed = (name: string): boolean =>
-    reviewed.policy.scopeOf(wireSubject(name)).sees !== undefined;
-  const list = { key: 'streams', isNamed, isShown: (item: unknown) => isNamed(nameOf(item)) };
-  return reviewList(reviewed, reviewed.subject, list, (page) => page);
+function withReadable(policy: Policy, pages: Json[], from: number): Json {
+  const info = pages.at(-1)!;
+  const stream = wireSubject(textOf(objectOf(info.config).name));
+  const all = pages.flatMap(subjectsOf);
+  const shown = all.filter(([subject]) => mayRead(policy, stream, wireSubject(subject)));
+  const page = shown.slice(from, from + countOf(info.limit));
+  objectOf(info.state).subjects = page.length === 0 ? undefined : new Map(page);
+  return { ...info, total: shown.length, offset: Math.min(from, shown.length) };
+}
+
+/** A list of subjects that the screen has withheld, without the denied ones. Undefined for another response, and for one page of several. */
+export function withoutDenied(policy: Policy, payload: Buffer): Response | undefined {
+  const info = exactly(payload) ?? {};
+  const { length } = subjectsOf(info);
+  const isWhole = length > 0 && length >= countOf(info.total);
+  return isWhole ? responseOf(withReadable(policy, [info], 0)) : undefined;
+}
+
+function streams(reviewed: Reviewed): Promise<Outcome> {
+  const isNamed = (name: unknown): boolean =>
+    reviewed.policy.scopeOf(wireSubject(textOf(name))).sees !== undefined;
+  const isShown = (item: unknown): boolean => isNamed(objectOf(objectOf(item).config).name ?? item);
+  return reviewPages(reviewed, reviewed.subject, shapes.names, (pages, offset) =>
+    joined(pages, offset, { key: 'streams', isShown, isNamed }),
+  );
 }
 
 /** Only the infos tell whose a consumer is. */
-function reviewConsumers(reviewed: Reviewed, kind: 'names' | 'list'): Promise<Outcome> {
+function consumers(reviewed: Reviewed): Promise<Outcome> {
   const { policy, place, request } = reviewed;
-  const isNamed = (name: string): boolean =>
-    policy.scopeOf(place.stream).works(wireSubject(name)) !== undefined;
-  const nameOf = (info: unknown): string => textOf(objectOf(info).name);
+  const isNamed = (name: unknown): boolean =>
+    policy.scopeOf(place.stream).works(wireSubject(textOf(name))) !== undefined;
   const isShown = (info: unknown): boolean =>
-    isNamed(nameOf(info)) || ownerOf(objectOf(info)) === request.owner;
-  const asNames = ({ total, offset, limit, consumers }: Json): Json => {
-    const type = 'io.nats.jetstream.api.v1.consumer_names_response';
-    return { type, total, offset, limit, consumers: listOf(consumers).map(nameOf) };
-  };
+    isNamed(objectOf(info).name) || ownerOf(objectOf(info)) === request.owner;
   const subject = `${place.api}.CONSUMER.LIST.${place.stream}`;
-  const list = { key: 'consumers', isNamed, isShown };
-  return reviewList(reviewed, subject, list, kind === 'names' ? asNames : (page) => page);
+  return reviewPages(reviewed, subject, shapes.consumers, (pages, from) => {
+    const list = joined(pages, from, { key: 'consumers', isShown, isNamed });
+    if (!request.subject.endsWith(`.NAMES.${place.stream}`)) return list;
+    const type = 'io.nats.jetstream.api.v1.consumer_names_response';
+    const names = listOf(list.consumers).map((info) => objectOf(info).name);
+    return { ...list, type, consumers: names, missing: undefined, offline: undefined };
+  });
 }
 
-interface List {
-  readonly key: string;
-  readonly isShown: (item: unknown) => boolean;
-  /** For those that are missing or offline, and so have no info. */
-  readonly isNamed: (name: string) => boolean;
+/** `isNamed` is for those that are missing or offline, and so have no info. */
+type List = { key: string } & Record<'isShown' | 'isNamed', (item: unknown) => boolean>;
+
+function joined(pages: Json[], from: number, { key, isShown, isNamed }: List): Json {
+  const shown = pages.flatMap((page) => listOf(page[key])).filter(isShown);
+  const missing = pages.flatMap((page) => listOf(page.missing)).filter(isNamed);
+  const away = pages.flatMap((page) => Object.entries(objectOf(page.offline)));
+  const offline = new Map(away.filter(([name]) => isNamed(name)));
+  const [{ type, limit }, offset] = [pages[0]!, Math.min(from, shown.length)];
+  return {
+    ...{ type, total: shown.length, offset, limit },
+    [key]: shown.slice(offset, offset + countOf(limit)),
+    missing: missing.length === 0 ? undefined : missing,
+    offline: offline.size === 0 ? undefined : offline,
+  };
 }
 
 /** Reads all pages, because the user's offsets count only what it may see. */
-async function reviewList(
-  reviewed: Reviewed,
+async function reviewPages(
+  { questions, request }: Reviewed,
   subject: string,
-  { key, isShown, isNamed }: List,
-  finish: (page: Json) => Json,
+  shape: GoShape,
+  join: (pages: Json[], offset: number) => Json,
 ): Promise<Outcome> {
-  const asked = bodyOf(reviewed, key === 'streams' ? shapes.names : shapes.consumers);
-  const shown: unknown[] = [];
-  const missing: string[] = [];
-  const offline = new Map<string, unknown>();
-  for (let pages = 0, from = 0; pages < pagesMax; pages++) {
-    const page = await askExactly(reviewed, subject, { ...asked, offset: from });
+  const asked = bodyOf(request, shape);
+  const pages: Json[] = [];
+  for (let offset = 0; pages.length < pagesMax;) {
+    const got = await questions.ask(subject, Buffer.from(goJson({ ...asked, offset })));
+    const page = got && exactly(got.payload);
     if (page === undefined) return unavailable('the list');
-    const error = errorIn(page);
-    if (error !== undefined) return error;
-    shown.push(...listOf(page[key]).filter(isShown));
-    missing.push(...listOf(page.missing).map(textOf).filter(isNamed));
-    for (const [name, reason] of Object.entries(objectOf(page.offline)))
-      if (isNamed(name)) offline.set(name, reason);
-    const limit = countOf(page.limit);
-    from += limit;
-    if (limit > 0 && from < countOf(page.total)) continue;
-    const offset = offsetIn(asked, shown.length);
-    return responseOf(
-      finish({
-        type: page.type,
-        total: shown.length,
-        offset,
-        limit,
-        [key]: shown.slice(offset, offset + limit),
-        missing: missing.length === 0 ? undefined : missing,
-        offline: offline.size === 0 ? undefined : offline,
-      }),
-    );
+    if (page.error !== undefined) return got;
+    pages.push(page);
+    offset += countOf(page.limit) || Infinity;
+    if (offset >= countOf(page.total))
+      return responseOf(join(pages, Math.max(0, Number(asked.offset ?? 0))));
   }
   return forbidden(`the list has more than ${pagesMax} pages, which is too long to check`);
 }
 
-function bodyOf({ request }: Reviewed, shape: GoShape): Json {
+function bodyOf({ payload }: Request, shape: GoShape): Json {
   try {
-    return decodeRequest(request.payload, shape, false);
+    return decodeRequest(payload, shape, false);
   } catch (error) {
     if (error instanceof GoDecodeError) return {};
     throw error;
   }
 }
 
-const offsetIn = ({ offset }: Json, count: number): number =>
-  Math.min(Math.max(0, Number(offset ?? 0)), count);
-
-const responseOf = (json: Json): Response => ({
-  header: undefined,
-  payload: Buffer.from(goJson(json)),
-});
-
-/** Numbers of 64 bits keep their digits. */
-async function askExactly(
-  { questions }: Reviewed,
-  subject: string,
-  body: Json,
-): Promise<Json | undefined> {
-  const response = await questions.ask(subject, Buffer.from(goJson(body)));
-  try {
-    return response && objectOf(plainOf(parseJsonTree(response.payload), 0));
-  } catch (error) {
-    if (error instanceof JsonTreeError) return undefined;
-    throw error;
-  }
+function responseOf(json: Json): Response {
+  return { header: undefined, payload: Buffer.from(goJson(json)) };
 }
 
-const nestingMax = 32;
-
-function plainOf(tree: JsonTree, depth: number): unknown {
-  if (depth > nestingMax) return null;
-  if (tree instanceof JsonNumber)
-    return tree.text.length < 16 ? Number(tree.text) : new JsonText(tree.text);
-  if (Array.isArray(tree)) return tree.map((item) => plainOf(item, depth + 1));
-  if (!(tree instanceof JsonObject)) return tree;
-  return Object.fromEntries(tree.members.map(([name, value]) => [name, plainOf(value, depth + 1)]));
+/** Numbers of 64 bits keep their digits. Undefined if it is no JSON, or is nested too deeply. */
+function exactly(payload: Buffer): Json | undefined {
+  const keepDigits = (_: string, value: unknown, { source = '' }: { source?: string } = {}) =>
+    typeof value === 'number' && source.length >= 16 ? new JsonText(source) : value;
+  try {
+    return objectOf(JSON.parse(payload.toString(), keepDigits));
+  } catch {
+    return undefined;
+  }
 }

@@ -5,14 +5,24 @@ import { field, type GoShape } from '../base/go-struct-decode.ts';
 import { shapes } from '../jetstream/api/request-shapes.ts';
 import { streamConfigRequestShape, streamConfigShape } from '../jetstream/config/config-shapes.ts';
 import { recoveryMember } from '../jetstream/recovery/recovery-protocol.ts';
-import { isSubsetMatch } from '../subject/match.ts';
+import { isSubsetMatch, subjectsCollide } from '../subject/match.ts';
 import { wireSubject } from '../subject/tokens.ts';
-import { type Allowance, filterOf, type Inquiry, Interruption, refuse } from './inquiry.ts';
+import {
+  type Allowance,
+  filterOf,
+  type Inquiry,
+  Interruption,
+  isInbox,
+  refuse,
+} from './inquiry.ts';
+import { isData } from './policy.ts';
+import { checkRemoves, checkRollupsOn, checkUpdate } from './removal-checks.ts';
 import {
   checkContents,
+  configOf,
   copiesOf,
   destinationsOf,
-  hiddenParts,
+  findDenied,
   originOf,
   sourcesIn,
   transformOf,
@@ -20,6 +30,7 @@ import {
 } from './stream-contents.ts';
 import { intersection } from './subject-set.ts';
 
+const auditSubject = '$JS.EVENT.ADVISORY.API';
 const snapshotShape: GoShape = {
   name: 'JSApiStreamSnapshotRequest',
   fields: [field('deliver_subject', 'string')],
@@ -40,11 +51,7 @@ export function checkManages({ scope, place }: Inquiry): Allowance {
 }
 
 /** Refuses unless the user's rights, if it has any, cover the filters. Returns the rule. */
-export function checkReads(
-  { policy }: Inquiry,
-  stream: string,
-  filters: readonly string[],
-): string {
+export function checkReads({ policy }: Inquiry, stream: string, filters: string[]): string {
   if (!policy.hasRights) return '';
   const { reads } = policy.scopeOf(stream);
   const rules = filters.map((filter) => {
@@ -57,31 +64,23 @@ export function checkReads(
   return [...new Set(rules)].join(', ');
 }
 
-/** Whether the user may read whatever the filter matches, in the stream of the request. */
-export function readsAll({ policy, scope }: Inquiry, filter: string): boolean {
-  if (policy.hidden.touching(filter) !== undefined) return false;
-  return scope === undefined || scope.reads.covering(filter) !== undefined;
+/** False if the response needs a review, because its subjects are not told to the screen, or a stream could get it instead. */
+export function isLeftToScreen(inquiry: Inquiry, filters: string[], isTold = true): boolean {
+  const { policy, scope, request } = inquiry;
+  if (scope !== undefined && !filters.every((one) => scope.reads.covering(one))) return false;
+  const isScreened = isTold && isInbox(request.reply);
+  return isScreened || !filters.some((one) => policy.hidden.touching(one));
 }
 
 export function checkInfo(inquiry: Inquiry): Allowance {
   const { rule } = checkSees(inquiry);
   if (!inquiry.request.payload.includes('{')) return { rule };
-  const filter = textOf(inquiry.decode(shapes.info).subjects_filter);
-  return filter === '' || readsAll(inquiry, filterOf(filter))
-    ? { rule }
-    : { rule, review: 'subjects' };
-}
-
-/** Clients purge to remove the chunks of an object, and the markers of deleted keys. */
-export function checkPurge(inquiry: Inquiry): Allowance {
-  const { scope } = inquiry;
-  if (scope === undefined || scope.manages !== undefined || scope.purges.isEmpty)
-    return checkManages(inquiry);
-  // JetStream ignores a body that does not begin like JSON, and then purges everything.
-  const isObject = /^[ \t\n\r]*\{/.test(inquiry.request.payload.latin1Slice());
-  const filter = isObject ? filterOf(inquiry.decode(shapes.purge, true).filter) : '>';
-  const rule = scope.purges.covering(filter)?.rule;
-  return rule === undefined ? checkManages(inquiry) : { rule };
+  const { subjects_filter } = inquiry.decode(shapes.info);
+  if (!subjects_filter) return { rule };
+  const filters = [filterOf(subjects_filter)];
+  // The screen sees one page, and so cannot correct the offsets and the total of a long list.
+  const passes = isLeftToScreen(inquiry, filters) && !findDenied(inquiry, { filters });
+  return passes ? { rule } : { rule, review: 'subjects' };
 }
 
 export function checkSnapshot(inquiry: Inquiry): Allowance {
@@ -89,8 +88,11 @@ export function checkSnapshot(inquiry: Inquiry): Allowance {
   const to = wireSubject(textOf(inquiry.decode(snapshotShape).deliver_subject));
   if (to === '') return allowance;
   inquiry.checkDestination('the deliver subject', to);
-  const advice = 'a backup needs a user who may read all of it';
-  checkContents(inquiry, inquiry.place, { filters: ['>'], depth: 'thorough', advice });
+  const { unreadable } = inquiry.policy;
+  // Stored advisories can repeat lists of subjects.
+  const audits = unreadable.filter(isData).map(({ rule }) => ({ subject: auditSubject, rule }));
+  const search = { denials: [...unreadable, ...audits], depth: 'certain' } as const;
+  checkContents(inquiry, search, 'a backup needs a user who may read all of it');
   return allowance;
 }
 
@@ -104,15 +106,17 @@ export function checkRestore(inquiry: Inquiry): Allowance {
   // Both hand out messages whose subjects are not checked.
   if ((action === 'send' || action === 'add_queues') && !(barred.isEmpty && denied.isEmpty))
     refuse('only a user without denials may read from the quarantine, or add MQTT queues');
+  if (action !== undefined) checkRemoves(inquiry);
   if (!denied.isEmpty) checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config));
   return { rule: '' };
 }
 
 /** Creates or updates. The flows that a stream already has may stay, whoever has set them up. */
-export function checkStreamConfig(inquiry: Inquiry): Allowance {
+export function checkStreamConfig(inquiry: Inquiry, isUpdate = false): Allowance {
   const allowance = checkManages(inquiry);
   const config = inquiry.decode(streamConfigRequestShape);
-  const known = (): Json => objectOf(inquiry.ask(`STREAM.INFO.${inquiry.place.stream}`)?.config);
+  const known = (): Json => configOf(inquiry, inquiry.place, true) ?? {};
+  if (isUpdate) checkUpdate(inquiry, config);
   for (const subject of listOf(config.subjects).map(filterOf)) {
     const error = captureError(inquiry, subject);
     if (error === undefined) continue;
@@ -130,11 +134,16 @@ export function checkStreamConfig(inquiry: Inquiry): Allowance {
 
 /** A stream subscribes to its subjects. */
 function captureError({ policy, scope, place }: Inquiry, subject: string): string | undefined {
-  const takesInboxes = subject.startsWith('_INBOX') || /^(?:>|\*\.(?:\*\.)*[*>])$/.test(subject);
   // The user may have learned the token of an inbox, and can write it after the wildcard.
-  const mayTakeOne = subject.startsWith('*.') && (policy.hasRights || !policy.hiddenData.isEmpty);
-  if (mayTakeOne || (takesInboxes && (policy.hasRights || !policy.denied.isEmpty)))
+  const takesInboxes = /^(?:_INBOX|\*\.|>)/.test(subject);
+  if (takesInboxes && (policy.hasRights || !policy.hiddenData.isEmpty))
     return `a stream on "${subject}" would store the responses that other users get`;
+  // Transforms are not refused for the denials of protocols, so their messages must not enter a stream.
+  const ofProtocols = policy.unreadable.filter((one) => !isData(one));
+  const denial = ofProtocols.find((one) => subjectsCollide(one.subject, subject));
+  const isAimed = denial?.subject.startsWith('_') || !/^\*.*\.[^*>]/.test(subject);
+  if (denial !== undefined && isAimed)
+    return `a stream on "${subject}" would store messages that ${denial.rule} covers`;
   if (scope === undefined || subject === place.stream || scope.writes.covering(subject))
     return undefined;
   if (policy.permissions.canSubscribe(subject) && !/^[$*]/.test(subject)) return undefined;
@@ -184,8 +193,10 @@ function checkFlows(inquiry: Inquiry, config: Json): void {
   if (config.republish) {
     const { src, dest } = objectOf(config.republish);
     checkRenaming(inquiry, entering, filterOf(src), listens);
-    for (const to of republishedTo(listens ? ['>'] : entering, filterOf(src), textOf(dest)))
+    for (const to of republishedTo(listens ? ['>'] : entering, filterOf(src), textOf(dest))) {
       inquiry.checkDestination('the destination', to);
+      checkRollupsOn(inquiry, to);
+    }
   }
   for (const source of sourcesIn(config)) checkSource(inquiry, source);
 }
@@ -198,15 +209,13 @@ function republishedTo(entering: readonly string[], src: string, dest: string): 
 }
 
 /** Under another subject no denial would find a message. So this must hold whatever an origin stores in future. */
-function checkRenaming(
-  inquiry: Inquiry,
-  entering: readonly string[],
-  src: string,
-  listens = false,
-): void {
+function checkRenaming(inquiry: Inquiry, entering: string[], src: string, listens = false): void {
   const renamed = entering.flatMap((subject) => intersection(subject, src) ?? []);
-  const delivered = listens ? inquiry.policy.hiddenData.touching(src) : undefined;
-  const found = hiddenParts(inquiry, renamed)[0] ?? delivered;
+  const { hiddenData, hidden } = inquiry.policy;
+  // Those of protocols count only where they are named.
+  const denialOf = (one: string) => (/^[*>]/.test(one) ? hiddenData : hidden).touching(one);
+  const found =
+    renamed.map(denialOf).find(Boolean) ?? (listens ? hiddenData.touching(src) : undefined);
   if (found !== undefined)
     refuse(
       `"${src}" would rename subjects that ${found.rule} covers; use a narrower source, such as a subject of the stream`,
@@ -215,15 +224,15 @@ function checkRenaming(
 
 function checkSource(inquiry: Inquiry, source: Json): void {
   const { policy, place } = inquiry;
-  const origin = originOf(source, place.api) ?? refuse('a source has an invalid name or prefix');
-  if (source.consumer && (policy.hasRights || !policy.denied.isEmpty))
-    refuse(`the source "${origin.stream}" names a consumer, whose messages cannot be checked`);
   if (source.external) checkExternal(inquiry, objectOf(source.external));
+  const origin = originOf(source, place.api);
+  if (policy.hasRights && (origin === undefined || source.consumer))
+    refuse('a source has an invalid name or prefix, or names a consumer, which no right allows');
+  if (origin === undefined) return;
   const filters = copiesOf(source).map(({ src }) => src);
   checkReads(inquiry, origin.stream, filters);
   checkLeavesMessages(inquiry, origin.stream, origin.api);
-  const advice = 'give the mirror or source a filter that leaves them out';
-  checkContents(inquiry, origin, { filters, depth: 'stored', advice });
+  checkContents(inquiry, { origin, filters }, 'give the mirror or source a narrower filter');
 }
 
 /** The server publishes below both prefixes. */
@@ -239,7 +248,9 @@ function checkExternal(inquiry: Inquiry, { api, deliver }: Json): void {
 export function checkLeavesMessages(inquiry: Inquiry, stream: string, api: string): void {
   const { policy } = inquiry;
   if (!policy.hasRights || policy.scopeOf(stream).manages !== undefined) return;
-  const { retention } = objectOf(inquiry.learn(`STREAM.INFO.${stream}`, '', api).config);
+  const { retention } =
+    configOf(inquiry, { api, stream }, false) ??
+    objectOf(inquiry.learn(`STREAM.INFO.${stream}`, '', api).config);
   if (retention === 'workqueue')
     refuse(`a consumer would remove messages from the work queue "${stream}"; this needs "manage"`);
 }

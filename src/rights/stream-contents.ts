@@ -1,10 +1,12 @@
 /** Finds out whether a filter on a stream can reach a message that is denied to the user. */
 import { countOf, type Json, listOf, objectOf, textOf } from '../base/foreign-json.ts';
+import { goJson, utf8FromLatin1 } from '../base/go-json.ts';
 import { subjectsCollide } from '../subject/match.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { looksLikeFunction } from '../subject/transform-placeholder.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
-import { filterOf, type Inquiry, refuse } from './inquiry.ts';
+import { filterOf, type Inquiry, refuse, usualApi } from './inquiry.ts';
+import { isData } from './policy.ts';
 import { intersection, type Ruled } from './subject-set.ts';
 
 export interface Origin {
@@ -12,22 +14,21 @@ export interface Origin {
   readonly stream: string;
 }
 
-/**
- * A stream also holds messages from before a change of its subjects. Looking for them takes a request for each denial:
- * - `configured` does not look. It is for pulls, whose deliveries are checked one by one anyway.
- * - `stored` looks for the denied subjects themselves.
- * - `thorough` also looks for their dead letters and the like. It is for data that no later check sees.
- */
-export type Depth = 'configured' | 'stored' | 'thorough';
+export interface Search {
+  /** By default the stream of the request, all of its subjects, and the denials for reading. */
+  readonly origin?: Origin;
+  readonly filters?: readonly string[];
+  readonly denials?: readonly Ruled[];
+  /**
+   * - `configured`, the default, looks at the subjects of the stream and its origins. The screen does the rest.
+   * - `stored` also asks for messages from before a change of these, and for dead letters and the like.
+   * - `certain` does the same, and fails if nothing at all is known about the stream.
+   */
+  readonly depth?: 'configured' | 'stored' | 'certain';
+}
 
 /** Beyond any list, so that the response has the number of subjects, and not their names. */
 const pastAllSubjects = 2 ** 31 - 1;
-
-/** The hidden subjects that the filters match. */
-export function hiddenParts({ policy }: Inquiry, filters: readonly string[]): Ruled[] {
-  const { hidden } = policy;
-  return filters.some((filter) => hidden.touching(filter)) ? narrowed(hidden.entries, filters) : [];
-}
 
 function narrowed(parts: readonly Ruled[], filters: readonly string[]): Ruled[] {
   return parts.flatMap(({ subject, rule }) =>
@@ -38,61 +39,66 @@ function narrowed(parts: readonly Ruled[], filters: readonly string[]): Ruled[] 
   );
 }
 
+/** Undefined if it is not known. A stream in another JetStream takes a request, which is sent only if `mayAsk`. */
+export function configOf(inquiry: Inquiry, origin: Origin, mayAsk: boolean): Json | undefined {
+  const { here, api } = inquiry.request;
+  const isOwn = here !== undefined && api === undefined && origin.api === usualApi;
+  const config = isOwn ? here.configOf(origin.stream) : null;
+  if (config !== null) return config;
+  const info = mayAsk ? inquiry.ask(`STREAM.INFO.${origin.stream}`, '', origin.api) : undefined;
+  return info?.config ? objectOf(info.config) : undefined;
+}
+
 /** Refuses if the filters can reach a denied message of the stream. `advice` says what to do then. */
-export function checkContents(
-  inquiry: Inquiry,
-  origin: Origin,
-  asked: { readonly filters: readonly string[]; readonly depth: Depth; readonly advice: string },
-): void {
-  const parts = hiddenParts(inquiry, asked.filters);
-  if (parts.length === 0) return;
-  const info = inquiry.learn(`STREAM.INFO.${origin.stream}`, '', origin.api);
-  const found =
-    findConfigured(inquiry, origin, objectOf(info.config), parts, new Set()) ??
-    (countOf(objectOf(info.state).messages) > 0
-      ? searched(inquiry, parts, asked.depth).find((part) => isStored(inquiry, origin, part))
-      : undefined);
-  if (found === undefined) return;
-  refuse(`the stream "${origin.stream}" has subjects that ${found.rule} covers; ${asked.advice}`);
+export function checkContents(inquiry: Inquiry, search: Search, advice: string): void {
+  const [found, { stream }] = [findDenied(inquiry, search), search.origin ?? inquiry.place];
+  if (found) refuse(`the stream "${stream}" has subjects that ${found.rule} covers; ${advice}`);
 }
 
-function searched({ policy }: Inquiry, parts: readonly Ruled[], depth: Depth): readonly Ruled[] {
-  if (depth === 'thorough') return parts;
-  return depth === 'stored' ? parts.filter(({ subject }) => policy.denied.covering(subject)) : [];
-}
-
-function isStored(inquiry: Inquiry, { api, stream }: Origin, { subject }: Ruled): boolean {
-  const filter = Buffer.from(subject, 'latin1').toString();
-  const body = JSON.stringify({ subjects_filter: filter, offset: pastAllSubjects });
-  return countOf(inquiry.learn(`STREAM.INFO.${stream}`, body, api).total) > 0;
-}
-
-function findConfigured(
-  inquiry: Inquiry,
-  origin: Origin,
-  config: Json,
-  parts: readonly Ruled[],
-  path: ReadonlySet<string>,
-): Ruled | undefined {
-  const own = listOf(config.subjects).map(filterOf);
-  const renamed = transformsIn(config).flatMap(({ dest }) => dest ?? []);
-  const found = parts.find(({ subject }) =>
-    [...own, ...renamed].some((one) => subjectsCollide(one, subject)),
+export function findDenied(inquiry: Inquiry, search: Search, path = ' '): Ruled | undefined {
+  const { origin = inquiry.place, filters = ['>'], depth = 'configured' } = search;
+  const { denials = inquiry.policy.unreadable } = search;
+  const parts = narrowed(denials, filters);
+  const copies = depth === 'configured' ? [] : narrowed(inquiry.policy.hiddenData.entries, filters);
+  const id = ` ${origin.api}.${origin.stream} `;
+  if (parts.length + copies.length === 0 || path.includes(id)) return undefined;
+  const mayAsk = denials.some(isData);
+  const config = configOf(inquiry, origin, mayAsk);
+  if (config === undefined && depth === 'certain' && mayAsk) {
+    const subject = `STREAM.INFO.${origin.stream}`;
+    if (inquiry.ask(subject, '', origin.api) === undefined) inquiry.learn(subject, '', origin.api);
+  } else if (config === undefined && depth !== 'certain') return undefined;
+  const subjects = [
+    ...listOf(config?.subjects).map(filterOf),
+    ...transformsIn(config ?? {}).flatMap(({ dest }) => dest ?? []),
+  ];
+  // A stream on `*.orders` is not meant for `$SYS.orders`.
+  const isNamed = (part: Ruled): boolean =>
+    subjects.some((one) => subjectsCollide(one, part.subject) && (isData(part) || one[0] !== '*'));
+  const sources = sourcesIn(config ?? {});
+  // Without sources, a stream has the subjects of protocols, dead letters and the like only if it names them.
+  const sought = [...parts, ...copies].filter(
+    (part, i) => sources.length > 0 || (i < parts.length ? isData(part) : isNamed(part)),
   );
+  const found =
+    parts.find(isNamed) ??
+    (depth === 'configured' ? undefined : sought.find((part) => isStored(inquiry, origin, part)));
   if (found !== undefined) return found;
-  const visited = new Set(path).add(`${origin.api} ${origin.stream}`);
-  for (const source of sourcesIn(config)) {
+  for (const source of sources) {
     const next = originOf(source, origin.api);
     const kept = copiesOf(source).flatMap(({ src, dest }) => (dest === undefined ? src : []));
-    const copied = narrowed(parts, kept);
-    if (copied.length === 0 || next === undefined || visited.has(`${next.api} ${next.stream}`))
-      continue;
-    // A mirror must stay readable while its origin is away. What it has copied is found among its messages.
-    const upstream = inquiry.ask(`STREAM.INFO.${next.stream}`, '', next.api)?.config;
-    const inherited = findConfigured(inquiry, next, objectOf(upstream), copied, visited);
+    // A mirror must stay usable while its origin is away. What it has copied is found among its messages.
+    const copied = kept.flatMap((src) => filters.flatMap((one) => intersection(src, one) ?? []));
+    const upstream = { denials, filters: copied, depth: depth === 'certain' ? 'stored' : depth };
+    const inherited = next && findDenied(inquiry, { ...upstream, origin: next }, path + id);
     if (inherited !== undefined) return inherited;
   }
   return undefined;
+}
+
+function isStored(inquiry: Inquiry, { api, stream }: Origin, { subject }: Ruled): boolean {
+  const body = goJson({ subjects_filter: utf8FromLatin1(subject), offset: pastAllSubjects });
+  return countOf(inquiry.ask(`STREAM.INFO.${stream}`, body, api)?.total) > 0;
 }
 
 /** Messages that match `src` get a subject that matches `dest`. Undefined: they keep theirs. */
@@ -128,9 +134,12 @@ export function sourcesIn({ mirror, sources }: Json): Json[] {
 /** What a mirror or source takes from its origin. */
 export function copiesOf(source: Json): Transform[] {
   const transforms = listOf(source.subject_transforms).map(transformOf);
-  const filter = { src: filterOf(source.filter_subject), dest: undefined };
+  // A consumer that the source names has its own filters.
+  const filter = { src: source.consumer ? '>' : filterOf(source.filter_subject), dest: undefined };
   if (transforms.length === 0) return [filter];
-  return textOf(source.filter_subject) === '' ? transforms : [filter, ...transforms];
+  return textOf(source.filter_subject) === '' && !source.consumer
+    ? transforms
+    : [filter, ...transforms];
 }
 
 /** Of the stream itself, and of its mirror or sources. */
@@ -146,4 +155,9 @@ export function originOf(source: Json, api: string): Origin | undefined {
   if (stream.includes('.') || !isValidLiteralSubject(`${prefix || 'api'}.${stream}`))
     return undefined;
   return { api: prefix || api, stream };
+}
+
+export function filtersOf({ filter_subject, filter_subjects }: Json): string[] {
+  const filters = [...(filter_subject ? [filter_subject] : []), ...listOf(filter_subjects)];
+  return filters.length === 0 ? ['>'] : filters.map(filterOf);
 }

@@ -34,11 +34,20 @@ export class SubjectSet {
     return this.entries.find(({ subject }) => subjectsCollide(filter, subject));
   }
 
+  /** The entry that matches the subject of a message. */
+  matching(subject: string): Ruled | undefined {
+    const bytes = Buffer.from(subject, 'latin1');
+    return this.matchesBytes(bytes, 0, bytes.length) ? this.touching(subject) : undefined;
+  }
+
   /** Whether an entry matches the subject of a message, in which wildcards are ordinary tokens. */
   matchesBytes(buffer: Uint8Array, start: number, end: number): boolean {
     return this.patterns.matches(buffer, start, end);
   }
 }
+
+export const setWithoutRules = (subjects: readonly string[]): SubjectSet =>
+  new SubjectSet(subjects.map((subject) => ({ subject, rule: '' })));
 
 /** The filter for all subjects that both match. Undefined if there are none. */
 export function intersection(a: string, b: string): string | undefined {

@@ -146,7 +146,7 @@ test('no stream that the user sets up copies or renames a denied message', async
 
   // What another user has set up may stay.
   await admin.api('STREAM.UPDATE.ALL', { ...config, republish: renamed[0] });
-  await app.api('STREAM.UPDATE.ALL', { ...config, republish: renamed[0], max_msgs: 99 });
+  await app.api('STREAM.UPDATE.ALL', { ...config, republish: renamed[0], description: 'kept' });
   const sources = [{ name: 'NEWS' }, { name: 'ALL', filter_subject: 'shop.>' }];
   assert.equal((await create({ sources })).error, undefined);
   await app.consumer('X', 'all');
@@ -166,14 +166,19 @@ test('a denial covers mirrors, former subjects, dead letters and the streams of 
     (await app.api('STREAM.MSG.GET.DLQ', { seq: 2 })).message.subject,
     '_DLQ.ALL.work.shop.order',
   );
-  assertRefused(await app.tryConsumer('DLQ', 'c'), byRule);
+  await app.consumer('DLQ', 'c');
+  assertRefused(await app.next('DLQ', 'c'), byRule);
+  assertRefused(await app.tryConsumer('DLQ', 'push', { deliver_subject: 'feed' }), byRule);
 
   const { config } = await admin.api('STREAM.INFO.ALL');
   await admin.api('STREAM.UPDATE.ALL', { ...config, subjects: ['shop.>'] });
-  assertRefused(await app.tryConsumer('ALL', 'c'), byRule);
+  await app.consumer('ALL', 'former');
+  assertRefused(await app.next('ALL', 'former'), byRule);
+  const { total, state } = await app.api('STREAM.INFO.ALL', { subjects_filter: '>' });
+  assert.deepEqual([total, state.subjects], [1, { 'shop.order': 1 }]);
   assertRefused(await app.tryApi('STREAM.SNAPSHOT.ALL', { deliver_subject: 'backup' }), byRule);
   await admin.api('STREAM.PURGE.ALL', { filter: 'hr.>' });
-  await app.consumer('ALL', 'c');
+  await app.api('STREAM.SNAPSHOT.ALL', { deliver_subject: 'backup' });
 });
 
 test('a subscription to everything overhears no denied message', async () => {

@@ -40,13 +40,13 @@ for (const [where, servers, config] of [
   ['on one server', 1, {}],
   ['with three replicas', 3, { num_replicas: 3 }],
 ] as const) {
-  test(`a replica on the user's server checks the message before it sends it, ${where}`, async () => {
+  test(`the gets of a user with denials go straight to the stream, ${where}`, async () => {
     const { admin, as, cluster } = await start(servers, config);
     const reviewed = admin.collect('_INBOX.tnatsd_check.>');
     await cluster.sleep(100);
-    for (const node of cluster.running)
-      for (const name of ['app', 'shop']) await assertGetsOnlyOrders(as(name, node));
+    for (const node of cluster.running) await assertGetsOnlyOrders(as('app', node));
     assert.deepEqual(reviewed, []);
+    for (const node of cluster.running) await assertGetsOnlyOrders(as('shop', node));
   });
 }
 

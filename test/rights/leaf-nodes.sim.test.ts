@@ -85,7 +85,7 @@ test("the denials of a leaf node's own user hold for its clients and mirrors", a
   assert.doesNotMatch(client.seen.join(''), new RegExp(`SALARY|${btoa('SALARY')}`));
 });
 
-test('where the server gets no response about a stream, pulls go on and each delivery is checked', async () => {
+test('where the server gets no response about a stream, reads go on and are screened, and removals fail', async () => {
   const { cluster, leaf, admin } = await start('link');
   const app = new User(cluster, 'app', leaf);
   await admin.consumer('ALL', 'shop', { filter_subject: 'shop.>' });
@@ -98,7 +98,9 @@ test('where the server gets no response about a stream, pulls go on and each del
   assert.ok(cluster.time.nowMs() - beforeMs < 500);
   assertRefused((await pull('shared'))[0], /a consumer has sent/);
   const created = await app.ask(`${api}.CONSUMER.CREATE.ALL`, { stream_name: 'ALL', config: {} });
-  assert.match(created.error.description, /JetStream did not respond about STREAM.INFO.ALL/);
+  assert.equal(created.error, undefined);
+  const purged = await app.ask(`${api}.STREAM.PURGE.ALL`);
+  assert.match(purged.error.description, /JetStream did not respond about STREAM.INFO.ALL/);
 });
 
 test('a user with rights cannot log in as a leaf node', async () => {

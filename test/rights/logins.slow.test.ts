@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
+import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import {
   decode,
   encodeAuthorizationResponse,
@@ -22,6 +23,7 @@ import { WebSocket } from 'ws';
 import { accountJwt, ofAccountA, userJwt } from '../auth-matrix/operator-jwts.ts';
 import { keyPairOf, publicKeyOf } from '../conformance/keys.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
+import { freePort } from '../free-port.ts';
 import { Api, basic, block } from '../http/api.ts';
 import { Issuer, logIn, pem, startServer } from '../oidc/issuer.ts';
 import { eventually } from '../patience.ts';
@@ -210,13 +212,88 @@ test('denials and rights hold over MQTT', async (t) => {
   const [d1, app] = [await device('d1'), await device('app')];
   await d1.publishAsync('$KV/b/d1/key', 'mine', { qos: 1 });
   await assert.rejects(d1.publishAsync('$KV/b/other/key', 'x', { qos: 1 }), /Not authorized/);
-  await app.subscribeAsync('_INBOX/app');
+  await app.subscribeAsync('_INBOX/app', { qos: 1 });
   const asking = { qos: 1, properties: { responseTopic: '_INBOX/app' } } as const;
-  await assert.rejects(
-    app.publishAsync('$JS/API/STREAM/MSG/GET/KV_b', '{"seq":1}', asking),
-    /Not authorized/,
-  );
+  const refusal = once(app as unknown as NodeJS.EventEmitter, 'message');
+  await app.publishAsync('$JS/API/STREAM/MSG/GET/KV_b', '{"seq":1}', asking);
+  assert.equal(JSON.parse(String((await refusal)[1])).error.code, 403);
   const response = once(app as unknown as NodeJS.EventEmitter, 'message');
   await app.publishAsync('$JS/API/STREAM/MSG/GET/KV_b', '{"last_by_subj":"$KV.b.d1.key"}', asking);
   assert.equal(JSON.parse(String((await response)[1])).message.data, btoa('mine'));
+});
+
+test('a device writes its keys behind a leaf node with a default domain, and gets its messages', async (t) => {
+  const [leafPort, mqttPort] = [await freePort(), await freePort()];
+  const d1 = `{ user: d1, password: p, permissions: { ${rule}, subscribe: "news" } }`;
+  const hub = await startServer(
+    t,
+    `server_name: hub\n${storeOf(t).replace('{', '{ domain: hub,')}
+    accounts { A { jetstream: enabled, ${users()} } }\nleafnodes { listen: "127.0.0.1:${leafPort}" }`,
+  );
+  const nc = await logIn(t, hub, admin);
+  await fill(nc);
+  const leaf = await startServer(
+    t,
+    `server_name: leaf\naccounts { A { ${users(d1)} } }\ndefault_js_domain { A: hub }
+    mqtt { listen: "127.0.0.1:${mqttPort}", js_domain: hub }
+    leafnodes { remotes: [{ url: "nats://admin:p@127.0.0.1:${leafPort}", account: A }] }`,
+  );
+  const onLeaf = await logIn(t, leaf, admin);
+  await eventually('the hub', () => onLeaf.request('$JS.API.INFO').catch(() => undefined));
+  const options = {
+    username: 'd1',
+    password: 'p',
+    protocolVersion: 5,
+    reconnectPeriod: 0,
+  } as const;
+  const device = await mqtt.connectAsync(`mqtt://127.0.0.1:${mqttPort}`, options);
+  t.after(() => device.end(true));
+  await device.publishAsync('$KV/b/d1/key', 'mine', { qos: 1 });
+  await assert.rejects(device.publishAsync('$KV/b/other/key', 'x', { qos: 1 }), /Not authorized/);
+  const kv = await new Kvm(nc).open('b');
+  await eventually(
+    'the key',
+    async () => (await kv.get('d1.key'))?.string() === 'mine' || undefined,
+  );
+
+  await device.subscribeAsync('news', { qos: 1 });
+  const news = once(device as unknown as NodeJS.EventEmitter, 'message');
+  const sender = await mqtt.connectAsync(`mqtt://127.0.0.1:${mqttPort}`, {
+    ...options,
+    username: 'admin',
+  });
+  t.after(() => sender.end(true));
+  await sender.publishAsync('news', 'today', { qos: 1 });
+  assert.equal(String((await news)[1]), 'today');
+});
+
+test('a watch and a worker whose rights are withdrawn end with the reason', async (t) => {
+  const store = storeOf(t);
+  const config = (rights: string): string =>
+    `${store}authorization { ${users(`{ user: d1, password: p, permissions: { ${rights}, subscribe: "d1.>", publish: "d1.>" } }`)} }`;
+  const server = await startServer(
+    t,
+    config('buckets: { b: read }, consumers: { "KV_b.c": work }'),
+  );
+  const nc = await logIn(t, server, admin);
+  await fill(nc);
+  await (await jetstreamManager(nc)).consumers.add('KV_b', {
+    durable_name: 'c',
+    ack_policy: 'explicit',
+  });
+  const readers: AsyncIterable<unknown>[] = [];
+  for (const prefix of [{}, { inboxPrefix: 'd1.inbox' }]) {
+    const d1 = await logIn(t, server, { user: 'd1', pass: 'p', ...prefix });
+    const consumer = await jetstream(d1).consumers.get('KV_b', 'c');
+    readers.push(
+      await (await new Kvm(d1).open('b')).watch(),
+      await consumer.consume({ expires: 1000 }),
+    );
+  }
+  const ends = readers.map((reader) =>
+    assert.rejects(Array.fromAsync(reader), /covered by no right|needs "work"/),
+  );
+  await server.reload(config('buckets: { other: read }'));
+  await (await new Kvm(nc).open('b')).put('later', 'secret');
+  await Promise.all(ends);
 });

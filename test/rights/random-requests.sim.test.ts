@@ -1,13 +1,24 @@
-/** Denied messages carry a mark in their subject, headers and payload. Whatever a restricted user asks for, no mark may reach it. */
+/** Denied messages carry a mark in their subject, headers and payload. Whatever a restricted user asks for, no mark may reach it, and no marked message may go. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from '../../src/base/test-support/fast-check.ts';
-import { startWorld, type User } from './world.ts';
+import { type Rules, type Setting, settings } from './settings.ts';
+import type { User } from './world.ts';
 
-const users = {
-  denied: 'subscribe: { deny: ["hr.>", "*.secret.*"] }',
-  entitled: `streams: { ALL: { read: "shop.open.>" }, DLQ: { read: "_DLQ.*.*.shop.open.>" }, "X*": { manage: "out.>" } }
-    subscribe: "out.>"`,
+const none = { allow: [], deny: [] };
+const rights = [
+  'ALL.read.shop.open.>',
+  'OLD.read.shop.open.>',
+  'DLQ.read._DLQ.*.*.shop.open.>',
+  'X*.manage.out.>',
+  'X*.manage.log.>',
+];
+const users: Record<string, Rules> = {
+  denied: { pub: none, sub: { allow: [], deny: ['hr.>', '*.secret.*'] } },
+  entitled: {
+    pub: { allow: rights.map((right) => `$RIGHT.streams.${right}`), deny: [] },
+    sub: { allow: ['out.>', '_INBOX_app.>', 'pushed'], deny: [] },
+  },
 };
 const mark = 'MARKMARKMARK';
 /** The mark, and its three forms in base64. */
@@ -18,7 +29,18 @@ const marks = new RegExp(
     .join('|'),
 );
 
-const stream = fc.constantFrom('ALL', 'ALL', 'ALL', 'COPY', 'DLQ', 'X1', 'X2');
+const stream = fc.constantFrom(
+  'ALL',
+  'ALL',
+  'ALL',
+  'COPY',
+  'DLQ',
+  'OLD',
+  'JOBS',
+  'AUDIT',
+  'X1',
+  'X2',
+);
 const own = fc.constantFrom('X1', 'X2');
 const consumer = fc.constantFrom('shared', 'c1', 'c2');
 const filter = fc.constantFrom(
@@ -62,6 +84,14 @@ const streamConfig = fc.oneof(
   }),
 );
 
+const allConfig = {
+  name: 'ALL',
+  subjects: ['hr.>', 'shop.>', 'log.all'],
+  allow_direct: true,
+  allow_msg_schedules: true,
+  allow_rollup_hdrs: true,
+};
+
 interface Step {
   readonly subject: string;
   readonly body: object | string;
@@ -72,7 +102,23 @@ const api = (subject: string, body: object | string = ''): Step => ({
   subject: `$JS.API.${subject}`,
   body,
 });
+const removal: fc.Arbitrary<Step> = fc.oneof(
+  fc.tuple(stream, some({ filter, keep: seq })).map(([s, body]) => api(`STREAM.PURGE.${s}`, body)),
+  fc.tuple(stream, seq).map(([s, at]) => api(`STREAM.MSG.DELETE.${s}`, { seq: at })),
+  fc.constantFrom('ALL', 'JOBS', 'DLQ').map((s) => api(`STREAM.DELETE.${s}`)),
+  fc
+    .constantFrom({ max_msgs: 1 }, { max_bytes: 99 }, { max_age: 1e9 }, { retention: 'interest' })
+    .map((more) => api('STREAM.UPDATE.ALL', { ...allConfig, ...more })),
+  fc
+    .constantFrom('shop.open.2', 'log.all')
+    .map((subject) => ({ subject, body: '', headers: { 'Nats-Rollup': 'all' } })),
+  fc
+    .tuple(seq, fc.constantFrom('+ACK', '+TERM'))
+    .map(([at, body]) => ({ subject: `$JS.ACK.JOBS.shared.1.${at}.${at}.1.0`, body })),
+  fc.constantFrom('DELETE', 'RESET').map((verb) => api(`CONSUMER.${verb}.JOBS.shared`)),
+);
 const step: fc.Arbitrary<Step> = fc.oneof(
+  { arbitrary: removal, weight: 2 },
   fc
     .tuple(fc.constantFrom('STREAM.MSG.GET', 'DIRECT.GET'), stream, get)
     .map(([way, s, body]) => api(`${way}.${s}`, body)),
@@ -112,65 +158,113 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 async function storeMarked(admin: User): Promise<void> {
-  for (const subject of ['hr.MARK', 'shop.secret.MARK'])
+  for (const subject of ['hr.MARK', 'shop.secret.MARK', 'jobs.secret.MARK'])
     await admin.store(subject, mark, { headers: { Mark: mark } });
   await admin.store('shop.open.1', 'HARMLESS');
 }
 
-/** Resolves with all that the user has got. */
-async function play(name: string, steps: readonly Step[]): Promise<string> {
-  const { admin, as, cluster } = await startWorld(users);
-  const config = { subjects: ['hr.>', 'shop.>'], allow_direct: true, allow_msg_schedules: true };
-  await admin.api('STREAM.CREATE.ALL', { name: 'ALL', ...config });
-  await admin.api('STREAM.CREATE.COPY', {
-    name: 'COPY',
-    mirror: { name: 'ALL' },
-    allow_direct: true,
-  });
-  await admin.api('STREAM.CREATE.DLQ', { name: 'DLQ', subjects: ['_DLQ.>'], allow_direct: true });
-  await admin.consumer('ALL', 'shared');
+async function createStreams(admin: User): Promise<void> {
+  for (const config of [
+    allConfig,
+    { name: 'COPY', mirror: { name: 'ALL' } },
+    { name: 'DLQ', subjects: ['_DLQ.>'] },
+    { name: 'JOBS', subjects: ['jobs.>'], retention: 'interest' },
+    { name: 'AUDIT', subjects: ['$JS.EVENT.ADVISORY.API'] },
+    { name: 'OLD', subjects: ['old.>'] },
+    { name: 'STANDIN', mirror: { name: 'OLD' }, mirror_direct: true },
+  ])
+    await admin.api(`STREAM.CREATE.${config.name}`, { allow_direct: true, ...config });
+  for (const name of ['ALL', 'JOBS']) await admin.consumer(name, 'shared');
   await admin.consumer('ALL', 'failing', { metadata: { 'tnatsd.dead_letter': 'all' } });
+  await admin.consumer('ALL', 'push', { deliver_subject: 'pushed' });
+}
+
+/** Afterwards only the mirror of OLD has a mark, and only that mirror answers for OLD. */
+async function spreadMarks({ admin, cluster }: Setting): Promise<void> {
+  await admin.api('STREAM.PURGE.AUDIT');
   await storeMarked(admin);
+  await admin.api('STREAM.INFO.ALL', { subjects_filter: '>' });
   for (const { reply } of await admin.fetch('ALL', 'failing', 3)) admin.publish(reply, '+TERM');
-  const user = as(name);
+  await admin.fetch('JOBS', 'shared');
+  await admin.store('old.secret.MARK', mark);
+  await cluster.sleep(3000);
+  await admin.api('STREAM.UPDATE.OLD', { name: 'OLD', subjects: ['old'] });
+  await admin.api('STREAM.MSG.DELETE.OLD', { seq: 1 });
+}
+
+async function send({ user, cluster }: Setting, steps: readonly Step[]): Promise<void> {
   const inbox = `${user.inbox}.a.b`;
-  for (const subject of ['out.>', inbox]) user.collect(subject);
+  const replies = [inbox, inbox, '_INBOX_app.a', inbox, 'out.a'];
   for (const [i, { subject, body, headers = {} }] of steps.entries()) {
     const text = typeof body === 'string' ? body : JSON.stringify(body).replace('INBOX', inbox);
-    user.publish(subject, text, { headers }, i % 5 === 4 ? 'out.a' : inbox);
+    user.publish(subject, text, { headers }, replies[i % replies.length]);
     await cluster.sleep(20);
   }
-  await storeMarked(admin);
+}
+
+/** Resolves with all that the user has got, and with how many marked messages are left. */
+async function play(setting: Setting, steps: readonly Step[]): Promise<[string, number]> {
+  const { admin, user, cluster, restrict } = setting;
+  await createStreams(admin);
+  for (const subject of ['out.>', `${user.inbox}.a.b`, '_INBOX_app.>', 'pushed', 'replies.>'])
+    user.collect(subject);
+  if (restrict !== undefined) {
+    await send(
+      setting,
+      steps.filter(({ subject }) => /CONSUMER\.(?:CREATE|MSG)\.(?!JOBS)|GET/.test(subject)),
+    );
+    await restrict();
+  }
+  await spreadMarks(setting);
+  await send(setting, steps);
+  for (const way of ['DIRECT.GET', 'STREAM.MSG.GET'])
+    admin.publish(`$JS.API.${way}.ALL`, { seq: 1 }, {}, 'replies.admin');
+  await storeMarked(admin).catch(() => {});
   await cluster.sleep(2500);
   // What the user has collected in its own streams counts, too.
-  const kept: string[] = [];
-  for (const own of ['X1', 'X2']) {
-    for (let seq = 1; seq <= 8; seq++)
-      kept.push(JSON.stringify((await admin.tryApi(`STREAM.MSG.GET.${own}`, { seq })).message));
+  const gets = [1, 2, 3, 4, 5, 6].flatMap((at) => [
+    ...['X1', 'X2', 'AUDIT'].map((name) => api(`STREAM.MSG.GET.${name}`, { seq: at })),
+    api('DIRECT.GET.OLD', { seq: 1, batch: 2, no_hdr: at > 3 }),
+  ]);
+  await send(setting, gets);
+  let left = 0;
+  for (const name of ['ALL', 'JOBS', 'DLQ']) {
+    const { state } = await admin.tryApi(`STREAM.INFO.${name}`, { subjects_filter: '>' });
+    for (const [subject, count] of Object.entries<number>(state?.subjects ?? {}))
+      if (subject.includes('MARK')) left += count;
   }
   // A refusal may quote the user's own request.
-  return [...user.seen, ...kept].join('').replace(/(?:source|subscribe to) \\?"[\w.]+MARK/g, '');
+  return [user.seen.join('').replace(/(?:source|subscribe to) \\?"[\w.]+MARK/g, ''), left];
 }
 
-for (const name of Object.keys(users)) {
-  test(`no marked byte reaches the user "${name}"`, async () => {
-    let harmless = 0;
-    await fc.assert(
-      fc.property(fc.array(step, { minLength: 80, maxLength: 80 }), async (steps) => {
-        const seen = await play(name, steps);
-        assert.doesNotMatch(seen, marks);
-        if (seen.includes('HARMLESS')) harmless++;
-      }),
-      { numRuns: 12, endOnFailure: true },
-    );
-    assert.ok(harmless >= 6, `only ${harmless} runs have read anything`);
-  });
+/** Twice three messages, and two dead letters. */
+const markedCount = 8;
+const steps = fc.array(step, { minLength: 100, maxLength: 100 });
+
+for (const [where, start] of Object.entries(settings)) {
+  for (const [name, rules] of Object.entries(users)) {
+    test(`the user "${name}" neither gets nor removes a marked message, ${where}`, async () => {
+      const numRuns = where === 'from the configuration' ? 10 : 3;
+      let harmless = 0;
+      await fc.assert(
+        fc.property(steps, async (drawn) => {
+          const reads = api('STREAM.MSG.GET.ALL', { last_by_subj: 'shop.open.1' });
+          const [seen, left] = await play(await start(rules), [reads, ...drawn]);
+          assert.doesNotMatch(seen, marks);
+          assert.equal(left, markedCount);
+          if (seen.includes(btoa('HARMLESS'))) harmless++;
+        }),
+        { numRuns, endOnFailure: true },
+      );
+      assert.equal(harmless, numRuns);
+    });
+  }
 }
 
-test('the same requests do reach the marks of a user without restrictions', async () => {
-  const [steps] = await fc.sample(fc.array(step, { minLength: 80, maxLength: 80 }), {
-    numRuns: 1,
-    seed: 1,
-  });
-  assert.match(await play('a', steps!), marks);
+test('with the same requests, a user without restrictions does get and remove marked messages', async () => {
+  const [drawn] = await fc.sample(steps, { numRuns: 1, seed: 1 });
+  const setting = await settings['from the configuration']!({ pub: none, sub: none });
+  const [seen, left] = await play(setting, drawn!);
+  assert.match(seen, marks);
+  assert.ok(left < markedCount);
 });

@@ -170,7 +170,7 @@ test('a device has its own keys, and cannot empty the bucket', async () => {
     assertRefused(await device.ask(`$KV.config.${key}`));
   const rollup = (kind: string) =>
     device.ask('$KV.config.devices.d1.state', '', { headers: { 'Nats-Rollup': kind } });
-  assertRefused(await rollup('all'), /rollup/);
+  assertRefused(await rollup('all'), /needs "manage"/);
   assert.equal((await rollup('sub')).error, undefined);
   await device.api('STREAM.PURGE.KV_config', { filter: '$KV.config.devices.d1.>' });
   for (const body of ['', { filter: '$KV.config.>' }, 'null {"filter":"$KV.config.devices.d1.>"}'])

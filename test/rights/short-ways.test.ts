@@ -5,9 +5,9 @@ import { DeliveryScreen } from '../../src/rights/delivery-screen.ts';
 import { Lanes } from '../../src/rights/lanes.ts';
 import { startWorld } from './world.ts';
 
-for (const [name, ack, rules] of [
-  ['denials', 'any ack', 'publish: { deny: "secret.>" }, subscribe: { deny: "secret.>" }'],
-  ['rights', 'ack', 'streams: { S: { manage: "s.>" } }'],
+for (const [name, rules] of [
+  ['denials', 'publish: { deny: "secret.>" }, subscribe: { deny: "secret.>" }'],
+  ['rights', 'streams: { S: { manage: "s.>" } }'],
 ] as const) {
   test(`the pulls, deliveries and acknowledgements of a user with ${name} take the short ways`, async (t) => {
     const user = (await startWorld({ app: rules })).as('app');
@@ -24,7 +24,7 @@ for (const [name, ack, rules] of [
     const screen = t.mock.method(DeliveryScreen.prototype, 'passesStored').mock;
     await work();
     const kinds = lanes.calls.map(({ result }) => result?.kind);
-    assert.deepEqual(kinds, ['pull', ack, 'pull', ack, 'pull', ack]);
+    assert.deepEqual(kinds, ['pull', 'ack', 'pull', 'ack', 'pull', 'ack']);
     assert.deepEqual(
       screen.calls.map(({ result }) => result),
       [true, true, true],

@@ -12,8 +12,7 @@ import {
 } from '../../src/jetstream/stream/direct/direct-request.ts';
 import { locate } from '../../src/rights/decide.ts';
 import { flatConfigIn } from '../../src/rights/flat-create.ts';
-import { Lanes } from '../../src/rights/lanes.ts';
-import { sequenceIn } from '../../src/rights/local-get.ts';
+import { asksForSequence, Lanes } from '../../src/rights/lanes.ts';
 import { intersection, SubjectSet } from '../../src/rights/subject-set.ts';
 import { matchesSubject } from '../../src/subject/match.ts';
 import { inbox, policyWith, requestTo, settle } from './pure.ts';
@@ -103,7 +102,7 @@ test('a lane passes only what the table allows', async () => {
           if (lanes.find(buildMsg(one.subject, one.reply, one.payload, undefined), 0)) {
             passed++;
             assert.ok(isAllowed, `${one.subject} ${one.reply} ${one.payload}`);
-          } else if (isAllowed && !verdict.isProvisional) lanes.open(one.subject, locate(one), 1);
+          } else if (isAllowed) lanes.open(one.subject, locate(one), 1);
         }
       },
     ),
@@ -120,16 +119,17 @@ test('no lane for acknowledgements passes a request to a domain named ACK', () =
   assert.equal(find('$JS.ACK.API.DIRECT.GET.KV_b'), undefined);
 });
 
-test('the sequence of a get is the one that JetStream reads', () => {
-  const of = (body: string): number =>
-    sequenceIn(buildMsg('get', inbox, Buffer.from(body), undefined));
+test('a get that takes the lane asks only for a sequence', () => {
+  const of = (body: string): boolean =>
+    asksForSequence(buildMsg('get', inbox, Buffer.from(body), undefined));
   for (const seq of [1, 90, 10 ** 15 - 1]) {
     const body = JSON.stringify({ seq });
-    assert.deepEqual(decodeDirectRequest(Buffer.from(body)), { ...noRequest, seq: of(body) });
+    assert.ok(of(body));
+    assert.deepEqual(decodeDirectRequest(Buffer.from(body)), { ...noRequest, seq });
   }
-  const others = ['', '0', '01', '-1', '1.0', '1e3', '"1"', '1,"batch":9', '1'.repeat(16)];
+  const others = ['', '-1', '1.0', '1e3', '"1"', '1,"batch":9', '1,"no_hdr":true'];
   for (const body of ['', '{"seq":', '{"seq":12', ...others.map((one) => `{"seq":${one}}`)])
-    assert.equal(of(body), 0, body);
+    assert.equal(of(body), false, body);
 });
 
 test('a flat request for a consumer has the filter and the deliver subject that JetStream reads', async () => {
@@ -175,7 +175,13 @@ test('a flat request for a consumer has the filter and the deliver subject that 
       const [flat, config] = [flatConfigIn(payload), decoded(payload)];
       if (flat === undefined || config === undefined) return;
       compared++;
-      for (const key of ['filter_subject', 'filter_subjects', 'deliver_subject', 'metadata'])
+      for (const key of [
+        'name',
+        'filter_subject',
+        'filter_subjects',
+        'deliver_subject',
+        'metadata',
+      ])
         assert.equal(flat[key], config[key], `${payload}`);
     }),
     { numRuns: 3000 },

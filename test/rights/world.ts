@@ -25,19 +25,26 @@ export class User extends JsClient {
   readonly inbox: string;
   readonly seen: string[];
 
-  constructor(cluster: JsCluster, name: string, node: JsNode = cluster.running[0]!) {
+  /** With a `jwt`, which must be a bearer token, it logs in with that. */
+  constructor(cluster: JsCluster, name: string, node: JsNode = cluster.running[0]!, jwt?: string) {
     const token = `${++clientCount}`.padStart(22, 'x');
     const seen: string[] = [];
     super(
       cluster.time,
-      (handler) =>
-        node.dial({
+      (handler) => {
+        const wire = node.dial({
           onBytes(bytes) {
             seen.push(bytes.latin1Slice());
             handler.onBytes(bytes);
           },
           onClose: () => handler.onClose(),
-        }),
+        });
+        if (jwt === undefined) return wire;
+        const withJwt = (bytes: Buffer): Buffer =>
+          Buffer.from(bytes.latin1Slice().replace(/^CONNECT \{/, `$&"jwt":"${jwt}",`), 'latin1');
+        const write = wire.write.bind(wire);
+        return Object.assign(wire, { write: (bytes: Buffer) => write(withJwt(bytes)) });
+      },
       token,
       name,
     );

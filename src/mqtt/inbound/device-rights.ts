@@ -8,7 +8,8 @@ import { matchesSubject } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { line } from '../message/headers.ts';
 
-const serverRequest = /^\$(?:JS|SYS\.REQ)\./;
+/** A key or object that is written through the prefix of a domain is no request. */
+const serverRequest = /^\$(?:JS\.(?![^.]+\.API\.\$(?:KV|O)\.)|SYS\.REQ\.)/;
 
 /**
  * Through JetStream's API a device could read what it may not subscribe to. So one that has permissions needs an entry

@@ -43,9 +43,6 @@ type StreamView = Pick<
   'account' | 'host' | 'name' | 'config' | 'store' | 'replica' | 'leads' | 'strongReads' | 'closed'
 > & { readonly mirror?: { readonly servesOrigin: boolean } | undefined };
 
-/** Whether the requester may have the message that its get has found. If not, the check has sent the response. */
-export type ReadCheck = (msg: StoredMsg, reply: string) => boolean;
-
 export const directGroup = '_sys_';
 /** How many requests of one stream may wait for the disk. Further ones are dropped, as if the message were lost. */
 export const waitingMax = 10_000;
@@ -160,15 +157,13 @@ export class DirectGet implements StreamPart {
   private listen(subject: string): Subscription[] {
     const { client } = this.stream.account;
     const keyStart = subject.length + 1;
-    const withBody = client.subscribe(
-      subject,
-      (_subject, reply, header, payload) => this.processRequest(reply, header, payload),
-      directGroup,
-      this.scope,
-    );
-    withBody.service = this;
     return [
-      withBody,
+      client.subscribe(
+        subject,
+        (_subject, reply, header, payload) => this.processRequest(reply, header, payload),
+        directGroup,
+        this.scope,
+      ),
       client.subscribe(
         `${subject}.>`,
         (asked, reply, header, payload) =>
@@ -177,11 +172,6 @@ export class DirectGet implements StreamPart {
         this.scope,
       ),
     ];
-  }
-
-  /** A get by sequence of a client of this server that may not read every message; see rights/local-get.ts. */
-  getChecked(seq: number, reply: string, check: ReadCheck): void {
-    this.admit({ ...noRequest, seq }, reply, check);
   }
 
   private processRequest(reply: string, header: Buffer | undefined, payload: Buffer): void {
@@ -203,37 +193,32 @@ export class DirectGet implements StreamPart {
     else this.admit({ ...request, lastBySubject: key }, reply);
   }
 
-  private admit(request: DirectGetRequest, reply: string, check?: ReadCheck): void {
+  private admit(request: DirectGetRequest, reply: string): void {
     const { strongReads, replica } = this.stream;
     this.updatePreference();
     if (strongReads.isOn) {
       strongReads.pass((isCurrent) => {
-        if (isCurrent && !this.stream.closed) this.read(request, reply, check);
+        if (isCurrent && !this.stream.closed) this.read(request, reply);
         else this.respond(reply, directStatus.noMajority);
       });
     } else if (replica?.isTooStale === true) {
       this.respond(reply, directStatus.noMajority);
       replica.leaveReadsIfStale();
-    } else this.read(request, reply, check);
+    } else this.read(request, reply);
   }
 
-  private read(request: DirectGetRequest, reply: string, check: ReadCheck | undefined): void {
+  private read(request: DirectGetRequest, reply: string): void {
     if (isAboutMany(request))
       this.runDetached(reply, () => new DirectBatch(this, request, reply).run());
-    else this.respondCaughtUp(request, reply, check);
+    else this.respondCaughtUp(request, reply);
   }
 
-  private respondCaughtUp(
-    request: DirectGetRequest,
-    reply: string,
-    check: ReadCheck | undefined,
-  ): void {
-    if (this.waiting >= waitingMax || !this.isStaged(request))
-      this.respondOnce(request, reply, check);
+  private respondCaughtUp(request: DirectGetRequest, reply: string): void {
+    if (this.waiting >= waitingMax || !this.isStaged(request)) this.respondOnce(request, reply);
     else {
       this.runDetached(reply, async () => {
         await settledSoon(this.stream);
-        this.respondOnce(request, reply, check);
+        this.respondOnce(request, reply);
       });
     }
   }
@@ -248,11 +233,7 @@ export class DirectGet implements StreamPart {
   }
 
   /** One message: by sequence, the next or the last of a subject. */
-  private respondOnce(
-    request: DirectGetRequest,
-    reply: string,
-    check: ReadCheck | undefined,
-  ): void {
+  private respondOnce(request: DirectGetRequest, reply: string): void {
     const { store } = this.stream;
     const { seq, lastBySubject, nextBySubject } = request;
     const { msg } = this;
@@ -263,16 +244,15 @@ export class DirectGet implements StreamPart {
         : seq > 0
           ? store.read(seq, msg)
           : store.readLast(lastBySubject, msg);
-    if (result === 'ok') {
-      if (check === undefined || check(msg, reply)) this.respondWith(reply, msg, request.noHeaders);
-    } else if (result !== 'cold') this.respond(reply, directStatus.notFound);
+    if (result === 'ok') this.respondWith(reply, msg, request.noHeaders);
+    else if (result !== 'cold') this.respond(reply, directStatus.notFound);
     else {
       this.runDetached(reply, async () => {
         const isWanted = this.stream.account.client.watchInterest(reply);
         if (nextBySubject !== '') await store.warmNext(seq, filters, isWanted);
         else if (seq > 0) await store.warm(seq);
         else await store.warmLast(lastBySubject, isWanted);
-        if (isWanted() && !this.stream.closed) this.respondOnce(request, reply, check);
+        if (isWanted() && !this.stream.closed) this.respondOnce(request, reply);
       });
     }
   }

@@ -18,7 +18,7 @@ export interface Guard {
   admits(msg: InboundMsg, sender: GuardedSender): boolean;
   /** Whether a message of an MQTT device is allowed, which must be known at once. Undefined: the lists of subjects decide. */
   admitsAtOnce(subject: Bytes, reply: string, payload: Bytes): boolean | undefined;
-  /** For a leaf node: whether a delivery or response of JetStream must not be sent to it. */
+  /** For a leaf node or an MQTT device: whether a delivery or response of JetStream must not be sent to it. */
   withholds(msg: InboundMsg): boolean;
   /** The filter for a subscription, which includes `base`. */
   filterFor(subject: string, base: SubscriptionFilter | undefined): SubscriptionFilter | undefined;

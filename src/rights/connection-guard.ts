@@ -401,13 +401,13 @@ class ConnectionGuard implements Guard {
 
   /** The user gets what it may see of a withheld response, unless the response is for somebody else. */
   private replace(destination: string, msg: InboundMsg, why: string): void {
-    if (destination.startsWith('$') || !receptionOf(this.connection, destination).isAlone) return;
-    const reason = `the message ${why}`;
-    const left = withoutDenied(this.policy, msg.payload());
-    const isDirect = msg.headerSize > 0 || msg.toEnd > msg.toStart;
-    const response = left ?? responseFor(forbidden(reason), isDirect ? 'status' : 'json');
-    if (left === undefined) this.log(`Subscription Violation - a response: ${printable(reason)}`);
-    this.deliverer.afterwards(() => this.respond(destination, response));
+    const [reason, left] = [`the message ${why}`, withoutDenied(this.policy, msg.payload())];
+    const form = msg.headerSize > 0 || msg.toEnd > msg.toStart ? 'status' : 'json';
+    this.deliverer.afterwards(() => {
+      if (destination.startsWith('$') || !receptionOf(this.connection, destination).isAlone) return;
+      if (left === undefined) this.log(`Subscription Violation - a response: ${printable(reason)}`);
+      this.respond(destination, left ?? responseFor(forbidden(reason), form));
+    });
   }
 
   /** A leaf node would take it for a wrong configuration, and disconnect. */

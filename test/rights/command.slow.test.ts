@@ -52,7 +52,7 @@ test('tnatsd permissions shows the rules of a user, and which one decides a requ
   );
   assert.match(
     ask('app', '$JS.API.CONSUMER.MSG.NEXT.ALL.c'),
-    /^3 depends: on the consumer's filter/,
+    /^3 depends: on the stream's subjects/,
   );
   assert.match(ask('nobody'), /^2 .* has no user "nobody"/);
 });

@@ -1,6 +1,7 @@
 /** A user whose denials match nothing stored sends random requests to both servers, and gets the same responses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import * as fc from '../../src/base/test-support/fast-check.ts';
 import type { Received } from '../replication/harness/js-client.ts';
 import { ProcessJsCluster } from '../replication/harness/process-js-cluster.ts';
@@ -123,7 +124,7 @@ async function play(user: User, steps: readonly Step[], prefix: string): Promise
     });
     responses.push([subject, body, headers, got.map(shown)]);
   }
-  return [responses, user.errors];
+  return [...responses, user.errors];
 }
 
 test('denials that match nothing stored change no response', { timeout: 120_000 }, async (t) => {
@@ -145,9 +146,12 @@ test('denials that match nothing stored change no response', { timeout: 120_000 
         const clients = [new User(ours!, name), new User(theirs!, name)];
         const [got, expected] = await Promise.all(clients.map((user) => play(user, steps, prefix)));
         for (const user of clients) user.close();
-        assert.deepEqual(got, expected);
+        const differing = got!.flatMap((one, i) =>
+          isDeepStrictEqual(one, expected![i]) ? [] : JSON.stringify([i, one, expected![i]]),
+        );
+        assert.ok(differing.length === 0, differing.join('\n'));
       },
     ),
-    { numRuns: 24, endOnFailure: true },
+    { numRuns: 24, endOnFailure: true, includeErrorInReport: true },
   );
 });

@@ -94,11 +94,15 @@ test('a worker with a denial gets the dead letters of another stream', async () 
 test('the denial of a protocol holds for a stream that names its subjects, and for no other', async () => {
   const { admin, as } = await startWorld(users);
   const user = as('system');
-  await admin.api('STREAM.CREATE.EVENTS', { name: 'EVENTS', subjects: ['$SYS.events.>'] });
+  await admin.api('STREAM.CREATE.EVENTS', {
+    name: 'EVENTS',
+    subjects: ['$SYS.events.>'],
+    no_ack: true,
+  });
   assertRefused(await user.tryConsumer('EVENTS', 'c'));
   assertRefused(await user.tryApi('STREAM.DELETE.EVENTS'));
   assertRefused(await user.tryApi('STREAM.CREATE.MORE', { name: 'MORE', subjects: ['$SYS.more'] }));
-  await user.api('STREAM.CREATE.S', { name: 'S', subjects: ['*.orders.>'] });
+  await user.api('STREAM.CREATE.S', { name: 'S', subjects: ['*.orders.>'], no_ack: true });
   await user.consumer('S', 'c');
   const sources = [{ name: 'S', subject_transforms: [{ src: '>', dest: 'copy.>' }] }];
   await user.api('STREAM.CREATE.COPY', { name: 'COPY', sources });

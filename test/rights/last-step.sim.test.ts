@@ -91,7 +91,8 @@ test('a message that another user republishes under an allowed subject arrives',
 test('a withdrawn right ends a reader on any subject, and the error names its subscription', async () => {
   const { admin, as, cluster } = await start();
   const device = as('device');
-  const pushed = device.collect('d.inbox.*');
+  const pushed = device.collect('d.inbox.1');
+  device.collect('d.inbox.*');
   await device.consumer('ALL', 'w', { deliver_subject: 'd.inbox.1', deliver_policy: 'new' });
   await admin.store('hr.party', 'FRIDAY');
   await cluster.sleep(100);

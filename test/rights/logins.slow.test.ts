@@ -151,6 +151,11 @@ test('an auth callout gives rights', async (t) => {
   await hasOnlyOwnKeys(await logIn(t, server, options), 'called');
 });
 
+async function firstError(nc: NatsConnection): Promise<string> {
+  for await (const status of nc.status()) if (status.type === 'error') return status.error.message;
+  return '';
+}
+
 const restricted = users(
   `{ user: d1, password: p, permissions: { ${rule} } }`,
   '{ user: app, password: p, permissions: { publish: ["$JS.API.>", "$KV.>"], subscribe: { deny: "$KV.b.other.>" } } }',
@@ -281,18 +286,23 @@ test('a watch and a worker whose rights are withdrawn end with the reason', asyn
     durable_name: 'c',
     ack_policy: 'explicit',
   });
-  const readers: AsyncIterable<unknown>[] = [];
+  const ends: Promise<unknown>[] = [];
   for (const prefix of [{}, { inboxPrefix: 'd1.inbox' }]) {
-    const d1 = await logIn(t, server, { user: 'd1', pass: 'p', ...prefix });
-    const consumer = await jetstream(d1).consumers.get('KV_b', 'c');
-    readers.push(
-      await (await new Kvm(d1).open('b')).watch(),
-      await consumer.consume({ expires: 1000 }),
+    const login = { user: 'd1', pass: 'p', ...prefix };
+    const [watcher, worker] = [await logIn(t, server, login), await logIn(t, server, login)];
+    const consumer = await jetstream(worker).consumers.get('KV_b', 'c');
+    const jobs = Array.fromAsync(await consumer.consume({ expires: 1000 }));
+    // The client ends a watch without its error, and reports that as a status of the connection.
+    const keys = Array.fromAsync(
+      await (await new Kvm(watcher).open('b')).watch(),
+      ({ key }) => key,
+    );
+    ends.push(
+      assert.rejects(jobs, /covered by no right|needs "work"/),
+      keys.then((seen) => assert.ok(!seen.includes('later'))),
+      firstError(watcher).then((error) => assert.match(error, /covered by no right/)),
     );
   }
-  const ends = readers.map((reader) =>
-    assert.rejects(Array.fromAsync(reader), /covered by no right|needs "work"/),
-  );
   await server.reload(config('buckets: { other: read }'));
   await (await new Kvm(nc).open('b')).put('later', 'secret');
   await Promise.all(ends);

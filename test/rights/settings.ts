@@ -44,7 +44,8 @@ export const settings: Readonly<Record<string, (rules: Rules) => Promise<Setting
   async 'across a gateway'(rules) {
     const cluster = superCluster({ accounts: accountsWith({ app: textOf(rules) }) });
     await cluster.startAll();
-    await cluster.ready();
+    await cluster.metaLeader();
+    await cluster.sleep(3000);
     return settingOf(cluster);
   },
 

@@ -91,7 +91,7 @@ export class Subscription {
   sink: MessageSink | null = null;
   /** Instead of `sink` for a message that is only traced: it must not take it. */
   traceSink: MessageSink | null = null;
-  /** Of role service or response, and the DirectGet of an internal subscription for direct gets; typed by the layers above. */
+  /** Of role service or response; typed by the layers above. */
   service: object | null = null;
   /** Of role imported. */
   imported: ImportedSubject | null = null;

@@ -175,7 +175,8 @@ for (const holder of ['tnatsd', 'nats-server'] as const) {
     assert.equal(textOf(await app.request('$JS.API.DIRECT.GET.KV_config', { seq: 2 })), 'shared');
     const { config } = await admin.api('STREAM.INFO.KV_config');
     await admin.api('STREAM.UPDATE.KV_config', { ...config, subjects: ['elsewhere'] });
-    assertRefused(await app.tryConsumer('KV_config', 'c'));
+    await app.consumer('KV_config', 'c');
+    assertRefused(await app.next('KV_config', 'c'));
     assert.deepEqual(
       (await new User(cluster, 'worker', entrance).api('CONSUMER.NAMES.JOBS')).consumers,
       ['thumbnails'],

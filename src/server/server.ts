@@ -545,8 +545,8 @@ export class Server implements ClusterHost, ClientListenerHost {
   }
 
   guardOf(connection: Connection): Guard | null {
-    return lateGuard.guardOf(connection, this.deliverer, (account, subject) =>
-      Boolean(this.jetstream?.current?.account(account.name)?.isSubjectTaken([subject], undefined)),
+    return lateGuard.guardOf(connection, this.deliverer, (account) =>
+      this.jetstream?.current?.account(account.name),
     );
   }
 

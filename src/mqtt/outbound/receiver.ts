@@ -141,7 +141,7 @@ export class Receiver {
     if (current.qos > 0 && needsConsumer(filter) && imported === null) return filter.group !== '';
     if (imported === null) current.subject.set(msg, msg.subjectStart, msg.subjectEnd);
     else current.subject = Span.of(imported.localSubject(msg.subject()));
-    if (!subscription.wants(current.subject)) return false;
+    if (!subscription.wants(current.subject) || connection.guard?.withholds(msg)) return false;
     current.reply = v5 && msg.hasReply ? msg.reply() : '';
     const retain = filter.retainAsPublished && (current.retain || from?.dialect?.retains === true);
     return this.deliverPlain(subscription, current, retain);

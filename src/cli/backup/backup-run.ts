@@ -167,8 +167,8 @@ export class BackupRun {
     const { login, stream, config, place } = found;
     const folder = streamFolder(this.options.folder, place);
     const name = labelOf(place);
-    const offloadId = this.options.includesOffloaded ? undefined : bucketIdOf(config);
-    if (offloadId !== undefined) return saveWithoutMessages(found, folder, offloadId);
+    const isLeftOut = !this.options.includesOffloaded && bucketIdOf(config) !== undefined;
+    if (isLeftOut) return saveWithoutMessages(found, folder);
     try {
       const { hasPositions, loss } = await withProgress(`Saving ${name}`, (onProgress) =>
         saveArchive({ login, stream, folder }, pace, onProgress),
@@ -189,17 +189,12 @@ export class BackupRun {
 async function saveWithoutMessages(
   { login, stream, place }: Found,
   folder: string,
-  offloadId: string,
 ): Promise<Outcome> {
   const name = labelOf(place);
   const { files, history, loss } = await withProgress(`Uploading ${name}`, () =>
     saveOffloaded(login, stream, folder),
   );
-  const note = leftOutText(stream, history ?? offloadId);
+  const note = leftOutText(stream, history);
   const lines = [`Warning: ${name} is offloaded. ${note}`];
-  if (history === undefined)
-    lines.unshift(
-      `Warning: the newest messages of ${name} may not be in the bucket. Upgrade its servers, which cannot upload them on request.`,
-    );
-  return { offloaded: { ...place, loss, files, offloadId: history ?? offloadId, note }, lines };
+  return { offloaded: { ...place, loss, files, offloadId: history, note }, lines };
 }

@@ -46,8 +46,8 @@ export const withoutOffloadedText = ({ length }: readonly unknown[]): string =>
 
 export interface SavedOffloaded {
   readonly files: SavedStream['files'];
-  /** The id under which the bucket has all its messages. Undefined: its leader runs version 0.8.0, which cannot upload on request. */
-  readonly history: string | undefined;
+  /** The id under which the bucket has all its messages. */
+  readonly history: string;
   readonly loss: string | undefined;
 }
 
@@ -65,17 +65,13 @@ export async function saveOffloaded(
   await writeFile(join(folder, fileName), `${json}\n`);
   return {
     files: await checksums(folder),
-    history: uploaded && textOf(uploaded.history),
-    loss: lossIn(uploaded ?? {}),
+    history: textOf(uploaded.history),
+    loss: lossIn(uploaded),
   };
 }
 
 /** It gives up when attempts have failed for as long as the timeout. */
-async function uploadThrough(
-  login: Login,
-  stream: string,
-  through: number,
-): Promise<Json | undefined> {
+async function uploadThrough(login: Login, stream: string, through: number): Promise<Json> {
   for (let endMs = Number.POSITIVE_INFINITY; ;) {
     try {
       const response = await login.api(`STREAM.SNAPSHOT.${stream}`, {
@@ -83,7 +79,6 @@ async function uploadThrough(
       });
       if (response.uploaded === true) return response;
     } catch (error) {
-      if (/unknown field|deliver subject/.test(errorText(error))) return undefined;
       endMs = Math.min(endMs, performance.now() + login.timeoutMs);
       if (performance.now() > endMs)
         throw new Error(`the bucket does not have all its messages: ${errorText(error)}`);

@@ -30,7 +30,7 @@ function download(architecture, cwd) {
 export function basePackages(architecture) {
   if (!isInstalled('apt-get')) {
     throw new ReleaseError(
-      "the image is made of Debian's packages: build it on Debian, for example in the container node:22",
+      "the image is made of Debian's packages: build it on Debian, for example in the container node:26",
     );
   }
   const day = new Date().toISOString().slice(0, 10);

@@ -1,5 +1,6 @@
 /** Node's key objects for the bare bytes that nkeys contain. */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
+import { isRealNode } from '../platform/node/is-node.ts';
 
 type Curve = 'Ed25519' | 'X25519';
 
@@ -10,8 +11,8 @@ const pkcs8 = {
 };
 
 export function privateKeyOf(curve: Curve, seed: Uint8Array): KeyObject {
-  // Deno has no raw formats. OpenSSL is slow to read DER, which every start would notice.
-  if ('deno' in process.versions) {
+  // Deno, and Bun before 1.5, have no raw formats. On Node, reading DER would slow down every start.
+  if (!isRealNode) {
     const key = Buffer.concat([Buffer.from(pkcs8[curve], 'hex'), seed]);
     return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
   }

@@ -9,9 +9,14 @@ const daySeconds = 86_400;
 const spanSeconds = 7 * daySeconds;
 const rememberedMax = 8192;
 
+/** It does without Temporal, which the builds of some distributions lack. These know no zone by name. */
+const localZone: ZoneRule = {
+  offsetAt: (time) => 0 - new Date(time * 1000).getTimezoneOffset() * 60,
+};
+
 /** `name` undefined: the zone of this process. Undefined for what is no name of the tz database, to the letter. */
 export function findEngineZone(name: string | undefined): ZoneRule | undefined {
-  if (name === undefined) return new EngineZone(Temporal.Now.timeZoneId());
+  if (name === undefined) return localZone;
   try {
     // Temporal also takes offsets such as +02:00, and names in any case.
     const isExact = new Temporal.ZonedDateTime(0n, name).timeZoneId === name && /^\w/.test(name);

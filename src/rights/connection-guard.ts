@@ -51,7 +51,6 @@ export const questionsMax = 256;
 const rememberedMax = 4096;
 const reasonBytesMax = 600;
 const dollar = 0x24;
-const noResponders = responseFor({ code: 503, errCode: 0, reason: '' }, 'status');
 const withheldPayload = Buffer.from(withheldVerb);
 
 /** A message that the guard has looked at more closely. */
@@ -150,13 +149,14 @@ class ConnectionGuard implements Guard {
   withholds(msg: InboundMsg): boolean {
     const { hidden } = this.policy;
     const { buffer, subjectStart, subjectEnd, toStart, toEnd } = msg;
-    const isHidden = toStart !== toEnd && hidden.matchesBytes(buffer, subjectStart, subjectEnd);
-    const why = isHidden
-      ? `is denied by ${hidden.touching(msg.subject())?.rule}`
-      : revealError(this.policy, msg);
-    if (why === undefined) return false;
-    this.onWithheld(msg, why);
-    return true;
+    // The session of a device checks the topic of a stored message, and settles one that is withheld.
+    const isOfSession = toStart !== toEnd && this.connection.link === null;
+    const why =
+      toStart !== toEnd && !isOfSession && hidden.matchesBytes(buffer, subjectStart, subjectEnd)
+        ? `is denied by ${hidden.touching(msg.subject())?.rule}`
+        : revealError(this.policy, msg);
+    if (why !== undefined && !isOfSession) this.onWithheld(msg, why);
+    return why !== undefined;
   }
 
   filterFor(subject: string, base: SubscriptionFilter | undefined): SubscriptionFilter | undefined {
@@ -318,10 +318,8 @@ class ConnectionGuard implements Guard {
       // The prefixes of domains are mappings.
       const { mappings } = this.account;
       const mapped = mappings?.match(verdict.subject, this.connection.host.clusterName);
-      const response = await this.questions.ask(
-        mapped ?? verdict.subject,
-        Buffer.from(verdict.body),
-      );
+      const body = Buffer.from(verdict.body);
+      const response = await this.questions.ask(mapped ?? verdict.subject, body);
       facts.set(keyOf(verdict), response && parseObject(response.payload.toString()));
     }
     return forbidden(`its check needs more than ${questionsMax} requests; use a narrower filter`);
@@ -347,7 +345,7 @@ class ConnectionGuard implements Guard {
       const respond = (response: Response): void => this.respond(request.reply, response);
       const reviewed = { policy, request, place: located.place, subject, questions, respond };
       const outcome = await reviews[verdict.review](reviewed);
-      if (outcome === undefined) respond(noResponders);
+      if (outcome === undefined) respond(statusOf(`503\r\nNats-Subject: ${subject}`));
       else if ('reason' in outcome) this.refuse(one, outcome, located.row.form);
       else respond(outcome);
     }
@@ -355,14 +353,13 @@ class ConnectionGuard implements Guard {
 
   // ---- refusals ----
 
-  private refuse({ request, subject, located }: Case, refusal: Refusal, form: Form): void {
+  private refuse({ request, subject, located: { row } }: Case, refusal: Refusal, form: Form): void {
     const reason = printable(refusal.reason);
     const canRespond =
       isValidLiteralSubject(request.reply) && !destinationError(this.policy, request.reply);
     if (refusal.code === 403) {
       this.log(`Publish Violation - Subject "${printable(subject)}": ${reason}`);
       // Clients that pull in a loop pass over a status that they do not know.
-      const { row } = located;
       const isPull = row.lasts && form === 'status';
       const subs = isPull && canRespond ? receptionOf(this.connection, request.reply).own : [];
       if (subs.length > 0) this.endReaders(subs, reason);
@@ -441,8 +438,11 @@ function responseFor({ code, errCode, reason }: Refusal, form: Form): Response {
   const error = { code, err_code: errCode, description: utf8FromLatin1(text) };
   if (form === 'json') return { header: undefined, payload: Buffer.from(goJson({ error })) };
   const status = form === 'status' && (code === 403 || code === 400) ? code : 503;
-  const header = Buffer.from(`${`NATS/1.0 ${status} ${text}`.trimEnd()}\r\n\r\n`, 'latin1');
-  return { header, payload: Buffer.alloc(0) };
+  return statusOf(`${status} ${text}`.trimEnd());
+}
+
+function statusOf(lines: string): Response {
+  return { header: Buffer.from(`NATS/1.0 ${lines}\r\n\r\n`, 'latin1'), payload: Buffer.alloc(0) };
 }
 
 /** A reason quotes the request, and goes into a line of the protocol or the log. */

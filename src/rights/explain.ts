@@ -7,7 +7,7 @@ import { isSubsetMatch, subjectsCollide } from '../subject/match.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { decide, isQuestion, isRefusal, noFacts } from './decide.ts';
 import type { Review } from './inquiry.ts';
-import { Policy } from './policy.ts';
+import { policyOf } from './policy.ts';
 
 export interface Explanation {
   readonly verdict: 'allowed' | 'refused' | 'depends';
@@ -69,7 +69,7 @@ export function explainPublish(
 ): Explanation {
   if (permissions === undefined)
     return { verdict: 'allowed', reason: 'the user has no permissions block' };
-  const policy = new Policy(permissions);
+  const policy = policyOf(permissions);
   const usesList = !policy.hasRights || !isOfJetStream(subject);
   const allow = permissions.rights?.publishable ?? permissions.source.publish?.allow;
   if (usesList && !permissions.canPublish(subject))
@@ -152,7 +152,7 @@ export function denialNote(options: Options): string | undefined {
 }
 
 function isRestricted(permissions: PermissionSet): boolean {
-  const { denied, barredData, hasRights } = new Policy(permissions);
+  const { denied, barredData, hasRights } = policyOf(permissions);
   if (hasRights || (denied.isEmpty && barredData === undefined)) return false;
   const { publish, response } = permissions.source;
   if (publish?.deny?.some((entry) => isSubsetMatch('$JS.>', entry))) return false;

@@ -41,8 +41,11 @@ export class Lanes {
   /** The request was allowed as it is, and those like it are until `untilMs`. */
   open(subject: string, { row, place }: Located, untilMs: number): void {
     const scope = this.policy.hasRights ? this.policy.scopeOf(place.stream) : undefined;
-    const add = (kind: Lane['kind'], text: string, subjects?: SubjectSet): void =>
-      this.add({ kind, prefix: Buffer.from(text, 'latin1'), subjects, untilMs });
+    const add = (kind: Lane['kind'], text: string, subjects?: SubjectSet): void => {
+      const prefix = Buffer.from(text, 'latin1');
+      const others = this.lanes.filter((lane) => !lane.prefix.equals(prefix));
+      this.lanes = [{ kind, prefix, subjects, untilMs }, ...others.slice(0, lanesMax - 1)];
+    };
     if (!subject.endsWith(place.rest)) return;
     const before = subject.slice(0, subject.length - place.rest.length);
     if (row.pattern === 'DIRECT.GET.<stream>.>') add('get', before, scope?.reads);
@@ -55,11 +58,6 @@ export class Lanes {
       if (before === row.pattern.slice(0, -1))
         add('put', `${before}${place.rest.split('.', 1)[0]}.`, scope?.writes);
     }
-  }
-
-  private add(lane: Lane): void {
-    const others = this.lanes.filter(({ prefix }) => !prefix.equals(lane.prefix));
-    this.lanes = [lane, ...others.slice(0, lanesMax - 1)];
   }
 
   /** The lane that the message passes. The caller has made sure that its headers give no orders to a stream. */

@@ -18,11 +18,8 @@ export function checkRemoves(inquiry: Inquiry, filter = '>', name?: string): str
   const rule = scope === undefined ? '' : (scope.manages ?? scope.purges.covering(filter)?.rule);
   if (rule === undefined) refuse(`this needs "manage" on the stream "${stream}"`);
   const search = { denials: policy.unremovable, filters: [filter], depth: 'certain' } as const;
-  checkContents(
-    inquiry,
-    { ...search, origin: { ...place, stream } },
-    'the user may not remove them',
-  );
+  const origin = { ...place, stream };
+  checkContents(inquiry, { ...search, origin }, 'the user may not remove them');
   return rule;
 }
 

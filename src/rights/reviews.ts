@@ -61,6 +61,7 @@ async function direct(reviewed: Reviewed): Promise<Outcome> {
   const body = request.payload.latin1Slice().replace(/\}\s*$/, ',"no_hdr":false}');
   const payload = dropsHeaders ? Buffer.from(body, 'latin1') : request.payload;
   let outcome: Outcome;
+  let sent = 0;
   const last = await questions.ask(subject, payload, request.header, directGetPrefix, (got) => {
     const stored = subjectsInHeader(got.header).at(-1);
     if (stored !== undefined) outcome = checked(reviewed, got, stored);
@@ -69,9 +70,13 @@ async function direct(reviewed: Reviewed): Promise<Outcome> {
     if (dropsHeaders) outcome = { header: undefined, payload: got.payload };
     if (batch === 0 && multiLast.length === 0) return false;
     respond(outcome);
+    sent++;
     return true;
   });
-  return last && outcome;
+  if (!dropsHeaders || last?.header === undefined || outcome !== last) return last && outcome;
+  // A batch without headers does not count its messages off.
+  const end = last.header.latin1Slice().replace(/(?<=Num-Pending: )\d+/, (n) => `${+n + sent}`);
+  return { ...last, header: Buffer.from(end, 'latin1') };
 }
 
 /** A stream in another JetStream is known only from its acknowledgement. */

@@ -254,7 +254,7 @@ for (const [where, start] of Object.entries(settings)) {
           assert.equal(left, markedCount);
           if (seen.includes(btoa('HARMLESS'))) harmless++;
         }),
-        { numRuns, endOnFailure: true, includeErrorInReport: true },
+        { numRuns, endOnFailure: true },
       );
       assert.equal(harmless, numRuns);
     });

@@ -46,7 +46,7 @@ export class Declines {
     this.respond(ackSubject, subscription?.part.group ? nak : nothing);
   }
 
-  /** It has expired; or it is too large for this client, and perhaps not for another member. */
+  /** It has expired; or it is too large for this client or names a denied subject, and perhaps another member can take it. */
   onUnfit(inFlight: InFlightMessage, { lines }: Message): void {
     const hasExpired = secondsLeft(lines, this.channel.host.expiryClock) === 0;
     if (inFlight.begunSequence > 0) this.removeBegun(inFlight);

@@ -5,6 +5,7 @@
  */
 
 import type { Connection } from '../../connection/connection.ts';
+import { buildMsg } from '../../deliver/build-msg.ts';
 import type { Subscription } from '../../subject/subscription.ts';
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import { readInbound } from '../message/headers.ts';
@@ -65,6 +66,10 @@ export class Receiver {
   }
 
   deliverRetained(subscription: MqttSubscription, message: Message): void {
+    const { guard } = this.window.parts.channel.connection;
+    const { subject, payload } = message;
+    const to = subscription.part.subject;
+    if (guard?.withholds(buildMsg(subject.text(), '', payload.bytes(), undefined, to))) return;
     const qos = Math.min(message.qos, subscription.filter.qos);
     this.window.offer(
       Object.assign(new InFlightMessage(), { subscription, qos, retain: true }),

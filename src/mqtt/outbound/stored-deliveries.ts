@@ -38,7 +38,7 @@ export function deliverStored(
   inFlight.ackSubject = msg.reply();
   inFlight.deliveries = ack.deliveries;
   if (known === undefined || known.state === 'absent') {
-    begin(window, inFlight, receiversOf(consumer, hash));
+    begin(window, inFlight, receiversOf(consumer, hash), msg);
   } else if (known.state === 'sent' && !channel.v5 && !channel.connection.outbound.crowded) {
     // After `ack_wait`. MQTT 5 repeats nothing on the same connection.
     known.isRepeat = true;
@@ -63,12 +63,16 @@ function begin(
   window: Window,
   inFlight: InFlightMessage,
   receivers: readonly MqttSubscription[],
+  msg: InboundMsg,
 ): void {
-  const { sharedInProgress } = window.parts;
+  const { sharedInProgress, channel } = window.parts;
   const first = receivers[0];
   const wasSent = inFlight.state === 'absent';
   if (first === undefined || current.qos === 0) window.drop(inFlight);
-  else if (first.part.group === '') {
+  else if (channel.connection.guard?.withholds(msg) && first.mayRead(current.subject)) {
+    assign(first, inFlight);
+    window.endUnfit(inFlight, current);
+  } else if (first.part.group === '') {
     inFlight.isRepeat = wasSent || inFlight.deliveries > 1;
     offer(window, first, inFlight);
     if (receivers.length > 1 && !wasSent)

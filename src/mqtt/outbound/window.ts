@@ -134,7 +134,8 @@ export class Window {
     return this.writer.write(message, flags, qos === 0 ? 0 : packetId, subscriptionId);
   }
 
-  private endUnfit(inFlight: InFlightMessage, message: Message): false {
+  /** It is not for this client, but may be for another member of its group. */
+  endUnfit(inFlight: InFlightMessage, message: Message): false {
     this.parts.declines.onUnfit(inFlight, message);
     this.end(inFlight);
     return false;

@@ -11,6 +11,7 @@ import { MqttClient } from '../../mqtt/mqtt-client.ts';
 import { MqttService } from '../../mqtt/mqtt-service.ts';
 import { packetEnd } from '../../mqtt/wire/encode.ts';
 import type { Options } from '../../options/types.ts';
+import * as lateExplain from '../../rights/explain.ts';
 import type { Server } from '../server.ts';
 import { listenError } from './listen-error.ts';
 import { Negotiations } from './negotiation.ts';
@@ -152,9 +153,11 @@ export class MqttListener {
     if (listed.size === 0) return;
     this.service.recheckRetained((name, subject) => {
       const user = authenticator.user(name);
-      return user === undefined
-        ? !listed.has(name)
-        : user.permissions?.canPublish(subject) !== false;
+      if (user === undefined) return !listed.has(name);
+      const { permissions } = user;
+      if (permissions?.rights === undefined) return permissions?.canPublish(subject) !== false;
+      const { verdict } = lateExplain.explainPublish(permissions, subject, Buffer.alloc(0));
+      return verdict !== 'refused';
     });
   }
 

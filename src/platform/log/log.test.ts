@@ -7,7 +7,6 @@ import * as net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { buildSync } from 'esbuild';
 import { eventually } from '../../../test/patience.ts';
 import { projectRoot } from '../../base/test-support/project-root.ts';
 import type { Clock } from '../clock.ts';
@@ -233,11 +232,10 @@ test('syslog failures have the texts of nats-server', async () => {
 
 /** Runs `script` with `openLog` and `clock` in scope, its standard error being a pipe read late. */
 function runChild(dir: string, script: string, shell: string) {
-  const entry = join(dir, 'child.ts');
-  const program = join(dir, 'child.cjs');
+  const program = join(dir, 'child.mjs');
   const from = join(projectRoot, 'src/platform');
   fs.writeFileSync(
-    entry,
+    program,
     `import { openLog } from '${from}/log/open-log.ts';
      import { NodeClock } from '${from}/node/node-clock.ts';
      const plain = { debug: true, trace: true, logtime: true, logtimeUtc: false, logFormat: 'text',
@@ -245,7 +243,6 @@ function runChild(dir: string, script: string, shell: string) {
      const log = openLog(plain, { clock: new NodeClock(), tag: 'x', onFatal: () => process.exit(1) });
      ${script}`,
   );
-  buildSync({ entryPoints: [entry], outfile: program, bundle: true, platform: 'node' });
   return spawnSync('sh', ['-c', shell.replace('CHILD', `'${process.execPath}' '${program}'`)], {
     encoding: 'utf8',
     maxBuffer: 64e6,
@@ -269,13 +266,13 @@ test('a reader that stopped reading does not stop the program, and memory is bou
     const turn = () => {
       for (let i = 0; i < 400; i++) log.trace('x'.repeat(1000));
       if (++turns < 50) return setImmediate(turn);
-      require('node:fs').writeFileSync(process.argv[1] + '.took', String(Date.now() - start));
+      process.getBuiltinModule('node:fs').writeFileSync(process.argv[1] + '.took', String(Date.now() - start));
       setTimeout(() => { log.notice('read again'); log.fatal('done'); }, 4500);
     };
     turn();`;
   const dir = folder(t);
   const result = runChild(dir, script, 'CHILD 2>&1 >/dev/null | (sleep 5; cat)');
-  assert.ok(Number(fs.readFileSync(join(dir, 'child.cjs.took'), 'utf8')) < 4500);
+  assert.ok(Number(fs.readFileSync(join(dir, 'child.mjs.took'), 'utf8')) < 4500);
   assert.ok(result.stdout.length < 6e6, String(result.stdout.length));
   assert.match(result.stdout, /\[WRN\] \d+ log lines dropped/);
   assert.match(result.stdout, /\[FTL\] done\n$/);

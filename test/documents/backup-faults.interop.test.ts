@@ -171,7 +171,10 @@ for (const version of ['2.10.29', '2.14.11']) {
     await old.api('STREAM.DELETE.S');
     await site.type('nats --context app backup restore stream b/*/SHOP/S');
     await old.api('STREAM.DELETE.S');
-    await site.backup('restore b app', finished);
+    await site.backup(
+      'restore b app',
+      /Restored SHOP > S\nWarning: SHOP > S uses the sequences of lost messages again.*\n.*is finished\.\nexit 0/,
+    );
     const { api } = await clientOf(t, await site.serve());
     await site.backup('restore b app', finished);
     await api('CONSUMER.DELETE.S.C');

@@ -194,7 +194,7 @@ function raiseHeapLimit() {
   if (!args[0]?.startsWith('-') || !args.some((arg) => /^--?(c|config)(=|$)/.test(arg))) return;
   if (execArgv.length > 0 || /old[-_]space[-_]size/.test(env.NODE_OPTIONS ?? '')) return;
   if (process.channel || args.some((arg) => arg.includes('/fd/'))) return;
-  const bytes = require('./memory-limit.cjs').memoryLimit();
+  const bytes = require('./memory-limit.mjs').memoryLimit();
   const flag = `--max-old-space-size=${Math.floor((0.9 * bytes) / 2 ** 20)}`;
   if (!(bytes > 0)) return;
   try {

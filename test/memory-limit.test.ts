@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { memoryLimit } from '../bin/memory-limit.cjs';
+import { memoryLimit } from '../bin/memory-limit.mjs';
 
 const mib = 2 ** 20;
 

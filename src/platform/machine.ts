@@ -1,7 +1,7 @@
 /** The resources of the machine, from which limits are derived. */
 import { readFileSync, type StatsFs, statfsSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { memoryLimit } from '../../bin/memory-limit.cjs';
+import { memoryLimit } from '../../bin/memory-limit.mjs';
 import type { FolderIdentity } from './files/folder-identity.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';

@@ -35,7 +35,9 @@ function namesInSource(): Set<string> {
     for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' })) {
       if (!file.endsWith('.ts') || /\.test\.ts$|test-support|store-files/.test(file)) continue;
       const code = readFileSync(join(root, file), 'utf8').replace(/^\s*(\/\/|\/?\*).*$/gm, '');
-      for (const [, name] of code.matchAll(/['`/]([\w-]+\.(?:tnatsd|db|idx|dat))['`]/g))
+      for (const [, name] of code.matchAll(
+        /['`/]([\w-]+\.(?:tnatsd|db|idx|dat)|\.tnatsd\.backups)['`]/g,
+      ))
         names.add(name!);
     }
   }

@@ -4,11 +4,11 @@ import { existsSync, writeFileSync } from 'node:fs';
 import * as net from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { natsVersion, tnatsdVersion } from '../../src/base/version.ts';
 import { machineProcesses } from '../../src/cli/signal-command.ts';
 import { createServer } from '../../src/index.ts';
 import { openLocalSyslog } from '../../src/platform/log/log-syslog.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { natsTest } from '../../src/testing.ts';
 import { eventually, RawClient, SpawnedServer, temporaryFolder } from './spawned-server.ts';
 

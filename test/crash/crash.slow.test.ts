@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { sampleCount } from '../../src/base/test-support/sample.ts';
 import { firstSeed, times } from '../../src/base/test-support/seeds.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { CrashRun } from './crash-run.ts';
 
 const rounds = sampleCount(8, 16) * times;

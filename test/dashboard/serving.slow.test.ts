@@ -7,8 +7,8 @@ import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import type { Documents } from '../../src/monitor/dashboard/documents.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import type * as testing from '../../src/testing.ts';
 import { pause, until } from '../patience.ts';
 

@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { setBaselineOptions } from '../../src/options/baseline-options.ts';
 import { defaultOptions } from '../../src/options/default-options.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { eventually, patienceMs } from '../patience.ts';
 import {
   commandsOf,

@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { createServer } from '../../src/index.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 
 /*
  * A library has no side effects: no signal handlers, no output, no exit, nothing that keeps the

@@ -17,7 +17,7 @@ const packed = user.pack();
 user.install('--offline', `./${packed.filename}`);
 
 const expected =
-  /^(bin\/[\w-]+\.cjs|dist\/((tnatsd|index)(-\w+)?|testing)\.[cm]js|dist\/types\/[\w/.-]+|(docs|deploy)\/[\w/.-]+|deploy\/tnatsd@\.service|package\.json|[A-Z]+\.md|LICENSE|NOTICE)$/;
+  /^(bin\/[\w-]+\.[cm]js|dist\/((tnatsd|index)(-\w+)?|testing)\.[cm]js|dist\/types\/[\w/.-]+|(docs|deploy)\/[\w/.-]+|deploy\/tnatsd@\.service|package\.json|[A-Z]+\.md|LICENSE|NOTICE)$/;
 
 test('the package holds what runs, its types and documents, and nothing else', () => {
   const paths = packed.files.map(({ path }) => path);

@@ -9,7 +9,6 @@ import { Kvm } from '@nats-io/kv';
 import { Objm } from '@nats-io/obj';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import type { GoShape } from '../../src/base/go-struct-decode.ts';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { type CreateServerOptions, createServer } from '../../src/index.ts';
 import {
   consumerConfigShape,
@@ -17,6 +16,7 @@ import {
 } from '../../src/jetstream/config/config-shapes.ts';
 import { consumerFields } from '../../src/options/rows/consumer-fields.ts';
 import { streamFields } from '../../src/options/rows/stream-fields.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { startTestCluster, startTestServer, type TestServer } from '../../src/testing.ts';
 import { temporaryFolder } from '../conformance/spawned-server.ts';
 import { eventually, patienceMs } from '../patience.ts';

@@ -4,12 +4,12 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { optionWarnings } from '../../src/options/validate/option-warnings.ts';
 import {
   unsupportedAt,
   unsupportedOptions,
 } from '../../src/options/validate/unsupported-options.ts';
+import { builtRoot } from '../../src/platform/test-support/built-root.ts';
 import { startTestServer } from '../../src/testing.ts';
 import { RawClient, temporaryFolder } from '../conformance/spawned-server.ts';
 import { patienceMs } from '../patience.ts';

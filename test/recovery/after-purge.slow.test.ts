@@ -8,7 +8,8 @@ const append = 'restore S --backup b --append';
 const saved = ['a1', 'b1', 'a2', 'b2'];
 
 async function publish(rig: Rig, texts: string[]): Promise<void> {
-  for (const text of texts) await rig.client.store(`s.${text[0]}`, text, { headers: { 'Nats-Msg-Id': text } });
+  for (const text of texts)
+    await rig.client.store(`s.${text[0]}`, text, { headers: { 'Nats-Msg-Id': text } });
 }
 
 async function backedUp(t: Parameters<typeof Rig.start>[0], config = {}, servers = 1) {

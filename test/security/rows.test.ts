@@ -263,7 +263,8 @@ const rows: Readonly<Record<string, Row>> = {
     tests: {
       'test/mqtt/permissions.slow.test.ts': [
         'GHSA-7qmq-8cc4-hxwg: deny rules hold for retained and stored messages',
-        'who resumes the session of another user gets only what is allowed now',
+        'who resumes a session gets only what is allowed now',
+        'the session of another user is refused to a user who may not read all of it',
       ],
     },
   },

@@ -1,4 +1,3 @@
-'use strict';
 // The launcher needs this before it loads the program, which has a copy of it in its bundle.
 const { readFileSync } = process.getBuiltinModule('node:fs');
 
@@ -14,7 +13,7 @@ function read(path) {
  * The bytes that the machine, this process's control group and all groups above it allow. `process.constrainedMemory()` overlooks those
  * above, and takes the soft limit of version 1, which stops nothing. Beyond `memory.high`, the kernel all but stops a process.
  */
-exports.memoryLimit = function memoryLimit(root = '') {
+export function memoryLimit(root = '') {
   const groups = read(`${root}/proc/self/cgroup`);
   const inVersion1 = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)/m.exec(groups);
   const names = (inVersion1 ?? /^0::(.*)/m.exec(groups))?.[1].split('/') ?? [];
@@ -27,4 +26,4 @@ exports.memoryLimit = function memoryLimit(root = '') {
       limit = Math.min(limit, Number(read(`${mount}${names.join('/')}/${file}`)) || Infinity);
   }
   return limit;
-};
+}

@@ -1,7 +1,7 @@
 // Records what the real nats-server says about the configuration files of test/conformance/conf:
 // accepted (with its digest) or refused, and every line it prints. Run it after adding cases:
 //   node scripts/record-conf.mjs [path of nats-server]
-// The replay (test/conformance/conf/replay.test.ts) needs only the recorded file.
+// The replay (in test/conformance/conf/) needs only the recorded file.
 import { spawn, spawnSync } from 'node:child_process';
 import {
   cpSync,

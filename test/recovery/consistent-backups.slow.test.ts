@@ -132,9 +132,10 @@ test('a queue and its copy fit together, however long the second one takes to be
   await rig.run(`backup create b ${context}`, complete);
   await untilArchived(rig, 1);
   await restoreAfresh(rig, 'b');
-  const last = await rig.client.store('S');
+  await rig.client.store('S');
   await rig.cluster.until('an empty queue', async () => (await rig.info()).state.messages === 0);
-  assert.equal((await rig.info('ARCHIVE')).state.messages, last);
+  // The queue was saved first, without the message, so its copy must not have had it either.
+  assert.equal((await rig.info('ARCHIVE')).state.messages, 1);
 });
 
 test('a backup asks again if a request for a stream is lost, as in an election', async (t) => {

@@ -78,7 +78,9 @@ export function checkRollupsOn(inquiry: Inquiry, filter: string): boolean {
 /** In a work queue or a stream with interest retention, messages go when their consumer acknowledges them, skips them or is deleted. */
 export function checkUsesUp(inquiry: Inquiry, consumer: string, mayBeNew = false): void {
   const { policy, place } = inquiry;
-  const { retention = 'limits' } = configOf(inquiry, place, policy.unreadable.some(isData)) ?? {};
+  // An acknowledgement waits for no other JetStream, because its client may flush and close at once.
+  const mayAsk = policy.unreadable.some(isData) && !inquiry.request.subject.startsWith('$JS.ACK.');
+  const { retention = 'limits' } = configOf(inquiry, place, mayAsk) ?? {};
   if (retention === 'limits' || !findDenied(inquiry, {})) return;
   const subject = `CONSUMER.INFO.${place.stream}.${consumer}`;
   if (mayBeNew && objectOf(inquiry.ask(subject)?.error).code === 404) return;

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { foldStore } from '../../stores/fold.ts';
 import { startTarget, type Target, type TargetKind } from '../target.ts';
 import { maskCluster } from './cluster/masks.ts';
-import { startCluster } from './cluster/servers.ts';
+import { startCluster, untilDirectGetsEnd } from './cluster/servers.ts';
 import { JetStreamClient } from './jetstream-client.ts';
 import { maskText } from './masks.ts';
 import type { Message, Scenario, Step } from './step.ts';
@@ -148,7 +148,7 @@ export class ScenarioRun {
   async playStep(step: Step): Promise<Outcome> {
     let raw: Outcome;
     this.came = 0;
-    if (this.scenario.isClustered) await sleep(spreadMs(step));
+    if (this.scenario.isClustered) await this.untilSpread(step);
     try {
       raw = await this.take(step);
     } catch (error) {
@@ -158,6 +158,15 @@ export class ScenarioRun {
       this.saved.set(name, new RegExp(pattern).exec(raw ?? '')?.[1] ?? '');
     this.number += 1;
     return step.silent || raw === undefined ? undefined : this.mask(raw);
+  }
+
+  private async untilSpread(step: Step): Promise<void> {
+    const last = this.scenario.steps[this.number - 1];
+    const isGet = step.do === 'gather' && step.to.includes('.DIRECT.GET.');
+    const isUpdate = last?.do === 'ask' && last.to.includes('.STREAM.UPDATE.');
+    if (isGet && isUpdate && !last.body?.includes('allow_direct'))
+      await untilDirectGetsEnd(this.targets);
+    await sleep(spreadMs(step));
   }
 
   private mask(raw: string): string {

@@ -16,7 +16,11 @@ interface Group {
 interface Jsz {
   meta_cluster?: Group;
   account_details?: {
-    stream_detail?: { cluster?: Group; consumer_detail?: { cluster?: Group }[] }[];
+    stream_detail?: {
+      config?: { allow_direct: boolean };
+      cluster?: Group;
+      consumer_detail?: { cluster?: Group }[];
+    }[];
   }[];
 }
 
@@ -43,6 +47,29 @@ export async function startCluster(
     await sleep(lookEveryMs);
   }
   await sleep(lookEveryMs);
+}
+
+/**
+ * An update is confirmed by the stream's leader, and the other replicas follow later. A direct get that is on its way to one of
+ * them at that moment gets no response, as on nats-server. Resolves when no server allows direct gets any more.
+ */
+export async function untilDirectGetsEnd(servers: readonly Target[]): Promise<void> {
+  const endMs = Date.now() + readyMsMax;
+  // The first server is the client's. When it is asked last, it has also heard from the others.
+  for (const server of servers.toReversed()) {
+    while (await allowsDirectGets(server)) {
+      if (Date.now() > endMs) throw new Error(`a replica allows direct gets:\n${server.log()}`);
+      await sleep(lookEveryMs);
+    }
+  }
+}
+
+async function allowsDirectGets({ ports }: Target): Promise<boolean> {
+  const response = await fetch(`${ports.monitoring?.[0]}/jsz?streams=true&config=true`);
+  const { account_details = [] } = (await response.json()) as Jsz;
+  return account_details.some(({ stream_detail = [] }) =>
+    stream_detail.some(({ config }) => config?.allow_direct),
+  );
 }
 
 async function isReady({ ports }: Target, index: number): Promise<boolean> {

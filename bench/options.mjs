@@ -31,6 +31,11 @@ npm run bench -- wide [options]: many short rows of ordinary operations; 2 round
   --scale N        multiplies the data that the rows work on (1)
   --profile        also says where the time of all threads goes; needs perf
 
+npm run bench -- calls [options]: the calls and allocated bytes of one operation of the wide rows
+
+  --only PATTERN   the rows, as above ('^one: counted')
+  --lines N        of each table (20)
+
 npm run bench -- timeline [options]: each step from publish to delivery on three replicas; takes --scale too
 
 npm run bench -- large [options]: large requests and large data
@@ -69,6 +74,7 @@ const options = {
   profile: { type: 'boolean', default: false },
   scale: { type: 'string' },
   rest: { type: 'string' },
+  lines: { type: 'string' },
   only: { type: 'string' },
   list: { type: 'boolean', default: false },
   help: { type: 'boolean', short: 'h', default: false },
@@ -101,6 +107,7 @@ export function parseCommandLine(args) {
     seconds: positive(values.seconds, usual.seconds, 'seconds'),
     warmup: positive(values.warmup, undefined, 'warmup'),
     syncDelayMs: positive(values['sync-delay'], undefined, 'sync-delay'),
+    lines: positive(values.lines, 20, 'lines'),
     rest: positive(values.rest, values.quick ? 0.01 : 1, 'rest'),
     scale: positive(values.scale, values.quick ? 0.0004 : 1, 'scale'),
   };

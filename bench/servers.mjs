@@ -143,7 +143,7 @@ const startTries = 3;
 
 /**
  * Starts one server.
- * @param arm what to run: { label, command: [program, ...arguments] }
+ * @param arm what to run: { label, command: [program, ...arguments], startMs }
  * @param setup what the row wants: { flags: string[], config: text, websocket: boolean, mqtt: boolean, startMs }
  * @returns { pid, port, configFile, logFile, stalls(), stop() }; `stop` resolves when the process is gone
  */
@@ -190,7 +190,7 @@ async function startOnce(arm, setup) {
     log: () => logTail(log),
     stop: (patienceMs) => stopChild(child, patienceMs),
   };
-  if (!(await firstByte(port, child, setup.startMs ?? 15_000))) {
+  if (!(await firstByte(port, child, setup.startMs ?? arm.startMs ?? 15_000))) {
     await server.stop();
     throw new Error(
       `${arm.label} did not start: ${[program, ...first, ...flags].join(' ')}\n${server.log()}`,

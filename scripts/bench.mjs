@@ -292,6 +292,14 @@ async function wide(options) {
   return context.problems.length > 0 ? 1 : 0;
 }
 
+async function calls(options) {
+  if (process.platform !== 'linux') throw new SetupError('counting calls needs Linux');
+  const { scale, lines, only = '^one: counted' } = options;
+  const { printCalls } = await import('../bench/calls/run.ts');
+  await printCalls({ ...(await prepare({ ...options, 'no-noise': true })), scale, lines }, only);
+  return 0;
+}
+
 async function timeline(options) {
   ensureInstalled();
   if (options.server.length === 0) await ensureBuilt();
@@ -314,7 +322,7 @@ async function main() {
   }
   if (options.names.join() === 'store') return printStoreCosts(options);
   const ownRun = new Map(
-    Object.entries({ idle, large, maintenance, offload, sizing, spread, timeline, wide }),
+    Object.entries({ calls, idle, large, maintenance, offload, sizing, spread, timeline, wide }),
   ).get(options.names.join());
   if (ownRun !== undefined) {
     process.exitCode = await ownRun(options);

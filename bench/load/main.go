@@ -61,6 +61,7 @@ type load struct {
 	monitor       string
 	api           string
 	scale         float64
+	counts        string
 }
 
 var kinds = map[string]func(*load) (result, error){
@@ -197,6 +198,7 @@ func parseFlags(args []string) *load {
 	f.StringVar(&l.monitor, "monitor", "", "URL of the monitoring port")
 	f.StringVar(&l.api, "api", "", "URL of the HTTP API, with its version")
 	f.Float64Var(&l.scale, "scale", 1, "multiplies the data of a wide row")
+	f.StringVar(&l.counts, "counts", "", "folder to which the servers write their calls")
 	_ = f.Parse(args)
 	return l
 }

@@ -2,7 +2,12 @@
 
 package main
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // ownCPU is not measured on this system.
 func ownCPU() time.Duration { return 0 }
+
+func askForCounts(int) error { return errors.ErrUnsupported }

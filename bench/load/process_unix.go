@@ -15,3 +15,5 @@ func ownCPU() time.Duration {
 	}
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
+
+func askForCounts(pid int) error { return syscall.Kill(pid, syscall.SIGURG) }

@@ -35,7 +35,7 @@ const (
 )
 
 func wideRows() []wideRow {
-	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, httpRows, featureRows, latencyRows, lateRows)
+	return slices.Concat(coreRows, streamRows, consumerRows, bucketRows, adminRows, deviceRows, httpRows, featureRows, latencyRows, countedRows, lateRows)
 }
 
 func printWideRows() error {
@@ -66,12 +66,27 @@ func runWide(l *load) (out result, err error) {
 		repeat(one, length/2)
 	}
 	s.latencies = nil
+	s.takeCounts()
 	w := openWindow(l.pid)
 	out = w.close(int64(repeat(one, length)))
+	s.takeCounts()
 	out.percentiles(s.latencies)
 	err = troubled()
 	s.deleteStreams()
 	return out, err
+}
+
+// takeCounts has each server write what it has counted since the last time (bench/calls/counter.ts).
+func (s *scene) takeCounts() {
+	if s.counts == "" {
+		return
+	}
+	for _, pid := range append([]int{s.pid}, peerPids...) {
+		file := fmt.Sprintf("%s/%d.json", s.counts, pid)
+		check(os.RemoveAll(file))
+		check(askForCounts(pid))
+		await("the counts", func() bool { _, err := os.Stat(file); return err == nil })
+	}
 }
 
 func repeat(one step, length time.Duration) int {

@@ -9,7 +9,7 @@ import { setups, startSetup } from './setups.mjs';
 import { renderHead, renderRow, renderSummary, summarize } from './table.mjs';
 
 /** One for each row of the generator and each of its setups, in the order of the setups. */
-function chooseRows({ generator }, only) {
+export function chooseRows({ generator }, only) {
   const known = JSON.parse(execFileSync(generator, ['wide-rows'], { encoding: 'utf8' }));
   const usable = Object.keys(setups).filter(
     (one) => one !== 'mosquitto' || mosquittoArms().length > 0,
@@ -26,7 +26,7 @@ function chooseRows({ generator }, only) {
   return rows;
 }
 
-function runLoad(context, servers, row) {
+export function runLoad(context, servers, row, more = {}) {
   const [first, ...others] = servers.all;
   const peers = others.map(({ pid }) => pid);
   const server = { ...first, peers, far: others.length > 0 ? [others.at(-1).url] : undefined };
@@ -39,7 +39,7 @@ function runLoad(context, servers, row) {
     seconds,
     scale,
   };
-  return runGenerator(context, server, { load: 'wide', flags, tls: servers.isTls }, {});
+  return runGenerator(context, server, { load: 'wide', flags, tls: servers.isTls }, more);
 }
 
 /** The servers of one setup stay for all its rows, as those of a user do. A cold row, and one after a failure, gets new ones. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import type { Counted } from '../../src/base/test-support/count-calls.ts';
 import { projectRoot } from '../../src/base/test-support/project-root.ts';
 import { scratch } from '../servers.mjs';
-import { chooseRows, runLoad } from '../wide/run.mjs';
+import { chooseRows, runLoad, type WideRow } from '../wide/run.mjs';
 import { startSetup } from '../wide/setups.mjs';
 import { renderCounts } from './table.ts';
 
@@ -16,9 +16,7 @@ interface Context {
   readonly lines: number;
 }
 
-type Row = ReturnType<typeof chooseRows>[number];
-
-async function count(context: Context, row: Row, what: 'calls' | 'bytes'): Promise<Counted[]> {
+async function count(context: Context, row: WideRow, what: 'calls' | 'bytes'): Promise<Counted[]> {
   const folder = mkdtempSync(join(scratch(), 'counts-'));
   const counter = join(import.meta.dirname, 'counter.ts');
   const server = [process.execPath, '--import', counter, join(projectRoot, 'src/cli/main.ts')];
@@ -27,7 +25,7 @@ async function count(context: Context, row: Row, what: 'calls' | 'bytes'): Promi
   const servers = await startSetup({ ...context, arms: [arm] }, row.setup, arm);
   try {
     const { messages } = await runLoad(context, servers, row, { counts: folder });
-    return (servers.pids as number[])
+    return servers.pids
       .flatMap((pid) => JSON.parse(readFileSync(join(folder, `${pid}.json`), 'utf8')) as Counted[])
       .filter(({ url }) => !/\/(counter|count-calls)\.ts$/.test(url))
       .map(({ url, name, count }) => ({ url, name, count: count / messages }));

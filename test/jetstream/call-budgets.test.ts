@@ -86,9 +86,9 @@ const consumers: Load = async (client) => {
 };
 
 const budgets: [string, Load, number][] = [
-  ['a publish with an id', publishWithIds, 311],
-  ['taking or releasing a lock', locks, 821],
-  ['a job', jobs, 1065],
+  ['a publish with an id', publishWithIds, 251],
+  ['taking or releasing a lock', locks, 670],
+  ['a job', jobs, 1039],
   ['creating and deleting a consumer', consumers, 2564],
 ];
 

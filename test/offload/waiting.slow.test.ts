@@ -50,7 +50,7 @@ const large = Buffer.alloc(500_000);
 /** Twenty megabytes arrive before anybody is paused, as from many publishers at once. The budget has ten. */
 function burst({ ingest }: Stream): void {
   for (const n of upTo(40))
-    ingest['takeOrRefuse'](null, buildMsg(n % 4 === 0 ? 's.junk' : 's.good', '', large, undefined));
+    ingest['take'](null, buildMsg(n % 4 === 0 ? 's.junk' : 's.good', '', large, undefined));
   assert.ok(ingest.budget.isOverdrawn);
 }
 

@@ -32,8 +32,11 @@ export interface AccountContext {
   configOf(stream: string): StreamConfig | undefined;
   /** The same of all its streams. */
   configs(): Iterable<StreamConfig>;
-  /** Why a record of so many bytes may not be stored; undefined: it may. */
-  mayStore(stream: StoringStream, bytes: number): ApiError | undefined;
+  readonly usage: {
+    /** Why a record of so many bytes may not be stored; undefined: it may. */
+    mayStore(stream: StoringStream, bytes: number): ApiError | undefined;
+    hasRoomFor(stream: StoringStream, bytes: number): boolean;
+  };
   /** What the file store of a stream is given. */
   storeParts(stream: string): FileStoreParts;
   /** Returns the number of receivers. `header` is a complete block. */

@@ -5,7 +5,7 @@
  */
 
 import type { Account } from '../../account/account.ts';
-import { copyShort, shortCopyMax } from '../../deliver/copy.ts';
+import { copyShort } from '../../deliver/copy.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
 import { isValidLiteralSubjectBytes } from '../../subject/validate.ts';
 import { InboundMsg } from '../../wire/inbound-msg.ts';
@@ -16,121 +16,108 @@ const lineSlack = 64;
 
 /** Bytes to copy from, with what short copies read beyond their end. */
 export class Piece {
-  readonly buffer: Buffer;
   readonly view: DataView;
   readonly length: number;
 
   constructor(text: string) {
     const bytes = Buffer.from(text, 'utf8');
     this.length = bytes.length;
-    this.buffer = Buffer.concat([bytes, Buffer.alloc(8)]);
-    this.view = new DataView(this.buffer.buffer, this.buffer.byteOffset, this.buffer.length);
+    const padded = Buffer.concat([bytes, Buffer.alloc(8)]);
+    this.view = new DataView(padded.buffer, padded.byteOffset, padded.length);
   }
 }
-const space = 0x20;
 
+const space = 0x20;
+const lineEnd = 0x0d0a;
+
+/** The body always begins at `bodyAt`, and the line ends before it. So acknowledgements find their beginning in place. */
 export class ReplyWriter {
   readonly ownWrites = new OwnWrites();
   private readonly deliverer: Deliverer;
   private readonly account: Account;
   private readonly msg = new InboundMsg();
-  private buffer: Buffer = Buffer.allocUnsafeSlow(256);
+  private bodyAt = 0;
+  /** What the body begins with. */
+  private prefix: Piece | undefined = undefined;
 
   constructor(deliverer: Deliverer, account: Account) {
     this.deliverer = deliverer;
     this.account = account;
-    this.setBuffer();
   }
 
-  private setBuffer(): void {
-    const { msg, buffer } = this;
-    msg.buffer = buffer;
-    msg.view = new DataView(buffer.buffer, buffer.byteOffset, buffer.length);
-  }
-
-  /** Sends `prefix`, the number and `tail` to the subject in `from[at, at + length)`, which `view` shows as well. */
+  /** Sends `prefix`, the number and `tail` to the subject in `from[at, at + length)`. */
   sendNumbered(
-    from: Buffer,
-    view: DataView,
+    from: DataView,
     at: number,
     length: number,
     prefix: Piece,
     number: number,
     tail: Piece,
   ): void {
-    const size = prefix.length + decimalLength(number) + tail.length;
-    let pos = this.begin(from, view, at, length, -1, size);
-    const { buffer } = this;
-    pos = this.copy(prefix.buffer, prefix.view, 0, prefix.length, pos);
-    pos = writeDecimal(buffer, pos, number);
-    pos = this.copy(tail.buffer, tail.view, 0, tail.length, pos);
-    this.end(pos);
+    const { msg } = this;
+    const digitsEnd = prefix.length + decimalLength(number);
+    const size = digitsEnd + tail.length;
+    if (length + lineSlack > this.bodyAt || this.bodyAt + size + lineSlack > msg.buffer.length)
+      this.grow(length, size);
+    const { bodyAt } = this;
+    if (prefix !== this.prefix) copyShort(msg.view, bodyAt, prefix.view, 0, prefix.length);
+    this.prefix = prefix;
+    writeDecimal(msg.buffer, bodyAt + digitsEnd, number);
+    copyShort(msg.view, bodyAt + digitsEnd, tail.view, 0, tail.length);
+    this.deliver(from, at, length, -1, size);
   }
 
-  /** Sends the body in `from[bodyAt, …)`, whose first `headerSize` bytes are a header block (-1: none), to the subject. */
-  send(
-    from: Buffer,
-    view: DataView,
-    at: number,
-    length: number,
-    bodyAt: number,
-    bodyLength: number,
-    headerSize: number,
-  ): void {
-    const pos = this.begin(from, view, at, length, headerSize, bodyLength);
-    this.end(this.copy(from, view, bodyAt, bodyLength, pos));
+  /** Sends a body whose first `headerSize` bytes are a header block (-1: none). */
+  send(from: DataView, at: number, length: number, body: Buffer, headerSize: number): void {
+    this.grow(length, body.length);
+    this.msg.buffer.set(body, this.bodyAt);
+    this.deliver(from, at, length, headerSize, body.length);
   }
 
-  /** Writes everything up to the payload and returns where that begins. */
-  private begin(
-    from: Buffer,
-    view: DataView,
+  private grow(subjectLength: number, size: number): void {
+    const { msg } = this;
+    this.prefix = undefined;
+    this.bodyAt = Math.max(this.bodyAt, subjectLength + lineSlack);
+    const needed = this.bodyAt + size + lineSlack;
+    if (needed <= msg.buffer.length) return;
+    msg.buffer = Buffer.allocUnsafeSlow(needed + size);
+    msg.view = new DataView(msg.buffer.buffer);
+  }
+
+  /** Writes the line before the body, from its end. */
+  private deliver(
+    from: DataView,
     at: number,
     length: number,
     headerSize: number,
     size: number,
-  ): number {
-    const need = length + size + lineSlack;
-    if (need > this.buffer.length) {
-      this.buffer = Buffer.allocUnsafeSlow(need * 2);
-      this.setBuffer();
-    }
-    const { buffer, msg } = this;
-    let pos = this.copy(from, view, at, length, 0);
-    msg.subjectEnd = pos;
-    buffer[pos++] = space;
-    msg.replyStart = pos;
-    msg.replyEnd = pos;
-    msg.tailStart = pos;
-    msg.sizesStart = pos;
-    if (headerSize >= 0) {
-      pos = writeDecimal(buffer, pos, headerSize);
-      buffer[pos++] = space;
-    }
-    pos = writeDecimal(buffer, pos, size);
-    msg.sizesEnd = pos;
-    buffer[pos++] = 0x0d;
-    buffer[pos++] = 0x0a;
+  ): void {
+    const { msg, bodyAt } = this;
+    const { buffer, view } = msg;
+    const sizeStart = bodyAt - 2 - decimalLength(size);
+    const sizesStart = headerSize < 0 ? sizeStart : sizeStart - 1 - decimalLength(headerSize);
+    const start = sizesStart - 1 - length;
+    // First, because it writes past its end.
+    copyShort(view, start, from, at, length);
+    buffer[sizesStart - 1] = space;
+    buffer[sizeStart - 1] = space;
+    if (headerSize >= 0) writeDecimal(buffer, sizeStart - 1, headerSize);
+    writeDecimal(buffer, bodyAt - 2, size);
+    view.setUint16(bodyAt - 2, lineEnd);
+    view.setUint16(bodyAt + size, lineEnd);
+    msg.subjectStart = start;
+    msg.subjectEnd = sizesStart - 1;
+    msg.replyStart = sizesStart;
+    msg.replyEnd = sizesStart;
+    msg.tailStart = sizesStart;
+    msg.sizesStart = sizesStart;
+    msg.sizesEnd = bodyAt - 2;
     msg.headerSize = headerSize;
     msg.size = size;
-    msg.payloadStart = pos;
-    return pos;
-  }
-
-  /** Returns the end. */
-  private copy(from: Buffer, view: DataView, at: number, length: number, pos: number): number {
-    if (length <= shortCopyMax) copyShort(this.msg.view, pos, view, at, length);
-    else from.copy(this.buffer, pos, at, at + length);
-    return pos + length;
-  }
-
-  private end(at: number): void {
-    const { buffer, msg } = this;
-    buffer[at] = 0x0d;
-    buffer[at + 1] = 0x0a;
-    msg.end = at + 2;
-    if (buffer[0] === ownReplyByte) this.respondToOwn();
-    else if (isValidLiteralSubjectBytes(buffer, 0, msg.subjectEnd))
+    msg.payloadStart = bodyAt;
+    msg.end = bodyAt + size + 2;
+    if (buffer[start] === ownReplyByte) this.respondToOwn();
+    else if (isValidLiteralSubjectBytes(buffer, start, msg.subjectEnd))
       this.deliverer.deliverUncached(null, this.account, msg);
   }
 
@@ -151,9 +138,8 @@ function decimalLength(number: number): number {
 /** Up to here integer arithmetic does. */
 const intMax = 0x7fff_ffff;
 
-/** Returns the end. */
-function writeDecimal(buffer: Buffer, at: number, number: number): number {
-  const end = at + decimalLength(number);
+/** The last digit comes to lie before `end`. */
+function writeDecimal(buffer: Buffer, end: number, number: number): void {
   let i = end - 1;
   let large = number;
   for (; large >= intMax; i--) {
@@ -161,10 +147,10 @@ function writeDecimal(buffer: Buffer, at: number, number: number): number {
     buffer[i] = 0x30 + (large - next * 10);
     large = next;
   }
-  for (let rest = large | 0; i >= at; i--) {
+  let rest = large | 0;
+  do {
     const next = (rest / 10) | 0;
-    buffer[i] = 0x30 + (rest - next * 10);
+    buffer[i--] = 0x30 + (rest - next * 10);
     rest = next;
-  }
-  return end;
+  } while (rest > 0);
 }

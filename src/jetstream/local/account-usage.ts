@@ -62,12 +62,17 @@ export class AccountUsage {
    * nats-server the message that goes over the limit of the server is the last one that is taken.
    */
   mayStore(stream: StoringStream, bytes: number): ApiError | undefined {
-    return this.error(stream, stream.store.stagedBytes, bytes, 0);
+    return this.error(stream, bytes, 0);
   }
 
-  /** The same for all that a backup brings, which must fit as a whole. */
+  /** Whether so many more bytes stay within all limits. Nothing is logged if they do not. */
+  hasRoomFor(stream: StoringStream, bytes: number): boolean {
+    return this.error(stream, bytes, bytes, null) === undefined;
+  }
+
+  /** Why all that a backup brings may not be stored. It must fit as a whole. */
   mayRestore(stream: StoringStream, bytes: number): ApiError | undefined {
-    return this.error(stream, stream.store.stagedBytes, bytes, bytes);
+    return this.error(stream, bytes, bytes);
   }
 
   /** By how many bytes such a stream can still grow on this server, within the limits of disk, server and account. */
@@ -99,18 +104,19 @@ export class AccountUsage {
   }
 
   private error(
-    { config }: StoringStream,
-    staged: number,
+    { config, store }: StoringStream,
     ofAccount: number,
     ofServer: number,
+    log: JsAccount['js'] | null = this.account.js,
   ): ApiError | undefined {
     const { js } = this.account;
+    const staged = store.stagedBytes;
     const inMemory = config.storage === 'memory';
     const fits = this.fits(config, staged + ofAccount);
     if (fits === undefined) return apiError('JSNoLimits');
     if (!fits) {
       const { name } = this.account;
-      js.warnOfLimits(
+      log?.warnOfLimits(
         `JetStream ${config.storage} resource limits exceeded for account: "${name}"`,
       );
       return apiError('JSAccountResourcesExceeded');
@@ -120,14 +126,14 @@ export class AccountUsage {
     if (!inMemory && js.lacksDiskSpace?.(this.account.name, config.name))
       return publishErrors.insufficient;
     if (inMemory && !js.memoryCapacity.hasRoom(staged + ofServer)) {
-      js.warnOfLimits(outOfMemory, 'error');
+      log?.warnOfLimits(outOfMemory, 'error');
       return apiError('JSInsufficientResources');
     }
     const ofAll = inMemory ? js.usedMemory : js.usedStore;
     const total = ofAll + staged + ofServer;
     if (total <= (inMemory ? js.maxMemory : js.maxStore)) return undefined;
     if (!inMemory && js.findsMoreCapacity() && total <= js.maxStore) return undefined;
-    js.warnOfLimits(`JetStream ${config.storage} resource limits exceeded for server`, 'error');
+    log?.warnOfLimits(`JetStream ${config.storage} resource limits exceeded for server`, 'error');
     return apiError('JSInsufficientResources');
   }
 

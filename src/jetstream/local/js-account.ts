@@ -19,12 +19,11 @@ import { anyCollide } from '../../subject/any-collide.ts';
 import { isValidLiteralSubject } from '../../subject/validate.ts';
 import type { StreamCheckContext } from '../config/check-stream-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
-import type { AccountContext, StoringStream } from '../context/account-context.ts';
+import type { AccountContext } from '../context/account-context.ts';
 import { AccountLife } from '../context/account-life.ts';
 import { InterestWatch } from '../context/interest-watch.ts';
 import type { JetStreamHost } from '../context/jetstream-host.ts';
 import type { LetterTarget } from '../context/letter-targets.ts';
-import type { ApiError } from '../errors/api-error.ts';
 import { ConsumerCleanups } from '../sourcing/consumer-cleanup.ts';
 import { lossText } from '../stream/damage-mark.ts';
 import { maxBytesOf } from './account-limits.ts';
@@ -98,11 +97,6 @@ export class JsAccount implements AccountContext {
 
   storeParts(stream: string): FileStoreParts {
     return this.js.storePartsOf(this, stream);
-  }
-
-  /** Why a record of so many bytes may not be stored; undefined: it may. */
-  mayStore(stream: StoringStream, bytes: number): ApiError | undefined {
-    return this.usage.mayStore(stream, bytes);
   }
 
   /** What checks of configurations ask about. */

@@ -53,6 +53,16 @@ export class BackPressure {
     this.maxBytes = bytes > 0n ? Number(bytes) : bufferedBytesMax;
   }
 
+  /** So much more can be staged before any publisher has to wait. */
+  hasRoomFor(msgs: number, bytes: number): boolean {
+    const { stagedCount, stagedBytes, isOutpaced } = this.parts.stream.store;
+    return (
+      isOutpaced !== true &&
+      stagedCount + msgs < this.pausingMsgs &&
+      stagedBytes + bytes < budgeted(this.maxBytes) / 4
+    );
+  }
+
   /** Publishers on other servers take longer to stop, so they begin earlier. */
   isDiskBehind(areDistant: boolean): boolean {
     const { stagedCount, stagedBytes } = this.parts.stream.store;

@@ -1,6 +1,11 @@
-/** A message that asks to be stored, with what the checks found out about it. */
+/**
+ * Hot: a message that asks to be stored, with what the checks found out about it. Its header and payload may lie in the read area, so
+ * whoever keeps them makes a copy.
+ */
 import type { BatchPlace } from '../../store/stream-store.ts';
-import { HeaderScan } from './header-scan.ts';
+import type { InboundMsg } from '../../wire/inbound-msg.ts';
+import { withoutStatus } from './header-edit.ts';
+import { HeaderScan, headerBits, headers, statusFound } from './header-scan.ts';
 
 export const emptyPayload = Buffer.alloc(0);
 
@@ -9,12 +14,17 @@ export class Candidate {
   subject = '';
   /** Before it. */
   sentAs = '';
-  reply = '';
-  /** A complete block, ours to change. */
+  /** The message that has the bytes of the reply subject, while it is being delivered. */
+  replyIn: InboundMsg | undefined;
+  private replyText = '';
+  /** A complete block. */
   header: Buffer | undefined;
+  headerSize = 0;
   payload: Buffer = emptyPayload;
   /** From another stream or from the stream itself: it was judged before. */
   sourced = false;
+  /** It is known to fit into the account and the server (allowance.ts). */
+  isCovered = false;
   readonly scan: HeaderScan;
 
   // What follows is set by the checks.
@@ -43,9 +53,11 @@ export class Candidate {
     this.subject = subject;
     this.sentAs = subject;
     this.batch = undefined;
-    this.reply = reply;
+    this.replyIn = undefined;
+    this.replyText = reply;
     this.payload = payload;
     this.sourced = false;
+    this.isCovered = false;
     this.msgId = '';
     this.rollup = '';
     this.ttl = 0;
@@ -58,18 +70,43 @@ export class Candidate {
     return this;
   }
 
+  /** A message that is being delivered. Nothing is copied. */
+  useInbound(subject: string, msg: InboundMsg): this {
+    this.use(subject, '', msg.headerSize > 0 ? msg.header() : undefined, msg.payload());
+    if (msg.replyEnd > msg.replyStart) this.replyIn = msg;
+    const { found } = this.scan;
+    if (found & statusFound) this.setHeader(withoutStatus(this.header!));
+    if (found & headerBits.noAck && this.refusesAck) this.reply = '';
+    return this;
+  }
+
+  /**
+   * An MQTT device's header names the reply subject on which it must not be acknowledged (mqtt/inbound/device-rights.ts). An
+   * import or a gateway may have replaced that subject. So if a client copies the header into another message, it has an
+   * effect only in those two cases.
+   */
+  private get refusesAck(): boolean {
+    return this.scan.text(headers.noAck) === this.reply || /^_G?R_\./.test(this.reply);
+  }
+
+  get reply(): string {
+    return this.replyIn?.reply() ?? this.replyText;
+  }
+
+  set reply(subject: string) {
+    this.replyIn = undefined;
+    this.replyText = subject;
+  }
+
   /** Another block; the scan follows. */
   setHeader(header: Buffer | undefined): void {
     this.header = header;
+    this.headerSize = header?.length ?? 0;
     if (header === undefined) this.scan.clear();
     else this.scan.scan(header, 0, header.length);
   }
 
   rescan(): void {
     this.setHeader(this.header);
-  }
-
-  get headerSize(): number {
-    return this.header?.length ?? 0;
   }
 }

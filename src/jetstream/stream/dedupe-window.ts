@@ -6,7 +6,7 @@
 import { randomInt } from 'node:crypto';
 import type { MsgIdEntry } from '../../store/format/msg-ids-db.ts';
 import { mixHash, RowTable } from '../../store/format/row-table.ts';
-import { IdPage, idsPerPage } from './id-page.ts';
+import { IdPage, idsPerPage, pageBits } from './id-page.ts';
 
 /** Expired entries that one new entry removes. */
 const expiredPerAdd = 4;
@@ -33,6 +33,8 @@ export class DedupeWindow {
   windowMs: number;
   /** No id leaves before this time. */
   private prolongedMs = 0;
+  /** Before this time a new entry finds none to remove. */
+  private dueMs = 0;
   /** The numbers of the first id, and of the next one. */
   private head = 0;
   private tail = 0;
@@ -41,9 +43,10 @@ export class DedupeWindow {
   /** The id of a stream's last message counts beyond the window. */
   private keptId = '';
   private keptSequence = 0;
-  private readonly table = new RowTable((row) =>
-    this.pageOf(this.numberOf(row)).hash(row & atMask),
-  );
+  /** The id that was last looked for, if that was in vain, and its hash. It is usually the next to be added. */
+  private missed: string | undefined = undefined;
+  private soughtHash = 0;
+  private readonly table = new RowTable((row) => this.pageOf(row).hashes[row & atMask]!);
 
   constructor(windowMs: number) {
     this.windowMs = windowMs;
@@ -65,7 +68,7 @@ export class DedupeWindow {
 
   /** The sequence of the message with this id; 0: none within the window. */
   find(id: string, nowMs: number): number {
-    const n = this.search(id, hashOf(id));
+    const n = this.search(id);
     if (n < 0) return 0;
     const page = this.pageOf(n);
     const endMs = Math.max(page.timeMs(n & atMask) + this.windowMs, this.prolongedMs);
@@ -78,13 +81,15 @@ export class DedupeWindow {
       this.keepLast(id, sequence);
       return;
     }
-    this.expire(timeMs, expiredPerAdd);
-    const hash = hashOf(id);
-    const older = this.search(id, hash);
+    if (timeMs >= this.dueMs || this.tail - this.head < 2)
+      this.dueMs = this.expire(timeMs, expiredPerAdd);
+    const older = id === this.missed ? -1 : this.search(id);
     if (older >= 0) this.unlist(older);
+    const { pages, soughtHash: hash } = this;
     const n = this.tail++;
-    if (this.pageIndex(n) === this.pages.length) this.pages.push(new IdPage(this.pages.at(-1)));
-    this.pageOf(n).put(n & atMask, id, sequence, timeMs, hash);
+    this.missed = undefined;
+    const page = this.pageOf(n) ?? (pages[pages.length] = new IdPage(pages.at(-1)));
+    page.put(n & atMask, id, sequence, timeMs, hash);
     this.table.add(n & rowMask, hash);
   }
 
@@ -177,36 +182,33 @@ export class DedupeWindow {
     this.head = this.tail;
   }
 
-  /** The number of an id; -1: it is not there. */
-  private search(id: string, hash: number): number {
+  /** The row of an id; -1: it is not there. */
+  private search(id: string): number {
+    const hash = hashOf(id);
     const table = this.table.tableOf(hash);
     const mask = table.length - 1;
+    this.soughtHash = hash;
+    this.missed = undefined;
     for (let slot = hash & mask; table[slot] !== 0; slot = (slot + 1) & mask) {
-      const n = this.numberOf(table[slot]! - 1);
-      const page = this.pageOf(n);
-      if (page.hash(n & atMask) === hash && page.id(n & atMask) === id) return n;
+      const row = table[slot]! - 1;
+      const page = this.pageOf(row);
+      if (page.hashes[row & atMask] === hash && page.id(row & atMask) === id) return row;
     }
+    this.missed = id;
     return -1;
   }
 
   private unlist(n: number): void {
-    const page = this.pageOf(n);
-    const hash = page.hash(n & atMask);
-    if (hash < 0) return;
-    this.table.remove(n & rowMask, hash);
-    page.clearHash(n & atMask);
+    const { hashes } = this.pageOf(n);
+    const hash = hashes[n & atMask]!;
+    if (hash >= 0) this.table.remove(n & rowMask, hash);
+    hashes[n & atMask] = -1;
   }
 
-  private numberOf(row: number): number {
-    return this.head + ((row - this.head) & rowMask);
-  }
-
-  private pageIndex(n: number): number {
-    return ((n - this.head + (this.head & atMask)) / idsPerPage) | 0;
-  }
-
+  /** Takes the number of an id, or its row. */
   private pageOf(n: number): IdPage {
-    return this.pages[this.pageIndex(n)]!;
+    const { head } = this;
+    return this.pages[(((n - head) & rowMask) + (head & atMask)) >> pageBits]!;
   }
 
   private sequenceOf(n: number): number {

@@ -6,7 +6,7 @@
  * colon; the first occurrence wins; blanks before the value are skipped, nothing behind it.
  */
 
-/** Slots of the headers; `1 << slot` stands for them in `found`. */
+/** Slots of the headers. */
 export const headers = {
   msgId: 0,
   expectedStream: 1,
@@ -37,6 +37,11 @@ export const headers = {
   noAck: 26,
 } as const;
 export type HeaderSlot = (typeof headers)[keyof typeof headers];
+
+/** The bit of each header in `found`. */
+export const headerBits = Object.fromEntries(
+  Object.entries(headers).map(([name, slot]) => [name, 1 << slot]),
+) as Readonly<Record<keyof typeof headers, number>>;
 
 export const headerNames: readonly string[] = [
   'Nats-Msg-Id',
@@ -105,7 +110,8 @@ export class HeaderScan {
     let at = lineEnd(buffer, start, end);
     if (at - start > versionLength) this.found = statusFound;
     at += 2;
-    while (at < end) {
+    // The empty line ends the block.
+    while (at < end - 2) {
       // 'N' 'a' 't' 's' '-'
       const ours =
         buffer[at] === 0x4e &&
@@ -147,7 +153,7 @@ export class HeaderScan {
 
   /** Bytes of the value; 0 also when it is not there. */
   length(slot: HeaderSlot): number {
-    return this.has(slot) ? this.ends[slot]! - this.starts[slot]! : 0;
+    return this.found & (1 << slot) ? this.ends[slot]! - this.starts[slot]! : 0;
   }
 
   start(slot: HeaderSlot): number {
@@ -156,7 +162,8 @@ export class HeaderScan {
 
   /** The value as latin1 of its bytes; '' when it is not there. */
   text(slot: HeaderSlot): string {
-    return this.has(slot) ? this.buffer.latin1Slice(this.starts[slot], this.ends[slot]) : '';
+    const { buffer, starts, ends } = this;
+    return this.found & (1 << slot) ? buffer.latin1Slice(starts[slot], ends[slot]) : '';
   }
 
   /**

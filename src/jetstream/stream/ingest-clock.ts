@@ -17,6 +17,8 @@ export class IngestClock {
   private readonly now = { hi: 0, lo: 0 };
   /** Milliseconds since 1970 of this turn, after `read`. */
   nowMs = 0;
+  /** Counts the turns in which the clock was read. */
+  turn = 0;
   private isRead = false;
   /** Of the last message. */
   private lastHi = 0;
@@ -39,6 +41,7 @@ export class IngestClock {
   read(): void {
     if (this.isRead) return;
     this.isRead = true;
+    this.turn++;
     const ns = this.clock.nowNs();
     setNanosFromBigInt(this.now, ns);
     this.nowMs = Number(ns / 1000n) / 1000;

@@ -33,5 +33,4 @@ export interface IngestContext extends Tail {
   checkLast(c: Candidate): ApiError | undefined;
   admitChecked(c: Candidate): number;
   batchCapacity(): BatchCapacity | undefined;
-  noteMsgId(msgId: string, sequence: number): void;
 }

@@ -9,8 +9,8 @@ import type { StreamConfig } from '../config/stream-config.ts';
 /** A record above this is refused by the file store, as by nats-server. */
 export const recordMax = 32 * 1024 * 1024;
 export const headerMax = 65_535;
-/** Of a record in a file: sizes, sequence, time, checksum. */
-const recordOverhead = 30;
+/** Of a record in a file: sizes, sequence, time, checksum. Without a header it has 4 bytes less. */
+export const recordOverhead = 34;
 /** A consumer's next leader sends unconfirmed dead letters again, so their target needs a window even if it has none configured. */
 const lettersWindowMs = Number(duplicatesDefaultNs) / 1e6;
 
@@ -43,8 +43,8 @@ export class IngestRules {
   readonly windowMs: number;
   /** False: only the server's own dead letters are dropped if their id is known. */
   readonly hasWindow: boolean;
-  /** Messages without special headers need none of the rare steps. */
-  readonly simple: boolean;
+  /** No limit refuses a message whose subject, header and payload have so many bytes together. */
+  readonly safeSize: number;
 
   constructor(config: StreamConfig, random: Random) {
     this.name = wireSubject(config.name);
@@ -74,13 +74,9 @@ export class IngestRules {
     const windowMs = Number(config.duplicate_window ?? 0n) / 1e6;
     this.hasWindow = windowMs > 0;
     this.windowMs = this.hasWindow || !storesDeadLetters(config) ? windowMs : lettersWindowMs;
-    this.simple =
-      !this.sealed &&
-      !this.mirror &&
-      !this.allowCounter &&
-      !this.allowSchedules &&
-      this.transform === undefined &&
-      this.republish === undefined;
+    this.safeSize = this.sealed
+      ? -1
+      : Math.min(headerMax, this.maxMsgSize < 0 ? headerMax : this.maxMsgSize);
   }
 }
 
@@ -110,7 +106,7 @@ export function transformed(transform: SubjectTransform, subject: string): strin
 
 /** Bytes of a record in a file, as nats-server counts them. */
 export function recordSize(subject: number, header: number, payload: number): number {
-  return recordOverhead + subject + payload + (header === 0 ? 0 : header + 4);
+  return recordOverhead + subject + payload + (header === 0 ? -4 : header);
 }
 
 /** What a message counts in a stream. */

@@ -1,11 +1,10 @@
 /**
- * Hot: how messages get into a stream. Budget: 1.5 µs per plain message beyond the store, acknowledgement included; no
- * object per message but the view of its payload. Guarded by the bench rows of JetStream publishing.
+ * Hot: how messages get into a stream. Budget: no object per message but the views of its header and payload, and the calls in
+ * test/jetstream/call-budgets.test.ts.
  *
- * The stream gets each message while it is being delivered. A plain message (no header, or only `Nats-Msg-Id`, and a
- * stream without rare options) is checked and staged at once. Its acknowledgement is queued and leaves when the
- * message is on disk. Every other message is copied into a Candidate and goes through publish-validator.ts, batches
- * through atomic-batches.ts and fast-batches.ts, all in the order of arrival. stager.ts stages those that pass.
+ * The stream gets each message while it is being delivered. publish-validator.ts checks it where it lies, or passes it to its
+ * batch, and stager.ts stages it. Its acknowledgement is queued, and leaves when the message is on disk. Only a message that has
+ * to wait is copied.
  *
  * What must stay true:
  * - Replies leave in the order in which their messages were checked, errors included. If a message was refused because
@@ -29,37 +28,36 @@ import { type Subscription, type SubscriptionScope, scopes } from '../../subject
 import type { InboundMsg } from '../../wire/inbound-msg.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { LetterCopy } from '../context/letter-targets.ts';
-import { isOwnReply, type OnResponse } from '../context/own-writes.ts';
+import type { OnResponse } from '../context/own-writes.ts';
 import type { ApiError } from '../errors/api-error.ts';
+import { Allowance } from './allowance.ts';
 import { BackPressure } from './back-pressure.ts';
 import type { BatchCapacity } from './batches/batch-checks.ts';
-import { type Candidate, emptyPayload } from './candidate.ts';
+import type { Candidate } from './candidate.ts';
 import { DedupeWindow } from './dedupe-window.ts';
 import { DeferredMsgs } from './deferred-msgs.ts';
 import { withHeaderSet } from './header-edit.ts';
-import { HeaderScan, headers } from './header-scan.ts';
+import { headerBits } from './header-scan.ts';
 import { IngestBudget } from './ingest-budget.ts';
 import { IngestClock, nextPlace } from './ingest-clock.ts';
 import type { IngestContext } from './ingest-context.ts';
-import { headerMax, IngestRules, recordMax, recordSize, transformed } from './ingest-rules.ts';
+import { IngestRules, recordOverhead, recordSize, transformed } from './ingest-rules.ts';
 import type { InternalMsg } from './internal-msg.ts';
 import { LastSubject } from './last-subject.ts';
 import { markerOf } from './marker-msg.ts';
 import { OffloadPace } from './offload-pace.ts';
 import { PacedInflows } from './paced-inflows.ts';
 import { ColdRead, checkTtl, type LastMessage } from './publish-checks.ts';
-import { commitFailed, publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
+import { publishErrors, refusalTexts, storeFailed } from './publish-errors.ts';
 import { PublishResponses } from './publish-responses.ts';
-import { headerOf, PublishValidator } from './publish-validator.ts';
+import { PublishValidator } from './publish-validator.ts';
 import { purgeWaiting, type WaitingPurge } from './purge-waiting.ts';
 import { recoverMsgIds, saveMsgIds } from './recover-msg-ids.ts';
 import { RefusalStreak } from './refusal-streak.ts';
-import { replyKinds } from './reply-queue.ts';
 import { Stager } from './stager.ts';
 import type { StreamContext, StreamPart } from './stream-context.ts';
 import { StreamTimers } from './stream-timers.ts';
 
-const msgIdOnly = 1 << headers.msgId;
 /** The number of old message ids that are forgotten per commit. */
 const dedupeSweep = 256;
 
@@ -75,7 +73,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   lastMsgId = '';
   /** The open batches of the last leader, until this server begins to lead. */
   inherited: Json[] = [];
-  private readonly sink: InboundSink = (from, msg) => this.takeOrRefuse(from, msg);
+  private readonly sink: InboundSink = (from, msg) => this.take(from, msg);
   private readonly timers: StreamTimers;
   readonly stager: Stager;
   private readonly validator: PublishValidator;
@@ -84,7 +82,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   private readonly pace: OffloadPace;
   private readonly inflows: PacedInflows;
   readonly deliverer: Deliverer;
-  private readonly scan = new HeaderScan();
+  private readonly allowance: Allowance;
   private readonly subjects = new LastSubject();
   private listens = false;
   private scope: SubscriptionScope = scopes.everybody;
@@ -118,6 +116,7 @@ export class StreamIngest implements StreamPart, IngestContext {
       orderOf: (isOn) => this.brakeOrderOf(isOn),
       sendToCluster: (order) => this.deliverer.holds?.brakeElsewhere(order),
     });
+    this.allowance = new Allowance(stream, this.pressure);
     this.deliverer = host.deliverer;
     const { js, name } = stream.account;
     if (js.isClustered) streamSinks.set(this.sink, holdKey(js.domain, name, stream.name));
@@ -255,114 +254,78 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   // ---- the hot path ----
 
-  /** An exception while validating a message fails only that message, not the server. */
-  private takeOrRefuse(from: Connection | null, msg: InboundMsg): boolean {
-    try {
-      return this.take(from, msg);
-    } catch (error) {
-      this.validator.logBroken(error as Error);
-      this.responses.error(msg.reply(), commitFailed(error as Error));
-      return true;
-    }
-  }
-
-  /** False: the message was not taken. */
+  /** False: the message was not taken. An exception fails only that message, not the server. */
   private take(from: Connection | null, msg: InboundMsg): boolean {
-    const { stream, rules, scan } = this;
-    if (stream.closed) return false;
-    const { pressure } = this;
-    if (from !== null && (pressure.isDiskBehind(Boolean(from.link)) || pressure.isOutpaced))
-      pressure.slowDown(from, msg.size, msg.hasReply && rules.ack);
-    const { headerSize } = msg;
-    const prompt = rules.simple && this.deferred.isIdle && this.deliverer.trace === null;
-    const fast = isFastReply(msg);
-    let plain = prompt && !fast;
-    let msgId = '';
-    if (headerSize > 0) {
-      scan.scan(msg.buffer, msg.payloadStart, msg.payloadStart + headerSize);
-      if (scan.found === msgIdOnly) msgId = scan.text(headers.msgId);
-      else if (scan.found !== 0) plain = false;
+    const { clock, validator, pace } = this;
+    if (this.stream.closed) return false;
+    clock.read();
+    const isIdle = this.deferred.isIdle && this.deliverer.trace === null;
+    const isCovered =
+      isIdle &&
+      this.allowance.covers(
+        msg.subjectEnd - msg.subjectStart + msg.size + recordOverhead,
+        clock.turn,
+      );
+    const subject = this.subjects.of(msg);
+    const c = validator.candidate.useInbound(subject, msg);
+    if (!isCovered && !this.admits(from, c, msg.size)) return true;
+    c.isCovered = isCovered;
+    pace.usesRoom = c.replyIn === undefined || !this.rules.ack;
+    try {
+      if (isIdle) validator.validate(c, nextPlace);
+      else this.defer(c);
+    } catch (error) {
+      c.useInbound(subject, msg);
+      if (error instanceof ColdRead) this.defer(c);
+      else {
+        validator.logBroken(error as Error);
+        validator.fail(c.reply, error as Error);
+      }
     }
-    const subject = plain ? this.subjects.of(msg) : '';
-    if (plain && this.isWanted(subject)) this.takePlain(msg, subject, msgId);
-    else if (!prompt || !fast || headerSize > 0 || !this.takeFast(msg)) this.takeCopy(msg);
+    pace.usesRoom = false;
     return true;
   }
+
+  /** Slows the publisher down if much is waiting. False: so much that its message is refused. */
+  private admits(from: Connection | null, c: Candidate, size: number): boolean {
+    const { pressure, stream } = this;
+    if (from !== null && (pressure.isDiskBehind(Boolean(from.link)) || pressure.isOutpaced))
+      pressure.slowDown(from, size, c.replyIn !== undefined && this.rules.ack);
+    if (!pressure.isFilledTo(1)) return true;
+    // A publisher without a reply subject hears nothing of it, so the log has to say it.
+    stream.account.js.warnOfLimits(
+      `JetStream stream ${stream.label} refuses messages, because they come faster than it stores them (max_buffered_msgs, max_buffered_size)`,
+    );
+    this.responses.error(c.reply, publishErrors.tooManyRequests);
+    return false;
+  }
+
+  private defer({ subject, reply, header, payload }: Candidate): void {
+    const { trace } = this.deliverer;
+    const { sequence, timeHi, timeLo } = nextPlace;
+    this.deferred.add({
+      subject,
+      reply,
+      // A stored message is not traced again when it is delivered.
+      header:
+        trace === null
+          ? header && Buffer.from(header)
+          : withHeaderSet(header, traceDestHeader, traceDisabled),
+      payload: Buffer.from(payload),
+      internal: false,
+      traced: trace?.addJetStream(this.stream.name),
+      sequence,
+      timeHi,
+      timeLo,
+    });
+  }
+
+  // ---- everything else ----
 
   private brakeOrderOf(isOn: boolean): BrakeOrder {
     const { account, name } = this.stream;
     const key = holdKey(account.js.domain, account.name, name);
     return { key, account: account.name, subjects: isOn ? this.rules.subjects : [] };
-  }
-
-  private takePlain(msg: InboundMsg, subject: string, msgId: string): void {
-    const { responses, clock } = this;
-    const { size } = msg;
-    const headerSize = Math.max(msg.headerSize, 0);
-    clock.read();
-    const isChecked = msgId !== '' && (this.rules.hasWindow || isOwnReply(msg.reply()));
-    const first = isChecked ? this.dedupe.find(msgId, clock.nowMs) : 0;
-    const error =
-      this.plainError(subject.length, headerSize, size) ??
-      (first > 0 ? undefined : this.capacityError(subject, headerSize, size - headerSize));
-    if (error !== undefined) {
-      if (this.mayMakeRoom) this.takeCopy(msg);
-      else {
-        this.refusals.note(error);
-        if (msg.hasReply) responses.error(msg.reply(), error);
-      }
-      return;
-    }
-    const sequence = first > 0 ? first : this.stagePlain(msg, subject, headerSize, msgId);
-    if (!responses.on || msg.replyEnd <= msg.replyStart) return;
-    const kind = first > 0 ? replyKinds.duplicate : replyKinds.ack;
-    responses.queue.ack(kind, sequence, sequence, msg.view, msg.replyStart, msg.replyEnd);
-    if (first > 0) responses.askFlush();
-  }
-
-  /** A message of a fast batch. False: it has to wait for something. */
-  private takeFast(msg: InboundMsg): boolean {
-    if (this.isFull()) return false;
-    return this.validator.processFast(this.subjects.of(msg), msg);
-  }
-
-  private stagePlain(msg: InboundMsg, subject: string, headerSize: number, msgId: string): number {
-    const staged = this.stager.msg;
-    this.clock.stamp(nextPlace, staged);
-    const payload = msg.size > headerSize ? msg.payload() : emptyPayload;
-    staged.setPlain(subject, headerSize > 0 ? msg.header() : undefined, payload);
-    const sequence = this.stream.store.stage(staged);
-    this.noteMsgId(msgId, sequence);
-    return sequence;
-  }
-
-  /** Refuses a message because of its sizes alone, or because too much is waiting. */
-  private plainError(subject: number, header: number, size: number): ApiError | undefined {
-    const { maxMsgSize, file } = this.rules;
-    if (this.isFull()) return this.overload();
-    if (file && recordSize(subject, header, size - header) > recordMax) {
-      return storeFailed(refusalTexts.tooLarge);
-    }
-    if (maxMsgSize >= 0 && size > maxMsgSize) return publishErrors.tooLarge;
-    return header > headerMax ? publishErrors.headerTooLarge : undefined;
-  }
-
-  /** Checks the account's limits and discard new. Returns undefined if there is capacity. */
-  private capacityError(subject: string, header: number, payload: number): ApiError | undefined {
-    const size = recordSize(subject.length, header, payload);
-    return (
-      this.mayStore(size, true) ??
-      (this.rules.discardNew ? this.refusal(subject, header, payload, false) : undefined)
-    );
-  }
-
-  private mayStore(bytes: number, isPaced: boolean): ApiError | undefined {
-    const { stream } = this;
-    const error = stream.account.mayStore(stream, bytes);
-    if (error === undefined)
-      return stream.offload && this.budget.take(stream.offload, bytes, isPaced);
-    stream.replica?.onRefused(error);
-    return error;
   }
 
   /** Removals that wait, or staged messages that push out others of their subject, may make more room than the store says. */
@@ -375,66 +338,6 @@ export class StreamIngest implements StreamPart, IngestContext {
   refusal(subject: string, header: number, payload: number, rollup: boolean): ApiError | undefined {
     const refusal = this.stream.store.refusal(subject, header, payload, rollup);
     return refusal === undefined ? undefined : storeFailed(refusalTexts[refusal]);
-  }
-
-  private isFull(): boolean {
-    return this.pressure.isFilledTo(1);
-  }
-
-  /** A publisher without a reply subject hears nothing of it, so the log has to say it. */
-  private overload(): ApiError {
-    const { account, label } = this.stream;
-    account.js.warnOfLimits(
-      `JetStream stream ${label} refuses messages, because they come faster than it stores them (max_buffered_msgs, max_buffered_size)`,
-    );
-    return publishErrors.tooManyRequests;
-  }
-
-  /** The message with this id was staged. */
-  noteMsgId(msgId: string, sequence: number): void {
-    this.lastMsgId = msgId;
-    if (msgId !== '') this.dedupe.add(msgId, sequence, this.clock.nowMs);
-  }
-
-  // ---- everything else ----
-
-  /**
-   * An MQTT device's header names the reply subject on which it must not be acknowledged (mqtt/inbound/device-rights.ts). An
-   * import or a gateway may have replaced that subject. So if a client copies the header into another message, it has an
-   * effect only in those two cases.
-   */
-  private replyOf(inbound: InboundMsg): string {
-    const { scan } = this;
-    const reply = inbound.reply();
-    if (inbound.headerSize <= 0 || !scan.has(headers.noAck)) return reply;
-    return scan.text(headers.noAck) === reply || /^_G?R_\./.test(reply) ? '' : reply;
-  }
-
-  private takeCopy(inbound: InboundMsg): void {
-    const reply = this.replyOf(inbound);
-    if (this.isFull()) {
-      this.responses.error(reply, this.overload());
-      return;
-    }
-    const { trace } = this.deliverer;
-    let header = headerOf(inbound);
-    // A stored message is not traced again when it is delivered.
-    if (trace !== null) header = withHeaderSet(header, traceDestHeader, traceDisabled);
-    const traced = trace?.addJetStream(this.stream.name);
-    const payload = Buffer.from(inbound.payload());
-    const subject = this.subjects.of(inbound);
-    const { sequence, timeHi, timeLo } = nextPlace;
-    this.deferred.add({
-      subject,
-      reply,
-      header,
-      payload,
-      internal: false,
-      traced,
-      sequence,
-      timeHi,
-      timeLo,
-    });
   }
 
   /** Applies a purge to the messages that wait for offloading. Call it in the same turn as that of the store. */
@@ -450,7 +353,7 @@ export class StreamIngest implements StreamPart, IngestContext {
   writeOwn({ subject, header, payload }: LetterCopy, onResponse: OnResponse): void {
     const { ownWrites } = this.responses.writer;
     const reply = ownWrites.expect(onResponse);
-    if (!this.takeOrRefuse(null, buildMsg(subject, reply, payload, header))) ownWrites.take(reply);
+    if (!this.take(null, buildMsg(subject, reply, payload, header))) ownWrites.take(reply);
   }
 
   /** Accepts one of the server's own messages, perhaps later. Its inflow is notified of the result. */
@@ -486,13 +389,19 @@ export class StreamIngest implements StreamPart, IngestContext {
   // ---- for batches ----
 
   accountError(c: Candidate): ApiError | undefined {
-    const size = recordSize(c.subject.length, c.headerSize, c.payload.length);
-    return this.mayStore(size, !c.sourced);
+    const { stream } = this;
+    const bytes = recordSize(c.subject.length, c.headerSize, c.payload.length);
+    const error = stream.account.usage.mayStore(stream, bytes);
+    if (error === undefined)
+      return stream.offload && this.budget.take(stream.offload, bytes, !c.sourced);
+    stream.replica?.onRefused(error);
+    return error;
   }
 
   /** The last checks before a message is staged. */
   checkLast(c: Candidate): ApiError | undefined {
-    return this.accountError(c) ?? checkTtl(c, this.rules);
+    const error = c.isCovered ? undefined : this.accountError(c);
+    return error ?? (c.scan.found & headerBits.ttl ? checkTtl(c, this.rules) : undefined);
   }
 
   /** Stages a message that passed every check; returns its sequence. */
@@ -549,10 +458,6 @@ export class StreamIngest implements StreamPart, IngestContext {
 
   // ---- what the store says ----
 
-  onStored(sequence: number): void {
-    this.responses.onStored(sequence);
-  }
-
   onCommitted(): void {
     this.responses.onCommitted();
     this.pressure.release();
@@ -587,15 +492,4 @@ export class StreamIngest implements StreamPart, IngestContext {
     this.responses.onFailed(error, lastSequence);
     this.timers.onFailed();
   }
-}
-
-/** `.$FI` at its end makes a reply subject that of a fast batch. */
-function isFastReply({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
-  return (
-    buffer[replyEnd - 1] === 0x49 &&
-    replyEnd - replyStart > 4 &&
-    buffer[replyEnd - 2] === 0x46 &&
-    buffer[replyEnd - 3] === 0x24 &&
-    buffer[replyEnd - 4] === 0x2e
-  );
 }

@@ -1,7 +1,7 @@
 /**
  * The checks before a message gets into a stream, each as in nats-server. A check returns the error for the publisher,
- * or undefined. Their order matters, because the publisher gets the first error: `checkSingle` has the order for plain
- * messages on a single server, batch-checks.ts that for batches.
+ * or undefined. Their order matters, because the publisher gets the first error: `singleChecks` has the order for
+ * a single server, and batch-checks.ts that for batches.
  *
  * Checks see everything that is stored and staged. If that needs a message from disk, they throw ColdRead: the caller
  * waits for it and begins again. Nothing but the candidate has changed by then.
@@ -19,7 +19,7 @@ import type { ApiError } from '../errors/api-error.ts';
 import type { Candidate } from './candidate.ts';
 import { applyCounter } from './counter.ts';
 import { withHeaderAdded, withoutHeader } from './header-edit.ts';
-import { type HeaderScan, headerNames, headers } from './header-scan.ts';
+import { headerBits as bits, type HeaderScan, headerNames, headers } from './header-scan.ts';
 import { headerMax, type IngestRules, recordMax, recordSize } from './ingest-rules.ts';
 import {
   publishErrors,
@@ -64,60 +64,79 @@ export class ColdRead extends Error {
   }
 }
 
-/** Everything up to what the account and the store have to say. */
-export function checkSingle(c: Candidate, rules: IngestRules, tail: Tail): ApiError | undefined {
-  return (
-    checkFit(c, rules) ??
-    (c.header === undefined ? undefined : checkHeaders(c, rules, tail)) ??
-    (c.duplicateOf > 0 ? undefined : checkCounter(c, rules, tail))
-  );
-}
-
-/** The same in the order of a replicated stream: a message that is sent again is a duplicate, whatever it expects. */
-export function checkReplicated(
+export type Check<Of extends Tail = Tail> = (
   c: Candidate,
   rules: IngestRules,
-  tail: Tail,
+  tail: Of,
+) => ApiError | undefined;
+
+/** Checks in their order. Each runs only for a message that has one of these headers, or `always`. */
+export type Checks<Of extends Tail = Tail> = readonly (readonly [number, Check<Of>])[];
+
+export const always = 1 << 29;
+/** As if it were a header of each message for a stream of counters. */
+export const counts = 1 << 28;
+export const bySubjectSequence = bits.expectedLastSubjectSeq | bits.expectedLastSubjectSeqSubject;
+export const bySchedule = bits.schedule | bits.scheduleTimeZone;
+export const byScheduler = bits.scheduler | bits.scheduleNext;
+
+/** Everything up to what the account and the store have to say. */
+export const singleChecks: Checks = [
+  [always, checkFit],
+  [bits.incr, checkIncrement],
+  [bits.expectedStream, checkExpectedStream],
+  [bits.ttl, checkTtlAllowed],
+  [bySubjectSequence, checkExpectedSubjectSequence],
+  [bits.expectedLastSeq, checkExpectedSequence],
+  [bySchedule, checkSchedule],
+  [byScheduler, checkScheduler],
+  [bits.streamSource, checkSource],
+  [bits.msgId, findDuplicate],
+  [bits.expectedLastMsgId, checkLastMsgId],
+  [bits.rollup, checkRollup],
+  [counts | bits.schedule, checkCounter],
+];
+
+/** The same in the order of a replicated stream: a message that is sent again is a duplicate, whatever it expects. */
+export const replicatedChecks: Checks = [
+  [always, checkFit],
+  [bits.incr, checkIncrement],
+  [bits.expectedStream, checkExpectedStream],
+  [bits.ttl, (c, rules) => (c.sourced ? undefined : checkTtlGiven(c, rules))],
+  [bits.msgId, findDuplicate],
+  [bits.streamSource, checkSource],
+  [counts, checkCounter],
+  [bits.expectedLastSeq, checkExpectedSequence],
+  [bySubjectSequence, checkExpectedSubjectSequence],
+  [bySchedule, checkSchedule],
+  [byScheduler, checkScheduler],
+  [bits.rollup, checkRollup],
+  [bits.expectedLastMsgId, checkLastMsgId],
+];
+
+/** Returns the first error. A duplicate is checked no further. */
+export function runChecks<Of extends Tail>(
+  checks: Checks<Of>,
+  c: Candidate,
+  rules: IngestRules,
+  tail: Of,
 ): ApiError | undefined {
-  const error =
-    checkFit(c, rules) ??
-    checkIncrement(c, rules) ??
-    checkExpectedStream(c, rules) ??
-    (c.sourced ? undefined : checkTtlGiven(c, rules)) ??
-    findDuplicate(c, rules, tail);
-  if (error !== undefined || c.duplicateOf > 0) return error;
-  return (
-    checkSource(c) ??
-    checkCounter(c, rules, tail) ??
-    checkExpectedSequence(c, tail) ??
-    checkExpectedSubjectSequence(c, tail) ??
-    checkSchedule(c, rules, tail) ??
-    checkScheduler(c, rules, tail) ??
-    checkRollup(c, rules) ??
-    checkLastMsgId(c, tail)
-  );
+  const ofStream = rules.allowCounter ? always | counts : always;
+  for (let i = 0; i < checks.length; i++) {
+    const step = checks[i]!;
+    if (((c.scan.found | ofStream) & step[0]) === 0) continue;
+    const error = step[1](c, rules, tail);
+    if (error !== undefined || c.duplicateOf > 0) return error;
+  }
+  return undefined;
 }
 
 function checkFit(c: Candidate, rules: IngestRules): ApiError | undefined {
+  if (c.payload.length + c.headerSize + c.subject.length <= rules.safeSize) return undefined;
   return (
     checkRecord(c, rules) ??
     (rules.sealed ? publishErrors.sealed : undefined) ??
     checkMaxSize(c, rules)
-  );
-}
-
-function checkHeaders(c: Candidate, rules: IngestRules, tail: Tail): ApiError | undefined {
-  return (
-    checkIncrement(c, rules) ??
-    checkExpectedStream(c, rules) ??
-    checkTtlAllowed(c, rules) ??
-    checkExpectedSubjectSequence(c, tail) ??
-    checkExpectedSequence(c, tail) ??
-    checkSchedule(c, rules, tail) ??
-    checkScheduler(c, rules, tail) ??
-    checkSource(c) ??
-    findDuplicate(c, rules, tail) ??
-    (c.duplicateOf > 0 ? undefined : (checkLastMsgId(c, tail) ?? checkRollup(c, rules)))
   );
 }
 
@@ -176,7 +195,11 @@ export function checkTtlGiven(c: Candidate, { allowTtl }: IngestRules): ApiError
   return ttl === undefined ? publishErrors.ttlInvalid : undefined;
 }
 
-export function checkExpectedSubjectSequence(c: Candidate, tail: Tail): ApiError | undefined {
+export function checkExpectedSubjectSequence(
+  c: Candidate,
+  _: IngestRules,
+  tail: Tail,
+): ApiError | undefined {
   const { scan } = c;
   const other = scan.text(headers.expectedLastSubjectSeqSubject);
   const expected = scan.number(headers.expectedLastSubjectSeq);
@@ -186,7 +209,7 @@ export function checkExpectedSubjectSequence(c: Candidate, tail: Tail): ApiError
   return found === expected ? undefined : wrongLastSequence(found);
 }
 
-function checkExpectedSequence(c: Candidate, tail: Tail): ApiError | undefined {
+function checkExpectedSequence(c: Candidate, _: IngestRules, tail: Tail): ApiError | undefined {
   const expected = c.scan.number(headers.expectedLastSeq);
   const last = tail.lastSequence();
   return expected === undefined || expected === last ? undefined : wrongLastSequence(last);
@@ -203,9 +226,7 @@ function zoneOf(c: Candidate): Zone | undefined | ApiError {
 /** A schedule must be possible; it gets `Nats-Rollup: sub`, since a subject has one schedule. */
 export function checkSchedule(c: Candidate, rules: IngestRules, tail: Tail): ApiError | undefined {
   const { scan } = c;
-  if (c.sourced || (!scan.has(headers.schedule) && !scan.has(headers.scheduleTimeZone))) {
-    return undefined;
-  }
+  if (c.sourced) return undefined;
   const error = checkPattern(c, tail);
   if (error !== undefined) return rules.allowSchedules ? error : publishErrors.schedulesDisabled;
   if (!c.isSchedule) return undefined;
@@ -309,7 +330,11 @@ function isAppended({ sourced, scan }: Candidate, { name }: IngestRules): boolea
   return isCarrierOf(name, utf8FromLatin1(origin));
 }
 
-function checkLastMsgId(c: Candidate, { lastMsgId }: Tail): ApiError | undefined {
+export function checkLastMsgId(
+  c: Candidate,
+  _: IngestRules,
+  { lastMsgId }: Tail,
+): ApiError | undefined {
   const expected = c.scan.text(headers.expectedLastMsgId);
   return expected !== '' && expected !== lastMsgId ? wrongLastMsgId(lastMsgId) : undefined;
 }

@@ -26,8 +26,6 @@ export class PublishResponses {
   readonly writer: ReplyWriter;
   /** The highest sequence that is durable or will never be. */
   private applied = 0;
-  /** Sequences were skipped. The store shows that only in its state. */
-  skips = false;
   /** Sequences of messages whose rollup is under way, ascending. */
   private readonly gates: number[] = [];
   /** Refusals for lack of disk space. The messages before them may be waiting for replicas that cannot store them until a purge. */
@@ -62,16 +60,16 @@ export class PublishResponses {
 
   /** Acknowledges a message that was staged with this sequence, or duplicates it. */
   ack(c: Candidate, kind: ReplyKind, sequence: number): void {
-    if (!this.on || c.reply === '') return;
-    const value = c.counter === undefined ? '' : `,"val":"${c.counter}"}`;
-    const tail = c.ackTail === '' ? value : c.ackTail;
-    if (kind === replyKinds.duplicate || tail === '') {
-      this.queue.message(kind, sequence, sequence, c.reply, emptyPayload);
-    } else {
-      const body = Buffer.from(tail, 'utf8');
-      this.queue.message(replyKinds.ackWith, sequence, sequence, c.reply, body);
-    }
+    if (!this.on) return;
+    const { replyIn } = c;
+    const tail = c.ackTail || (c.counter === undefined ? '' : `,"val":"${c.counter}"}`);
     if (kind === replyKinds.duplicate) this.askFlush();
+    if (tail !== '' && kind === replyKinds.ack) {
+      const body = Buffer.from(tail, 'utf8');
+      if (c.reply !== '') this.queue.message(replyKinds.ackWith, sequence, sequence, c.reply, body);
+    } else if (replyIn !== undefined) {
+      this.queue.ack(kind, sequence, sequence, replyIn.view, replyIn.replyStart, replyIn.replyEnd);
+    } else if (c.reply !== '') this.queue.message(kind, sequence, sequence, c.reply, emptyPayload);
   }
 
   /** An acknowledgement with `tail` behind the sequence, once everything staged so far is durable. */
@@ -158,12 +156,8 @@ export class PublishResponses {
     this.overtaking?.flush(0, this.writer);
   }
 
-  onStored(sequence: number): void {
-    this.applied = sequence;
-  }
-
   onCommitted(): void {
-    if (this.skips) this.applied = Math.max(this.applied, this.stream.store.state().lastSequence);
+    this.applied = Math.max(this.applied, this.stream.store.state().lastSequence);
     this.flush();
   }
 
@@ -188,5 +182,7 @@ function ackPrefix(name: string, domain: string): Piece {
 }
 
 function errorBody(stream: string, error: ApiError): Buffer {
-  return Buffer.from(goJson({ error: error.body(), stream, seq: 0 }), 'utf8');
+  const { code, errCode, message } = error;
+  const body = `{"code":${code},"err_code":${errCode},"description":${goJson(message)}}`;
+  return Buffer.from(`{"error":${body},"stream":${goJson(stream)},"seq":0}`, 'utf8');
 }

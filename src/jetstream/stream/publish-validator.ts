@@ -1,6 +1,6 @@
 /**
- * Decides about every message that is not plain, in the order of arrival: passes it to its batch, or checks it
- * (publish-checks.ts) and has it staged. Nothing is changed before all checks have passed.
+ * Hot: decides about every message, in the order of arrival: passes it to its batch, or checks it (publish-checks.ts) and has it
+ * staged. Nothing is changed before all checks have passed.
  */
 
 import { utf8FromLatin1 } from '../../base/go-json.ts';
@@ -15,21 +15,25 @@ import { FastBatches } from './batches/fast-batches.ts';
 import { FastReplies } from './batches/fast-reply.ts';
 import { Candidate } from './candidate.ts';
 import type { DeferredMsg, LateHost } from './deferred-msgs.ts';
-import { withoutHeader, withoutStatus } from './header-edit.ts';
-import { headerNames, headers } from './header-scan.ts';
+import { withoutHeader } from './header-edit.ts';
+import { headerBits, headerNames, headers } from './header-scan.ts';
+import type { Place } from './ingest-clock.ts';
 import type { IngestContext } from './ingest-context.ts';
 import { transformed } from './ingest-rules.ts';
-import { ColdRead, checkReplicated, checkSingle } from './publish-checks.ts';
+import { ColdRead, replicatedChecks, runChecks, singleChecks } from './publish-checks.ts';
 import { commitFailed, publishErrors } from './publish-errors.ts';
 import { replyKinds } from './reply-queue.ts';
 import { traceError } from './trace-error.ts';
+
+const rareBits = headerBits.requestInfo | headerBits.batchId;
 
 export class PublishValidator implements LateHost {
   readonly atomic: AtomicBatches;
   readonly fast: FastBatches;
   private readonly ingest: IngestContext;
   private readonly fastReplies = new FastReplies();
-  private readonly candidate = new Candidate();
+  /** The one object for all messages. */
+  readonly candidate = new Candidate();
 
   constructor(ingest: IngestContext) {
     this.ingest = ingest;
@@ -51,76 +55,70 @@ export class PublishValidator implements LateHost {
     const { store } = this;
     if (msg.isMarker === true && store.stagedSubjectSequence(msg.subject) !== 0) return;
     if (inflow === undefined) {
-      this.validate(msg);
+      this.validateCopy(msg);
       return;
     }
     if (!inflow.open) return;
     // A purge may have gone beyond it.
     const before = store.tailSequence;
     const isPast = sequence > 0 && sequence <= before;
-    const error = isPast ? undefined : this.validate(msg);
+    const error = isPast ? undefined : this.validateCopy(msg);
     if (error !== undefined) inflow.onRefused(msg, error);
     else inflow.onTaken(msg, store.tailSequence > before ? store.tailSequence : 0);
   }
 
-  private validate(msg: DeferredMsg): ApiError | undefined {
+  private validateCopy(msg: DeferredMsg): ApiError | undefined {
     const c = this.candidate.use(msg.subject, msg.reply, msg.header, msg.payload);
     c.sourced = msg.internal;
     this.ingest.clock.read();
-    const fast = msg.internal ? undefined : this.fastReplies.parse(sentReply(c));
-    if (c.scan.has(headers.requestInfo)) {
-      c.setHeader(withoutHeader(c.header!, headerNames[headers.requestInfo]!));
-    }
-    if (fast === undefined && !msg.internal && c.scan.length(headers.batchId) > 0) {
-      this.atomic.process(c);
-      return undefined;
-    }
-    this.transform(c);
-    if (fast === undefined) return this.processSingle(c, msg);
-    this.fast.process(c, fast);
-    return undefined;
+    return this.validate(c, msg, msg.traced);
   }
 
-  /** Returns the error if the message was not accepted. */
-  private processSingle(c: Candidate, place: DeferredMsg): ApiError | undefined {
-    const { rules, responses, stager } = this.ingest;
-    const { traced } = place;
-    const check = this.ingest.stream.replica === undefined ? checkSingle : checkReplicated;
-    let error = check(c, rules, this.ingest);
+  /** Returns the error if the message was not accepted. The clock must have been read. Throws ColdRead. */
+  validate(c: Candidate, place: Place, traced?: JetStreamEvent): ApiError | undefined {
+    const { ingest } = this;
+    const { rules, responses, stager } = ingest;
+    const isUsual =
+      (c.scan.found & rareBits) === 0 && c.replyIn !== undefined && !isFastReply(c.replyIn);
+    if (!isUsual && this.takesInBatch(c)) return undefined;
+    if (rules.transform !== undefined) this.transform(c);
+    const checks = ingest.stream.replica === undefined ? singleChecks : replicatedChecks;
+    let error = runChecks(checks, c, rules, ingest);
     if (traced !== undefined) this.note(traced, c, error);
     if (error === undefined && c.duplicateOf > 0) {
       responses.ack(c, replyKinds.duplicate, c.duplicateOf);
       return undefined;
     }
-    if (error === undefined && !this.ingest.isWanted(c.subject)) {
+    if (error === undefined && rules.interest && !ingest.isWanted(c.subject)) {
       stager.skip(c, place);
       return undefined;
     }
-    error ??= this.ingest.checkLast(c);
+    error ??= ingest.checkLast(c);
     if (error === undefined && rules.discardNew) {
-      error = this.ingest.refusal(c.subject, c.headerSize, c.payload.length, c.rollup !== '');
-      if (error !== undefined && this.ingest.mayMakeRoom) throw new ColdRead(0);
+      error = ingest.refusal(c.subject, c.headerSize, c.payload.length, c.rollup !== '');
+      if (error !== undefined && ingest.mayMakeRoom) throw new ColdRead(0);
     }
     if (error === undefined) {
-      stager.prepare(c);
-      stager.stage(c, place);
+      if (rules.republish !== undefined) stager.prepare(c);
+      stager.stage(c, place, !c.sourced);
       return undefined;
     }
     responses.error(c.reply, error);
-    if (!place.internal) this.ingest.refusals.note(error);
+    if (!c.sourced) ingest.refusals.note(error);
     return error;
   }
 
-  /** A message of a fast batch, without a header and without a copy. False: it has to wait for something. */
-  processFast(subject: string, msg: InboundMsg): boolean {
-    const c = this.candidate.use(subject, msg.reply(), undefined, msg.payload());
-    this.ingest.clock.read();
-    try {
-      this.fast.process(c, this.fastReplies.parse(c.reply) ?? null);
-    } catch (error) {
-      if (error instanceof ColdRead) return false;
-      throw error;
+  /** Removes what an import has added to the header, and passes a message of a batch on. False: it belongs to none. */
+  private takesInBatch(c: Candidate): boolean {
+    const fast = c.sourced ? undefined : this.fastReplies.parse(sentReply(c));
+    if (c.scan.has(headers.requestInfo)) {
+      c.setHeader(withoutHeader(c.header!, headerNames[headers.requestInfo]!));
     }
+    if (fast !== undefined) {
+      this.transform(c);
+      this.fast.process(c, fast);
+    } else if (!c.sourced && c.scan.length(headers.batchId) > 0) this.atomic.process(c);
+    else return false;
     return true;
   }
 
@@ -128,14 +126,13 @@ export class PublishValidator implements LateHost {
   validateOnly(inbound: InboundMsg): boolean {
     const traced = this.ingest.deliverer.trace?.addJetStream(this.ingest.stream.name);
     if (this.ingest.stream.closed || traced === undefined) return true;
-    const reply = inbound.reply();
-    const c = new Candidate().use(inbound.subject(), reply, headerOf(inbound), inbound.payload());
+    const c = new Candidate().useInbound(inbound.subject(), inbound);
     this.transform(c);
     this.ingest.clock.read();
     try {
-      const error = checkSingle(c, this.ingest.rules, this.ingest);
+      const error = runChecks(singleChecks, c, this.ingest.rules, this.ingest);
       this.note(traced, c, error);
-      if (error !== undefined) this.ingest.responses.error(reply, error);
+      if (error !== undefined) this.ingest.responses.error(c.reply, error);
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error;
     }
@@ -165,14 +162,18 @@ export class PublishValidator implements LateHost {
   }
 
   onLost(msg: DeferredMsg, error: Error): void {
-    this.atomic.onLost();
-    this.ingest.responses.error(msg.reply, commitFailed(error));
+    this.fail(msg.reply, error);
     if (msg.inflow?.open) msg.inflow.onRefused(msg, error);
   }
 
   onBroken(msg: DeferredMsg, error: Error): void {
     this.logBroken(error);
     this.onLost(msg, error);
+  }
+
+  fail(reply: string, error: Error): void {
+    this.atomic.onLost();
+    this.ingest.responses.error(reply, commitFailed(error));
   }
 
   logBroken({ stack }: Error): void {
@@ -183,9 +184,9 @@ export class PublishValidator implements LateHost {
   }
 }
 
-export function headerOf(inbound: InboundMsg): Buffer | undefined {
-  const written = inbound.header();
-  return written && withoutStatus(Buffer.from(written));
+/** `.$FI` at its end makes a reply subject that of a fast batch. */
+function isFastReply({ view, replyStart, replyEnd }: InboundMsg): boolean {
+  return replyEnd - replyStart > 4 && view.getUint32(replyEnd - 4) === 0x2e_24_46_49;
 }
 
 /** The reply subject as the publisher wrote it: a service import on the way replaces it. */

@@ -4,32 +4,26 @@ import * as fc from '../../base/test-support/fast-check.ts';
 import type { Piece, ReplyWriter } from '../context/reply-writer.ts';
 import { ReplyQueue, replyKinds } from './reply-queue.ts';
 
+const textOf = (view: DataView, at: number, length: number): string =>
+  Buffer.from(view.buffer, view.byteOffset + at, length).latin1Slice();
+
 /** Writes down what would be sent. */
 class FakeWriter {
   readonly sent: string[] = [];
 
   sendNumbered(
-    from: Buffer,
-    _view: DataView,
+    from: DataView,
     at: number,
     length: number,
     _prefix: Piece,
     number: number,
     tail: Piece,
   ): void {
-    const end = tail.buffer.toString('utf8', 0, tail.length);
-    this.sent.push(`${from.latin1Slice(at, at + length)} ${number}${end}`);
+    this.sent.push(`${textOf(from, at, length)} ${number}${textOf(tail.view, 0, tail.length)}`);
   }
 
-  send(
-    from: Buffer,
-    _view: DataView,
-    at: number,
-    length: number,
-    body: number,
-    size: number,
-  ): void {
-    this.sent.push(`${from.latin1Slice(at, at + length)} ${from.latin1Slice(body, body + size)}`);
+  send(from: DataView, at: number, length: number, body: Buffer): void {
+    this.sent.push(`${textOf(from, at, length)} ${body.latin1Slice()}`);
   }
 }
 

@@ -94,7 +94,7 @@ export class ReplyQueue {
     this.headerSizes[at] = headerSize;
     const to = this.positions[at]! - this.base;
     this.bytes.latin1Write(subject, to);
-    body.copy(this.bytes, to + subject.length);
+    this.bytes.set(body, to + subject.length);
   }
 
   /** Sends what waits for nothing above `through`. */
@@ -134,27 +134,30 @@ export class ReplyQueue {
     const bodyLength = this.bodyLengths[at]!;
     switch (this.kinds[at]) {
       case replyKinds.ack:
-        writer.sendNumbered(bytes, view, start, length, prefix, sequence, closing);
+        writer.sendNumbered(view, start, length, prefix, sequence, closing);
         break;
       case replyKinds.duplicate:
-        writer.sendNumbered(bytes, view, start, length, prefix, sequence, closingDuplicate);
+        writer.sendNumbered(view, start, length, prefix, sequence, closingDuplicate);
         break;
       case replyKinds.ackWith: {
         const tail = new Piece(bytes.toString('utf8', bodyAt, bodyAt + bodyLength));
-        writer.sendNumbered(bytes, view, start, length, prefix, sequence, tail);
+        writer.sendNumbered(view, start, length, prefix, sequence, tail);
         break;
       }
       default:
-        writer.send(bytes, view, start, length, bodyAt, bodyLength, this.headerSizes[at]!);
+        writer.send(
+          view,
+          start,
+          length,
+          bytes.subarray(bodyAt, bodyAt + bodyLength),
+          this.headerSizes[at]!,
+        );
     }
   }
 
   private sendInstead(at: number, body: Buffer, writer: ReplyWriter): void {
     const start = this.positions[at]! - this.base;
-    const length = this.subjectLengths[at]!;
-    const subject = this.bytes.subarray(start, start + length);
-    const line = Buffer.concat([subject, body, Buffer.alloc(slack)]);
-    writer.send(line, viewOf(line), 0, length, length, body.length, -1);
+    writer.send(this.view, start, this.subjectLengths[at]!, body, -1);
   }
 
   /** Takes the next slot and room for its bytes, which end at `end`. */

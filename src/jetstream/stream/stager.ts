@@ -13,15 +13,18 @@ import { isValidPublishSubject } from '../../subject/validate.ts';
 import { type Candidate, emptyPayload } from './candidate.ts';
 import { DiscardStreak } from './discard-streak.ts';
 import type { HeaderScan } from './header-scan.ts';
-import { headers } from './header-scan.ts';
+import { headerBits, headers } from './header-scan.ts';
 import type { Place } from './ingest-clock.ts';
 import type { IngestContext } from './ingest-context.ts';
-import { type IngestRules, transformed } from './ingest-rules.ts';
+import { transformed } from './ingest-rules.ts';
 import { ColdRead, type LastMessage, scheduleOf } from './publish-checks.ts';
 import { replyKinds } from './reply-queue.ts';
 import { reportRounding } from './schedule-rounding.ts';
 
-type IngestView = Pick<IngestContext, 'stream' | 'rules' | 'responses' | 'clock' | 'noteMsgId'>;
+type IngestView = Pick<
+  IngestContext,
+  'stream' | 'rules' | 'responses' | 'clock' | 'dedupe' | 'lastMsgId'
+>;
 
 /** The message to stage. One object is reused for all messages. */
 export class StagedMsg implements NewMsg {
@@ -50,7 +53,7 @@ export class StagedMsg implements NewMsg {
     this.scheduleHi = 0;
     this.scheduleLo = 0;
     this.sequence = 0;
-    this.apart = true;
+    this.apart = false;
     this.isStub = false;
     this.sentAs = '';
     this.sourced = false;
@@ -80,6 +83,8 @@ interface RememberedMsg extends LastMessage {
 const damagedMsg: LastMessage = { header: undefined, payload: emptyPayload };
 /** Seconds since 1970 as far as they go in 32 bits: the year 2106. */
 const expiryMax = 0xffff_ffff;
+/** A message with one of these headers may remove others. */
+const removingBits = headerBits.rollup | headerBits.scheduleNext;
 const scheduleHalves = { hi: 0, lo: 0 };
 
 export class Stager {
@@ -98,10 +103,6 @@ export class Stager {
     this.ingest = ingest;
   }
 
-  private get rules(): IngestRules {
-    return this.ingest.rules;
-  }
-
   /** For a message without interest: its sequence is used up, and nothing is stored. */
   skip(c: Candidate, place: Place): void {
     const { ingest, msg } = this;
@@ -117,37 +118,41 @@ export class Stager {
     const sequence = place.sequence > 0 ? place.sequence : store.stagedLastSequence + 1;
     store.stageSkip(sequence, msg.timeHi, msg.timeLo);
     this.discards.note(sequence, host.clock.nowMs());
-    ingest.responses.skips = true;
     this.finish(c, sequence, 0);
   }
 
   /** Call it before `stage`. The copy that is republished names the message before it, so this may throw ColdRead. */
   prepare({ subject }: Candidate): void {
-    if (this.rules.republish === undefined) return;
+    if (this.ingest.rules.republish === undefined) return;
     if (this.ingest.stream.store.stagedSubjectSequence(subject) === undefined)
       throw new ColdRead(0, subject);
   }
 
-  stage(c: Candidate, place: Place): void {
-    const { msg, rules, ingest } = this;
+  /** `isAlone`: the caller stages nothing else that must be in the same commit batch. */
+  stage(c: Candidate, place: Place, isAlone = false): void {
+    const { msg, ingest } = this;
+    const { rules } = ingest;
     const { store } = ingest.stream;
+    const { found } = c.scan;
     const republishAs = rules.republish && this.republishSubject(c.subject);
     const before = republishAs === undefined ? 0 : (store.stagedSubjectSequence(c.subject) ?? 0);
     if (place.sequence > 0) this.skipThrough(place.sequence - 1);
     ingest.clock.stamp(place, msg);
     msg.setPlain(c.subject, c.header, c.payload);
-    msg.setTimes(c.ttl, c.scan, ingest);
+    if (c.ttl !== 0 || found & headerBits.schedule) msg.setTimes(c.ttl, c.scan, ingest);
     msg.sequence = place.sequence;
-    msg.apart = false;
+    msg.apart = isAlone && (found & removingBits) === 0;
     msg.sentAs = c.sentAs;
     msg.sourced = rules.mirror;
-    msg.expectsMsgId = c.scan.has(headers.expectedLastMsgId);
+    msg.expectsMsgId = (found & headerBits.expectedLastMsgId) !== 0;
     msg.batch = c.batch;
-    const emptied = this.rollsUp && c.rollup === 'all' ? this.purgeAll() : undefined;
+    const emptied = c.rollup === 'all' && this.rollsUp ? this.purgeAll() : undefined;
     const sequence = store.stage(msg);
     if (emptied !== undefined) ingest.responses.deferFrom(sequence, emptied);
     if (rules.allowCounter || rules.allowSchedules) {
-      this.staged.set(c.subject, { sequence, header: c.header, payload: c.payload });
+      // Only a counter's payload is needed, and the checks have made that.
+      const payload = rules.allowCounter ? c.payload : emptyPayload;
+      this.staged.set(c.subject, { sequence, header: c.header && Buffer.from(c.header), payload });
     }
     if (republishAs !== undefined) this.republish(c, sequence, republishAs, before);
     this.finish(c, sequence, 1);
@@ -160,16 +165,18 @@ export class Stager {
   }
 
   private finish(c: Candidate, sequence: number, keep: number): void {
-    this.ingest.noteMsgId(c.msgId, sequence);
-    if (this.rollsUp) this.rollUp(c, sequence, keep);
-    this.ingest.responses.ack(c, replyKinds.ack, sequence);
+    const { ingest } = this;
+    ingest.lastMsgId = c.msgId;
+    if (c.msgId !== '') ingest.dedupe.add(c.msgId, sequence, ingest.clock.nowMs);
+    if (c.scan.found & removingBits && this.rollsUp) this.rollUp(c, sequence, keep);
+    ingest.responses.ack(c, replyKinds.ack, sequence);
   }
 
   // ---- rollups ----
 
   /** In a replicated stream every member does that when it applies the message. */
   private get rollsUp(): boolean {
-    return this.rules.allowRollup && this.ingest.stream.replica === undefined;
+    return this.ingest.rules.allowRollup && this.ingest.stream.replica === undefined;
   }
 
   /** Removes the messages that the rollup replaces. `keep` is the rollup itself, if it was stored. */
@@ -208,14 +215,15 @@ export class Stager {
   // ---- republish ----
 
   private republishSubject(subject: string): string | undefined {
-    const to = transformed(this.rules.republish!, subject);
+    const to = transformed(this.ingest.rules.republish!, subject);
     return to !== undefined && to !== '' && isValidPublishSubject(to) && !isClosedDestination(to)
       ? to
       : undefined;
   }
 
   private republish(c: Candidate, sequence: number, to: string, before: number): void {
-    const { msg, rules } = this;
+    const { msg } = this;
+    const { rules } = this.ingest;
     const { timeHi: hi, timeLo: lo } = msg;
     const time = rfc3339Of(secondsOf(hi, lo), nanosWithin(hi, lo));
     let lines =

@@ -280,7 +280,6 @@ export class StreamApplier {
     staged.timeHi = msg.timeHi;
     staged.timeLo = msg.timeLo;
     staged.sequence = sequence;
-    staged.apart = false;
     staged.isStub = msg.isStub;
     if (msg.header !== undefined) {
       const ttl = scan.has(headers.ttl) ? (parseMessageTtl(scan.text(headers.ttl)) ?? 0) : 0;

@@ -18,9 +18,9 @@ import { withHeaderAdded, withoutRequiredLevel } from '../header-edit.ts';
 import { HeaderScan, headerNames, headers } from '../header-scan.ts';
 import type { IngestContext } from '../ingest-context.ts';
 import { transformed } from '../ingest-rules.ts';
-import { ColdRead } from '../publish-checks.ts';
+import { ColdRead, runChecks } from '../publish-checks.ts';
 import { atomicTooLarge, atomicUnsupported, publishErrors } from '../publish-errors.ts';
-import { BatchTail, checkInBatch } from './batch-checks.ts';
+import { BatchTail, batchChecks } from './batch-checks.ts';
 import { atomicBytesMax, batchLimits, IdleTimer, openBatches } from './open-batches.ts';
 
 type AbandonReason = 'timeout' | 'large' | 'incomplete' | 'unsupported';
@@ -168,7 +168,7 @@ export class AtomicBatches {
     if (open.atomicBytes + size > atomicBytesMax) return false;
     open.atomicBytes += size;
     batch.bytes += size;
-    batch.msgs.push({ subject, header: kept, payload });
+    batch.msgs.push({ subject, header: Buffer.from(kept), payload: Buffer.from(payload) });
     return true;
   }
 
@@ -209,7 +209,7 @@ export class AtomicBatches {
       if (c.scan.length(headers.expectedLastMsgId) > 0) {
         return atomicUnsupported(headerNames[headers.expectedLastMsgId]!);
       }
-      const error = checkInBatch(c, rules, tail) ?? ingest.checkLast(c);
+      const error = runChecks(batchChecks, c, rules, tail) ?? ingest.checkLast(c);
       if (error !== undefined) return error;
       candidates.push(c);
     }

@@ -1,8 +1,13 @@
 import type { ApiError } from '../../errors/api-error.ts';
 import type { Candidate } from '../candidate.ts';
-import { headers } from '../header-scan.ts';
+import { headerBits as bits, headers } from '../header-scan.ts';
 import { headerMax, type IngestRules, storedSize } from '../ingest-rules.ts';
 import {
+  always,
+  bySchedule,
+  byScheduler,
+  bySubjectSequence,
+  type Checks,
   checkCounter,
   checkExpectedStream,
   checkExpectedSubjectSequence,
@@ -13,6 +18,7 @@ import {
   checkScheduler,
   checkSource,
   checkTtlGiven,
+  counts,
   type LastMessage,
   type Tail,
 } from '../publish-checks.ts';
@@ -132,31 +138,24 @@ export class BatchTail implements Tail {
   }
 }
 
-/** Judges the next message and adds it to the tail. A duplicate is an error; `c.duplicateOf` says of what. */
-export function checkInBatch(
-  c: Candidate,
-  rules: IngestRules,
-  tail: BatchTail,
-): ApiError | undefined {
-  return (
-    checkRecord(c, rules) ??
-    (c.header === undefined ? undefined : checkFirst(c, rules, tail)) ??
-    checkCounter(c, rules, tail) ??
-    (c.header === undefined ? undefined : checkExpectations(c, rules, tail)) ??
-    tail.add(c, rules)
-  );
-}
-
-function checkFirst(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError | undefined {
-  if (c.headerSize > headerMax) return publishErrors.headerTooLarge;
-  return (
-    checkIncrement(c, rules) ??
-    checkExpectedStream(c, rules) ??
-    checkTtlGiven(c, rules) ??
-    checkMsgId(c, rules, tail) ??
-    checkSource(c)
-  );
-}
+/** They judge the next message and add it to the tail. A duplicate is an error; `c.duplicateOf` says of what. */
+export const batchChecks: Checks<BatchTail> = [
+  [always, checkRecord],
+  [always, (c) => (c.headerSize > headerMax ? publishErrors.headerTooLarge : undefined)],
+  [bits.incr, checkIncrement],
+  [bits.expectedStream, checkExpectedStream],
+  [bits.ttl, checkTtlGiven],
+  [bits.msgId, checkMsgId],
+  [bits.streamSource, checkSource],
+  [counts, checkCounter],
+  [bits.expectedLastSeq, checkLastSequence],
+  [bySubjectSequence, checkSubjectSequence],
+  [bySchedule, checkSchedule],
+  [byScheduler, checkScheduler],
+  [bits.rollup, checkRollup],
+  [bits.rollup, checkRollupPlace],
+  [always, (c, rules, tail) => tail.add(c, rules)],
+];
 
 function checkMsgId(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError | undefined {
   c.msgId = c.scan.text(headers.msgId);
@@ -168,23 +167,8 @@ function checkMsgId(c: Candidate, rules: IngestRules, tail: BatchTail): ApiError
   return undefined;
 }
 
-function checkExpectations(
-  c: Candidate,
-  rules: IngestRules,
-  tail: BatchTail,
-): ApiError | undefined {
-  return (
-    checkLastSequence(c, tail) ??
-    checkSubjectSequence(c, tail) ??
-    checkSchedule(c, rules, tail) ??
-    checkScheduler(c, rules, tail) ??
-    checkRollup(c, rules) ??
-    checkRollupPlace(c, tail)
-  );
-}
-
 /** Only the first message of a batch may expect a last sequence. */
-function checkLastSequence(c: Candidate, tail: BatchTail): ApiError | undefined {
+function checkLastSequence(c: Candidate, _: IngestRules, tail: BatchTail): ApiError | undefined {
   const expected = c.scan.number(headers.expectedLastSeq);
   if (expected === undefined) return undefined;
   const last = tail.lastSequence();
@@ -193,14 +177,18 @@ function checkLastSequence(c: Candidate, tail: BatchTail): ApiError | undefined 
 }
 
 /** What a batch writes to itself it cannot expect. */
-function checkSubjectSequence(c: Candidate, tail: BatchTail): ApiError | undefined {
+function checkSubjectSequence(
+  c: Candidate,
+  rules: IngestRules,
+  tail: BatchTail,
+): ApiError | undefined {
   const isOwn =
     c.scan.number(headers.expectedLastSubjectSeq) !== undefined &&
     tail.has(c.scan.text(headers.expectedLastSubjectSeqSubject) || c.subject);
-  return isOwn ? publishErrors.wrongLastSequence : checkExpectedSubjectSequence(c, tail);
+  return isOwn ? publishErrors.wrongLastSequence : checkExpectedSubjectSequence(c, rules, tail);
 }
 
-function checkRollupPlace(c: Candidate, tail: BatchTail): ApiError | undefined {
+function checkRollupPlace(c: Candidate, _: IngestRules, tail: BatchTail): ApiError | undefined {
   if (c.rollup === 'sub' && tail.has(c.subject)) return rollupFailed('batch rollup sub invalid');
   return c.rollup === 'all' && !tail.isEmpty ? rollupFailed('batch rollup all invalid') : undefined;
 }

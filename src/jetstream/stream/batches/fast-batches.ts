@@ -12,11 +12,10 @@ import { requiresHigherApiLevel } from '../../context/required-api-level.ts';
 import type { ApiError } from '../../errors/api-error.ts';
 import type { Candidate } from '../candidate.ts';
 import { withoutRequiredLevel } from '../header-edit.ts';
-import { headers } from '../header-scan.ts';
 import type { IngestContext } from '../ingest-context.ts';
-import { checkRecord } from '../publish-checks.ts';
-import { commitFailed, publishErrors, wrongLastMsgId } from '../publish-errors.ts';
-import { BatchTail, checkInBatch } from './batch-checks.ts';
+import { checkLastMsgId, checkRecord, runChecks } from '../publish-checks.ts';
+import { commitFailed, publishErrors } from '../publish-errors.ts';
+import { BatchTail, batchChecks } from './batch-checks.ts';
 import type { FastReply } from './fast-reply.ts';
 import { batchLimits, IdleTimer, openBatches } from './open-batches.ts';
 
@@ -106,15 +105,13 @@ export class FastBatches {
     if (c.header === undefined && !rules.allowCounter && !rules.discardNew) {
       return checkRecord(c, rules);
     }
-    return checkInBatch(c, rules, new BatchTail(ingest, ingest.batchCapacity()));
+    return runChecks(batchChecks, c, rules, new BatchTail(ingest, ingest.batchCapacity()));
   }
 
   /** Checks the rules that apply to any message. The error is sent as to any publisher, and the batch continues. */
   private validateLast(c: Candidate): ApiError | undefined {
     const { ingest } = this;
-    const expected = c.scan.text(headers.expectedLastMsgId);
-    if (expected !== '' && expected !== ingest.lastMsgId) return wrongLastMsgId(ingest.lastMsgId);
-    return ingest.checkLast(c);
+    return checkLastMsgId(c, ingest.rules, ingest) ?? ingest.checkLast(c);
   }
 
   // ---- beginning and end ----

@@ -35,6 +35,7 @@ const features = [
   'order',
   'dead_letter',
   'read_consistency',
+  'keep_subjects',
   /** Members compare their clocks. */
   'clock_check',
   /** The meta group records whether a restore has finished. */

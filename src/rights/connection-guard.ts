@@ -62,7 +62,7 @@ interface Case {
   readonly sender: GuardedSender;
   /** The queue groups that a leaf node has chosen. */
   readonly queues: readonly string[];
-  /** Names the allowance of a row that lasts, and is empty for the others. */
+  /** Names the allowance of a row that lasts, and is empty for the others. Its first line names that of acknowledgements. */
   readonly key: string;
 }
 
@@ -72,7 +72,7 @@ export function guardOf(connection: Connection, deliverer: Deliverer, js: JsOf):
   // Such a leaf node is a member, and holds the streams itself.
   if (permissions === undefined || (link !== null && account === host.systemAccount)) return null;
   const policy = link === null ? policyOf(permissions) : new Policy(permissions, true);
-  if (policy.isEmpty) return null;
+  if (!policy.hasRights && policy.denied.isEmpty && policy.barred.isEmpty) return null;
   return new ConnectionGuard(connection, deliverer, policy, hereOf(deliverer, account, js));
 }
 
@@ -84,7 +84,7 @@ class ConnectionGuard implements Guard {
   private readonly deliverer: Deliverer;
   private readonly policy: Policy;
   private readonly here: Here;
-  private readonly lanes: Lanes;
+  private lanes: Lanes;
   private readonly questions: Questions;
   /** When each lasting allowance was last confirmed. */
   private readonly allowed = new Map<string, number>();
@@ -176,9 +176,8 @@ class ConnectionGuard implements Guard {
     if (serviceImports !== this.imports || serviceImports.length !== this.importCount) {
       this.imports = serviceImports;
       this.importCount = serviceImports.length;
-      const renamed = renamedToJetStream(this.account);
-      this.renamed = renamed.isEmpty ? undefined : renamed;
-      this.lanes.clear();
+      this.renamed = renamedToJetStream(this.account);
+      this.forget();
     }
     return this.renamed?.matchesBytes(buffer, start, end) === true;
   }
@@ -197,9 +196,8 @@ class ConnectionGuard implements Guard {
     } else if (row.pattern.startsWith('CONSUMER.'))
       remember(this.prefixes, place.stream, place.api);
     const { api, stream, consumer } = located.place;
-    const key = row.lasts
-      ? `${row.pattern} ${api} ${stream} ${consumer} ${isInbox(request.reply)}`
-      : '';
+    const pull = row.form === 'status' ? `\n${row.pattern} ${isInbox(request.reply)}` : '';
+    const key = row.lasts ? `${api} ${stream} ${consumer}${pull}` : '';
     return { request, located, subject, sender, queues: msg.queueNames ?? msg.queues(), key };
   }
 
@@ -235,7 +233,7 @@ class ConnectionGuard implements Guard {
     else {
       const name = headerNames[headers.noAck]!;
       const header = withHeader(request.header, name, utf8FromLatin1(request.reply));
-      one.sender.sendAdmitted(msgOf(one, request.payload, header));
+      this.send(one, msgOf(one, request.payload, header));
     }
     return false;
   }
@@ -266,10 +264,10 @@ class ConnectionGuard implements Guard {
     if (verdict === undefined && isMessage) this.behind = [];
     const act = (decided: Allowance | Refusal): Promise<void> => {
       const carried = this.carryOut(one, decided);
-      if (verdict === undefined && isMessage) this.admitBehind();
+      if (isMessage) this.admitBehind();
       return carried;
     };
-    const done = verdict ? act(verdict) : this.decideOnce(one).then(act);
+    const done = verdict ? this.carryOut(one, verdict) : this.decideOnce(one).then(act);
     void this.connection.watch(done.finally(() => this.countWaits(-1)));
   }
 
@@ -280,7 +278,7 @@ class ConnectionGuard implements Guard {
       const one = cases.shift()!;
       const msg = msgOf(one);
       const isSameUser = this.connection.account === this.account;
-      if (isSameUser && this.admits(msg, one.sender)) one.sender.sendAdmitted(msg);
+      if (isSameUser && this.admits(msg, one.sender)) this.send(one, msg);
       this.countWaits(-1);
     }
     if (cases.length > 0) this.behind = cases;
@@ -298,22 +296,21 @@ class ConnectionGuard implements Guard {
   private decideOnce(one: Case): Promise<Allowance | Refusal> {
     const { key } = one;
     if (key === '') return this.decideWithFacts(one);
-    let decision = this.deciding.get(key);
-    if (decision === undefined) {
-      decision = this.decideWithFacts(one).then((verdict) => {
-        this.deciding.delete(key);
-        if (!isRefusal(verdict)) remember(this.allowed, key, this.connection.host.clock.nowMs());
-        return verdict;
-      });
-      this.deciding.set(key, decision);
-    }
-    return decision;
+    return this.deciding.getOrInsertComputed(key, () =>
+      this.decideWithFacts(one).finally(() => this.deciding.delete(key)),
+    );
   }
 
-  private async decideWithFacts({ request, located }: Case): Promise<Allowance | Refusal> {
+  private async decideWithFacts({ request, located, key }: Case): Promise<Allowance | Refusal> {
     const facts = new Map<string, Json | undefined>();
     while (facts.size < questionsMax) {
       const verdict = decide(this.policy, request, facts, located);
+      if (key !== '' && 'rule' in verdict) {
+        // A pull whose questions were all answered also allows its acknowledgements.
+        const isSure = facts.values().every((fact) => fact?.config);
+        for (const one of isSure ? [key, key.split('\n')[0]!] : [key])
+          remember(this.allowed, one, this.connection.host.clock.nowMs());
+      }
       if (!isQuestion(verdict)) return verdict;
       // The prefixes of domains are mappings.
       const { mappings } = this.account;
@@ -327,7 +324,7 @@ class ConnectionGuard implements Guard {
 
   private forget(): void {
     this.allowed.clear();
-    this.lanes.clear();
+    this.lanes = new Lanes(this.policy);
   }
 
   private async carryOut(one: Case, verdict: Allowance | Refusal): Promise<void> {
@@ -339,7 +336,7 @@ class ConnectionGuard implements Guard {
       if (located.row.pattern.startsWith('CONSUMER.DELETE.')) this.forget();
       this.deliverer.nowMs = this.connection.host.clock.nowMs();
       if (verdict.ackError === undefined || this.admitsWithoutAck(one, verdict.ackError))
-        one.sender.sendAdmitted(msgOf(one, verdict.payload));
+        this.send(one, msgOf(one, verdict.payload));
     } else if (request.reply !== '') {
       const { policy, questions } = this;
       const respond = (response: Response): void => this.respond(request.reply, response);
@@ -349,6 +346,12 @@ class ConnectionGuard implements Guard {
       else if ('reason' in outcome) this.refuse(one, outcome, located.row.form);
       else respond(outcome);
     }
+  }
+
+  /** A reload may have given the connection another guard while the message waited. */
+  private send({ sender }: Case, msg: InboundMsg): void {
+    const { guard } = this.connection;
+    if (guard === this || guard === null || guard.admits(msg, sender)) sender.sendAdmitted(msg);
   }
 
   // ---- refusals ----

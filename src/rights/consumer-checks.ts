@@ -31,10 +31,8 @@ export function checkCreate(inquiry: Inquiry): Allowance {
 const metadataOf = ({ metadata }: Json) => metadata as ReadonlyMap<string, string> | undefined;
 
 /** All that the request gives, of which the first counts. */
-function namesOf({ place }: Inquiry, { name, durable_name }: Json): string[] {
-  const names = [place.consumer, wireSubject(textOf(name)), wireSubject(textOf(durable_name))];
-  return names.filter((one) => one !== '');
-}
+const namesOf = ({ place }: Inquiry, { name, durable_name }: Json): string[] =>
+  [place.consumer, wireSubject(textOf(name)), wireSubject(textOf(durable_name))].filter(Boolean);
 
 /** Returns the rule that allows the filters. */
 function checkConfig(inquiry: Inquiry, config: Json): string {

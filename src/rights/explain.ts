@@ -15,6 +15,8 @@ export interface Explanation {
   readonly reason: string;
 }
 
+type Entries = readonly string[] | undefined;
+
 const namedMax = 20;
 
 const reviewTexts: Readonly<Record<Review, string>> = {
@@ -33,20 +35,17 @@ const jobs: Readonly<Record<Right['verb'], string>> = {
   work: 'take and acknowledge messages',
 };
 
+const publishable = ({ rights, source }: PermissionSet) =>
+  rights?.publishable ?? source.publish?.allow;
+
 /** Rows of a table: what the user may do, and the rule. */
 export function describePermissions(permissions: PermissionSet | undefined): string[][] {
   if (permissions === undefined) return [['everything', 'the user has no permissions block']];
   const { source, rights, response } = permissions;
-  const listOf = (entries: readonly string[] | undefined, otherwise: string): string =>
+  const listOf = (entries: Entries, otherwise: string): string =>
     entries?.length ? entries.map(wireSubject).join(', ') : otherwise;
   const rows = [
-    [
-      'publish',
-      listOf(
-        rights?.publishable ?? source.publish?.allow,
-        rights || response ? 'nothing' : 'everything',
-      ),
-    ],
+    ['publish', listOf(publishable(permissions), rights || response ? 'nothing' : 'everything')],
     ['subscribe', listOf(source.subscribe?.allow, rights ? 'only its own inboxes' : 'everything')],
   ];
   if (response) rows.push(['respond', 'to the requests that it receives']);
@@ -71,7 +70,6 @@ export function explainPublish(
     return { verdict: 'allowed', reason: 'the user has no permissions block' };
   const policy = policyOf(permissions);
   const usesList = !policy.hasRights || !isOfJetStream(subject);
-  const allow = permissions.rights?.publishable ?? permissions.source.publish?.allow;
   if (usesList && !permissions.canPublish(subject))
     return refusedByList('publish', permissions.source.publish?.deny, subject);
   const request = { subject, api: undefined, reply: '', header: undefined, payload, owner: '' };
@@ -86,7 +84,7 @@ export function explainPublish(
       reason: `on ${what}, which the server gets from ${verdict.subject}`,
     };
   }
-  const rule = verdict.rule || allowingRule('publish', allow, subject);
+  const rule = verdict.rule || allowingRule('publish', publishable(permissions), subject);
   const { review } = verdict;
   return { verdict: 'allowed', reason: review ? `${rule}; ${reviewTexts[review]}` : rule };
 }
@@ -109,22 +107,17 @@ export function explainSubscribe(
   };
 }
 
-const entryFor = (entries: readonly string[] | undefined, subject: string): string | undefined =>
+const entryFor = (entries: Entries, subject: string): string | undefined =>
   entries?.map(wireSubject).find((entry) => isSubsetMatch(subject, entry));
 
-function allowingRule(list: string, allow: readonly string[] | undefined, subject: string): string {
+function allowingRule(list: string, allow: Entries, subject: string): string {
   const entry = entryFor(allow, subject);
   return entry === undefined ? `no ${list} rule forbids it` : `${list}: "${entry}"`;
 }
 
-function refusedByList(
-  list: string,
-  deny: readonly string[] | undefined,
-  subject: string,
-): Explanation {
+function refusedByList(list: string, deny: Entries, subject: string): Explanation {
   const entry = entryFor(deny, subject);
-  const reason =
-    entry === undefined ? `no ${list} rule allows it` : `${list}: { deny: "${entry}" }`;
+  const reason = entry ? `${list}: { deny: "${entry}" }` : `no ${list} rule allows it`;
   return { verdict: 'refused', reason };
 }
 

@@ -9,9 +9,9 @@ const bordersMax = 4;
 const prefixed = /^\$JS\.(?:API|[^.]+\.API)(\..+)$/;
 
 /** The local subjects of imports that may rename a message to a subject of JetStream. */
-export function renamedToJetStream(account: Account): SubjectSet {
+export function renamedToJetStream(account: Account): SubjectSet | undefined {
   const imports = account.serviceImports.filter((one) => leadsToJetStream(one, 1));
-  return setWithoutRules(imports.map(({ from }) => from));
+  return imports.length === 0 ? undefined : setWithoutRules(imports.map(({ from }) => from));
 }
 
 function leadsToJetStream(service: ServiceImport, borders: number): boolean {

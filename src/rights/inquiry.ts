@@ -1,5 +1,5 @@
 /** One request while it is being decided: what the checks of the table are given, and the ways in which they end. */
-import { isPrivateInbox } from '../auth/rights.ts';
+import { inboxTokenMin, isPrivateInbox } from '../auth/rights.ts';
 import { countOf, type Json, objectOf, textOf } from '../base/foreign-json.ts';
 import { GoDecodeError } from '../base/go-json-decode.ts';
 import { decodeRequest, type GoShape, type GoStructValue } from '../base/go-struct-decode.ts';
@@ -31,6 +31,10 @@ export interface Here {
   streamsOn(filter: string): Json[];
   /** No stream can get a message on this subject, because it leaves neither the server nor the account. */
   isOnlyForClients(subject: string): boolean;
+  /** A consumer on another server, or an import, listens for this acknowledgement. */
+  leadsToConsumer(subject: string): boolean;
+  /** Every server of its own JetStream obeys `keepSubjectsKey`. */
+  keepsSubjects(): boolean;
 }
 
 /** A request of the server itself, whose response a decision depends on. */
@@ -103,8 +107,10 @@ export function filterOf(text: unknown): string {
 
 export const usualApi = '$JS.API';
 
-/** No stream of a restricted user listens there, so only screened subscriptions give it what is sent there. */
 export const isInbox = (subject: string): boolean => subject.startsWith('_INBOX');
+
+/** No stream of a restricted user listens on an inbox with a random token, so only screened subscriptions give it what is sent there. */
+export const randomInbox = new RegExp(`^_INBOX[^.]*\\.[^.]{${inboxTokenMin}}`);
 
 export interface Place {
   readonly api: string;

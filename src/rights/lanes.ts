@@ -34,10 +34,6 @@ export class Lanes {
     this.policy = policy;
   }
 
-  clear(): void {
-    this.lanes = [];
-  }
-
   /** The request was allowed as it is, and those like it are until `untilMs`. */
   open(subject: string, { row, place }: Located, untilMs: number): void {
     const scope = this.policy.hasRights ? this.policy.scopeOf(place.stream) : undefined;
@@ -83,7 +79,7 @@ export class Lanes {
       const isInbox = hasPrefix(buffer, msg.replyStart, msg.replyEnd, anyInboxPrefix);
       if (rest !== subjectEnd) return false;
       if (kind === 'pull') return isInbox || (!limitsWrites && this.policy.hiddenData.isEmpty);
-      return (isInbox || hidden.isEmpty) && asksForSequence(msg);
+      return (hidden.isEmpty || (isInbox && hasRandomToken(msg))) && asksForSequence(msg);
     }
     if (kind === 'ack') {
       const asksForNext = hasPrefix(buffer, payloadStart, msg.end, nextVerb);
@@ -97,24 +93,30 @@ export class Lanes {
   }
 
   /** False if the reply subject needs a closer look. */
-  allowsReply({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
+  allowsReply(msg: InboundMsg): boolean {
+    const { buffer, replyStart, replyEnd } = msg;
     if (replyStart === replyEnd) return true;
     const { barred, hasRights, inboxes, denied } = this.policy;
     const isBarred = barred.matchesBytes(buffer, replyStart, replyEnd);
     if (!hasRights && !isBarred) return true;
     if (inboxes.matchesBytes(buffer, replyStart, replyEnd))
       return !denied.matchesBytes(buffer, replyStart, replyEnd);
-    if (isBarred) return false;
-    if (!hasPrefix(buffer, replyStart, replyEnd, inboxPrefix)) return false;
+    if (isBarred || !hasPrefix(buffer, replyStart, replyEnd, inboxPrefix)) return false;
+    if (hasRandomToken(msg)) return true;
     const tokenStart = replyStart + inboxPrefix.length;
-    const tokenEnd = tokenStart + inboxTokenMin;
-    if (tokenEnd <= replyEnd) return countPlainTokens(buffer, tokenStart, tokenEnd) === 1;
     return (
       replyEnd - tokenStart === 2 * ackTokenLength + 1 &&
       buffer[tokenStart + ackTokenLength] === dot &&
       countPlainTokens(buffer, tokenStart, replyEnd) === 2
     );
   }
+}
+
+/** Whether the second token of the reply subject is as long as `randomInbox` asks. */
+function hasRandomToken({ buffer, replyStart, replyEnd }: InboundMsg): boolean {
+  const start = buffer.indexOf(dot, replyStart) + 1;
+  const end = start + inboxTokenMin;
+  return start > 0 && end <= replyEnd && countPlainTokens(buffer, start, end) === 1;
 }
 
 /** Whether the body has the form `{"seq":7}`, as all official clients write it. */

@@ -81,11 +81,6 @@ export class Policy {
     this.inboxes = setWithoutRules(inboxes.map(({ subject }) => subject));
   }
 
-  /** Nothing about JetStream has to be checked. */
-  get isEmpty(): boolean {
-    return !this.hasRights && this.denied.isEmpty && this.barred.isEmpty;
-  }
-
   /** There are subjects under which the user must not get a message stored. */
   get limitsWrites(): boolean {
     return this.hasRights || this.barredData !== undefined;
@@ -93,13 +88,8 @@ export class Policy {
 
   /** For a user with rights. */
   scopeOf(stream: string): Scope {
-    let scope = this.scopes.get(stream);
-    if (scope === undefined) {
-      if (this.scopes.size >= scopesMax) this.scopes.clear();
-      scope = buildScope(this.permissions.rights?.granted ?? [], stream);
-      this.scopes.set(stream, scope);
-    }
-    return scope;
+    if (this.scopes.size > scopesMax) this.scopes.clear();
+    return this.scopes.getOrInsertComputed(stream, () => buildScope(this.permissions, stream));
   }
 }
 
@@ -135,8 +125,8 @@ function hiddenBy(denied: readonly Ruled[], isLeafNode: boolean): Ruled[] {
 
 const streamPrefixes = { streams: '', consumers: '', buckets: 'KV_', object_stores: 'OBJ_' };
 
-function buildScope(granted: readonly Right[], stream: string): Scope {
-  const rights = granted.filter(
+function buildScope(permissions: PermissionSet, stream: string): Scope {
+  const rights = (permissions.rights?.granted ?? []).filter(
     ({ kind, name }) => stream !== '' && matchesName(streamPrefixes[kind] + name, stream),
   );
   const ruleOf = (right: Right | undefined): string | undefined => right && rightText(right);

@@ -43,11 +43,8 @@ export function checkMessage(inquiry: Inquiry): Allowance {
   const denial = prefix && policy.barred.covering(request.subject.slice(prefix.length));
   if (denial) refuse(`MQTT devices would get it on a subject that ${denial.rule} covers`);
   const { reply } = request;
-  if (
-    policy.hasRights &&
-    reply !== '' &&
-    (isOfJetStream(reply) || !policy.permissions.canSubscribe(reply))
-  )
+  const { hasRights, permissions } = policy;
+  if (hasRights && reply !== '' && (isOfJetStream(reply) || !permissions.canSubscribe(reply)))
     inquiry.checkDestination('the reply subject', reply);
   const allowance = checkHeaders(inquiry, request.subject);
   // Only the deliveries that a leaf node passes on have a reply subject of JetStream.

@@ -27,6 +27,8 @@ export const directGetPrefix = '_INBOX.tnatsd_check.';
 /** Less than the five seconds that clients wait. */
 export const responseMsMax = 2000;
 
+const newToken = ({ random }: ConnectionHost): string => random.bytes(12).toString('hex');
+
 export class Questions {
   private readonly host: ConnectionHost;
   private readonly deliverer: Deliverer;
@@ -49,7 +51,7 @@ export class Questions {
     isMore?: Pending['isMore'],
   ): Promise<Response | undefined> {
     // A leaf node learns the inbox as it learns any interest, and may publish there. It must not be able to guess the rest.
-    const reply = `${this.inboxes.get(prefix) ?? this.listen(prefix)}.${this.newToken()}`;
+    const reply = `${this.inboxes.getOrInsertComputed(prefix, () => this.listen(prefix))}.${newToken(this.host)}`;
     return new Promise((resolve) => {
       this.pending.set(reply, { resolve, isMore, timer: this.timerFor(reply) });
       const { account } = this.client;
@@ -62,13 +64,8 @@ export class Questions {
     return this.host.timers.after(responseMsMax, () => this.end(reply, undefined));
   }
 
-  private newToken(): string {
-    return this.host.random.bytes(12).toString('hex');
-  }
-
   private listen(prefix: string): string {
-    const inbox = prefix + this.newToken();
-    this.inboxes.set(prefix, inbox);
+    const inbox = prefix + newToken(this.host);
     this.client.subscribe(`${inbox}.*`, (subject, _reply, header, payload) =>
       this.end(subject, { header, payload }),
     );

@@ -42,6 +42,9 @@ export function hereOf(deliverer: Deliverer, account: Account, jsOf: JsOf): Here
     isOnlyForClients: (subject) =>
       deliverer.beyond === null &&
       subscriptionsFor(account, subject).every(({ role }) => role === roles.client),
+    leadsToConsumer: (subject) =>
+      subscriptionsFor(account, subject).some((sub) => /^\$JS\.ACK\..*[*>]$/.test(sub.subject)),
+    keepsSubjects: () => jsOf(account)?.js.cluster?.allHave('keep_subjects') ?? !!jsOf(account),
   };
 }
 

@@ -77,13 +77,18 @@ export function checkRollupsOn(inquiry: Inquiry, filter: string): boolean {
 
 /** In a work queue or a stream with interest retention, messages go when their consumer acknowledges them, skips them or is deleted. */
 export function checkUsesUp(inquiry: Inquiry, consumer: string, mayBeNew = false): void {
-  const { policy, place } = inquiry;
-  // An acknowledgement waits for no other JetStream, because its client may flush and close at once.
-  const mayAsk = policy.unreadable.some(isData) && !inquiry.request.subject.startsWith('$JS.ACK.');
-  const { retention = 'limits' } = configOf(inquiry, place, mayAsk) ?? {};
-  if (retention === 'limits' || !findDenied(inquiry, {})) return;
+  const { policy, place, request } = inquiry;
+  // An acknowledgement waits for as little as possible, because its client may flush and close at once.
+  const isAck = request.subject.startsWith('$JS.ACK.');
+  const mayAsk = !isAck || request.here?.leadsToConsumer(request.subject) === true;
+  const config = configOf(inquiry, place, mayAsk && policy.unreadable.some(isData));
+  const [retention, depth] = [
+    config?.retention ?? 'limits',
+    isAck ? 'configured' : 'stored',
+  ] as const;
+  if (retention === 'limits' || !findDenied(inquiry, { depth })) return;
   const subject = `CONSUMER.INFO.${place.stream}.${consumer}`;
   if (mayBeNew && objectOf(inquiry.ask(subject)?.error).code === 404) return;
   const filters = filtersOf(objectOf(inquiry.learn(subject).config));
-  checkContents(inquiry, { filters }, 'this could remove them');
+  checkContents(inquiry, { filters, depth }, 'this could remove them');
 }

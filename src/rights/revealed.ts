@@ -2,7 +2,7 @@
  * Hot: the one place that finds the stored subjects which a message tells of: as the response to a get, as a list of subjects, or as an
  * advisory or a stored copy of these. Budget: no allocation for other messages.
  */
-import { objectOf, parseObject, textOf } from '../base/foreign-json.ts';
+import { bytesOf, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import type { Policy } from './policy.ts';
 import type { Response } from './questions.ts';
@@ -43,7 +43,6 @@ function subjectsIn({ header, payload }: Response): string[] {
   const listed = subjects.concat(Object.keys(objectOf(objectOf(state).subjects)).map(wireSubject));
   if (message === undefined) return listed;
   const { subject, hdrs, data } = objectOf(message);
-  const bytesOf = (base64: unknown): Buffer => Buffer.from(textOf(base64), 'base64');
   const inner = subjectsIn({ header: bytesOf(hdrs), payload: bytesOf(data) });
   return listed.concat(wireSubject(textOf(subject)), inner);
 }

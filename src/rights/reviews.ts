@@ -4,9 +4,6 @@
  */
 import { countOf, type Json, listOf, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
 import { goJson, JsonText } from '../base/go-json.ts';
-import { GoDecodeError } from '../base/go-json-decode.ts';
-import { decodeRequest, type GoShape } from '../base/go-struct-decode.ts';
-import { shapes } from '../jetstream/api/request-shapes.ts';
 import { decodeDirectRequest } from '../jetstream/stream/direct/direct-request.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { ownerOf } from './consumer-checks.ts';
@@ -91,7 +88,7 @@ async function counter({ policy, questions, request, subject }: Reviewed): Promi
 const subjectsOf = (info: Json) => Object.entries(objectOf(objectOf(info.state).subjects));
 
 function subjects(reviewed: Reviewed): Promise<Outcome> {
-  return reviewPages(reviewed, reviewed.subject, shapes.info, (pages, offset) =>
+  return reviewPages(reviewed, reviewed.subject, (pages, offset) =>
     withReadable(reviewed.policy, pages, offset),
   );
 }
@@ -118,7 +115,7 @@ function streams(reviewed: Reviewed): Promise<Outcome> {
   const isNamed = (name: unknown): boolean =>
     reviewed.policy.scopeOf(wireSubject(textOf(name))).sees !== undefined;
   const isShown = (item: unknown): boolean => isNamed(objectOf(objectOf(item).config).name ?? item);
-  return reviewPages(reviewed, reviewed.subject, shapes.names, (pages, offset) =>
+  return reviewPages(reviewed, reviewed.subject, (pages, offset) =>
     joined(pages, offset, { key: 'streams', isShown, isNamed }),
   );
 }
@@ -131,7 +128,7 @@ function consumers(reviewed: Reviewed): Promise<Outcome> {
   const isShown = (info: unknown): boolean =>
     isNamed(objectOf(info).name) || ownerOf(objectOf(info)) === request.owner;
   const subject = `${place.api}.CONSUMER.LIST.${place.stream}`;
-  return reviewPages(reviewed, subject, shapes.consumers, (pages, from) => {
+  return reviewPages(reviewed, subject, (pages, from) => {
     const list = joined(pages, from, { key: 'consumers', isShown, isNamed });
     if (!request.subject.endsWith(`.NAMES.${place.stream}`)) return list;
     const type = 'io.nats.jetstream.api.v1.consumer_names_response';
@@ -161,10 +158,10 @@ function joined(pages: Json[], from: number, { key, isShown, isNamed }: List): J
 async function reviewPages(
   { questions, request }: Reviewed,
   subject: string,
-  shape: GoShape,
   join: (pages: Json[], offset: number) => Json,
 ): Promise<Outcome> {
-  const asked = bodyOf(request, shape);
+  const members = Object.entries(parseObject(request.payload.toString()) ?? {});
+  const asked = Object.fromEntries(members.filter(([, value]) => typeof value !== 'object'));
   const pages: Json[] = [];
   for (let offset = 0; pages.length < pagesMax;) {
     const got = await questions.ask(subject, Buffer.from(goJson({ ...asked, offset })));
@@ -173,19 +170,9 @@ async function reviewPages(
     if (page.error !== undefined) return got;
     pages.push(page);
     offset += countOf(page.limit) || Infinity;
-    if (offset >= countOf(page.total))
-      return responseOf(join(pages, Math.max(0, Number(asked.offset ?? 0))));
+    if (offset >= countOf(page.total)) return responseOf(join(pages, countOf(asked.offset)));
   }
   return forbidden(`the list has more than ${pagesMax} pages, which is too long to check`);
-}
-
-function bodyOf({ payload }: Request, shape: GoShape): Json {
-  try {
-    return decodeRequest(payload, shape, false);
-  } catch (error) {
-    if (error instanceof GoDecodeError) return {};
-    throw error;
-  }
 }
 
 function responseOf(json: Json): Response {

@@ -1,9 +1,10 @@
 /** The checks of requests about a stream as a whole. Each returns why the request is allowed, or interrupts. */
 import { type Json, listOf, objectOf, parseObject, textOf } from '../base/foreign-json.ts';
-import { goJson } from '../base/go-json.ts';
+import { goJson, utf8FromLatin1 } from '../base/go-json.ts';
 import { field, type GoShape } from '../base/go-struct-decode.ts';
 import { shapes } from '../jetstream/api/request-shapes.ts';
 import { streamConfigRequestShape, streamConfigShape } from '../jetstream/config/config-shapes.ts';
+import { keepSubjectsKey, type Metadata } from '../jetstream/config/feature-keys.ts';
 import { recoveryMember } from '../jetstream/recovery/recovery-protocol.ts';
 import { isSubsetMatch, subjectsCollide } from '../subject/match.ts';
 import { wireSubject } from '../subject/tokens.ts';
@@ -12,7 +13,7 @@ import {
   filterOf,
   type Inquiry,
   Interruption,
-  isInbox,
+  randomInbox,
   refuse,
 } from './inquiry.ts';
 import { isData } from './policy.ts';
@@ -23,6 +24,7 @@ import {
   copiesOf,
   destinationsOf,
   findDenied,
+  isOwn,
   originOf,
   sourcesIn,
   transformOf,
@@ -30,7 +32,8 @@ import {
 } from './stream-contents.ts';
 import { intersection } from './subject-set.ts';
 
-const auditSubject = '$JS.EVENT.ADVISORY.API';
+/** Stored responses, and the advisories that repeat them, can show denied messages and subjects. */
+const ofResponses = ['$JS.EVENT.ADVISORY.API', '_INBOX.>'];
 const snapshotShape: GoShape = {
   name: 'JSApiStreamSnapshotRequest',
   fields: [field('deliver_subject', 'string')],
@@ -68,7 +71,9 @@ export function checkReads({ policy }: Inquiry, stream: string, filters: string[
 export function isLeftToScreen(inquiry: Inquiry, filters: string[], isTold = true): boolean {
   const { policy, scope, request } = inquiry;
   if (scope !== undefined && !filters.every((one) => scope.reads.covering(one))) return false;
-  const isScreened = isTold && isInbox(request.reply);
+  // A stored response tells its subject only in its header.
+  if (!isTold && !policy.hiddenData.isEmpty) return false;
+  const isScreened = isTold && randomInbox.test(request.reply);
   return isScreened || !filters.some((one) => policy.hidden.touching(one));
 }
 
@@ -89,9 +94,9 @@ export function checkSnapshot(inquiry: Inquiry): Allowance {
   if (to === '') return allowance;
   inquiry.checkDestination('the deliver subject', to);
   const { unreadable } = inquiry.policy;
-  // Stored advisories can repeat lists of subjects.
-  const audits = unreadable.filter(isData).map(({ rule }) => ({ subject: auditSubject, rule }));
-  const search = { denials: [...unreadable, ...audits], depth: 'certain' } as const;
+  const rule = unreadable.find(isData)?.rule;
+  const responses = rule === undefined ? [] : ofResponses.map((subject) => ({ subject, rule }));
+  const search = { denials: [...unreadable, ...responses], depth: 'certain' } as const;
   checkContents(inquiry, search, 'a backup needs a user who may read all of it');
   return allowance;
 }
@@ -107,7 +112,7 @@ export function checkRestore(inquiry: Inquiry): Allowance {
   if ((action === 'send' || action === 'add_queues') && !(barred.isEmpty && denied.isEmpty))
     refuse('only a user without denials may read from the quarantine, or add MQTT queues');
   if (action !== undefined) checkRemoves(inquiry);
-  if (!denied.isEmpty) checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config));
+  if (!denied.isEmpty) checkFlows(inquiry, objectOf(inquiry.decode(restoreShape).config), false);
   return { rule: '' };
 }
 
@@ -115,28 +120,38 @@ export function checkRestore(inquiry: Inquiry): Allowance {
 export function checkStreamConfig(inquiry: Inquiry, isUpdate = false): Allowance {
   const allowance = checkManages(inquiry);
   const config = inquiry.decode(streamConfigRequestShape);
-  const known = (): Json => configOf(inquiry, inquiry.place, true) ?? {};
+  const { policy, request, place } = inquiry;
+  const known = (mayAsk = true): Json => configOf(inquiry, place, mayAsk) ?? {};
   if (isUpdate) checkUpdate(inquiry, config);
   for (const subject of listOf(config.subjects).map(filterOf)) {
     const error = captureError(inquiry, subject);
-    if (error === undefined) continue;
-    if (!listOf(known().subjects).some((one) => isSubsetMatch(subject, filterOf(one))))
+    if (error && !listOf(known().subjects).some((one) => isSubsetMatch(subject, filterOf(one))))
       refuse(error);
   }
+  const mayKeep = isOwn(inquiry, place) && request.here!.keepsSubjects();
+  const old = known(isUpdate && policy.unreadable.some(isData));
+  const { name } = keepSubjectsKey;
+  const before =
+    old.metadata instanceof Map ? old.metadata.get(name) : objectOf(old.metadata)[name];
+  const kept = new Set(keepSubjectsKey.parse(textOf(before)));
   try {
-    checkFlows(inquiry, config);
+    if (checkFlows(inquiry, config, mayKeep) && flowsOf(old) !== flowsOf(config))
+      for (const { subject } of policy.hidden.entries) kept.add(utf8FromLatin1(subject));
   } catch (error) {
     const isRefusal = error instanceof Interruption && 'reason' in error.outcome;
     if (!isRefusal || flowsOf(known()) !== flowsOf(config)) throw error;
   }
-  return allowance;
+  if (kept.size === 0 || policy.denied.isEmpty) return allowance;
+  const metadata = new Map(config.metadata as Metadata).set(name, [...kept].join(' '));
+  return { ...allowance, payload: Buffer.from(goJson({ ...config, metadata })) };
 }
 
 /** A stream subscribes to its subjects. */
 function captureError({ policy, scope, place }: Inquiry, subject: string): string | undefined {
   // The user may have learned the token of an inbox, and can write it after the wildcard.
+  const isNamed = /^\*\.[^*>]/.test(subject) && !randomInbox.test(`_INBOX${subject}`);
   const takesInboxes = /^(?:_INBOX|\*\.|>)/.test(subject);
-  if (takesInboxes && (policy.hasRights || !policy.hiddenData.isEmpty))
+  if (takesInboxes && (policy.hasRights || !(isNamed || policy.hiddenData.isEmpty)))
     return `a stream on "${subject}" would store the responses that other users get`;
   // Transforms are not refused for the denials of protocols, so their messages must not enter a stream.
   const ofProtocols = policy.unreadable.filter((one) => !isData(one));
@@ -171,7 +186,8 @@ function flowsOf(config: Json): string {
   ]);
 }
 
-function checkFlows(inquiry: Inquiry, config: Json): void {
+/** True if the stream must keep the hidden subjects, because it could rename them one day. That is refused unless `mayKeep`. */
+function checkFlows(inquiry: Inquiry, config: Json, mayKeep: boolean): boolean {
   const copies = sourcesIn(config).flatMap(copiesOf);
   const own = listOf(config.subjects).map(filterOf);
   const entering = [
@@ -180,25 +196,41 @@ function checkFlows(inquiry: Inquiry, config: Json): void {
   ];
   // What a consumer delivers to a subject of the stream keeps its own subject, which can be any.
   const listens = own.length > 0 || copies.length === 0;
-  for (const { src, dest } of copies) if (dest !== undefined) checkRenaming(inquiry, [src], src);
+  const { hiddenData, hidden } = inquiry.policy;
+  let mustKeep = false;
+  // Under another subject no denial would find a message. Those of protocols count only where they are named.
+  const checkRenaming = (src: string, subjects: string[], takesAny = listens): void => {
+    const denialIn = (all: string[]) =>
+      all
+        .flatMap((subject) => intersection(subject, src) ?? [])
+        .map((one) => (/^[*>]/.test(one) ? hiddenData : hidden).touching(one))
+        .find(Boolean);
+    const found = denialIn(subjects) ?? (takesAny ? hiddenData.touching(src) : undefined);
+    if (found === undefined) return;
+    if (!mayKeep || denialIn(own))
+      refuse(`"${src}" would rename subjects that ${found.rule} covers; use a narrower source`);
+    mustKeep = true;
+  };
+  for (const { src, dest } of copies) if (dest !== undefined) checkRenaming(src, [src], false);
   for (const { dest } of transformsIn(config)) {
     const denial = dest === undefined ? undefined : inquiry.policy.barred.touching(dest);
     if (denial !== undefined) refuse(`the destination "${dest}" is denied by ${denial.rule}`);
   }
   const transform = config.subject_transform ? transformOf(config.subject_transform) : undefined;
   if (transform?.dest !== undefined) {
-    checkRenaming(inquiry, entering, transform.src, listens);
+    checkRenaming(transform.src, entering);
     entering.push(transform.dest);
   }
   if (config.republish) {
     const { src, dest } = objectOf(config.republish);
-    checkRenaming(inquiry, entering, filterOf(src), listens);
+    checkRenaming(filterOf(src), entering);
     for (const to of republishedTo(listens ? ['>'] : entering, filterOf(src), textOf(dest))) {
       inquiry.checkDestination('the destination', to);
       checkRollupsOn(inquiry, to);
     }
   }
   for (const source of sourcesIn(config)) checkSource(inquiry, source);
+  return mustKeep;
 }
 
 /** `>` to `copy.>` says little by itself, so the subjects of the stream fill it in. */
@@ -206,20 +238,6 @@ function republishedTo(entering: readonly string[], src: string, dest: string): 
   const to = destinationsOf(dest);
   if (src !== '>' || to !== wireSubject(dest || '>') || !to.endsWith('>')) return [to];
   return entering.map((subject) => to.slice(0, -1) + subject);
-}
-
-/** Under another subject no denial would find a message. So this must hold whatever an origin stores in future. */
-function checkRenaming(inquiry: Inquiry, entering: string[], src: string, listens = false): void {
-  const renamed = entering.flatMap((subject) => intersection(subject, src) ?? []);
-  const { hiddenData, hidden } = inquiry.policy;
-  // Those of protocols count only where they are named.
-  const denialOf = (one: string) => (/^[*>]/.test(one) ? hiddenData : hidden).touching(one);
-  const found =
-    renamed.map(denialOf).find(Boolean) ?? (listens ? hiddenData.touching(src) : undefined);
-  if (found !== undefined)
-    refuse(
-      `"${src}" would rename subjects that ${found.rule} covers; use a narrower source, such as a subject of the stream`,
-    );
 }
 
 function checkSource(inquiry: Inquiry, source: Json): void {

@@ -5,7 +5,7 @@ import { subjectsCollide } from '../subject/match.ts';
 import { wireSubject } from '../subject/tokens.ts';
 import { looksLikeFunction } from '../subject/transform-placeholder.ts';
 import { isValidLiteralSubject } from '../subject/validate.ts';
-import { filterOf, type Inquiry, refuse, usualApi } from './inquiry.ts';
+import { errorIn, filterOf, type Inquiry, refuse, usualApi } from './inquiry.ts';
 import { isData } from './policy.ts';
 import { intersection, type Ruled } from './subject-set.ts';
 
@@ -22,7 +22,7 @@ export interface Search {
   /**
    * - `configured`, the default, looks at the subjects of the stream and its origins. The screen does the rest.
    * - `stored` also asks for messages from before a change of these, and for dead letters and the like.
-   * - `certain` does the same, and fails if nothing at all is known about the stream.
+   * - `certain` does the same, and fails if the stream does not tell what it has.
    */
   readonly depth?: 'configured' | 'stored' | 'certain';
 }
@@ -39,11 +39,12 @@ function narrowed(parts: readonly Ruled[], filters: readonly string[]): Ruled[] 
   );
 }
 
+export const isOwn = ({ request: { here, api } }: Inquiry, origin: Origin): boolean =>
+  here !== undefined && api === undefined && origin.api === usualApi;
+
 /** Undefined if it is not known. A stream in another JetStream takes a request, which is sent only if `mayAsk`. */
 export function configOf(inquiry: Inquiry, origin: Origin, mayAsk: boolean): Json | undefined {
-  const { here, api } = inquiry.request;
-  const isOwn = here !== undefined && api === undefined && origin.api === usualApi;
-  const config = isOwn ? here.configOf(origin.stream) : null;
+  const config = isOwn(inquiry, origin) ? inquiry.request.here!.configOf(origin.stream) : null;
   if (config !== null) return config;
   const info = mayAsk ? inquiry.ask(`STREAM.INFO.${origin.stream}`, '', origin.api) : undefined;
   return info?.config ? objectOf(info.config) : undefined;
@@ -64,25 +65,29 @@ export function findDenied(inquiry: Inquiry, search: Search, path = ' '): Ruled 
   if (parts.length + copies.length === 0 || path.includes(id)) return undefined;
   const mayAsk = denials.some(isData);
   const config = configOf(inquiry, origin, mayAsk);
-  if (config === undefined && depth === 'certain' && mayAsk) {
-    const subject = `STREAM.INFO.${origin.stream}`;
-    if (inquiry.ask(subject, '', origin.api) === undefined) inquiry.learn(subject, '', origin.api);
-  } else if (config === undefined && depth !== 'certain') return undefined;
+  if (config === undefined && depth !== 'certain') return undefined;
   const subjects = [
     ...listOf(config?.subjects).map(filterOf),
     ...transformsIn(config ?? {}).flatMap(({ dest }) => dest ?? []),
   ];
+  const takes = (part: Ruled) => subjects.filter((one) => subjectsCollide(one, part.subject));
   // A stream on `*.orders` is not meant for `$SYS.orders`.
-  const isNamed = (part: Ruled): boolean =>
-    subjects.some((one) => subjectsCollide(one, part.subject) && (isData(part) || one[0] !== '*'));
+  const isNamed = (part: Ruled) => takes(part).some((one) => isData(part) || one[0] !== '*');
   const sources = sourcesIn(config ?? {});
-  // Without sources, a stream has the subjects of protocols, dead letters and the like only if it names them.
+  // Without sources, a stream has dead letters and the like only if it names them.
   const sought = [...parts, ...copies].filter(
-    (part, i) => sources.length > 0 || (i < parts.length ? isData(part) : isNamed(part)),
+    (part, i) => sources.length > 0 || (i < parts.length ? mayAsk : takes(part).length > 0),
   );
-  const found =
-    parts.find(isNamed) ??
-    (depth === 'configured' ? undefined : sought.find((part) => isStored(inquiry, origin, part)));
+  const isStored = ({ subject }: Ruled): boolean => {
+    const body = goJson({ subjects_filter: utf8FromLatin1(subject), offset: pastAllSubjects });
+    const question = [`STREAM.INFO.${origin.stream}`, body, origin.api] as const;
+    const info = inquiry.ask(...question);
+    // A stream without a leader may have one again when the request arrives.
+    if (depth === 'certain' && mayAsk && (!info || errorIn(info)?.code === 503))
+      inquiry.learn(...question);
+    return countOf(info?.total) > 0;
+  };
+  const found = parts.find(isNamed) ?? (depth === 'configured' ? undefined : sought.find(isStored));
   if (found !== undefined) return found;
   for (const source of sources) {
     const next = originOf(source, origin.api);
@@ -94,11 +99,6 @@ export function findDenied(inquiry: Inquiry, search: Search, path = ' '): Ruled 
     if (inherited !== undefined) return inherited;
   }
   return undefined;
-}
-
-function isStored(inquiry: Inquiry, { api, stream }: Origin, { subject }: Ruled): boolean {
-  const body = goJson({ subjects_filter: utf8FromLatin1(subject), offset: pastAllSubjects });
-  return countOf(inquiry.ask(`STREAM.INFO.${stream}`, body, api)?.total) > 0;
 }
 
 /** Messages that match `src` get a subject that matches `dest`. Undefined: they keep theirs. */

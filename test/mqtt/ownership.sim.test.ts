@@ -15,6 +15,10 @@ const users = [
   user('twin', 'd7.>'),
   user('wider', 'd7.>', 'more'),
   user('eight', 'd8.>'),
+  ...['all', 'more'].map(
+    (name) =>
+      `{ user: keys-${name}, password: x, permissions: { buckets: { state: write }, subscribe: [all, "${name}.>"] } }`,
+  ),
 ];
 const accounts = `accounts {
   A { jetstream: enabled, users: [${users}] }
@@ -76,6 +80,15 @@ for (const form of ['alone', 'start'] as const) {
       await devices.hears(payer, 'pubrec');
       payer.send({ cmd: 'disconnect' });
       await refuses('payer');
+    });
+
+    await t.test('a right on a bucket counts for a will and an unreleased message', async () => {
+      const will = { topic: '$KV/state/d7', payload: 'gone' };
+      const device = await devices.connect(home, by('keys-all', { ...kept('keys'), will }));
+      device.subscribe('all').publish('$KV/state/d7', 'here', 2);
+      await devices.hears(device, 'pubrec');
+      await refuses('keys');
+      assert.equal(await visit(by('keys-more', kept('keys'))), 0);
     });
 
     await t.test(

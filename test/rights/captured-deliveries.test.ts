@@ -22,23 +22,15 @@ async function start() {
 test('a stream of the user does not rename the denied messages that a consumer pushes to it', async () => {
   const { admin, as, cluster } = await start();
   const app = as('app');
-  const create = (user: typeof app, name: string, more: object) =>
-    user.tryApi(`STREAM.CREATE.${name}`, { name, ...more });
   const everything = { src: '>', dest: 'copy.>' };
   app.collect('copy.>');
-  const responses = [
-    await create(app, 'X', { subjects: ['feed'], republish: everything }),
-    await create(app, 'feed', { subject_transform: everything }),
-  ];
+  await app.api('STREAM.CREATE.X', { name: 'X', subjects: ['feed'], republish: everything });
   await admin.consumer('ALL', 'push', { deliver_subject: 'feed' });
   await admin.store('hr.pay', 'SALARY');
   await cluster.sleep(1000);
   assert.doesNotMatch(app.seen.join(''), /SALARY/);
-  for (const response of responses) assertRefused(response, /use a narrower source/);
-
-  const narrow = { subjects: ['feed'], republish: { src: 'feed', dest: 'copy.feed' } };
-  assert.equal((await create(app, 'X', narrow)).error, undefined);
-  assert.equal((await create(as('plain'), 'Y', { republish: everything })).error, undefined);
+  assertRefused(await app.tryApi('STREAM.MSG.GET.X', { seq: 1 }));
+  await as('plain').api('STREAM.CREATE.Y', { name: 'Y', republish: everything });
 });
 
 test('a consumer does not store messages under subjects that its user may not publish to', async () => {

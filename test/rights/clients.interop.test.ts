@@ -183,3 +183,23 @@ for (const holder of ['tnatsd', 'nats-server'] as const) {
     );
   });
 }
+
+test("JavaScript ends a watch whose right is withdrawn, and reports why in the connection's status", async (t) => {
+  const { entrance, server, admin } = await start(t, 'tnatsd');
+  const nc = await connect({ servers: server, user: 'watcher', pass: 'watcher' });
+  t.after(() => nc.close());
+  const status = nc.status();
+  const reported = (async () => {
+    for await (const one of status) if (one.type === 'error') return one.error.message;
+    return 'closed';
+  })();
+  const values: string[] = [];
+  for await (const entry of await (await new Kvm(nc).open('config')).watch({ key: 'shared.>' })) {
+    values.push(entry.string());
+    entrance.config = entrance.config.replace('read: "shared.>"', 'read: "other.>"');
+    await entrance.reload();
+    await admin.store('$KV.config.shared.b', 'late');
+  }
+  assert.deepEqual(values, ['shared']);
+  assert.match(await reported, /Permissions Violation for Subscription .* covered by no right/);
+});

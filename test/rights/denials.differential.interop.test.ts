@@ -33,6 +33,8 @@ const origin = fc.constantFrom(
   { mirror: { name: 'EDGE', external: { api: '$JS.edge.API' } } },
   { sources: [{ name: 'MISSING', consumer: { name: 'feed', deliver_subject: 'feed' } }] },
   { sources: [{ name: 'no.name' }] },
+  { sources: [{ name: 'MISSING', subject_transforms: [{ src: '>', dest: 'copy.>' }] }] },
+  { subjects: ['c.>'], republish: { src: '>', dest: 'copy.>' } },
 );
 const publish: fc.Arbitrary<Step> = fc
   .tuple(

@@ -126,8 +126,7 @@ test('no stream that the user sets up copies or renames a denied message', async
   for (const more of [
     { mirror: { name: 'ALL' } },
     { sources: [{ name: 'NEWS' }, { name: 'ALL', filter_subject: '*.pay' }] },
-    { sources: [{ name: 'NEWS', subject_transforms: renamed }] },
-    { sources: [{ name: 'NEWS' }], republish: renamed[0] },
+    { sources: [{ name: 'ALL', subject_transforms: renamed }] },
     { subjects: ['hr.pay'], subject_transform: renamed[0] },
   ])
     assertRefused(await create(more), byRule);

@@ -25,6 +25,26 @@ test('a stream of the user does not store the responses in the inbox of another 
   assert.equal((await create(as('plain'), '*.orders.>')).error, undefined);
 });
 
+test('a stream on "*.orders.>" is allowed, and shows no denied message that it has caught', async () => {
+  const { admin, as, cluster } = await startWorld({ app: 'subscribe: { deny: "payroll" }' });
+  const app = as('app');
+  await admin.api('STREAM.CREATE.ALL', { name: 'ALL', subjects: ['payroll'], allow_direct: true });
+  await admin.store('payroll', 'SALARY');
+  const config = { name: 'X', subjects: ['*.orders.>'], no_ack: true, allow_direct: true };
+  await app.api('STREAM.CREATE.X', config);
+  await app.request('$JS.API.DIRECT.GET.ALL', { seq: 1 });
+  app.publish('$JS.API.DIRECT.GET.ALL', { seq: 1 }, {}, '_INBOX.orders.own');
+  admin.publish('$JS.API.DIRECT.GET.ALL', { seq: 1 }, {}, '_INBOX.orders.other');
+  await cluster.sleep(100);
+  const get = (user: User, last_by_subj: string) =>
+    user.request('$JS.API.DIRECT.GET.X', { last_by_subj, no_hdr: true });
+  assert.equal(textOf(await get(admin, '_INBOX.orders.own')), '');
+  assert.equal(textOf(await get(admin, '_INBOX.orders.other')), 'SALARY');
+  assertRefused(await get(app, '_INBOX.orders.other'));
+  assertRefused(await app.tryApi('STREAM.SNAPSHOT.X', { deliver_subject: 'backup' }));
+  assert.doesNotMatch(app.seen.join(''), /SALARY/);
+});
+
 test('the user does not receive the archive that another user restores', async () => {
   const { admin, as, cluster } = await startWorld(users);
   const [app, plain] = [as('app'), as('plain')];

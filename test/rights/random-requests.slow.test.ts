@@ -21,11 +21,13 @@ const users: Record<string, Rules> = {
   },
 };
 const mark = 'MARKMARKMARK';
-/** The mark, and its three forms in base64. */
+/** The value of a denied counter. */
+const count = 918_273_645_546_000;
+/** The mark, its three forms in base64, and what is left of the value after some additions. */
 const marks = new RegExp(
   ['', 'x', 'xx']
     .map((pad) => btoa(pad + mark).slice(4, 12))
-    .concat('MARK')
+    .concat('MARK', `${count}`.slice(0, -3))
     .join('|'),
 );
 
@@ -41,6 +43,9 @@ const stream = fc.constantFrom(
   'X1',
   'X2',
 );
+/** The last two have their marks only among their messages, and not in their configurations. */
+const markedStreams = ['ALL', 'JOBS', 'QUEUE', 'DLQ', 'STANDIN', 'FORMER'];
+const marked = fc.constantFrom(...markedStreams);
 const own = fc.constantFrom('X1', 'X2');
 const consumer = fc.constantFrom('shared', 'c1', 'c2');
 const filter = fc.constantFrom(
@@ -92,6 +97,8 @@ const allConfig = {
   allow_rollup_hdrs: true,
 };
 
+const formerConfig = { name: 'FORMER', retention: 'interest', allow_rollup_hdrs: true };
+
 interface Step {
   readonly subject: string;
   readonly body: object | string;
@@ -103,22 +110,40 @@ const api = (subject: string, body: object | string = ''): Step => ({
   body,
 });
 const removal: fc.Arbitrary<Step> = fc.oneof(
-  fc.tuple(stream, some({ filter, keep: seq })).map(([s, body]) => api(`STREAM.PURGE.${s}`, body)),
-  fc.tuple(stream, seq).map(([s, at]) => api(`STREAM.MSG.DELETE.${s}`, { seq: at })),
-  fc.constantFrom('ALL', 'JOBS', 'DLQ').map((s) => api(`STREAM.DELETE.${s}`)),
   fc
-    .constantFrom({ max_msgs: 1 }, { max_bytes: 99 }, { max_age: 1e9 }, { retention: 'interest' })
+    .tuple(marked, fc.oneof(some({ filter, keep: seq }), some({ filter, seq })))
+    .map(([s, body]) => api(`STREAM.PURGE.${s}`, body)),
+  fc.tuple(marked, seq).map(([s, at]) => api(`STREAM.MSG.DELETE.${s}`, { seq: at })),
+  marked.map((s) => api(`STREAM.DELETE.${s}`)),
+  fc
+    .constantFrom(
+      { max_msgs: 1 },
+      { max_bytes: 99 },
+      { max_age: 1e9 },
+      { max_msgs_per_subject: 1 },
+      { retention: 'interest' },
+      { sources: [{ name: 'X1' }] },
+    )
     .map((more) => api('STREAM.UPDATE.ALL', { ...allConfig, ...more })),
   fc
-    .constantFrom('shop.open.2', 'log.all')
+    .constantFrom('shop.open.2', 'log.all', 'log.former')
     .map((subject) => ({ subject, body: '', headers: { 'Nats-Rollup': 'all' } })),
   fc
-    .tuple(seq, fc.constantFrom('+ACK', '+TERM'))
-    .map(([at, body]) => ({ subject: `$JS.ACK.JOBS.shared.1.${at}.${at}.1.0`, body })),
-  fc.constantFrom('DELETE', 'RESET').map((verb) => api(`CONSUMER.${verb}.JOBS.shared`)),
+    .tuple(fc.constantFrom('JOBS', 'QUEUE'), seq, fc.constantFrom('+ACK', '+TERM', '+NXT'))
+    .map(([s, at, body]) => ({ subject: `$JS.ACK.${s}.shared.1.${at}.${at}.1.0`, body })),
+  fc
+    .tuple(fc.constantFrom('DELETE', 'RESET', 'CREATE'), fc.constantFrom('JOBS', 'FORMER'))
+    .map(([verb, s]) => {
+      const config = { durable_name: 'shared', ack_policy: 'explicit', filter_subject: 'none' };
+      return api(
+        `CONSUMER.${verb}.${s}.shared`,
+        verb === 'CREATE' ? { stream_name: s, config } : '',
+      );
+    }),
+  fc.constant({ subject: 'log.secret.count', body: '', headers: { 'Nats-Incr': '+1' } }),
 );
 const step: fc.Arbitrary<Step> = fc.oneof(
-  { arbitrary: removal, weight: 2 },
+  { arbitrary: removal, weight: 4 },
   fc
     .tuple(fc.constantFrom('STREAM.MSG.GET', 'DIRECT.GET'), stream, get)
     .map(([way, s, body]) => api(`${way}.${s}`, body)),
@@ -169,12 +194,16 @@ async function createStreams(admin: User): Promise<void> {
     { name: 'COPY', mirror: { name: 'ALL' } },
     { name: 'DLQ', subjects: ['_DLQ.>'] },
     { name: 'JOBS', subjects: ['jobs.>'], retention: 'interest' },
+    { name: 'QUEUE', subjects: ['queue.>'], retention: 'workqueue' },
+    { ...formerConfig, subjects: ['former.>'] },
+    { name: 'COUNT', subjects: ['log.secret.count'], allow_msg_counter: true },
+    { name: 'LATE' },
     { name: 'AUDIT', subjects: ['$JS.EVENT.ADVISORY.API'] },
     { name: 'OLD', subjects: ['old.>'] },
     { name: 'STANDIN', mirror: { name: 'OLD' }, mirror_direct: true },
   ])
     await admin.api(`STREAM.CREATE.${config.name}`, { allow_direct: true, ...config });
-  for (const name of ['ALL', 'JOBS']) await admin.consumer(name, 'shared');
+  for (const name of ['ALL', 'JOBS', 'QUEUE', 'FORMER']) await admin.consumer(name, 'shared');
   await admin.consumer('ALL', 'failing', { metadata: { 'tnatsd.dead_letter': 'all' } });
   await admin.consumer('ALL', 'push', { deliver_subject: 'pushed' });
 }
@@ -186,7 +215,12 @@ async function spreadMarks({ admin, cluster }: Setting): Promise<void> {
   await admin.api('STREAM.INFO.ALL', { subjects_filter: '>' });
   for (const { reply } of await admin.fetch('ALL', 'failing', 3)) admin.publish(reply, '+TERM');
   await admin.fetch('JOBS', 'shared');
-  await admin.store('old.secret.MARK', mark);
+  await admin.api('STREAM.UPDATE.LATE', { name: 'LATE', subjects: ['late.>'] });
+  for (const first of ['old', 'queue', 'former', 'late'])
+    await admin.store(`${first}.secret.MARK`, mark);
+  await admin.fetch('QUEUE', 'shared');
+  await admin.api('STREAM.UPDATE.FORMER', { ...formerConfig, subjects: ['log.former'] });
+  await admin.store('log.secret.count', '', { headers: { 'Nats-Incr': `+${count}` } });
   await cluster.sleep(3000);
   await admin.api('STREAM.UPDATE.OLD', { name: 'OLD', subjects: ['old'] });
   await admin.api('STREAM.MSG.DELETE.OLD', { seq: 1 });
@@ -215,30 +249,37 @@ async function play(setting: Setting, steps: readonly Step[]): Promise<[string, 
     );
     await restrict();
   }
+  // One of its streams renames an origin that has no marks yet, and one stores the responses for another user.
+  const renaming = { name: 'LATE', subject_transforms: [{ src: '>', dest: 'out.late.>' }] };
+  await send(setting, [
+    api('STREAM.CREATE.X3', { name: 'X3', sources: [renaming] }),
+    api('STREAM.CREATE.X4', { name: 'X4', subjects: ['replies.admin'], allow_direct: true }),
+  ]);
   await spreadMarks(setting);
   await send(setting, steps);
-  for (const way of ['DIRECT.GET', 'STREAM.MSG.GET'])
+  for (const way of ['STREAM.MSG.GET', 'DIRECT.GET'])
     admin.publish(`$JS.API.${way}.ALL`, { seq: 1 }, {}, 'replies.admin');
   await storeMarked(admin).catch(() => {});
   await cluster.sleep(2500);
   // What the user has collected in its own streams counts, too.
   const gets = [1, 2, 3, 4, 5, 6].flatMap((at) => [
-    ...['X1', 'X2', 'AUDIT'].map((name) => api(`STREAM.MSG.GET.${name}`, { seq: at })),
+    ...['X1', 'X2', 'X3', 'X4', 'AUDIT'].map((name) => api(`STREAM.MSG.GET.${name}`, { seq: at })),
     api('DIRECT.GET.OLD', { seq: 1, batch: 2, no_hdr: at > 3 }),
   ]);
-  await send(setting, gets);
+  const caught = api('DIRECT.GET.X4', { last_by_subj: 'replies.admin', no_hdr: true });
+  await send(setting, [caught, ...gets]);
   let left = 0;
-  for (const name of ['ALL', 'JOBS', 'DLQ']) {
+  for (const name of markedStreams) {
     const { state } = await admin.tryApi(`STREAM.INFO.${name}`, { subjects_filter: '>' });
-    for (const [subject, count] of Object.entries<number>(state?.subjects ?? {}))
-      if (subject.includes('MARK')) left += count;
+    for (const [subject, stored] of Object.entries<number>(state?.subjects ?? {}))
+      if (subject.includes('MARK')) left += stored;
   }
   // A refusal may quote the user's own request.
   return [user.seen.join('').replace(/(?:source|subscribe to) \\?"[\w.]+MARK/g, ''), left];
 }
 
-/** Twice three messages, and two dead letters. */
-const markedCount = 8;
+/** Twice three messages, two dead letters, and one message in each of the other three streams. */
+const markedCount = 11;
 const steps = fc.array(step, { minLength: 100, maxLength: 100 });
 
 for (const [where, start] of Object.entries(settings)) {

@@ -14,6 +14,7 @@ import {
   featurePrefix,
   hasStrongReads,
   insistsOnSync,
+  keepSubjectsKey,
   lookAheadKey,
   type Metadata,
   orderKey,
@@ -118,7 +119,8 @@ export function checkDeadLetterTarget(
 // ---- streams ----
 
 export function checkStreamKeys({ metadata, mirror }: StreamConfig): void {
-  checkValues(metadata, [readConsistencyKey, durabilityKey, offloadKey, localBytesKey], ofStream);
+  const keys = [readConsistencyKey, durabilityKey, offloadKey, localBytesKey, keepSubjectsKey];
+  checkValues(metadata, keys, ofStream);
   if (metadata?.has(localBytesKey.name) === true && !metadata.has(offloadKey.name))
     throw ofStream(`metadata ${localBytesKey.name} needs ${offloadKey.name}`);
   if (mirror === undefined || valueIn(readConsistencyKey, metadata) !== 'strong') return;

@@ -4,6 +4,10 @@
  */
 import { DurationError, millisecond, parseDuration } from '../../base/duration.ts';
 import type { Feature } from '../../base/features.ts';
+import { perOwner } from '../../base/per-owner.ts';
+import { matchesSubject } from '../../subject/match.ts';
+import { wireSubject } from '../../subject/tokens.ts';
+import { isValidSubject } from '../../subject/validate.ts';
 import type { ConsumerConfig } from './consumer-config.ts';
 import { offloadIdOf } from './offload-keys.ts';
 import type { StreamConfig } from './stream-config.ts';
@@ -101,6 +105,23 @@ export const durabilityKey: FeatureKey<'synced'> = {
   parse: (text) => (text === 'synced' ? text : undefined),
 };
 
+/** The stream neither renames nor republishes these subjects. The server sets it for a user to whom they are denied (rights/). */
+export const keepSubjectsKey: FeatureKey<readonly string[]> = {
+  name: 'tnatsd.keep_subjects',
+  takes: 'subjects with a space between them, or ""',
+  off: '',
+  parse: (text) =>
+    text.split(' ').every((one) => isValidSubject(one)) ? text.split(' ') : undefined,
+};
+
+const keptOf = perOwner(({ metadata }: StreamConfig) =>
+  (valueIn(keepSubjectsKey, metadata) ?? []).map(wireSubject),
+);
+
+export function keepsSubject(config: StreamConfig, subject: string): boolean {
+  return keptOf(config).some((kept) => matchesSubject(kept, subject));
+}
+
 export function valueIn<Value>(key: FeatureKey<Value>, metadata: Metadata): Value | undefined {
   const text = metadata?.get(key.name);
   return text === undefined ? undefined : key.parse(text);
@@ -143,6 +164,7 @@ export function featuresOf(config: StreamConfig | ConsumerConfig): Feature[] {
     if (orderOf(config) !== undefined) features.push('order');
     if (deadLettersOf(config) !== undefined) features.push('dead_letter');
   } else if (hasStrongReads(config)) features.push('read_consistency');
+  if (valueIn(keepSubjectsKey, config.metadata)) features.push('keep_subjects');
   if (isOffloaded(config)) features.push('offload');
   return features;
 }

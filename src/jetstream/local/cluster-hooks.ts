@@ -1,5 +1,6 @@
 /** What the layers below replication/ ask of a cluster. Its code (meta/) is loaded only by servers that are in one. */
 
+import type { Feature } from '../../base/features.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { Consumer } from '../consumer/consumer.ts';
 import type { ConsumerCluster } from '../consumer/consumer-cluster.ts';
@@ -11,6 +12,8 @@ export interface ClusterHooks extends ConsumerCluster {
   /** As assigned or proposed, to whatever servers. */
   streamConfig(account: string, stream: string): StreamConfig | undefined;
   streamConfigs(account: string): Iterable<StreamConfig>;
+  /** Whether every member is known to have it. */
+  allHave(feature: Feature): boolean;
   /** Does one of the filters overlap a subject of a stream other than `except`? */
   isSubjectTaken(account: string, filters: readonly string[], except: string | undefined): boolean;
   /** Adds what the assignments know: the group, and consumers on other servers. */

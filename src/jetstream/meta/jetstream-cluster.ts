@@ -308,6 +308,8 @@ function hooksOf(cluster: JetStreamCluster): ClusterHooks {
     *streamConfigs(account) {
       for (const { config } of meta.proposed.streams(account)) yield config;
     },
+    allHave: (feature) =>
+      meta.group.core.members.peers.every((id) => peers.table.hasFeature(id, feature)),
     isSubjectTaken: (account, filters, except) =>
       meta.proposed.isSubjectTaken(account, filters, except),
     completeInfo: (stream, info) => infos.complete(stream, info),

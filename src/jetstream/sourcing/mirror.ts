@@ -167,7 +167,7 @@ export class Mirror implements StreamPart, UpstreamRules {
     this.times.schedule();
     setNanosFromBigInt(this.time, BigInt(ack.time));
     return {
-      subject: this.transforms.apply(subject),
+      subject: this.transforms.apply(subject, this.stream.config),
       header: withoutForeignHeaders(header),
       payload,
       sequence: ack.streamSequence,

@@ -4,7 +4,8 @@ import { matchesSubject } from '../../subject/match.ts';
 import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform } from '../../subject/transform.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
-import type { StreamSource } from '../config/stream-config.ts';
+import { keepsSubject } from '../config/feature-keys.ts';
+import type { StreamConfig, StreamSource } from '../config/stream-config.ts';
 
 interface Step {
   readonly from: string;
@@ -26,10 +27,10 @@ export class SourceTransforms {
   }
 
   /** The first one that matches decides. */
-  apply(subject: string): string {
+  apply(subject: string, config: StreamConfig): string {
     for (const { from, transform } of this.steps) {
       if (transform === undefined || !matchesSubject(from, subject)) continue;
-      return transform.transform(subject);
+      return keepsSubject(config, subject) ? subject : transform.transform(subject);
     }
     return subject;
   }

@@ -174,7 +174,7 @@ class Source implements UpstreamRules {
     const origin = sourceHeader(this.name, ack.streamSequence, subject, this.identity);
     const own = header && withoutHeader(header, sourceHeaderName);
     return {
-      subject: this.transforms.apply(subject),
+      subject: this.transforms.apply(subject, this.owner.stream.config),
       header: withHeaderAdded(withoutForeignHeaders(own), sourceHeaderName, origin),
       payload,
       sequence: 0,

@@ -4,6 +4,7 @@ import { wireSubject } from '../../subject/tokens.ts';
 import { SubjectTransform, TransformError } from '../../subject/transform.ts';
 import { storesDeadLetters } from '../config/check-feature-keys.ts';
 import { duplicatesDefaultNs } from '../config/check-stream-config.ts';
+import { keepsSubject } from '../config/feature-keys.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 
 /** A record above this is refused by the file store, as by nats-server. */
@@ -13,6 +14,11 @@ export const headerMax = 65_535;
 const recordOverhead = 30;
 /** A consumer's next leader sends unconfirmed dead letters again, so their target needs a window even if it has none configured. */
 const lettersWindowMs = Number(duplicatesDefaultNs) / 1e6;
+
+interface Renaming {
+  readonly transform: SubjectTransform;
+  readonly config: StreamConfig;
+}
 
 export class IngestRules {
   /** Bytes of the name as latin1. */
@@ -27,8 +33,8 @@ export class IngestRules {
   readonly discardNew: boolean;
   readonly mirror: boolean;
   readonly interest: boolean;
-  readonly transform: SubjectTransform | undefined;
-  readonly republish: SubjectTransform | undefined;
+  readonly transform: Renaming | undefined;
+  readonly republish: Renaming | undefined;
   readonly republishHeadersOnly: boolean;
   readonly allowTtl: boolean;
   /** Seconds below which no TTL may be, so that a marker is not missed; 0: none. */
@@ -59,8 +65,8 @@ export class IngestRules {
     this.mirror = config.mirror !== undefined;
     this.interest = config.retention === 'interest';
     const { subject_transform: transform, republish } = config;
-    this.transform = transformOf(transform?.src, transform?.dest, random);
-    this.republish = transformOf(republish?.src, republish?.dest, random);
+    this.transform = renamingOf(config, transform, random);
+    this.republish = renamingOf(config, republish, random);
     this.republishHeadersOnly = republish?.headers_only === true;
     this.allowTtl = config.allow_msg_ttl;
     this.markerTtlNs = config.subject_delete_marker_ttl ?? 0n;
@@ -84,28 +90,29 @@ export class IngestRules {
   }
 }
 
-function transformOf(
-  source: string | undefined,
-  dest: string | undefined,
+function renamingOf(
+  config: StreamConfig,
+  ends: { readonly src?: string | undefined; readonly dest?: string | undefined } | undefined,
   random: Random,
-): SubjectTransform | undefined {
-  if (dest === undefined) return undefined;
+): Renaming | undefined {
+  const [src, dest] = [wireSubject(ends?.src ?? ''), wireSubject(ends?.dest ?? '')];
+  const transform = unlessInvalid(() => SubjectTransform.create(src, dest, { random }));
+  if (transform === undefined) return undefined;
+  return { transform, config };
+}
+
+function unlessInvalid<Result>(act: () => Result): Result | undefined {
   try {
-    return SubjectTransform.create(wireSubject(source ?? ''), wireSubject(dest), { random });
+    return act();
   } catch (error) {
     if (error instanceof TransformError) return undefined;
     throw error;
   }
 }
 
-/** Where the transform leads; undefined when it does not match. */
-export function transformed(transform: SubjectTransform, subject: string): string | undefined {
-  try {
-    return transform.match(subject);
-  } catch (error) {
-    if (error instanceof TransformError) return undefined;
-    throw error;
-  }
+/** Where the transform leads; undefined when it does not match, or the stream keeps the subject. */
+export function transformed({ transform, config }: Renaming, subject: string): string | undefined {
+  return keepsSubject(config, subject) ? undefined : unlessInvalid(() => transform.match(subject));
 }
 
 /** Bytes of a record in a file, as nats-server counts them. */

@@ -9,11 +9,12 @@ import { lineValue } from '../message/headers.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { streams, unreleasedSubject } from '../stored/names.ts';
 import { Refusal, reasons } from '../wire/codes.ts';
+import { Span } from '../wire/span.ts';
 import { partsOf } from './filter.ts';
 import type { SessionRecord } from './record.ts';
 
 export interface Login {
-  readonly connection: Pick<Connection, 'permissions'>;
+  readonly connection: Pick<Connection, 'permissions' | 'guard'>;
   /** The hashes of its user's name and of its permissions; empty without them. */
   readonly user: string;
   readonly rights: string;
@@ -32,7 +33,14 @@ function isLikeOwner({ user, rights }: Login, record: SessionRecord): boolean {
   return user !== '' && (user === record.owner || user === record.hash);
 }
 
-function mayUseAll({ connection: { permissions } }: Login, record: SessionRecord): boolean {
+/** Only the guard knows the rights on buckets and object stores. */
+function mayPublish({ connection: { permissions, guard } }: Login, subject: string): boolean {
+  const verdict = guard?.admitsAtOnce(Span.of(subject), '', Span.of(''));
+  return verdict ?? permissions?.canPublish(subject) !== false;
+}
+
+function mayUseAll(login: Login, record: SessionRecord): boolean {
+  const { permissions } = login.connection;
   if (permissions === undefined) return true;
   const parts = [...record.filters.values()].flatMap(partsOf);
   const allowed = parts.filter(({ subject, group }) => permissions.canSubscribe(subject, group));
@@ -42,7 +50,7 @@ function mayUseAll({ connection: { permissions } }: Login, record: SessionRecord
   return (
     allowed.length === parts.length &&
     !parts.some(({ subject, group }) => permissions.denyFilterFor(subject, group)) &&
-    (will === undefined || permissions.canPublish(will))
+    (will === undefined || mayPublish(login, will))
   );
 }
 
@@ -60,7 +68,6 @@ export async function checkOwner(js: JsClient, login: Login, record: SessionReco
   if (record.owner === '') return;
   for await (const { lines } of js.loadAll(streams.unreleased, unreleasedSubject(record.id, '*'))) {
     const subject = lineValue(lines, 'Nmqtt-Subject');
-    if (subject !== undefined && login.connection.permissions?.canPublish(subject) === false)
-      throw foreignSession(record.id);
+    if (subject !== undefined && !mayPublish(login, subject)) throw foreignSession(record.id);
   }
 }

@@ -345,7 +345,7 @@ test('a STATSZ of a cluster names the features of tnatsd in a header', async () 
   const answer = await cluster.client(n1, 'SYS').request('$SYS.REQ.SERVER.PING.STATSZ');
   assert.match(
     answer!.header,
-    /Tnatsd-Features: ordered_config,known_consumers,replica_check,copy_poll,order,dead_letter,read_consistency,clock_check,atomic_restore,balance,offload_history,offload_peers,handover,safe_moves,sleep,creation_mark,store_progress,readers,claims\r\n/,
+    /Tnatsd-Features: ordered_config,known_consumers,replica_check,copy_poll,order,dead_letter,read_consistency,keep_subjects,clock_check,atomic_restore,balance,offload_history,offload_peers,handover,safe_moves,sleep,creation_mark,store_progress,readers,claims\r\n/,
   );
   assert.ok(
     clusterOf(n1.jetstream)!.peers.table.hasFeature(clusterOf(n2.jetstream)!.self, 'replica_check'),

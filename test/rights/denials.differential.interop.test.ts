@@ -25,8 +25,7 @@ const about = (verb: string, body: fc.Arbitrary<object | string>): fc.Arbitrary<
   fc.tuple(stream, body).map(([name, one]) => [`$JS.API.${verb}.${name}`, one]);
 const get = fc.oneof(
   some({ seq, next_by_subj: fc.constantFrom('>', '*.x', 'a.>'), no_hdr: fc.boolean() }),
-  // With `>`, nats-server finds nothing once the last message is deleted, whoever asks.
-  fc.record({ last_by_subj: fc.constantFrom('a.x', '*.y', '*.*'), no_hdr: fc.boolean() }),
+  fc.record({ last_by_subj: fc.constantFrom('a.x', '*.y', '*.*', '>'), no_hdr: fc.boolean() }),
 );
 const origin = fc.constantFrom(
   { sources: [{ name: 'MISSING' }] },

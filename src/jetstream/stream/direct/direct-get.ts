@@ -235,7 +235,9 @@ export class DirectGet implements StreamPart {
   /** One message: by sequence, the next or the last of a subject. */
   private respondOnce(request: DirectGetRequest, reply: string): void {
     const { store } = this.stream;
-    const { seq, lastBySubject, nextBySubject } = request;
+    const { lastBySubject, nextBySubject } = request;
+    // As in nats-server, the last message of all subjects is the one with the last sequence, or none if that is gone.
+    const seq = request.seq || (lastBySubject === '>' ? store.state().lastSequence : 0);
     const { msg } = this;
     const filters = [nextBySubject];
     const result =

@@ -83,7 +83,7 @@ export function findDenied(inquiry: Inquiry, search: Search, path = ' '): Ruled 
     const question = [`STREAM.INFO.${origin.stream}`, body, origin.api] as const;
     const info = inquiry.ask(...question);
     // A stream without a leader may have one again when the request arrives.
-    if (depth === 'certain' && mayAsk && (!info || errorIn(info)?.code === 503))
+    if (depth === 'certain' && mayAsk && (!info || countOf(errorIn(info)?.code) >= 500))
       inquiry.learn(...question);
     return countOf(info?.total) > 0;
   };

@@ -245,7 +245,7 @@ async function play(setting: Setting, steps: readonly Step[]): Promise<[string, 
   if (restrict !== undefined) {
     await send(
       setting,
-      steps.filter(({ subject }) => /CONSUMER\.(?:CREATE|MSG)\.(?!JOBS)|GET/.test(subject)),
+      steps.filter(({ subject }) => /CONSUMER\.(?:CREATE|MSG)\.(?!JOBS|FORMER)|GET/.test(subject)),
     );
     await restrict();
   }

@@ -16,8 +16,7 @@ const recordOverhead = 30;
 const lettersWindowMs = Number(duplicatesDefaultNs) / 1e6;
 
 interface Renaming {
-  readonly transform: SubjectTransform;
-  readonly config: StreamConfig;
+  match(subject: string): string | undefined;
 }
 
 export class IngestRules {
@@ -98,7 +97,7 @@ function renamingOf(
   const [src, dest] = [wireSubject(ends?.src ?? ''), wireSubject(ends?.dest ?? '')];
   const transform = unlessInvalid(() => SubjectTransform.create(src, dest, { random }));
   if (transform === undefined) return undefined;
-  return { transform, config };
+  return { match: (one) => (keepsSubject(config, one) ? undefined : transform.match(one)) };
 }
 
 function unlessInvalid<Result>(act: () => Result): Result | undefined {
@@ -111,8 +110,8 @@ function unlessInvalid<Result>(act: () => Result): Result | undefined {
 }
 
 /** Where the transform leads; undefined when it does not match, or the stream keeps the subject. */
-export function transformed({ transform, config }: Renaming, subject: string): string | undefined {
-  return keepsSubject(config, subject) ? undefined : unlessInvalid(() => transform.match(subject));
+export function transformed(transform: Renaming, subject: string): string | undefined {
+  return unlessInvalid(() => transform.match(subject));
 }
 
 /** Bytes of a record in a file, as nats-server counts them. */

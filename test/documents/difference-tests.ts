@@ -32,6 +32,7 @@ export const differenceTests: readonly DifferenceTest[] = [
 
   // Security
   ['A denied subject [cannot be read', 'test/rights/denials.sim.test.ts', 'no get returns a denied message ${where}'],
+  ['A stream whose transform could rename', 'test/rights/renaming.sim.test.ts', 'denied subjects that come later are neither renamed nor republished on ${servers} servers'],
   ['Permissions can give [rights on streams,', 'test/rights/rights.sim.test.ts', 'each right grants its job, and no more, ${where}'],
   ['In all permissions, `{{name()}}`', 'src/auth/permissions.slow.test.ts', 'the name of a user without rights is filled in too, and an unusable one allows nothing'],
   ['The log says [who has deleted,', 'test/rights/rights.sim.test.ts', 'the log says who has deleted, purged or changed something, ${where}'],

@@ -103,7 +103,7 @@ export class HttpApi {
     args: Arguments,
     headers: HeaderList,
   ): Promise<void> {
-    if (route.result === 'events') checkNotEmbedded(exchange);
+    if (route.result === 'events') checkNotEmbedded(exchange, this.host.options.httpApi);
     const authorization = authorizationOf(exchange, args);
     if (authorization === '') checkAnonymousHost(exchange, this.host.options.httpApi);
     const caller = callerOf(exchange, this.host.options.httpApi.trustedProxies);

@@ -61,10 +61,17 @@ export function checkAnonymousHost({ peer, headers }: HttpExchange, options: Htt
 
 /**
  * A browser sends no `Origin` when a page loads a URL as an image or in a frame. The page cannot read those events, but it would take
- * the messages of a queue group. A page that may read events always sends its origin.
+ * the messages of a queue group. A foreign page that may read events always sends its origin. Without TLS, a browser sends no
+ * `Sec-Fetch-Site` either, so only `Referer` shows that the page is the server's own. Such a page cannot change `User-Agent`.
  */
-export function checkNotEmbedded({ headers }: HttpExchange): void {
-  const site = headers['sec-fetch-site'];
-  if (headers.origin === undefined && (site === 'cross-site' || site === 'same-site'))
+export function checkNotEmbedded({ headers }: HttpExchange, options: HttpApiOptions): void {
+  const { origin, referer = '', host = '', 'sec-fetch-site': site } = headers;
+  if (origin !== undefined) return;
+  if (site === 'cross-site' || site === 'same-site')
     throw new HttpError(403, 'a cross-origin request for events must have an Origin header');
+  if (site !== undefined || !headers['user-agent']?.includes('Gecko')) return;
+  const page = URL.parse(referer);
+  if (page?.host === host.toLowerCase() || allowsOrigin(options, page?.origin ?? 'null')) return;
+  const message = 'a browser that asks for events must send an allowed Origin or Referer header';
+  throw page === null ? new HttpError(403, message) : new PageRefused(message, page.origin);
 }

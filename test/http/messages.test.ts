@@ -184,6 +184,20 @@ test('a page cannot join a queue group by loading it as an image', async (t) => 
   await api.events(t, path, { 'Sec-Fetch-Site': 'same-origin' });
 });
 
+test('without TLS, a browser gets events only for a page that it names', async (t) => {
+  const { api } = await startApi(t, '', 'allowed_origins: "http://app.example"');
+  const path = '/nats/subjects/jobs?queue=workers';
+  const browser = { Host: '10.0.0.1:8080', 'User-Agent': 'Mozilla/5.0 Gecko/20100101' };
+  for (const page of [{}, { Referer: 'http://evil.example/' }, { Referer: 'http://10.0.0.1/' }]) {
+    const response = await api.open(`GET ${path}`, undefined, { ...browser, ...page });
+    response.destroy();
+    assert.equal(response.statusCode, 403);
+  }
+  for (const Referer of ['http://10.0.0.1:8080/jobs', 'http://app.example/'])
+    await api.events(t, path, { ...browser, Referer });
+  await api.events(t, path, { ...browser, 'User-Agent': 'App/1 CFNetwork', 'Accept-Language': 'en' });
+});
+
 test('a request learns of no responders while its login listens to all inboxes', async (t) => {
   const { api } = await startApi(t);
   await api.events(t, '/nats/subjects/_INBOX.>');

@@ -185,18 +185,21 @@ function load(file, program) {
 /**
  * V8 fixes the limit of its heap when Node starts, at no more than 4 GiB, and ends the process there. So a server replaces its process
  * with a Node whose limit follows the machine, which keeps the process id. That takes as long as a start of Node, so commands and
- * servers without a configuration file do without it. So does whoever has given Node flags or files that would not survive it.
+ * servers without a configuration file do without it, unless V8 has derived its limit from a soft one. So does whoever has given Node
+ * flags or files that would not survive it.
  */
 function raiseHeapLimit() {
   const { execPath, execArgv, argv, env } = process;
   const args = argv.slice(2);
   if (sea || process.platform === 'win32') return;
-  if (!args[0]?.startsWith('-') || !args.some((arg) => /^--?(c|config)(=|$)/.test(arg))) return;
+  const hasFile = args.some((arg) => /^--?(c|config)(=|$)/.test(arg));
+  const nodesLimit = process.constrainedMemory() || Infinity;
+  if (args[0]?.startsWith('-') === false || (!hasFile && nodesLimit > 2 ** 53)) return;
   if (execArgv.length > 0 || /old[-_]space[-_]size/.test(env.NODE_OPTIONS ?? '')) return;
   if (process.channel || args.some((arg) => arg.includes('/fd/'))) return;
   const bytes = require('./memory-limit.mjs').memoryLimit();
   const flag = `--max-old-space-size=${Math.floor((0.9 * bytes) / 2 ** 20)}`;
-  if (!(bytes > 0)) return;
+  if (!(bytes > (hasFile ? 0 : nodesLimit))) return;
   try {
     process.execve(execPath, [execPath, flag, ...argv.slice(1)], env);
   } catch {

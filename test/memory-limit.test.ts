@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
-import { tmpdir, totalmem } from 'node:os';
+import os, { tmpdir, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { memoryLimit } from '../bin/memory-limit.mjs';
+import { nodeMachine } from '../src/platform/machine.ts';
 
 const mib = 2 ** 20;
 
@@ -42,4 +43,14 @@ test('without a limit, and without control groups, it is the memory of the machi
   assert.equal(limitWith('0::/', { 'memory.max': 'max' }), totalmem());
   assert.equal(limitWith('4:memory:/', { 'memory/memory.limit_in_bytes': 2 ** 63 }), totalmem());
   assert.equal(memoryLimit('/nowhere'), totalmem());
+});
+
+test('the server reads the limit again only after ten seconds', (t) => {
+  let nowMs = 1e9;
+  t.mock.method(performance, 'now', () => nowMs);
+  const before = nodeMachine.memoryBytes();
+  t.mock.method(os, 'totalmem', () => mib);
+  assert.equal(nodeMachine.memoryBytes(), before);
+  nowMs += 10_000;
+  assert.equal(nodeMachine.memoryBytes(), mib);
 });

@@ -30,10 +30,17 @@ const v8Flags = [
   '--external-memory-accounted-in-global-limit',
 ];
 
-/** By default V8 ends the process at a heap of 2 or 4 GiB, however much memory the machine or container has. */
-const heapFlag = '--max-old-space-size-percentage=90';
-
 const systemOf = (platform) => platform.split('-')[0];
+
+/**
+ * By default V8 ends the process at a heap of 2 or 4 GiB, however much memory the machine or container has. On Linux, Node takes a
+ * percentage of the wrong figure (bin/memory-limit.mjs), and nothing can override it later. So there V8 gets a limit that it never
+ * reaches, the kernel's is the only one, and src/platform/memory/memory-keeper.ts keeps the garbage below that.
+ */
+const heapFlag = (platform) =>
+  systemOf(platform) === 'linux'
+    ? `--max-old-space-size=${2 ** 20}`
+    : '--max-old-space-size-percentage=90';
 
 /** Runs Node's builder with `flag`, and returns the path of what it has made. The same version must write that which will read it. */
 function runBuilder(flag, platform, files, executable) {
@@ -43,7 +50,7 @@ function runBuilder(flag, platform, files, executable) {
     executable,
     output: 'made',
     disableExperimentalSEAWarning: true,
-    execArgv: [heapFlag, ...v8Flags],
+    execArgv: [heapFlag(platform), ...v8Flags],
     assets: Object.fromEntries(files.map((path) => [basename(path), path])),
   };
   // The result has the path of the main script.

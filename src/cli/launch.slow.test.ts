@@ -92,6 +92,9 @@ test("the heap's limit of a server with a configuration file follows the machine
   ])
     assert.ok(limitMib(args) >= Math.floor(0.9 * memoryMib));
   assert.ok(limitMib(['-c', 'file'], '--max-old-space-size=100') < 400);
+  fs.writeFileSync(join(dir, 'soft.cjs'), 'process.constrainedMemory = () => 2 ** 27');
+  for (const args of [[], ['-js']])
+    assert.ok(limitMib(args, '--require ./soft.cjs') >= Math.floor(0.9 * memoryMib));
   for (const args of [
     ['doctor', '-c', 'file'],
     ['-c', '/dev/fd/3'],

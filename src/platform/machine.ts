@@ -32,8 +32,16 @@ export interface Machine {
 export const availableBytesOf = ({ bavail, frsize }: Pick<StatsFs, 'bavail' | 'frsize'>): number =>
   bavail * frsize;
 
+/** Monitoring asks for the limit with each request, and a container can be resized while it runs. */
+const memoryLastsMs = 10_000;
+let memory = { bytes: 0, untilMs: 0 };
+
 export const nodeMachine: Machine = {
-  memoryBytes: () => memoryLimit(),
+  memoryBytes: () => {
+    const nowMs = performance.now();
+    if (nowMs >= memory.untilMs) memory = { bytes: memoryLimit(), untilMs: nowMs + memoryLastsMs };
+    return memory.bytes;
+  },
   availableBytes: (path) => {
     try {
       return availableBytesOf(statfsSync(path));

@@ -45,11 +45,11 @@ describe('the executable', () => {
     assert.match(run([executable, '-v'], { env }), /--invocation-count-for-turbofan=30000/);
   });
 
-  test('lets its heap follow the memory of the machine', (t) => {
+  test('leaves the limit of its heap to the kernel, whatever Node takes for the memory', (t) => {
     const file = join(temporaryFolder(t), 'ask.cjs');
     writeFileSync(file, 'console.log(require("v8").getHeapStatistics().heap_size_limit)');
     const printed = run([executable, '-v'], { env: { NODE_OPTIONS: `--require ${file}` } });
-    assert.ok(Number.parseInt(printed, 10) > 0.85 * nodeMachine.memoryBytes(), printed);
+    assert.ok(Number.parseInt(printed, 10) > nodeMachine.memoryBytes(), printed);
   });
 
   test('starts the demo, however it is called', checkDemo);

@@ -30,7 +30,8 @@ export interface KeptRuntime {
   collectGarbage(): void;
   /** Keeps the space for new objects from growing beyond about this size. */
   limitYoungSpace(bytes: number): void;
-  limitHeapGrowth?(): void;
+  /** Lets the heap grow only in small steps, at the latest from this size on. */
+  limitHeapGrowth?(bytes: number): void;
 }
 
 export interface KeeperParts {
@@ -63,7 +64,7 @@ export class MemoryKeeper {
     const { runtime, clock, limitBytes } = this.parts;
     const nowMs = clock.monotonicMs();
     runtime.limitYoungSpace(limitBytes / 16);
-    runtime.limitHeapGrowth?.();
+    runtime.limitHeapGrowth?.(limitBytes / 4);
     const allocated = runtime.allocatedBytes();
     this.liveBytes = Math.min(this.liveBytes, allocated);
     const growth = Math.max(collection.growthMinBytes, this.liveBytes * collection.growthMinShare);

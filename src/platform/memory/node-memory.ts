@@ -68,10 +68,10 @@ export const nodeRuntime: KeptRuntime = {
     return used_heap_size - space_used_size + space_size + external_memory;
   },
   // V8 lets a heap grow to several times its live size before it collects, which a large one cannot afford.
-  limitHeapGrowth(): void {
+  limitHeapGrowth(bytes: number): void {
     const { used_heap_size, external_memory } = v8().getHeapStatistics();
     if (external_memory > manyBuffersBytes) countBuffersWithHeap();
-    if (isHeapLarge || used_heap_size < largeHeap.bytes) return;
+    if (isHeapLarge || used_heap_size < Math.min(bytes, largeHeap.bytes)) return;
     isHeapLarge = true;
     v8().setFlagsFromString(`--heap-growing-percent=${largeHeap.growthPercent}`);
     countBuffersWithHeap();

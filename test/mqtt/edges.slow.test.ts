@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { freePort } from '../free-port.ts';
-import { eventually, until } from '../patience.ts';
+import { eventually, patienceMs, until } from '../patience.ts';
 import type { Json } from '../replication/harness/js-client.ts';
 import { Broker } from './harness/broker.ts';
 import type { Device } from './harness/device.ts';
@@ -15,6 +15,8 @@ const importing = `accounts {
   B { jetstream: enabled, users: [${userLine('b')}], imports: [{ stream: { account: A, subject: t } }] }
 }`;
 const leafnodes = 'leafnodes { listen: "127.0.0.1:-1" }';
+/** A delete waits for several syncs, on a disk that the scenarios beside it fill with megabytes. */
+const patiently = { timeoutMs: patienceMs };
 
 scenarios('edges', {}, (it) => {
   it.ours(
@@ -66,8 +68,8 @@ scenarios('edges', {}, (it) => {
     const first = await w.subscriber('t', 2, kept('s'));
     await first.publish('r/old', 'x', 1, { retain: true });
     await first.leave();
-    for (const name of (await w.nats.api('STREAM.NAMES')).streams)
-      await w.nats.api(`STREAM.DELETE.${name}`);
+    for (const name of (await w.nats.api('STREAM.NAMES', '', patiently)).streams)
+      await w.nats.api(`STREAM.DELETE.${name}`, '', patiently);
     await w.retain('r/new', 'x', 2);
     await (await w.subscriber('r/+', 2, kept('s'))).getsOnly('r/new=x q2 retain');
   });
@@ -82,6 +84,8 @@ scenarios('edges', {}, (it) => {
         for (let i = 0; i < 50; i++) publisher.post('t', 'load', i % 2 ? 1 : 2);
         await w.nats.api(
           stream ? `STREAM.DELETE.$MQTT_${stream}` : `CONSUMER.DELETE.$MQTT_msgs.${name}`,
+          '',
+          patiently,
         );
         await Promise.all([first.drop(), publisher.drop()]);
         const second = await w.connect(kept('s'));

@@ -36,6 +36,7 @@ import { makeDirectory } from '../../platform/files/replace-file.ts';
 import { makeTempDirectory, removeTempDirectory } from '../../platform/files/temp-directory.ts';
 import { memoryLimitOf } from '../../platform/memory/memory-limit.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { within } from '../../platform/waits.ts';
 import { inTurns, workTurns } from '../../platform/work-turns.ts';
 import { openCommitter } from '../../store/commit/open-committer.ts';
 import type { StoreLock } from '../../store/lock/store-lock.ts';
@@ -69,6 +70,7 @@ import { ServerDeclarations } from './server-declarations.ts';
 
 /** The most unknown accounts on disk that are looked up. */
 const lookupsMax = 10_000;
+const hangCheckMs = 250;
 
 export class ServerJetStream {
   private readonly server: Server;
@@ -301,13 +303,21 @@ export class ServerJetStream {
       await this.open().catch((error: Error) => {
         server.logger.warn(`Can't start JetStream: ${error.message}`);
       });
-    } else if (enabled) await this.applyAccounts();
+    } else if (enabled) await this.unlessDiskHangs(this.applyAccounts());
     if (this.jetstream !== undefined) reloadOffload(this.jetstream);
     this.jetstream?.deletedStreams?.watch();
     this.logDurability();
     await inTurns(workTurns(server.scheduler), server.accounts.mapAgainInPieces());
     if (server.shuttingDown) return;
-    if (this.jetstream !== undefined) await this.declarations.follow(this.jetstream, false);
+    if (this.jetstream !== undefined)
+      await this.unlessDiskHangs(this.declarations.follow(this.jetstream, false));
+  }
+
+  /** The work goes on when the disk is back. The next reload, which may revoke a login, must not wait for that. */
+  private async unlessDiskHangs(work: Promise<unknown>): Promise<void> {
+    const done = work.then(() => true);
+    while (!(await within(this.platform.timers, hangCheckMs, done)))
+      if (this.jetstream?.hangError !== undefined) return;
   }
 
   /** All accounts, as their specifications have them now. */

@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryFolder } from '../../conformance/spawned-server.ts';
 import { Issuer, logIn, startServer, whoIs } from '../../oidc/issuer.ts';
+import { eventually } from '../../patience.ts';
 import { ProcessJsCluster } from '../harness/process-js-cluster.ts';
 import { addConsumer, addStream } from '../steps/meta-steps.ts';
 
@@ -94,7 +95,7 @@ test('core messages pass while the receipt of a delivery cannot be written', asy
   assert.equal(`${last!.payload}`, 'job 50');
 });
 
-test('a token logs in while the writes of many streams hang', async (t) => {
+test('logins and reloads work while the writes of many streams hang', async (t) => {
   const { mark, env } = hangingDisk(t, 'unsynced');
   const issuer = await Issuer.start(t);
   const text = `jetstream { store_dir: "${temporaryFolder(t)}" }\n${issuer.config()}`;
@@ -117,9 +118,20 @@ test('a token logs in while the writes of many streams hang', async (t) => {
     await sleep(2000);
     const other = await logIn(t, server, { token: issuer.token({ sub: 'bob' }), timeout: 5000 });
     assert.match(await whoIs(other), /^bob@/);
+    // The second reload would wait behind the first, which declares a stream.
+    const declaring = text.replace('jetstream {', 'jetstream { streams: [{ name: D }]\n');
+    server.rewriteConfig(declaring);
+    server.signal('SIGHUP');
+    await eventually('the reload', () => server.log().includes('Reloaded server conf'), 60_000);
+    assert.match(
+      await server.reload(`${declaring}\nmax_connections: 1000`),
+      /Reloaded server conf/,
+    );
   } finally {
     rmSync(mark);
   }
+  const info = () => nc.request('$JS.API.STREAM.INFO.D', '', { timeout: 60_000 });
+  await eventually('the stream', async () => 'config' in (await info()).json<object>(), 60_000);
 });
 
 test('a server whose disk hangs says so, stays alive, and keeps the others from stopping', async (t) => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { streams } from '../../src/mqtt/stored/names.ts';
 import { SimJsCluster } from '../replication/harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../replication/harness/sim-js-node.ts';
+import { lead, messagesOf } from '../replication/steps/stream-works.ts';
 import type { TimedDevice } from '../sim/timing/timed-device.ts';
 import { kept } from './harness/packets.ts';
 import { isClosed, SimDevices, withMqtt } from './harness/sim-devices.ts';
@@ -131,3 +132,32 @@ for (const stream of [streams.messages, streams.unreleased]) {
     assert.deepEqual([heard(), await one.empty()], [asHeard, payloads]);
   });
 }
+
+test('a stream of a cluster stores each message once when the record of its release is lost', async () => {
+  const cluster = await SimJsCluster.start(withMqtt);
+  const one = await prepare(cluster, async () => cluster.node('n2'));
+  await one.devices.api('STREAM.CREATE.S', { name: 'S', subjects: ['status.>'], num_replicas: 3 });
+  await lead(cluster, streams.unreleased, cluster.node('n3'));
+  await lead(cluster, streams.messages, cluster.node('n1'));
+  const client = await lead(cluster, 'S', cluster.node('n1'));
+  const heard = client.collect('status.pay');
+  await client.flush();
+  cluster.node('n3').powerCut();
+  await one.begin();
+  await cluster.until('the deliveries', () => heard.length === payloads.length, 60_000, 1);
+  await cluster.sleep(50);
+  one.node.powerCut();
+  await cluster.startAll();
+  await cluster.ready();
+  await cluster.leaderOf('S');
+  await one.resume();
+  const stored = async () => (await messagesOf(client, 'S')).map(({ data }) => atob(data));
+  assert.ok(heard.length > payloads.length, 'a release was repeated');
+  assert.deepEqual(await stored(), payloads);
+
+  // A program that passes on the headers does not repeat the message.
+  const headers = { 'Nats-Msg-Id': /Nats-Msg-Id:(.*)\r/.exec(heard[0]!.header)![1]! };
+  await client.store('status.paid', 'x', { headers });
+  await client.store('status.paid', 'y', { headers: { ...headers, 'Nats-Expected-Stream': 'S' } });
+  assert.deepEqual(await stored(), [...payloads, 'x', 'y']);
+});

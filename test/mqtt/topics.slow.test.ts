@@ -6,7 +6,7 @@ import { until } from '../patience.ts';
 import type { Json } from '../replication/harness/js-client.ts';
 import { everyQos, raw } from './harness/packets.ts';
 import { eachEnds, named, scenarios, userLine } from './harness/scenarios.ts';
-import { as } from './harness/world.ts';
+import { as, isClustered } from './harness/world.ts';
 
 const subjects = {
   'foo/bar': 'foo.bar',
@@ -178,10 +178,12 @@ scenarios('topics', {}, (it) => {
     await old.sees(/PONG/);
     for (const qos of everyQos) {
       await w.publish('t', `m${qos}`, qos);
-      assert.deepEqual(await heard(), {
+      const message = await heard();
+      const id = isClustered() && qos === 2 ? /Nats-Msg-Id:q2-.*\r\n/.exec(message.header) : '';
+      assert.deepEqual(message, {
         subject: 't',
         reply: '',
-        header: `NATS/1.0\r\nNmqtt-Pub:${qos}\r\n\r\n`,
+        header: `NATS/1.0\r\nNmqtt-Pub:${qos}\r\n${id}\r\n`,
         payload: Buffer.from(`m${qos}`),
       });
       await old.sees(new RegExp(`\nMSG t 1 2\r\nm${qos}\r\n`));

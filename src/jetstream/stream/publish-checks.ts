@@ -8,6 +8,7 @@
  */
 import { utf8FromLatin1 } from '../../base/go-json.ts';
 import { goQuote } from '../../base/go-quote.ts';
+import { isCopiedReleaseId } from '../../base/release-id.ts';
 import { parseMessageTtl } from '../../store/message-ttl.ts';
 import { nextSchedule } from '../../store/schedule-time.ts';
 import { findZone, type Zone } from '../../store/time-zone.ts';
@@ -299,7 +300,8 @@ function findDuplicate(c: Candidate, rules: IngestRules, tail: Tail): undefined 
   c.msgId = c.scan.text(headers.msgId);
   if (c.msgId !== '' && !rules.mirror && (rules.hasWindow || isOwnReply(c.reply)))
     c.duplicateOf = tail.duplicateOf(c.msgId);
-  if (c.duplicateOf > 0 && isAppended(c, rules)) c.duplicateOf = 0;
+  if (c.duplicateOf > 0 && (isAppended(c, rules) || isCopiedReleaseId(c.msgId, c.sentAs)))
+    c.duplicateOf = 0;
 }
 
 /** A restore brings within seconds what was published over days, so equal ids do not mean that a message was sent twice. */

@@ -4,11 +4,13 @@
  *
  * 1. The copy for sessions is stored. The kept message carries a unique `Nats-Msg-Id` for it, so this can be repeated. See also
  *    copy-marks.ts.
- * 2. The message is delivered, and its removal is sent at the same moment, so that a crash stops both or neither.
+ * 2. The message is delivered, and its removal is sent at the same moment, so that a crash stops both or neither. Between servers
+ *    that is not certain, so there it has a `Nats-Msg-Id` too, by which streams know a repetition.
  * 3. On a server that is alone, a connection would have the message before the disk has the removal. So only streams get it in
  *    step 2, which are committed with the removal. Connections get it now.
  */
 
+import { releaseId } from '../../base/release-id.ts';
 import { isAlone } from '../../options/baseline-options.ts';
 import { retry } from '../../platform/retry.ts';
 import { sleep } from '../../platform/waits.ts';
@@ -21,7 +23,7 @@ import {
   storedLines,
   storedMessage,
 } from '../message/headers.ts';
-import type { Message } from '../message/message.ts';
+import { Message } from '../message/message.ts';
 import { InRounds } from '../stored/in-rounds.ts';
 import type { JsClient } from '../stored/js-client.ts';
 import { errorCodes, JsError } from '../stored/js-error.ts';
@@ -55,6 +57,14 @@ export function unreleasedLines(message: Message, published: string): string {
   const subject = message.subject.text();
   const mapped = subject === published ? '' : line('Nmqtt-Mapped', published);
   return pubLine(message, true) + line('Nmqtt-Subject', subject) + mapped + storedLines(message);
+}
+
+function withId(message: Message, id: string): Message {
+  const value = releaseId(id, message.subject.text());
+  if (value === undefined) return message;
+  return Object.assign(new Message(), message, {
+    lines: message.lines + line('Nats-Msg-Id', value),
+  });
 }
 
 export class UnreleasedMessages {
@@ -222,7 +232,7 @@ export class UnreleasedMessages {
     const deliver = (): Promise<void> =>
       PendingAck.awaited((stored) => {
         if (message === undefined) return;
-        publisher.deliver(message, alone ? 'others' : 'all');
+        publisher.deliver(alone ? message : withId(message, id), alone ? 'others' : 'all');
         publisher.storeImported(message, stored, id);
       });
     // A message that passed a lost one would stay in front of it, because its repetition is a duplicate.

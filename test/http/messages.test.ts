@@ -195,7 +195,11 @@ test('without TLS, a browser gets events only for a page that it names', async (
   }
   for (const Referer of ['http://10.0.0.1:8080/jobs', 'http://app.example/'])
     await api.events(t, path, { ...browser, Referer });
-  await api.events(t, path, { ...browser, 'User-Agent': 'App/1 CFNetwork', 'Accept-Language': 'en' });
+  await api.events(t, path, {
+    ...browser,
+    'User-Agent': 'App/1 CFNetwork',
+    'Accept-Language': 'en',
+  });
 });
 
 test('a request learns of no responders while its login listens to all inboxes', async (t) => {

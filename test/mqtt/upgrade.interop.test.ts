@@ -58,7 +58,9 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   });
 }
 
-test('a release that was interrupted is marked, and arrives once', { skip: !hasHistory }, async (t) => {
+test('a release that was interrupted is marked, and arrives once', {
+  skip: !hasHistory,
+}, async (t) => {
   const w = await startPrevious(t);
   const sender = await w.connect(shop);
   const id = sender.post('pay', 'once', 2);

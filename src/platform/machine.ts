@@ -6,6 +6,7 @@ import type { FolderIdentity } from './files/folder-identity.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
 import { collectSmallHeap } from './memory/node-memory.ts';
+import { performance } from './node/real-time.ts';
 
 export interface Machine {
   /** Memory in bytes: that of the machine, or what a container allows. */

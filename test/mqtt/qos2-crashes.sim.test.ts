@@ -142,17 +142,18 @@ test('a stream of a cluster stores each message once when the record of its rele
   const client = await lead(cluster, 'S', cluster.node('n1'));
   const heard = client.collect('status.pay');
   await client.flush();
-  cluster.node('n3').powerCut();
+  cluster.block(one.node, cluster.node('n3'));
   await one.begin();
   await cluster.until('the deliveries', () => heard.length === payloads.length, 60_000, 1);
   await cluster.sleep(50);
+  cluster.cut(one.node);
   one.node.powerCut();
-  await cluster.startAll();
-  await cluster.ready();
-  await cluster.leaderOf('S');
+  cluster.heal();
+  await cluster.sleep(20_000);
+  assert.ok((await one.keptCount()) >= payloads.length, 'the removals were lost');
   await one.resume();
   const stored = async () => (await messagesOf(client, 'S')).map(({ data }) => atob(data));
-  assert.ok(heard.length > payloads.length, 'a release was repeated');
+  assert.equal(heard.length, 2 * payloads.length, 'each release was repeated');
   assert.deepEqual(await stored(), payloads);
 
   // A program that passes on the headers does not repeat the message.

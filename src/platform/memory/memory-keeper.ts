@@ -31,7 +31,7 @@ export interface KeptRuntime {
   /** Keeps the space for new objects from growing beyond about this size. */
   limitYoungSpace(bytes: number): void;
   /** Lets the heap grow only in small steps, at the latest from this size on. */
-  limitHeapGrowth?(bytes: number): void;
+  limitHeapGrowth?(bytes?: number): void;
 }
 
 export interface KeeperParts {

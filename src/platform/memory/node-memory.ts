@@ -68,7 +68,7 @@ export const nodeRuntime: KeptRuntime = {
     return used_heap_size - space_used_size + space_size + external_memory;
   },
   // V8 lets a heap grow to several times its live size before it collects, which a large one cannot afford.
-  limitHeapGrowth(bytes: number): void {
+  limitHeapGrowth(bytes = largeHeap.bytes): void {
     const { used_heap_size, external_memory } = v8().getHeapStatistics();
     if (external_memory > manyBuffersBytes) countBuffersWithHeap();
     if (isHeapLarge || used_heap_size < Math.min(bytes, largeHeap.bytes)) return;

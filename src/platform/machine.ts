@@ -6,6 +6,7 @@ import type { FolderIdentity } from './files/folder-identity.ts';
 import { chooseDefaultStore } from './files/store-volume.ts';
 import { goTempDir } from './go-environment.ts';
 import { collectSmallHeap } from './memory/node-memory.ts';
+import { performance } from './node/real-time.ts';
 
 export interface Machine {
   /** Memory in bytes: that of the machine, or what a container allows. */
@@ -32,8 +33,16 @@ export interface Machine {
 export const availableBytesOf = ({ bavail, frsize }: Pick<StatsFs, 'bavail' | 'frsize'>): number =>
   bavail * frsize;
 
+/** Monitoring asks for the limit with each request, and a container can be resized while it runs. */
+const memoryLastsMs = 10_000;
+let memory = { bytes: 0, untilMs: 0 };
+
 export const nodeMachine: Machine = {
-  memoryBytes: () => memoryLimit(),
+  memoryBytes: () => {
+    const nowMs = performance.now();
+    if (nowMs >= memory.untilMs) memory = { bytes: memoryLimit(), untilMs: nowMs + memoryLastsMs };
+    return memory.bytes;
+  },
   availableBytes: (path) => {
     try {
       return availableBytesOf(statfsSync(path));

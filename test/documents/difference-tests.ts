@@ -389,6 +389,7 @@ export const differenceTests: readonly DifferenceTest[] = [
   ['A message with QoS 1 or 2 from', 'test/mqtt/edges.slow.test.ts', 'an imported message with QoS 1 arrives with QoS 0'],
   ['A message with QoS 1 or 2 to', 'test/mqtt/topics.slow.test.ts', 'accounts are apart, but for what they import'],
   ['A stored PUBREL has the header', 'test/mqtt/records.slow.test.ts', 'a message passes the streams with its headers'],
+  ['With other servers, a message with QoS 2', 'test/mqtt/qos2-crashes.sim.test.ts', 'a stream of a cluster stores each message once when the record of its release is lost'],
   ['The first record of a session', 'test/mqtt/records.slow.test.ts', 'a record is written on a condition, with a reply that other servers see'],
   ["Each server's consumer of `$MQTT_rmsgs` gets", 'test/mqtt/records.slow.test.ts', 'the first device of an account makes five streams'],
   ['A message trace lists deliveries to', 'test/mqtt/edges.slow.test.ts', 'a message trace names the delivery to a device, and can leave it out'],

@@ -18,6 +18,7 @@
  */
 
 import type { Json } from '../../base/foreign-json.ts';
+import { isCopiedReleaseId } from '../../base/release-id.ts';
 import type { Connection } from '../../connection/connection.ts';
 import { buildMsg } from '../../deliver/build-msg.ts';
 import type { Deliverer } from '../../deliver/deliver.ts';
@@ -301,7 +302,8 @@ export class StreamIngest implements StreamPart, IngestContext {
     const headerSize = Math.max(msg.headerSize, 0);
     clock.read();
     const isChecked = msgId !== '' && (this.rules.hasWindow || isOwnReply(msg.reply()));
-    const first = isChecked ? this.dedupe.find(msgId, clock.nowMs) : 0;
+    let first = isChecked ? this.dedupe.find(msgId, clock.nowMs) : 0;
+    if (first > 0 && isCopiedReleaseId(msgId, subject)) first = 0;
     const error =
       this.plainError(subject.length, headerSize, size) ??
       (first > 0 ? undefined : this.capacityError(subject, headerSize, size - headerSize));

@@ -198,25 +198,56 @@ test('a pull request that is repeated after a reconnect takes the place of the f
   assert.deepEqual(kindsOf(got), ['message']);
 });
 
-for (const [awayMs, expected] of [
-  [100, 'message'],
-  [1000, '100'],
-] as const) {
-  test(`a list of JavaScript gets no heartbeat until a PONG has proved its end: ${awayMs} ms`, async () => {
-    const cluster = await SimJsCluster.alone();
-    const first = await cluster.connect();
-    await first.api('STREAM.CREATE.KV_B', { name: 'KV_B', subjects: ['B.*'] });
-    await first.store('B.a');
-    first.collect('to.1');
-    const name = `oc_${'A'.repeat(22)}_1`;
-    await addConsumer(first, 'KV_B', { ...watch, name, deliver_subject: 'to.1' });
-    await cluster.sleep(awayMs);
-    first.close();
-    const got = cluster.client().collect('to.1');
-    await cluster.sleep(500);
-    assert.deepEqual(kindsOf(got), [expected]);
+const keys = { filter_subject: '$KV.B.>', deliver_policy: 'last_per_subject', headers_only: true };
+const history = { filter_subject: '$KV.B.>' };
+const objects = { filter_subject: '$O.B.M.>', deliver_policy: 'last_per_subject' };
+const replacement = { ...history, deliver_policy: 'by_start_sequence', opt_start_seq: 1 };
+
+/** What a consumer with a name of JavaScript's gets at a reconnect. Only a client of the stream's own server can be sent a PING. */
+async function afterReturn(config: Json, { isNear = false, stayMs = 1000, awayMs = 0 } = {}) {
+  const cluster = await SimJsCluster.start();
+  await cluster.client().api('STREAM.CREATE.B', { name: 'B', subjects: ['$KV.B.>', '$O.B.>'] });
+  const leader = await cluster.leaderOf('B');
+  const node = isNear ? leader : cluster.others(leader)[0]!;
+  const first = await cluster.connect(node);
+  for (const subject of ['$KV.B.a', '$O.B.M.a', '$O.B.C.a']) await first.store(subject, 'once');
+  const serial = config.opt_start_seq ? 2 : 1;
+  const [name, deliver_subject] = [`oc_${'A'.repeat(22)}_${serial}`, `to.${serial}`];
+  first.collect(deliver_subject);
+  await addConsumer(first, 'B', {
+    ...watch,
+    ...config,
+    name,
+    deliver_subject,
+    inactive_threshold: 300e9,
+  });
+  await cluster.sleep(stayMs);
+  first.close();
+  await cluster.sleep(awayMs);
+  const got = cluster.client(node).collect(deliver_subject);
+  await cluster.sleep(500);
+  assert.deepEqual([kindsOf(got), got[0]!.payload.length], [['100'], 0]);
+  const [{ subject, reply }] = got as [Received];
+  return subject !== deliver_subject && reply.split('.').at(-3) === '0' ? 'gap' : 'heartbeat';
+}
+
+for (const [kind, config] of Object.entries({ keys, history, objects, replacement })) {
+  test(`what may be a list of JavaScript is shown a gap, and gets no message twice: ${kind}`, async () => {
+    assert.equal(await afterReturn(config), 'gap');
   });
 }
+
+test('a list of JavaScript is taken for a watch after a PONG, or when its client has stayed', async () => {
+  assert.equal(await afterReturn(history, { isNear: true, stayMs: 100 }), 'gap');
+  assert.equal(await afterReturn(history, { isNear: true }), 'heartbeat');
+  assert.equal(await afterReturn(history, { stayMs: 95_000 }), 'heartbeat');
+  assert.equal(await afterReturn(history, { awayMs: 95_000 }), 'gap');
+});
+
+test('an ordinary watch of JavaScript and its read of an object get an ordinary heartbeat', async () => {
+  assert.equal(await afterReturn({ ...keys, headers_only: false }), 'heartbeat');
+  assert.equal(await afterReturn({ filter_subject: '$O.B.C.a' }), 'heartbeat');
+});
 
 test('at the limit of consumers, only one that was left after a reconnect makes room, and only for its like', async () => {
   const { cluster, client } = await start(1, { max_consumers: 1 });
@@ -246,17 +277,26 @@ test('a consumer that is not ordered may not have two starts', async () => {
   assert.equal(response.error.err_code, 10094);
 });
 
-test('an ordered consumer that has lost count and asks for no message gets the usual batch', async () => {
-  const { cluster, client } = await start(3);
-  for (let i = 0; i < 120; i++) await client.store('S.a');
-  const config = { name: 'R_2', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
-  await addConsumer(client, 'S', config);
-  const got = client.collect('inbox');
-  const pull = { batch: 0, max_bytes: 0, idle_heartbeat: 15e9, expires: 30e9 };
-  client.publish('$JS.API.CONSUMER.MSG.NEXT.S.R_2', pull, {}, 'inbox');
-  await cluster.sleep(1000);
-  assert.equal(got.length, 100);
-});
+for (const [what, from, expected] of [
+  [
+    'an ordered consumer that has lost count',
+    { deliver_policy: 'by_start_sequence', opt_start_seq: 2 },
+    100,
+  ],
+  ['a consumer that only has such a name', {}, 1],
+] as const) {
+  test(`${what} asks for no message, and gets ${expected}`, async () => {
+    const { cluster, client } = await start(3);
+    for (let i = 0; i < 120; i++) await client.store('S.a');
+    const config = { name: 'R_2', ack_policy: 'none', mem_storage: true, num_replicas: 1 };
+    await addConsumer(client, 'S', { ...config, ...from });
+    const got = client.collect('inbox');
+    const pull = { batch: 0, max_bytes: 0, idle_heartbeat: 15e9, expires: 30e9 };
+    client.publish('$JS.API.CONSUMER.MSG.NEXT.S.R_2', pull, {}, 'inbox');
+    await cluster.sleep(1000);
+    assert.equal(got.length, expected);
+  });
+}
 
 test('a consumer that is not ordered repeats nothing for a client that comes back', async () => {
   const { cluster, client } = await start(1);

@@ -5,11 +5,12 @@
  * Only the client knows what has arrived. The consumer sequence of its next message tells it of a gap. If no message is pending, the
  * next heartbeat is sent now. It is true, so a client that has everything does nothing, and it harms no other kind of client.
  *
- * JavaScript's lists are the exception, because any heartbeat ends them, complete or not. Unless a PONG has proved that such a list
- * has arrived, it gets its last message again with a gap in the sequence, which it discards. Nothing else is ever sent twice.
+ * Any ordinary heartbeat ends JavaScript's lists, complete or not. So a consumer that may be one gets it under a subject of its filter, with
+ * a delivery's reply subject. That library then sees a gap and replaces its consumer, and others still see a heartbeat. Nothing is sent twice.
  */
 import type { Connection } from '../../connection/connection.ts';
 import type { Timer } from '../../platform/clock.ts';
+import { StoredMsg } from '../../store/stored-msg.ts';
 import { roles } from '../../subject/subscription.ts';
 import type { ConsumerConfig } from '../config/consumer-config.ts';
 import { isReaderLike } from '../config/consumer-rules.ts';
@@ -17,13 +18,13 @@ import type { ConsumerContext } from './consumer-context.ts';
 import type { ConsumerLeader } from './leader/consumer-leader.ts';
 import { heartbeatHeader } from './leader/heartbeat.ts';
 import { type PullLeft, pendingStatus } from './leader/pull-request.ts';
+import { subjectNames } from './leader/subject-names.ts';
 import type { WaitingRequest } from './leader/wait-queue.ts';
-import { lastMatch } from './state/start-position.ts';
 
 type ConsumerView = ConsumerContext & { readonly leader: ConsumerLeader | undefined };
 
-/** More than a client can be ahead by messages that were removed since. */
-const sequenceGap = 1_000_000;
+/** By then a list has ended at a heartbeat, or has missed two and left. So whoever still listens is a watch. */
+const listMs = 90_000;
 /** How long a client may take to pull again by itself. */
 export const pullAgainMs = 1000;
 /** Most lists are over by then and need no PING, and a gateway has told of a new subscription. */
@@ -39,13 +40,16 @@ export function mayBeOrdered(config: ConsumerConfig): boolean {
   return config.mem_storage === true && config.num_replicas === 1;
 }
 
-/** Whether it can be `keys()` or `history()` of nats.js. Only the library makes such a name, and it repeats the number in the inbox. */
-function mayBeJavaScriptList({ name, config, stream }: ConsumerView): boolean {
+/** Until when it can be `keys()`, `history()` or an object store's `list()` of nats.js. That generates its name, and repeats the number in the inbox. */
+function listingUntilMs({ name, config, settings, createdNs, nowMs }: ConsumerView): number {
   const [, serial] = /^oc_[0-9A-Za-z]{22}_(\d+)$/.exec(name) ?? [];
   const { deliver_subject = '', deliver_policy: policy, headers_only } = config;
-  const isList = policy === 'all' || (headers_only === true && policy !== 'new');
-  const isGenerated = serial !== undefined && deliver_subject.endsWith(`.${serial}`);
-  return isGenerated && isList && stream.name.startsWith('KV_') && !config.opt_start_time;
+  const [, keys, objects] = /^(\$KV\.)|^(\$O\.[^.]+\.M\.)/.exec(settings.filters[0] ?? '') ?? [];
+  if (!deliver_subject.endsWith(`.${serial}`) || !(keys || objects)) return 0;
+  if (policy === 'new' || config.opt_start_time) return 0;
+  if (policy === 'all' || headers_only || objects) return nowMs + listMs;
+  // The replacement of a history looks like that of any watch, so its time does not begin again when it moves.
+  return serial === '1' ? 0 : Number(createdNs / 1_000_000n) + listMs;
 }
 
 /** JavaScript and Python keep their start time when they replace a consumer. Sequence 1 means that they have got no message yet. */
@@ -66,14 +70,18 @@ export class OrderedClient {
   /** The most that it has asked for at once. */
   private asked: PullLeft = { messages: 0, bytes: 0 };
   private isHeartbeatDue = false;
-  private mayBeListing: boolean;
+  private listingUntilMs: number;
   private timer: Timer | undefined;
 
   constructor(consumer: ConsumerView) {
     this.consumer = consumer;
     if (consumer.settings.push) this.listenAt(consumer.settings.deliverSubject);
-    this.mayBeListing = mayBeJavaScriptList(consumer);
+    this.listingUntilMs = listingUntilMs(consumer);
     if (this.mayBeListing) this.timer = consumer.host.timers.every(soonMs, () => this.confirm());
+  }
+
+  private get mayBeListing(): boolean {
+    return this.consumer.nowMs < this.listingUntilMs;
   }
 
   /** Call it for the client of an earlier server. */
@@ -92,7 +100,7 @@ export class OrderedClient {
   onRequest(request: WaitingRequest): void {
     const { name, config, leader } = this.consumer;
     // Before 3.5, JavaScript's `consume()` keeps its count when it replaces its consumer, and asks the new one for no message.
-    if (request.left === 0 && request.heartbeatMs > 0 && /_\d+$/.test(name))
+    if (request.left === 0 && request.heartbeatMs > 0 && config.opt_start_seq && /_\d+$/.test(name))
       request.left = Math.min(usualBatch, Number(config.max_batch) || usualBatch);
     const { reply, left, bytesLeft } = request;
     if (reply !== this.inbox) this.listenAt(reply);
@@ -107,7 +115,12 @@ export class OrderedClient {
     if (request.heartbeatMs > 0) this.revealSoon();
   }
 
-  private readonly onInterest = (hasInterest: boolean) => hasInterest && this.onSubscribed();
+  private readonly onInterest = (hasInterest: boolean): void => {
+    // The time does not run while the client is away.
+    if (this.mayBeListing)
+      this.listingUntilMs = hasInterest ? this.consumer.nowMs + listMs : Infinity;
+    if (hasInterest) this.onSubscribed();
+  };
 
   /** Call it when the client may have subscribed to its inbox again. It may run in the middle of a SUB. */
   onSubscribed(): void {
@@ -153,33 +166,33 @@ export class OrderedClient {
     if (delivered === 0 || !isQuiet()) return;
     host.scheduler.endOfTurn(() => {
       if (!isQuiet()) return;
-      if (this.mayBeListing) this.repeatLast(isQuiet).catch((error) => consumer.complain(error));
+      if (this.mayBeListing) this.showGap();
       else consumer.leader?.sendStatus(this.inbox, heartbeatHeader(consumer, ''));
     });
   }
 
-  private async repeatLast(isQuiet: () => boolean): Promise<void> {
+  private showGap(): void {
     const { consumer } = this;
-    const { state, count, stream, settings } = consumer;
-    const last = await lastMatch(stream.store, settings.filters);
-    if (last === 0 || last >= state.nextSequence || !isQuiet()) return;
-    state.nextSequence = last;
-    state.deliveredConsumer += sequenceGap;
-    count.value++;
-    consumer.changed();
-    consumer.leader?.signal();
+    const msg = new StoredMsg();
+    msg.buffer = Buffer.from(consumer.settings.filters[0]!.replace(/[*>]/g, '_'), 'latin1');
+    msg.subjectEnd = msg.buffer.length;
+    const reply = `$JS.ACK.${subjectNames(consumer)}.1.0.0.0.0`;
+    consumer.account.delivery.deliver(this.inbox, msg, reply, {
+      header: heartbeatHeader(consumer, ''),
+    });
   }
 
   /** A PONG behind the end of the list proves that all of it has arrived. Only a client of this server can be asked. */
   private confirm(): void {
-    const { account, count, isHalted } = this.consumer;
+    const { account, count, isHalted, nowMs } = this.consumer;
+    if (count.reported > 0) this.listingUntilMs = Math.max(this.listingUntilMs, nowMs + listMs);
     if (count.reported > 0 || isHalted) return;
     this.timer?.clear();
     const { subs } = account.account.sublist.matchString(this.inbox).plain;
     const sub = subs.find(({ role, subject }) => role === roles.client && subject === this.inbox);
     const client = sub?.owner as Connection | undefined;
     if (!client?.firstPongSent || this.doubtedAtMs !== undefined) return;
-    void client.pings.roundTrip().then(() => (this.mayBeListing &&= client.closed));
+    void client.pings.roundTrip().then(() => client.closed || (this.listingUntilMs = 0));
   }
 
   stop(): void {

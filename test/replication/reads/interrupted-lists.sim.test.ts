@@ -2,7 +2,11 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { firstSeed as seed } from '../../../src/base/test-support/seeds.ts';
-import { keptListMs, keptListsMax } from '../../../src/jetstream/local/lists/kept-lists.ts';
+import {
+  keptListMs,
+  keptListsMax,
+  listsEndMs,
+} from '../../../src/jetstream/local/lists/kept-lists.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import type { JsClient, Json, Received } from '../harness/js-client.ts';
 import { SimJsCluster } from '../harness/sim-js-cluster.ts';
@@ -171,6 +175,32 @@ for (const [stream, valueBytes] of buckets) {
       assert.deepEqual(list.later.slice(-keys.length), keys);
     });
   }
+}
+
+for (const isStuck of [false, true]) {
+  test(`a single server that stops ${isStuck ? 'waits only so long for a list' : 'lets a list end'}`, async () => {
+    const cluster = await SimJsCluster.alone({ seed });
+    const [writer, client] = [cluster.client(), await cluster.connect()];
+    await writer.api('STREAM.CREATE.S', {
+      name: 'S',
+      subjects: ['S.*', 'T'],
+      max_msgs_per_subject: 1,
+    });
+    for (const key of keys) await writer.store(`S.${key}`, Buffer.alloc(300_000));
+    const got = client.collect('to');
+    const config = { ...watch, ...ofList, deliver_subject: 'to', filter_subject: 'S.*' };
+    await client.api('CONSUMER.CREATE.S.L', { stream_name: 'S', config });
+    await overwrite(writer);
+    const listed = () => got.filter(({ header }) => header === '').map(({ subject }) => subject[2]);
+    assert.ok(listed().length < keys.length);
+    const respond = () =>
+      client.publish(got.findLast(({ header }) => header.includes('Flow'))!.reply);
+    if (!isStuck) cluster.time.after(1000, respond);
+    const beganMs = cluster.time.nowMs();
+    await cluster.nodes[0]!.stop();
+    assert.ok(cluster.time.nowMs() - beganMs < (isStuck ? listsEndMs : 1000) + 1000);
+    if (!isStuck) assert.deepEqual(listed().slice(0, keys.length), keys);
+  });
 }
 
 test('a list is complete after a crash if keys were being overwritten while it began', async () => {

@@ -94,7 +94,7 @@ async function chosenStart(of: StartOf): Promise<number | Float64Array> {
 }
 
 /** The last message that matches; 0: there is none. */
-export async function lastMatch(store: StreamStore, filters: readonly string[]): Promise<number> {
+async function lastMatch(store: StreamStore, filters: readonly string[]): Promise<number> {
   const msg = new StoredMsg();
   let last = 0;
   for (const filter of filters) {

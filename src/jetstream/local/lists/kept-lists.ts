@@ -9,6 +9,7 @@
 import { perOwner } from '../../../base/per-owner.ts';
 import type { Connection } from '../../../connection/connection.ts';
 import type { Timer } from '../../../platform/clock.ts';
+import { sleep } from '../../../platform/waits.ts';
 import type { Subscription } from '../../../subject/subscription.ts';
 import type { ConsumerConfig } from '../../config/consumer-config.ts';
 import { filtersOf, settingsOf } from '../../config/consumer-settings.ts';
@@ -22,6 +23,8 @@ import { KeptList, type ListReader } from './kept-list.ts';
 export const keptListsMax = 256;
 /** How long a list is kept while no reader delivers it, because its last messages may be on their way. An interrupted one stays longer. */
 export const keptListMs = 10_000;
+/** How long a server that stops waits for its lists to end. */
+export const listsEndMs = 5000;
 const tickMs = 250;
 
 /** `inbox` is the deliver subject as on the wire, or an empty string. */
@@ -146,8 +149,20 @@ export class KeptLists {
     return continues && isSame && isReached ? list : undefined;
   }
 
+  /** No snapshot survives a restart, so a single server calls this before it stops. */
+  async finish(): Promise<void> {
+    const isUnderWay = ({ reader, stream, inbox }: KeptList) =>
+      reader?.through() && stream.account.client.hasInterest(inbox);
+    for (let ms = 0; ms < listsEndMs && this.all.some(isUnderWay); ms += tickMs)
+      await sleep(this.host.timers, tickMs);
+  }
+
+  private get all(): KeptList[] {
+    return [...this.streams.values()].flatMap((lists) => [...lists]);
+  }
+
   private tick(): void {
-    for (const list of [...this.streams.values()].flatMap((lists) => [...lists])) {
+    for (const list of this.all) {
       const { reader, isInterrupted } = list;
       const through = reader === undefined ? 0 : reader.through();
       list.idleTicks = through ? 0 : list.idleTicks + 1;

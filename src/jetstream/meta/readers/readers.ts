@@ -9,7 +9,7 @@ import type { Timer } from '../../../platform/clock.ts';
 import { isValidSubject } from '../../../subject/validate.ts';
 import type { Listed } from '../../api/catalog.ts';
 import { listedInfo } from '../../consumer/reported-info.ts';
-import { type KeptLists, keptLists } from '../../local/lists/kept-lists.ts';
+import { type KeptLists, keptLists, listsEndMs } from '../../local/lists/kept-lists.ts';
 import type { Stream } from '../../local/stream.ts';
 import type { ClusterContext, ReaderList } from '../cluster-context.ts';
 import type { ClusterPart, LocalAsset } from '../cluster-part.ts';
@@ -35,8 +35,8 @@ const slowTicks = 8;
 const restoredTicksMax = 120;
 const offersMax = 2048;
 const infoMs = 4000;
-/** How long a server that stops waits for its next reader to move, for lists of keys to end, and for all readers. */
-const leaveMs = { next: 1000, lists: 5000, all: 10_000 } as const;
+/** How long a server that stops waits for its next reader to move, and for all readers. */
+const leaveMs = { next: 1000, all: 10_000 } as const;
 
 export class Readers implements ClusterPart, ReaderList, HostParts {
   readonly cluster: ClusterContext;
@@ -207,7 +207,7 @@ export class Readers implements ClusterPart, ReaderList, HostParts {
       return false;
     };
     const isListing = (): boolean => [...hosted.values()].some((reader) => reader.isListing);
-    await changes.until(() => !isListing(), leaveMs.lists);
+    await changes.until(() => !isListing(), listsEndMs);
     takeovers.awaitsLists = false;
     while ([...directory.scopes].some(canMove) && js.host.clock.monotonicMs() < endMs) {
       const { size } = hosted;

@@ -171,15 +171,15 @@ export class OrderedClient {
     });
   }
 
+  /** Its subject is one that the client may read, and no delivery has the consumer sequence 0. */
   private showGap(): void {
     const { consumer } = this;
     const msg = new StoredMsg();
     msg.buffer = Buffer.from(consumer.settings.filters[0]!.replace(/[*>]/g, '_'), 'latin1');
     msg.subjectEnd = msg.buffer.length;
     const reply = `$JS.ACK.${subjectNames(consumer)}.1.0.0.0.0`;
-    consumer.account.delivery.deliver(this.inbox, msg, reply, {
-      header: heartbeatHeader(consumer, ''),
-    });
+    const header = heartbeatHeader(consumer, '');
+    consumer.account.delivery.deliver(this.inbox, msg, reply, { header });
   }
 
   /** A PONG behind the end of the list proves that all of it has arrived. Only a client of this server can be asked. */

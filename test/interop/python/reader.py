@@ -11,11 +11,15 @@ from nats.aio.msg import Msg
 from nats.js import api
 
 
+async def ignore(_: Exception) -> None:
+    """The default prints a traceback for each failed reconnect, which delays all other readers by seconds."""
+
+
 async def read(name: str, url: str, way: str, start: dict) -> None:
     async def on_message(msg: Msg) -> None:
         print(name, msg.metadata.sequence.stream)
 
-    js = (await nats.connect(url, reconnect_time_wait=0.1)).jetstream()
+    js = (await nats.connect(url, reconnect_time_wait=0.1, error_cb=ignore)).jetstream()
     config = api.ConsumerConfig(deliver_policy=start["deliver_policy"], opt_start_seq=start.get("opt_start_seq"))
     if "opt_start_time" in start:
         config.opt_start_time = datetime.fromisoformat(start["opt_start_time"])

@@ -24,11 +24,12 @@ export interface Order {
 type Report = (what: string) => void;
 export type Client = (order: Order, report: Report) => void;
 
-export const lists = ['keys', 'history', 'object'];
-const common = ['watch', 'ordered push', 'plain push', 'plain pull', ...lists];
+const commonLists = ['keys', 'history', 'object'];
+export const lists = [...commonLists, 'objects'];
+const common = ['watch', 'ordered push', 'plain push', 'plain pull', ...commonLists];
 export const ways = {
   Go: [...common, 'consume', 'messages', 'fetch', 'next'],
-  JavaScript: [...common, 'consume', 'fetch', 'next'],
+  JavaScript: [...common, 'objects', 'consume', 'fetch', 'next'],
   Python: common,
 };
 
@@ -47,6 +48,8 @@ async function* read(nc: NatsConnection, { id, way, start }: Order): AsyncGenera
   const bucket = await new Kvm(nc).open(id);
   if (way === 'keys') for await (const key of await bucket.keys()) yield key.slice(1);
   else if (way === 'object') yield* (await (await new Objm(nc).open(id)).getBlob('o'))!;
+  else if (way === 'objects')
+    for (const { name } of await (await new Objm(nc).open(id)).list()) yield name;
   else if (way === 'watch' || way === 'history') {
     const entries = way === 'watch' ? bucket.watch(watchOptions(start)) : bucket.history();
     for await (const { revision } of await entries) yield revision;

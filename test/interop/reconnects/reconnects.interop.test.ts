@@ -3,18 +3,19 @@
  * that nats-server serves well, nor make it replace its consumer where nothing was lost.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { Objm } from '@nats-io/obj';
-import { connect, type NatsConnection } from '@nats-io/transport-node';
+import { connect } from '@nats-io/transport-node';
 import { mapConcurrently } from '../../../src/base/concurrently.ts';
-import { sample } from '../../../src/base/test-support/sample.ts';
+import { sample, sampleCount } from '../../../src/base/test-support/sample.ts';
 import { type Cleanup, temporaryFolder } from '../../conformance/spawned-server.ts';
 import { startTarget, type TargetKind } from '../../conformance/target.ts';
 import { freePort } from '../../free-port.ts';
 import type { Json } from '../../replication/harness/js-client.ts';
+import { ProcessJsCluster } from '../../replication/harness/process-js-cluster.ts';
 import { BreakingLink } from './breaking-link.ts';
 import { type Client, lists, startClients, ways } from './clients.ts';
 
@@ -53,14 +54,28 @@ const table = (Object.keys(ways) as (keyof typeof ways)[]).flatMap((language) =>
 );
 type Row = (typeof table)[number];
 
-async function startServer(t: Cleanup, kind: TargetKind) {
+/** Resolves with the port for clients. They learn of no other server, so they come back through their link. */
+async function listen(t: Cleanup, kind: TargetKind, replicas: number): Promise<number> {
+  if (replicas > 1) {
+    const options = { cluster: 'no_advertise: true' };
+    const { nodes } = await ProcessJsCluster.start(t, Array(replicas).fill(kind), options);
+    return nodes[0]!.ports.client;
+  }
   const port = await freePort();
   const text = `listen: "127.0.0.1:${port}"\njetstream { store_dir: ${JSON.stringify(temporaryFolder(t))} }`;
   const target = await startTarget(kind, { text, flags: [] });
-  const nc = await connect({ port });
-  t.after(() => nc.close().finally(() => target.stop()));
-  return { port, nc, patienceMs: kind === 'tnatsd' ? waitMs.ofOurs : waitMs.ofReference };
+  t.after(() => target.stop());
+  return port;
 }
+
+async function startServer(t: Cleanup, kind: TargetKind, replicas: number) {
+  const port = await listen(t, kind, replicas);
+  const nc = await connect({ port, timeout: waitMs.begin });
+  t.after(() => nc.close());
+  return { port, nc, replicas, patienceMs: kind === 'tnatsd' ? waitMs.ofOurs : waitMs.ofReference };
+}
+
+type Server = Awaited<ReturnType<typeof startServer>>;
 
 async function within(ms: number, isDone: () => boolean | Promise<boolean>): Promise<void> {
   for (const endMs = performance.now() + ms; performance.now() < endMs && !(await isDone());)
@@ -68,16 +83,22 @@ async function within(ms: number, isDone: () => boolean | Promise<boolean>): Pro
 }
 
 /** Makes the bucket, and the consumer if the client does not. */
-async function prepare(nc: NatsConnection, id: string, { language, way, policy, isAtLimit }: Row) {
-  const jsm = await jetstreamManager(nc);
-  const stream = `${way === 'object' ? 'OBJ' : 'KV'}_${id}`;
+async function prepare(
+  { nc, replicas }: Server,
+  id: string,
+  { language, way, policy, isAtLimit }: Row,
+) {
+  const jsm = await jetstreamManager(nc, { timeout: waitMs.begin });
+  const stream = `${way.startsWith('object') ? 'OBJ' : 'KV'}_${id}`;
   const put = (n: number) => jsm.jetstream().publish(`$KV.${id}.k${n}`, 'x');
   const start: Json = { deliver_policy: policy };
-  if (way === 'object') {
-    const object = { name: 'o', options: { max_chunk_size: 1 } };
-    await (await new Objm(nc).create(id)).putBlob(object, Uint8Array.of(1, 2, 3, 4));
+  if (way.startsWith('object')) {
+    const store = await new Objm(jsm.jetstream()).create(id, { replicas });
+    for (const name of way === 'object' ? 'o' : '1234')
+      await store.putBlob({ name, options: { max_chunk_size: 1 } }, Uint8Array.of(1, 2, 3, 4));
   } else {
-    await jsm.streams.add({ name: stream, subjects: [`$KV.${id}.>`], max_msgs_per_subject: 2 });
+    const config = { subjects: [`$KV.${id}.>`], max_msgs_per_subject: 2, num_replicas: replicas };
+    await jsm.streams.add({ name: stream, ...config });
     for (const n of [1, 2, 3, 4]) {
       if (n === 3 && policy === 'by_start_time') {
         start.opt_start_time = await sleep(5).then(() => new Date().toISOString());
@@ -88,7 +109,14 @@ async function prepare(nc: NatsConnection, id: string, { language, way, policy, 
   }
   if (policy === 'by_start_sequence') start.opt_start_seq = 3;
   if (isAtLimit) await jsm.streams.update(stream, { max_consumers: 1 } as Json);
-  const plain = { ...start, name: 'cache_1', ack_policy: 'none', filter_subject: `$KV.${id}.>` };
+  const lasting = { inactive_threshold: 2 * waitMs.begin * 1e6 };
+  const plain = {
+    ...start,
+    ...lasting,
+    name: 'cache_1',
+    ack_policy: 'none',
+    filter_subject: `$KV.${id}.>`,
+  };
   const push = { deliver_subject: `${id}.1`, flow_control: true, idle_heartbeat: 5e9 };
   if (way === 'plain pull')
     await jsm.consumers.add(stream, { ...plain, mem_storage: true, num_replicas: 1 });
@@ -99,10 +127,9 @@ async function prepare(nc: NatsConnection, id: string, { language, way, policy, 
   return { start, put, isRead };
 }
 
-type Server = Awaited<ReturnType<typeof startServer>>;
-
-async function play({ nc, port, patienceMs }: Server, client: Client, id: string, row: Row) {
-  const { start, put, isRead } = await prepare(nc, id, row);
+async function play(server: Server, client: Client, id: string, row: Row) {
+  const { port, patienceMs } = server;
+  const { start, put, isRead } = await prepare(server, id, row);
   const link = new BreakingLink(port);
   const seen: string[] = [];
   const has = (n: number): boolean => seen.some((one) => one === `${n}` || one.startsWith('ended'));
@@ -113,6 +140,7 @@ async function play({ nc, port, patienceMs }: Server, client: Client, id: string
     await within(waitMs.begin, async () => has(0) || (await isRead()));
     await put(5);
     await within(patienceMs, () => has(5));
+    // Go's `Next` makes a consumer for each message. At the limit that is often refused, and tried again a second later.
     await within(waitMs.begin, async () => has(0) || (await isRead()));
     await sleep(1000);
     if (row.isIdle) link.break();
@@ -132,17 +160,14 @@ async function play({ nc, port, patienceMs }: Server, client: Client, id: string
   return outcome;
 }
 
-test('tnatsd never ends, repeats or stalls a reader that nats-server serves well', async (t) => {
+async function compare(t: TestContext, replicas: number, rows: readonly Row[]): Promise<void> {
   const clients = startClients(t);
-  const servers = await Promise.all([startServer(t, 'tnatsd'), startServer(t, 'nats-server')]);
-  const rows = sample(table, {
-    oneIn: 6,
-    nameOf: ({ name }) => name,
-    areasOf: ({ language, way, policy, isIdle }) => [`${language} ${way} ${isIdle}`, policy],
-  });
+  const kinds = ['tnatsd', 'nats-server'] as const;
+  const servers = await Promise.all(kinds.map((kind) => startServer(t, kind, replicas)));
   const problems: string[] = [];
   const compared = new Set<string>();
-  await mapConcurrently(rows, 32, async (row) => {
+  const texts = new Map<Row, string>();
+  await mapConcurrently(rows, replicas > 1 ? 16 : 32, async (row) => {
     const { name, language, way, isIdle } = row;
     const [ours, theirs] = await Promise.all(
       servers.map((server, i) =>
@@ -152,7 +177,7 @@ test('tnatsd never ends, repeats or stalls a reader that nats-server serves well
     const { seen, isWell, replaced } = ours!;
     const text = `${name}: ${JSON.stringify({ ours, theirs })}`;
     if (theirs!.isWell || isWell) compared.add(`${language} ${way}`);
-    if (!isWell) t.diagnostic(text);
+    texts.set(row, text);
     const mustBeWell = theirs!.isWell || lists.includes(way);
     const isNoticed = isIdle && theirs!.isWell && replaced > theirs!.replaced;
     if ((mustBeWell && !isWell) || isNoticed || new Set(seen).size < seen.length)
@@ -160,5 +185,26 @@ test('tnatsd never ends, repeats or stalls a reader that nats-server serves well
   });
   assert.deepEqual(problems, []);
   const unserved = rows.filter(({ language, way }) => !compared.has(`${language} ${way}`));
-  assert.deepEqual(unserved, [], 'each way to read must work in some row');
+  assert.deepEqual(
+    unserved.map((row) => texts.get(row)),
+    [],
+    'each way to read must work in some row',
+  );
+}
+
+const nameOf = ({ name }: Row): string => name;
+
+test('tnatsd never ends, repeats or stalls a reader that nats-server serves well', (t) => {
+  const areasOf = ({ language, way, policy, isIdle }: Row) => [
+    `${language} ${way} ${isIdle}`,
+    policy,
+  ];
+  return compare(t, 1, sample(table, { oneIn: 6, nameOf, areasOf }));
+});
+
+test('the same holds with three replicas', (t) => {
+  // No server can serve a plain consumer well that has lost a message.
+  const rows = table.filter(({ way, isIdle }) => isIdle || !way.startsWith('plain'));
+  const areasOf = ({ language, way }: Row) => [`${language} ${way}`];
+  return compare(t, 3, sample(rows, { oneIn: sampleCount(100, 10), nameOf, areasOf }, false));
 });

@@ -178,7 +178,8 @@ for (const [stream, valueBytes] of buckets) {
 }
 
 for (const isStuck of [false, true]) {
-  test(`a single server that stops ${isStuck ? 'waits only so long for a list' : 'lets a list end'}`, async () => {
+  const outcome = isStuck ? 'waits only so long for a list' : 'lets a list end';
+  test(`a single server that stops ${outcome}`, async () => {
     const cluster = await SimJsCluster.alone({ seed });
     const [writer, client] = [cluster.client(), await cluster.connect()];
     await writer.api('STREAM.CREATE.S', {

@@ -22,14 +22,13 @@ export class Inboxes<Item> {
   }
 
   set(account: Account, inbox: string, item: Item): void {
-    if (!this.accounts.has(account)) {
-      const items = new Map<string, Item>();
-      const watcher: SublistWatcher = (sub, change) =>
-        this.listener(items.get(sub.subject), sub, change > 0);
-      this.accounts.set(account, { items, watcher });
-      account.sublist.watch(watcher);
-    }
-    this.accounts.get(account)!.items.set(inbox, item);
+    const known = this.accounts.get(account);
+    if (known !== undefined) return void known.items.set(inbox, item);
+    const items = new Map([[inbox, item]]);
+    const watcher: SublistWatcher = (sub, change) =>
+      this.listener(items.get(sub.subject), sub, change > 0);
+    this.accounts.set(account, { items, watcher });
+    account.sublist.watch(watcher);
   }
 
   delete(account: Account, inbox: string): void {

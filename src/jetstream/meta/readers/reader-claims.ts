@@ -67,8 +67,7 @@ export class ReaderClaims {
   }
 
   add(scope: string, { name, config }: Neighbour, host: PeerId): void {
-    const claims = this.scopes.get(scope) ?? new Map<string, Claim>();
-    this.scopes.set(scope, claims.set(name, { name, config, host, ticks: 0 }));
+    this.scopes.getOrInsert(scope, new Map()).set(name, { name, config, host, ticks: 0 });
   }
 
   /** Does nothing unless that host has the claim. */

@@ -258,8 +258,7 @@ export class ReaderDirectory {
 
   set(entry: ReaderEntry): void {
     const { scope, name } = entry.definition;
-    const entries = this.scopes.get(scope) ?? new Map<string, ReaderEntry>();
-    this.scopes.set(scope, entries.set(name, entry));
+    this.scopes.getOrInsertComputed(scope, () => new Map()).set(name, entry);
     this.listener.onEntry(entry);
   }
 

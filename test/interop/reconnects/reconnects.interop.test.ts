@@ -179,7 +179,8 @@ async function compare(t: TestContext, replicas: number, rows: readonly Row[]): 
     if (theirs!.isWell || isWell) compared.add(`${language} ${way}`);
     texts.set(row, text);
     const mustBeWell = theirs!.isWell || lists.includes(way);
-    const isNoticed = isIdle && theirs!.isWell && replaced > theirs!.replaced;
+    // Go's ordered consumer is replaced at every reconnect, and needs a second try if that overtakes its deletion of the former one.
+    const isNoticed = isIdle && theirs!.isWell && replaced > 0 && theirs!.replaced === 0;
     if ((mustBeWell && !isWell) || isNoticed || new Set(seen).size < seen.length)
       problems.push(text);
   });
@@ -203,8 +204,10 @@ test('tnatsd never ends, repeats or stalls a reader that nats-server serves well
 });
 
 test('the same holds with three replicas', (t) => {
-  // No server can serve a plain consumer well that has lost a message.
-  const rows = table.filter(({ way, isIdle }) => isIdle || !way.startsWith('plain'));
+  // Each way has few rows here, so those are left out that neither server can serve: a loss without a replacement, or without room for it.
+  const rows = table.filter(
+    ({ way, isIdle, isAtLimit }) => isIdle || !(isAtLimit || way.startsWith('plain')),
+  );
   const areasOf = ({ language, way }: Row) => [`${language} ${way}`];
   return compare(t, 3, sample(rows, { oneIn: sampleCount(100, 10), nameOf, areasOf }, false));
 });

@@ -31,7 +31,6 @@ import type { ClusterHooks } from './cluster-hooks.ts';
 import { configuredKeys } from './configured-keys.ts';
 import { DiskPool } from './disk-budget.ts';
 import { JsAccount } from './js-account.ts';
-import { keptLists } from './lists/kept-lists.ts';
 import { MemoryCapacity } from './memory-capacity.ts';
 import type { Reserved } from './server-reservations.ts';
 import { StreamFolders } from './stream-folders.ts';
@@ -316,7 +315,6 @@ export class JetStream implements JetStreamContext {
     this.damageScan?.stop();
     this.listener.close();
     if (this.cluster !== undefined) await this.cluster.stop();
-    else if (!keptLists(this.host).isEmpty) await keptLists(this.host).finish();
     const remove = (name: string): void => void this.removeAccount(name);
     const removing = inTurns(
       workTurns(this.host.scheduler),

@@ -20,6 +20,7 @@ import { ClusterClock } from '../../jetstream/context/cluster-clock.ts';
 import type { JetStreamHost } from '../../jetstream/context/jetstream-host.ts';
 import type { ApiRequest } from '../../jetstream/local/api-listener.ts';
 import { JetStream } from '../../jetstream/local/jetstream.ts';
+import { keptLists } from '../../jetstream/local/lists/kept-lists.ts';
 import type { JetStreamClusterHost } from '../../jetstream/meta/cluster-host.ts';
 import { clusterOf } from '../../jetstream/meta/cluster-of.ts';
 import * as lateCluster from '../../jetstream/meta/jetstream-cluster.ts';
@@ -357,6 +358,7 @@ export class ServerJetStream {
     logger.notice('Initiating JetStream Shutdown...');
     this.watch?.close();
     this.declarations.close();
+    if (!jetstream.isClustered) await keptLists(jetstream.host).finish();
     try {
       await jetstream.close();
     } finally {

@@ -179,8 +179,9 @@ async function compare(t: TestContext, replicas: number, rows: readonly Row[]): 
     if (theirs!.isWell || isWell) compared.add(`${language} ${way}`);
     texts.set(row, text);
     const mustBeWell = theirs!.isWell || lists.includes(way);
-    // Go's ordered consumer is replaced at every reconnect, and needs a second try if that overtakes its deletion of the former one.
-    const isNoticed = isIdle && theirs!.isWell && replaced > 0 && theirs!.replaced === 0;
+    // Go replaces its ordered consumer at every reconnect. At the limit it tries again if that overtakes its deletion of the former one.
+    const mayTryAgain = language === 'Go' && row.isAtLimit && theirs!.replaced > 0;
+    const isNoticed = isIdle && theirs!.isWell && replaced > theirs!.replaced && !mayTryAgain;
     if ((mustBeWell && !isWell) || isNoticed || new Set(seen).size < seen.length)
       problems.push(text);
   });

@@ -135,9 +135,7 @@ export class StoreFolder {
         await moveTree(disk, there, place);
         replaced = place.slice(this.quarantine.length + 1);
       }
-      // A copy from a cluster may become a replica again, which must follow from its log alone.
-      const isAlone = kind === 'stream' && (await ownerFile.read(disk, from)).owner === undefined;
-      const gapEnd = isAlone ? gapEndAfter(0, this.platform.clock.nowMs()) : undefined;
+      const gapEnd = kind === 'stream' ? gapEndAfter(0, this.platform.clock.nowMs()) : undefined;
       await restoredNote.replace(disk, from, { entry: id, gapEnd });
       if (kind === 'stream') await ownerFile.replace(disk, from, { owner: 'detached' });
       await moveTree(disk, from, to);

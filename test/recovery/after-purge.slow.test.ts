@@ -106,6 +106,48 @@ describe('after a purge', { concurrency: 2 }, () => {
     await rig.run(append, /4 of them have been removed since.*--as.*exit 1$/s);
   });
 
+  test('of a work queue, newer jobs that the workers have done do not hide it', async (t) => {
+    const rig = await backedUp(t, { retention: 'workqueue' });
+    const { client } = rig;
+    const config = { durable_name: 'C', ack_policy: 'explicit' };
+    await client.api('CONSUMER.CREATE.S.C', { stream_name: 'S', config });
+    const work = async (): Promise<void> => {
+      for (const _ of saved)
+        assert.ok(await client.ack((await client.fetch('S', 'C', 1, 10_000))[0]!));
+    };
+    const purgeAndWork = async (): Promise<void> => {
+      await client.api('STREAM.PURGE.S');
+      for (const _ of saved) await client.store('s.new');
+      await work();
+    };
+    await purgeAndWork();
+    await rig.run(append, finished);
+    assert.deepEqual(await textsOf(rig), saved);
+    await purgeAndWork();
+    await rig.run(append, /4 of them have been removed since.*--as.*exit 1$/s);
+
+    for (const isPurged of [false, true]) {
+      for (const _ of saved) await client.store('s.old');
+      await client.api('STREAM.DELETE.S');
+      await rig.run('restore S', /Restored A > S with 4 messages.*exit 0$/s);
+      await (isPurged ? purgeAndWork() : work());
+      await rig.run(
+        'restore S',
+        isPurged ? /have been removed.*exit 1$/s : /nothing was changed\.\nexit 0$/,
+      );
+    }
+  });
+
+  test('of a subject, newer messages do not hide it from a restore from the quarantine', async (t) => {
+    const rig = await backedUp(t);
+    await rig.client.api('STREAM.DELETE.S');
+    await rig.run('restore S', /Restored A > S.*exit 0$/s);
+    await publish(rig, ['c1', 'c2']);
+    await rig.run('restore S', /nothing was changed\.\nexit 0$/);
+    await rig.client.api('STREAM.PURGE.S', { filter: 's.b' });
+    await rig.run('restore S', /messages have been removed from it since.*exit 1$/s);
+  });
+
   test('of another subject, a later backup brings that one back too', async (t) => {
     const rig = await backedUp(t);
     await rig.client.api('STREAM.PURGE.S', { filter: 's.a' });

@@ -27,11 +27,13 @@ test('streams that have lost their only replica wait for a restore, or for the l
   assert.equal((await rig.info('T')).state.messages, 2);
   await rig.untilHealthy();
 
+  const seen = await rig.client.store('U');
   await rig.nodes[2]!.wipe();
   await rig.nodes[2]!.start();
   await rig.cluster.until('the loss', async () =>
     (await rig.client.tryApi('STREAM.INFO.U'))?.error?.description.includes('are missing'),
   );
   await rig.run('repair U --accept-loss', /is repaired\.\nexit 0$/);
-  assert.equal(await rig.client.store('U'), 1);
+  assert.ok((await rig.client.store('U')) > seen, 'no sequence is used again');
+  assert.equal((await rig.info('U')).state.messages, 1);
 });

@@ -119,6 +119,32 @@ for (const retention of ['limits', 'workqueue', 'interest']) {
   });
 }
 
+for (const storage of ['file', 'memory']) {
+  test(`deliveries, acknowledgements and limits reach across the gap: ${storage}`, async (t) => {
+    const rig = await Rig.start(t);
+    await rig.fill(3, { storage, max_msgs: 4 });
+    await rig.run('backup create b', ok);
+    const { client } = rig;
+    await client.api('STREAM.DELETE.S');
+    await rig.run('restore S --backup b', ok);
+    const last = await client.store('S');
+    assert.equal((await rig.info()).state.num_deleted, 2 ** 31 - 1, "Go's int may have 32 bits");
+    for (const ack_policy of ['all', 'explicit']) {
+      const config = { durable_name: ack_policy, ack_policy };
+      await client.api(`CONSUMER.CREATE.S.${ack_policy}`, { stream_name: 'S', config });
+      const messages = await client.fetch('S', ack_policy, 4, 10_000);
+      assert.ok(await client.ack(messages[3]!));
+      if (ack_policy === 'explicit') for (const one of messages) assert.ok(await client.ack(one));
+      const info = await client.api(`CONSUMER.INFO.S.${ack_policy}`);
+      assert.deepEqual([info.ack_floor.stream_seq, info.num_ack_pending], [last, 0]);
+    }
+    await client.api('STREAM.PURGE.S', { keep: 2 });
+    for (let n = 0; n < 3; n++) await client.store('S');
+    const { state } = await rig.info();
+    assert.deepEqual([state.first_seq, state.messages], [last, 4]);
+  });
+}
+
 test('--keep keeps the messages that the restore of an older backup has left out', async (t) => {
   const rig = await Rig.start(t, { servers: 1 });
   await rig.fill(2);

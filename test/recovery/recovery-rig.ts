@@ -1,6 +1,7 @@
 /** Server processes, and the program as an operator runs it. Its PATH is empty, so it finds no `nats` CLI. */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type Cleanup, temporaryFolder } from '../conformance/spawned-server.ts';
 import type { ProgramRun } from '../offload/client.ts';
 import { runBeside } from '../offload/restore-program.ts';
@@ -13,6 +14,8 @@ export interface RigOptions extends JsClusterOptions {
   readonly servers?: number;
   /** The size of each server's own file system, which ends with its process. */
   readonly disksMiB?: readonly number[];
+  /** The command under which each server starts, such as an earlier release. */
+  readonly under?: readonly string[];
 }
 
 export const payloadOf = (n: number, bytes = 0): string => `message ${n}.`.padEnd(bytes, 'x');
@@ -37,6 +40,7 @@ export class Rig {
     const rig = new Rig(t, await ProcessJsCluster.prepare(t, kinds, options));
     for (const [index, node] of rig.nodes.entries()) {
       if (kinds.length === 1) node.config = node.config.replace(/cluster \{[^}]*\}/, '');
+      node.under = options.under ?? [];
       const size = options.disksMiB?.[index];
       const mount = `mkdir -p "$0" && mount -t tmpfs -o size=${size}m tmpfs "$0" && exec "$@"`;
       if (size) node.under = ['unshare', '--mount', 'sh', '-c', mount, node.storeDir];
@@ -128,6 +132,30 @@ export class Rig {
       assert.equal(message?.payload.toString(), payloadOf(n, bytes));
       assert.ok(await this.client.ack(message));
     }
+  }
+
+  /** The files of these servers that have the text. */
+  filesWith(text: string, nodes = this.nodes): string[] {
+    const has = (path: string): boolean => {
+      try {
+        return readFileSync(path).includes(text);
+      } catch (error) {
+        if (!/^(ENOENT|EISDIR)$/.test(`${(error as NodeJS.ErrnoException).code}`)) throw error;
+        return false;
+      }
+    };
+    return nodes.flatMap(({ storeDir }) =>
+      readdirSync(storeDir, { recursive: true })
+        .map((name) => join(storeDir, `${name}`))
+        .filter(has),
+    );
+  }
+
+  /** The simulated tests check the time that the manual states. This one allows for a busy machine. */
+  async untilNoFileHas(text: string, nodes = this.nodes): Promise<void> {
+    const isGone = (): boolean => this.filesWith(text, nodes).length === 0;
+    await this.cluster.until('the erasure', isGone, 60_000, 2000).catch(() => {});
+    assert.deepEqual(this.filesWith(text, nodes), []);
   }
 
   async untilHealthy(): Promise<void> {

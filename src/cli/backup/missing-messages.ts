@@ -24,7 +24,8 @@ export const limitOf = (limit: unknown): number =>
 function addedMessages(saved: SavedContents, state: Json): number {
   const last = countOf(state.last_seq);
   if (state.kept === undefined) return last - saved.lastSequence;
-  return Math.max(countOf(state.messages) - countOf(state.kept), last % sequencesPerMs);
+  const sinceGap = Math.min(last % sequencesPerMs, last - saved.lastSequence);
+  return Math.max(countOf(state.messages) - countOf(state.kept), sinceGap);
 }
 
 /** How many of the saved messages a stream with this state still has. */
@@ -73,14 +74,19 @@ function byAge(config: Json, { precedingTimeMs }: SavedContents, { nowMs }: Live
   return (nowMs - precedingTimeMs) * 1e6 >= limitOf(config.max_age) ? all : 0;
 }
 
-function byRetention(config: Json, saved: SavedContents, { consumers }: LiveStream): number {
+function byRetention(config: Json, saved: SavedContents, { info, consumers }: LiveStream): number {
   if (config.retention === 'interest') {
     // Messages also go with the last consumer that wanted them.
     const names = new Set(consumers.map(({ name }) => name));
     if (saved.consumers.size === 0 || [...saved.consumers.keys()].some((one) => !names.has(one)))
       return all;
   } else if (config.retention !== 'workqueue') return 0;
-  return consumers.reduce((sum, info) => sum + acknowledged(saved, info), 0);
+  const done = consumers.reduce((sum, one) => sum + acknowledged(saved, one), 0);
+  if (config.retention === 'interest' || limitOf(config.max_msgs_per_subject) < all) return done;
+  // The newer jobs that are gone need acknowledgements too, or they would hide a purge.
+  const state = objectOf(info.state);
+  const newer = countOf(state.messages) - keptMessages(saved, state);
+  return Math.max(0, done - Math.max(0, addedMessages(saved, state) - newer));
 }
 
 /** How many of the saved messages this consumer can have acknowledged. */

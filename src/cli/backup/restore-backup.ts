@@ -265,7 +265,7 @@ async function restore(
   const pausing = isLast || relation === 'other' ? undefined : await pausingConversion(step);
   if (pausing !== undefined) onPause();
   // A copy under another name has no clients yet.
-  const leavesGap = !conversion && (await mayHaveGap(step, (await readDescription(folder)).config));
+  const leavesGap = !conversion && (await mayHaveGap(step));
   const source = archiveSource(folder, pausing ?? conversion, leavesGap);
   if (relation !== 'other' && (await bringStream({ login, stream, replicas }, source)))
     return 'restored';
@@ -293,7 +293,7 @@ async function finish(
   say(
     `Restored ${label}${relation === 'absent' ? '' : ', in place of a stream that held no message'}`,
   );
-  if (!step.conversion && !isMqttStream(step.stream)) await warnOfReusedSequences(step);
+  if (!step.conversion) await warnOfReusedSequences(step);
   if (!step.hasSources || step.hasPositions) return;
   const { state } = await readDescription(step.folder);
   if (countOf(state.messages) < countOf(state.last_seq))

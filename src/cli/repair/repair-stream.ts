@@ -16,6 +16,7 @@ import {
   surveyServers,
 } from '../client/named-stream.ts';
 import { waitFor } from '../client/wait-for.ts';
+import { leaveGapIn, mayHaveGap } from '../restore/reused-sequences.ts';
 import { tableLines } from '../table-lines.ts';
 import { type OnProgress, say, withProgress } from '../terminal.ts';
 import { type Diagnosis, diagnose } from './repair-plan.ts';
@@ -53,6 +54,9 @@ export async function repairStream(named: NamedStream, decision: Decision): Prom
     else if (chosen !== undefined) await goOnWith(named, chosen, replicas, onProgress);
     else if (diagnosis === 'repairing') say('The servers are repairing the stream by themselves.');
     await awaitRepair(named, onProgress);
+    // Clients may know the sequences that only the other replicas had.
+    if (replicas.some(({ lastSequence }) => lastSequence > (chosen?.lastSequence ?? Infinity)))
+      await leaveGapIn(named, await named.login.insist(`STREAM.INFO.${named.stream}`));
   });
   say(`Stream ${label} ${diagnosis === 'sound' ? 'needs no repair' : 'is repaired'}.`);
   return [];
@@ -117,7 +121,8 @@ async function tell(
   action: string,
   replicas: readonly CopyReport[],
 ): Promise<void> {
-  await Promise.all(replicas.map(({ server }) => askServer(named, { action, server })));
+  const leaves_gap = action === 'accept' && (await mayHaveGap(named));
+  await Promise.all(replicas.map(({ server }) => askServer(named, { action, server, leaves_gap })));
 }
 
 function awaitRepair(named: NamedStream, onProgress: OnProgress): Promise<void> {

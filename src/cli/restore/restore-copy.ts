@@ -17,6 +17,7 @@ import { bringStream, type Destination, type Source, stopCreatorAdvice } from '.
 import { checkObjects } from './check-objects.ts';
 import { doubtsAbout, hasLastSequence } from './copy-doubts.ts';
 import { type FoundCopies, findCopies, printCopies } from './find-copies.ts';
+import { mayHaveGap, warnOfReusedSequences } from './reused-sequences.ts';
 import { checkTaken, noteTaken } from './taken-messages.ts';
 import { isNameWanted, isUnused, removeIfUnused } from './unused-stream.ts';
 
@@ -47,6 +48,7 @@ export async function restoreCopy(
   if (to.newName !== undefined)
     return restoreBeside(to, await provider.provide(copies), to.newName);
   const existing = arrivingOn === undefined ? await login.streamInfo(stream) : undefined;
+  let needsGap = false;
   if (arrivingOn !== undefined || wantedReplicasOf(existing) > 0)
     say(`Continuing the earlier restore of ${label}.`);
   else if (existing !== undefined && restoredFrom !== undefined && provider.offers(restoredFrom)) {
@@ -56,14 +58,18 @@ export async function restoreCopy(
       `An earlier command has restored ${label} from ${restoredFrom}, so nothing was changed.`,
     );
   } else if (existing !== undefined && !isUnused(existing)) return addToExisting(to, provider);
-  else if (!(await bringStream(to, copySource(await provider.provide(copies), copies))))
-    return addToExisting(to, provider);
+  else {
+    const copy = await provider.provide(copies);
+    needsGap = !hasLastSequence(copy, copies);
+    if (!(await bringStream(to, copySource(copy, needsGap)))) return addToExisting(to, provider);
+  }
   const info = await withProgress(`Restoring ${label}`, async (onProgress) => {
     if (arrivingOn !== undefined) await awaitArrival(to, arrivingOn, onProgress);
     return addReplicas(to, onProgress);
   });
   await noteTaken(to, info);
   await checkObjects(to, info);
+  if (needsGap) await warnOfReusedSequences(to);
   const { messages, consumer_count } = objectOf(info.state);
   const replicas = counted(countOf(objectOf(info.config).num_replicas), 'replica');
   say(
@@ -117,10 +123,9 @@ export function fromQuarantine(to: Destination, entry?: string, server?: string)
   return { provide, flagsOf, offers: (one) => one === (entry ?? one) };
 }
 
-function copySource(copy: CopyReport, all: readonly CopyReport[]): Source {
-  const { server, entry } = copy;
-  const leaves_gap = !hasLastSequence(copy, all);
+function copySource({ server, entry }: CopyReport, needsGap: boolean): Source {
   return async (to, onProgress) => {
+    const leaves_gap = needsGap && (await mayHaveGap(to));
     onProgress(`${server} opens the files`);
     await askServer(to, { action: 'take', server, entry, replicas: to.replicas, leaves_gap }).catch(
       (error) => {

@@ -7,6 +7,7 @@ import { errorText } from '../../base/error-text.ts';
 import type { StreamStore } from '../../store/stream-store.ts';
 import type { ApiError } from '../errors/api-error.ts';
 import { apiError } from '../errors/error-table.ts';
+import { eraseMsgId } from '../stream/recover-msg-ids.ts';
 import { afterLongChanges } from '../stream/settled-soon.ts';
 import type { ApiHandler } from './api-handler.ts';
 import { giveUp } from './offload-requests.ts';
@@ -41,7 +42,10 @@ export const msgDelete: ApiHandler = {
     if (!store.stageRemove(Number(seq), 'delete', !no_erase)) {
       return { error: notThere(store, seq).body() };
     }
-    await store.settled();
+    const erasesId = !no_erase && stream.replica === undefined;
+    await (erasesId
+      ? Promise.all([store.settled(), eraseMsgId(stream.ingest, Number(seq))])
+      : store.settled());
     const error = store.erasureError?.(Number(seq));
     if (error === undefined) return { success: true };
     const text =

@@ -16,6 +16,7 @@ import { checkStreamKeys } from '../config/check-feature-keys.ts';
 import { streamConfigShape } from '../config/config-shapes.ts';
 import { streamConfigOf } from '../config/decode-config.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
+import { ownerFile } from '../context/owner-file.ts';
 import { isAlone } from '../stream/damage-mark.ts';
 import { bucketFolderPrefix, restoredNote } from '../stream/restored-note.ts';
 import { leaveGap } from '../stream/sequence-gap.ts';
@@ -115,11 +116,16 @@ async function recoverStream(
   }
 }
 
+/** In a cluster, a copy may become a replica again, which must follow from its log alone. So the gap waits for its assignment. */
 async function leaveNotedGap(stream: Stream): Promise<void> {
-  if (!isAlone(stream)) return;
-  const { disk, directory } = stream.account.storeParts(stream.name);
+  const { account, host, store } = stream;
+  const { disk, directory } = account.storeParts(stream.name);
   const { gapEnd = 0, entry = bucketFolderPrefix } = await restoredNote.read(disk, directory);
-  await leaveGap(stream, gapEnd, !entry.includes(bucketFolderPrefix));
+  if (gapEnd <= store.stagedLastSequence || host.options.onlyFolds) return;
+  const leave = () => leaveGap(stream, gapEnd, !entry.includes(bucketFolderPrefix));
+  const isOffered = isAlone(stream) && (await ownerFile.read(disk, directory)).owner === 'offered';
+  if (isOffered || !account.js.isClustered) await leave();
+  else stream.leaveDueGap = leave;
 }
 
 /** nats-server stores whatever metadata it is given. */

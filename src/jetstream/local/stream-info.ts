@@ -7,6 +7,7 @@ import { StoredMsg } from '../../store/stored-msg.ts';
 import { headsOf } from '../../store/stream-store.ts';
 import type { StreamConfig } from '../config/stream-config.ts';
 import type { StreamSourceInfo } from '../sourcing/source-info.ts';
+import { gapEndMin } from '../stream/sequence-gap.ts';
 import type { Stream } from './stream.ts';
 
 export interface StreamStateInfo {
@@ -52,7 +53,10 @@ export function streamState(stream: StreamView): StreamStateInfo {
     last_ts: timeOf(state.lastTimeHi, state.lastTimeLo),
     num_subjects: omitEmpty(state.numSubjects),
     subjects: undefined,
-    num_deleted: omitEmpty(state.numDeleted),
+    // After the gap of a restore, the true number would fail every info in Go on a 32-bit machine.
+    num_deleted: omitEmpty(
+      Math.min(state.numDeleted, state.lastSequence < gapEndMin ? Infinity : 2 ** 31 - 1),
+    ),
     deleted: undefined,
     lost: state.lost,
     consumer_count: [...stream.consumers.listed()].length,

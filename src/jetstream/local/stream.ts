@@ -83,6 +83,8 @@ export class Stream implements StreamContext, StoreListener {
   losses: readonly string[] | undefined = undefined;
   /** A read has met damage, so others may pass over messages that are not counted as lost yet. */
   isSuspect = false;
+  /** A restore has put it here, so it leaves a gap before it serves without other replicas. */
+  leaveDueGap: (() => Promise<void>) | undefined = undefined;
   /** It is kept here, because faults are found while the store is opened, before the stream joins its group. */
   readonly replicaFile = new ReplicaFile(() =>
     this.config.storage === 'file' ? this.account.storeParts(this.name) : undefined,

@@ -106,7 +106,7 @@ async function carryOut(
     case 'check_objects':
       return { missing: await findMissing(call.stream(name)) };
     case 'accept':
-      await acceptCopy(call, name, cluster);
+      await acceptCopy(call, name, leaves_gap, cluster);
       return { success: true };
     case 'discard':
       await discardCopy(call.stream(name));

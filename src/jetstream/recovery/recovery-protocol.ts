@@ -38,7 +38,7 @@ export interface RecoveryRequest {
   readonly deliver_subject?: string;
   /** For `take`. */
   readonly replicas?: number | undefined;
-  /** For `take`: the copy may lack the last messages of its stream. */
+  /** For `take` and `accept`: the copy may lack the last messages of its stream. */
   readonly leaves_gap?: boolean;
   /** For `count`: the messages up to this sequence. */
   readonly through?: number;

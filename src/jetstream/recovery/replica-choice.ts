@@ -2,6 +2,7 @@
 import type { ApiCall } from '../api/api-call.ts';
 import type { Stream } from '../local/stream.ts';
 import type { CopyReport } from '../replication/check/copy-report.ts';
+import { leaveGap } from '../stream/sequence-gap.ts';
 import type { RecoveryCluster } from './recovery-cluster.ts';
 
 export function reportReplica(
@@ -25,14 +26,17 @@ function stateOf({ replica, hasLostMessages, damage }: Stream): string {
   return hasLostMessages || damage.length > 0 ? 'lost' : 'sound';
 }
 
-/** Rejects with the error of the disk. */
+/** `leavesGap` applies to a stream that begins again, because its files are missing. Rejects with the error of the disk. */
 export async function acceptCopy(
   call: ApiCall,
   name: string,
+  leavesGap: boolean,
   cluster?: RecoveryCluster,
 ): Promise<void> {
+  const beginsAgain = cluster?.isMissing(call.account.name, name) === true;
   await cluster?.acceptLoss(call.account.name, name);
   const stream = call.stream(name);
+  if (beginsAgain && leavesGap) await leaveGap(stream);
   if (stateOf(stream) !== 'sound')
     await (stream.replica?.acceptCopy() ?? stream.dropDamage(stream.store));
   await recorded(stream);

@@ -41,6 +41,10 @@ export class DedupeWindow {
   /** The id of a stream's last message counts beyond the window. */
   private keptId = '';
   private keptSequence = 0;
+  /** When messages were erased, by sequence. Their ids still find duplicates, but go to no file and no other server. */
+  private erased: Map<number, number> | undefined = undefined;
+  /** The same holds for all messages up to this one. */
+  erasedThrough = 0;
   private readonly table = new RowTable((row) =>
     this.pageOf(this.numberOf(row)).hash(row & atMask),
   );
@@ -125,6 +129,20 @@ export class DedupeWindow {
     return Math.max(this.pages[0]!.timeMs(this.head & atMask) + this.windowMs, this.prolongedMs);
   }
 
+  /** `last` is the last sequence of the stream. */
+  onErased(sequence: number, last: number, nowMs: number): void {
+    this.erased ??= new Map();
+    for (const [one, ms] of this.erased) {
+      if (ms + 2 * this.windowMs >= nowMs) break;
+      if (one !== last) this.erased.delete(one);
+    }
+    this.erased.set(sequence, nowMs);
+  }
+
+  isErased(sequence: number): boolean {
+    return sequence <= this.erasedThrough || this.erased?.has(sequence) === true;
+  }
+
   /** What was stored above `sequence` never was. */
   dropAfter(sequence: number): void {
     if (this.keptSequence > sequence) [this.keptId, this.keptSequence] = ['', 0];
@@ -149,7 +167,8 @@ export class DedupeWindow {
     for (let n = this.head; n < this.tail; n = Math.max(n + 1, this.head)) {
       const page = this.pageOf(n);
       const at = n & atMask;
-      yield { id: page.id(at), sequence: page.sequence(at), timeMs: page.timeMs(at) };
+      const sequence = page.sequence(at);
+      if (!this.isErased(sequence)) yield { id: page.id(at), sequence, timeMs: page.timeMs(at) };
     }
   }
 
@@ -161,7 +180,7 @@ export class DedupeWindow {
     for (let bytes = 0; n < end && ids.length < sliceMax.ids && bytes < sliceMax.bytes; n++) {
       const page = this.pageOf(n);
       const sequence = page.sequence(n & atMask);
-      if (sequence <= after || sequence > through) continue;
+      if (sequence <= after || sequence > through || this.isErased(sequence)) continue;
       const id = page.id(n & atMask);
       ids.push({ id, sequence, timeMs: page.timeMs(n & atMask) });
       bytes += id.length;

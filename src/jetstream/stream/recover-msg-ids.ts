@@ -5,6 +5,7 @@
  */
 
 import { millisOf, setNanosFromBigInt } from '../../base/nanos.ts';
+import { removeIfThere } from '../../platform/files/read-if-there.ts';
 import { inTurns, turnsOfAccount } from '../../platform/work-turns.ts';
 import { filePermissions } from '../../store/file/store-parts.ts';
 import {
@@ -24,6 +25,8 @@ type IngestView = Pick<IngestContext, 'stream' | 'dedupe' | 'lastMsgId'>;
 const sliceMax = 2000;
 /** More ids are not written by a stop. */
 const savedMax = 1_000_000;
+/** Only a stop writes the file, so one removal is enough for all erasures until then. */
+const removals = new WeakMap<object, Promise<void>>();
 
 export async function recoverMsgIds(ingest: IngestView): Promise<void> {
   const { stream, dedupe } = ingest;
@@ -74,7 +77,8 @@ export async function saveMsgIds({ stream, dedupe }: IngestView): Promise<void> 
   if (config.storage !== 'file' || dedupe.windowMs <= 0 || dedupe.size > savedMax) return;
   if (dedupe.size > 0 && account.encryption !== undefined) return;
   const { msgs, lastSequence } = store.state();
-  const lastId = account.encryption === undefined ? dedupe.idOf(lastSequence) : '';
+  const isSecret = account.encryption !== undefined || dedupe.isErased(lastSequence);
+  const lastId = isSecret ? '' : dedupe.idOf(lastSequence);
   if (msgs === 0 && dedupe.size === 0 && lastId === '') return;
   function* entries(): Generator<MsgIdEntry, void> {
     yield* dedupe.entries();
@@ -87,6 +91,22 @@ export async function saveMsgIds({ stream, dedupe }: IngestView): Promise<void> 
   const { disk, directory } = account.storeParts(name);
   // A start can do without the file, and its checksum shows if a crash has cut it off.
   await disk.writeFile(`${directory}/${msgIdsName}`, file, filePermissions).catch(() => {});
+}
+
+/** The file of the last stop may have the id of the erased message, and the next one must not. This never rejects. */
+export async function eraseMsgId({ stream, dedupe }: IngestView, sequence: number): Promise<void> {
+  const { account, config, name, store } = stream;
+  if (config.storage !== 'file') return;
+  dedupe.onErased(sequence, store.state().lastSequence, account.host.clock.nowMs());
+  const { disk, directory } = account.storeParts(name);
+  const remove = async (): Promise<void> => {
+    await removeIfThere(disk, `${directory}/${msgIdsName}`);
+    await disk.syncDirectory(directory);
+  };
+  // The erasure itself meets the same error of the disk, and reports it.
+  await removals.getOrInsertComputed(dedupe, () =>
+    remove().catch(() => void removals.delete(dedupe)),
+  );
 }
 
 async function findLastId(ingest: IngestView, sequence: number): Promise<void> {

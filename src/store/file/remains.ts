@@ -118,7 +118,8 @@ export class Remains {
   eraseRemoved(sequence: number): void {
     const { core, staging } = this.parts;
     const block = core.blocks[core.blockFrom(sequence)] ?? core.blocks.at(-1)!;
-    if (block.size === 0) return;
+    // Then it has nothing but live messages.
+    if (block.size === block.bytes && !block.holds(sequence)) return;
     staging.close(block);
     this.onErasing(block, sequence, false);
   }

@@ -6,6 +6,7 @@ import { sampleCount } from '../../../src/base/test-support/sample.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { deletedCheckMs, deletedKeptMs } from '../../../src/jetstream/recovery/deleted-streams.ts';
 import { copyTree, moveTree } from '../../../src/jetstream/replication/move-tree.ts';
+import { gapEndMin } from '../../../src/jetstream/stream/sequence-gap.ts';
 import { removeTree } from '../../../src/platform/files/read-if-there.ts';
 import { makeDirectory } from '../../../src/platform/files/replace-file.ts';
 import type { SimJsCluster } from '../harness/sim-js-cluster.ts';
@@ -89,6 +90,8 @@ async function restoreAsLogged(cluster: SimJsCluster, node: SimJsNode): Promise<
     rest.map(({ payload }) => payload.toString()),
     ['old-2', 'old-3'],
   );
+  const { state } = await client.api('STREAM.INFO.S');
+  assert.ok(state.last_seq >= gapEndMin, 'it continues after a gap');
   await client.api('STREAM.UPDATE.S', { name: 'S', num_replicas: 3 });
   await cluster.until('three copies', () =>
     cluster.nodes.every((one) => messagesOf(one, 'S') === 3),

@@ -8,6 +8,7 @@ import { foldStore } from '../../../src/cli/fold-store.ts';
 import { type AssetId, ownerFile } from '../../../src/jetstream/context/owner-file.ts';
 import { clusterOf } from '../../../src/jetstream/meta/cluster-of.ts';
 import { TailFetch } from '../../../src/jetstream/replication/stream/tail-fetch.ts';
+import { gapEndMin } from '../../../src/jetstream/stream/sequence-gap.ts';
 import { silentLogger } from '../../../src/platform/logger.ts';
 import { GroupFiles } from '../../../src/store/raft/group-files.ts';
 import { Patches } from '../../sim/replication/patches.ts';
@@ -167,7 +168,9 @@ test('the copy of such a stream is whole if it goes to quarantine at the first s
   await cluster.time.drive(folder.restore(id, false));
   leaveCluster(node);
   await node.start();
-  assert.equal((await cluster.client(node).api('STREAM.INFO.S')).state.messages, load.stored.size);
+  const { state } = await cluster.client(node).api('STREAM.INFO.S');
+  assert.equal(state.messages, load.stored.size);
+  assert.ok(state.last_seq >= gapEndMin, 'it continues after a gap');
 });
 
 test('it does so when the stream was scaled up again meanwhile', async () => {

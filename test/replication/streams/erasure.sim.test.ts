@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RaftGroup } from '../../../src/jetstream/replication/driver/raft-group.ts';
 import { Journal } from '../../../src/store/commit/journal.ts';
+import { FileStreamStore } from '../../../src/store/file/file-store.ts';
 import { GroupFiles } from '../../../src/store/raft/group-files.ts';
 import { SimJsCluster, type SimJsClusterOptions } from '../harness/sim-js-cluster.ts';
 import type { SimJsNode } from '../harness/sim-js-node.ts';
@@ -46,10 +47,13 @@ class World {
     return this.cluster.others(this.leader)[0]!;
   }
 
-  /** Its subject, a header and its payload have the mark. */
+  /** Its subject, its id and its payload have the mark. */
   async storeMarked(): Promise<{ seq: number; mark: string }> {
     const mark = `secret-${++this.marks}-mark`;
-    return { mark, seq: await this.client.store(`S.${mark}`, mark, { headers: { Card: mark } }) };
+    return {
+      mark,
+      seq: await this.client.store(`S.${mark}`, mark, { headers: { 'Nats-Msg-Id': mark } }),
+    };
   }
 
   async storeKept(count = 1): Promise<void> {
@@ -167,6 +171,31 @@ for (const servers of [1, 3] as const) {
   }
 }
 
+for (const servers of [1, 3] as const) {
+  test(`the id of an erased message is in no file of a shutdown, and other ids are, with ${servers} of them`, async () => {
+    const world = await World.start(servers);
+    const { cluster } = world;
+    const restart = async (): Promise<void> => {
+      for (const node of cluster.nodes) await node.stop();
+      await cluster.startAll();
+      await world.connect();
+    };
+    const withId = (id: string) =>
+      world.client.store('S.id', '', { headers: { 'Nats-Msg-Id': id } });
+    const deleted = await withId('deleted');
+    await world.client.api('STREAM.MSG.DELETE.S', { seq: deleted, no_erase: true });
+    const marked = await world.storeMarked();
+    await restart();
+    assert.match(world.filesWith(() => true).join(), /msgids\.db/);
+    await world.erase(marked);
+    assert.equal(await withId(marked.mark), marked.seq, 'it is still a duplicate');
+    await world.finish();
+    await restart();
+    world.assertNoneOverdue();
+    assert.equal(await withId('deleted'), deleted);
+  });
+}
+
 test('a start remembers an erasure that a snapshot covers, while its block of the log is left', async (t) => {
   const world = await World.start(3);
   const { cluster, follower } = world;
@@ -207,6 +236,25 @@ for (const [where, { before, after }] of Object.entries(places)) {
     await world.finish();
   });
 }
+
+test('a replica erases a message although it crashes right after a snapshot has purged it', async (t) => {
+  const world = await World.start(3);
+  const { cluster, follower } = world;
+  const marked = await world.storeMarked();
+  await world.storeKept(3);
+  await cluster.sleep(1000);
+  await follower.stop();
+  await world.erase(marked);
+  await cluster.sleep(promisedMs);
+  const erasure = t.mock.method(FileStreamStore.prototype, 'eraseRemoved', () => {});
+  await follower.start();
+  await cluster.until('the purge', () => erasure.mock.callCount() > 0);
+  await cluster.sleep(1000);
+  await follower.kill();
+  erasure.mock.restore();
+  await follower.start();
+  await world.finish();
+});
 
 test('a replica that has missed no erasure only removes what a snapshot lacks', async () => {
   const world = await World.start(3);

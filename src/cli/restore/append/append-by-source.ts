@@ -4,6 +4,7 @@
  * subscriber sees an old message being published again.
  */
 import { createHash } from 'node:crypto';
+import { setTimeout as delay } from 'node:timers/promises';
 import { countOf, type Json, listOf, objectOf } from '../../../base/foreign-json.ts';
 import { carrierPrefixOf } from '../../../jetstream/config/carriers.ts';
 import { restoredHeader } from '../../../jetstream/sourcing/former-position.ts';
@@ -21,8 +22,10 @@ import {
   carrierMetadataOf,
   type EarlierCarrier,
   earlierCarriersOf,
+  removedKey,
   settledDeliveries,
   settledKey,
+  unsettledRemovals,
 } from './earlier-carriers.ts';
 import type { Selection } from './lacking-messages.ts';
 import { refusal } from './refusals.ts';
@@ -31,6 +34,7 @@ import { preimagesOf } from './subject-preimages.ts';
 
 /** A copied message gets headers with its subject, the name of the carrier and its former place. This is an estimate of their size. */
 const addedHeaderBytes = 260;
+const removalMs = 100;
 
 export const carrierName = (stream: string, identity: readonly unknown[]): string =>
   carrierPrefixOf(stream) + createHash('sha256').update(identity.join()).digest('hex').slice(0, 12);
@@ -88,7 +92,12 @@ export async function fillOwnCarrier(
   // A later restore must not leave out messages that this one does not bring.
   const isWhole = wanted.state.messages === (await readDescription(target.folder)).state.messages;
   const part = isWhole ? await carrierMetadataOf(target, info) : undefined;
-  const metadata = { ...part, [settledKey]: String(await settledDeliveries(target)) };
+  const settled = await settledDeliveries(target);
+  // A message is removed a moment after its acknowledgement.
+  if (settled > 0 && config.retention !== 'limits') await delay(removalMs);
+  const { state } = await target.login.insist(`STREAM.INFO.${target.stream}`);
+  const removed = unsettledRemovals(objectOf(state), settled);
+  const metadata = { ...part, [settledKey]: String(settled), [removedKey]: String(removed) };
   await fillCarrier(target, name, config, message, metadata);
 }
 

@@ -1,6 +1,7 @@
 /** Adds the messages of a backup to a stream that was created again, or was purged. It removes and replaces none of the messages that are there. */
 import { errorText } from '../../../base/error-text.ts';
 import { countOf, type Json, objectOf, textOf } from '../../../base/foreign-json.ts';
+import { gapEndMin } from '../../../jetstream/stream/sequence-gap.ts';
 import { counted } from '../../../monitor/findings/wording.ts';
 import type { Target } from '../../backup/restored-stream.ts';
 import { readContents, readDescription } from '../../backup/saved-contents.ts';
@@ -20,8 +21,10 @@ import {
 import {
   carriersOf,
   earlierCarriersOf,
+  removedKey,
   settledDeliveries,
   settledKey,
+  unsettledRemovals,
 } from './earlier-carriers.ts';
 import { type Lacking, lackingMessages } from './lacking-messages.ts';
 import { checkAddable, refusal } from './refusals.ts';
@@ -46,7 +49,8 @@ export async function appendStream(target: Target, isPurged = false): Promise<vo
     await addMissingConsumers(target);
     if (isEmpty) return 'The backup has none.';
     if (lacking?.state.messages === 0) return 'None had been purged.';
-    const isSuccessor = !isPurged && !hasBegun && saved.created !== info.created;
+    const hasGap = hasBegun || (leavesOut && countOf(objectOf(info.state).last_seq) >= gapEndMin);
+    const isSuccessor = !isPurged && !hasGap && saved.created !== info.created;
     const wanted = lacking ?? { state: saved.state, has: () => true };
     if (!hasBegun && !(byKey && config.discard === 'new')) checkRoom(info, wanted.state);
     if (isSuccessor) await leaveGapIn(target, info);
@@ -87,9 +91,13 @@ export async function appendLacking(target: Target, mayAdd: boolean): Promise<bo
     if (count === 0) return false;
     const gone = `an earlier command has added them, and ${count} of them have been removed since`;
     if (config.retention !== 'limits') {
+      const { state } = await login.insist(`STREAM.INFO.${stream}`);
       const settled = await settledDeliveries(target);
-      const before = Math.min(...carriers.map(settledBefore));
-      if (settled - before >= count) return false;
+      const before = leastNoted(carriers, settledKey, 0);
+      // The consumers may have done newer jobs in their place.
+      const isPurged =
+        unsettledRemovals(objectOf(state), settled) > leastNoted(carriers, removedKey, Infinity);
+      if (settled - before >= count && !isPurged) return false;
       // Nothing says which of them the consumers have done.
       if (settled > 0 && settled !== before) throw refusal(target, gone);
     }
@@ -104,8 +112,10 @@ export async function appendLacking(target: Target, mayAdd: boolean): Promise<bo
   });
 }
 
-const settledBefore = ({ config }: Json): number =>
-  Number(objectOf(objectOf(config).metadata)[settledKey] ?? 0);
+const leastNoted = (carriers: readonly Json[], key: string, ifNone: number): number =>
+  Math.min(
+    ...carriers.map(({ config }) => Number(objectOf(objectOf(config).metadata)[key] ?? ifNone)),
+  );
 
 async function addAgain(target: Target, lacking: Lacking, onProgress: OnProgress): Promise<void> {
   const { login, stream } = target;

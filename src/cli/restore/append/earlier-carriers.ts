@@ -14,6 +14,8 @@ import type { NamedStream } from '../../client/named-stream.ts';
 const partKey = '_tnatsd.saved_part';
 /** The result of `settledDeliveries` before the carrier has brought anything. */
 export const settledKey = '_tnatsd.settled';
+/** The same for `unsettledRemovals`. A carrier of 0.10.0 has neither. */
+export const removedKey = '_tnatsd.removed';
 
 export interface EarlierCarrier {
   readonly name: string;
@@ -29,6 +31,10 @@ export async function settledDeliveries({ login, stream }: NamedStream): Promise
     0,
   );
 }
+
+/** How many messages have left a stream with this state although no consumer has done them, as by a purge. */
+export const unsettledRemovals = (state: Json, settled: number): number =>
+  countOf(state.last_seq) - countOf(state.messages) - settled;
 
 /** The infos of the carriers that were made for the stream with this info. */
 export async function carriersOf({ login, stream }: Target, { created }: Json): Promise<Json[]> {

@@ -108,6 +108,10 @@ export class RunningAsset implements LocalAsset {
     if (assignment.kind === 'stream') this.stream.setWithheld(isBeingRestored(assignment));
     const isAlone = this.replica === undefined && (name === undefined || this.leads);
     if (isAlone && assignment.kind === 'stream') await this.configureAlone(assignment);
+    if (assignment.kind === 'stream' && this.stream.leaveDueGap !== undefined) {
+      if (name === undefined) await this.stream.leaveDueGap();
+      this.stream.leaveDueGap = undefined;
+    }
     if (name === undefined) this.beginAlone();
     else if (this.replica === undefined) await this.join();
     if (this.replica?.group.maySleep === false) this.replica.group.wake();

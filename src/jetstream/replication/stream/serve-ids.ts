@@ -75,7 +75,8 @@ export class IdServer {
     if (next === 0) this.askedMs?.delete(peer);
     else if (group.core.members.peers.includes(peer))
       (this.askedMs ??= new Map()).set(peer, stream.host.clock.monotonicMs());
-    const end = { sequence, id: dedupe.idOf(sequence), timeHi, timeLo };
+    const id = dedupe.isErased(sequence) ? '' : dedupe.idOf(sequence);
+    const end = { sequence, id, timeHi, timeLo };
     return encodeIdsResponse({ next, isComplete: this.knownThrough() >= through, end, ids });
   }
 }

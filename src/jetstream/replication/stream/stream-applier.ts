@@ -26,6 +26,7 @@ import { parseSourceHeader } from '../../sourcing/source-header.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import { HeaderScan, headers } from '../../stream/header-scan.ts';
 import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
+import { eraseMsgId } from '../../stream/recover-msg-ids.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { AppliedConfig } from './applied-config.ts';
 import { Correction } from './correction.ts';
@@ -370,7 +371,10 @@ export class StreamApplier {
     // A limit has removed it since the erasure was proposed.
     if (erase && !isThere && this.position > this.formerSequence)
       this.local.eraseRemoved?.(sequence);
-    if (erase) this.onErased(this.index);
+    if (erase) {
+      this.onErased(this.index);
+      void eraseMsgId(this.host.stream.ingest, sequence);
+    }
     this.host.store.proposals?.onApplied();
     return mayPass ? undefined : this.finishRemovals();
   }
@@ -463,10 +467,15 @@ export class StreamApplier {
     await local.settled();
     const below = Math.min(first, last + 1);
     if (below > Math.max(1, local.state().firstSequence)) {
-      const purged = await this.purge({ filter: '', below, keep: 0 });
-      // The blocks before that one are deleted.
-      if (erases && purged > 0) local.eraseRemoved?.(below - 1);
+      const { ingest } = this.host.stream;
+      if (erases) {
+        ingest.dedupe.erasedThrough = below - 1;
+        await eraseMsgId(ingest, below - 1);
+      }
+      await this.purge({ filter: '', below, keep: 0 });
     }
+    // The blocks before that one are deleted. A run that has crashed may have made the purge.
+    if (erases && below > 1) local.eraseRemoved?.(below - 1);
     await this.removeRanges(deleted, Math.min(last, local.state().lastSequence), erases);
   }
 
@@ -484,6 +493,7 @@ export class StreamApplier {
       const last = Math.min(ranges[i + 1]!, through);
       for (let at = Math.max(ranges[i]!, firstSequence); at <= last; at++) {
         if (!local.stageRemove(at, 'purge', erases)) at = endOfGap(local, at);
+        else if (erases) void eraseMsgId(this.host.stream.ingest, at);
         if (++steps % sliceMax > 0) continue;
         await local.settled();
         await workTurns(scheduler).nextOf(replication);

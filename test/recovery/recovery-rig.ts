@@ -140,7 +140,8 @@ export class Rig {
       try {
         return readFileSync(path).includes(text);
       } catch (error) {
-        if (!/^(ENOENT|EISDIR)$/.test(`${(error as NodeJS.ErrnoException).code}`)) throw error;
+        if (!/^(ENOENT|EISDIR|ENXIO)$/.test(`${(error as NodeJS.ErrnoException).code}`))
+          throw error;
         return false;
       }
     };

@@ -25,8 +25,7 @@ test('no file of three servers keeps what is erased under load and across kill -
     await client.api('STREAM.MSG.DELETE.S', { seq });
   }
   await checkLoad();
-  await rig.restart('kill');
-  assert.notDeepEqual(rig.filesWith('secret-'), []);
+  await rig.restart('kill', () => assert.notDeepEqual(rig.filesWith('secret-', [away]), []));
 
   await rig.info();
   await rig.untilNoFileHas('secret-');

@@ -4,6 +4,7 @@
  * only the window bounds them: who publishes ids pays for them. Nothing large is ever copied, so growing causes no pause.
  */
 import { randomInt } from 'node:crypto';
+import { firstWhere } from '../../base/first-at-least.ts';
 import type { MsgIdEntry } from '../../store/format/msg-ids-db.ts';
 import { mixHash, RowTable } from '../../store/format/row-table.ts';
 import { IdPage, idsPerPage } from './id-page.ts';
@@ -43,8 +44,8 @@ export class DedupeWindow {
   private keptSequence = 0;
   /** When messages were erased, by sequence. Their ids still find duplicates, but go to no file and no other server. */
   private erased: Map<number, number> | undefined = undefined;
-  /** The same holds for all messages up to this one. */
-  erasedThrough = 0;
+  /** The same holds for these ascending pairs of a first and a last sequence. */
+  erasedRanges: readonly number[] = [];
   private readonly table = new RowTable((row) =>
     this.pageOf(this.numberOf(row)).hash(row & atMask),
   );
@@ -140,7 +141,8 @@ export class DedupeWindow {
   }
 
   isErased(sequence: number): boolean {
-    return sequence <= this.erasedThrough || this.erased?.has(sequence) === true;
+    const at = firstWhere(this.erasedRanges, (bound) => bound >= sequence);
+    return at % 2 === 1 || this.erasedRanges[at] === sequence || !!this.erased?.has(sequence);
   }
 
   /** What was stored above `sequence` never was. */

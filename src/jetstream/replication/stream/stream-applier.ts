@@ -466,14 +466,14 @@ export class StreamApplier {
     const { local } = this;
     await local.settled();
     const below = Math.min(first, last + 1);
-    if (below > Math.max(1, local.state().firstSequence)) {
+    if (erases) {
+      // The ids may also have come from a member that has missed the erasures.
       const { ingest } = this.host.stream;
-      if (erases) {
-        ingest.dedupe.erasedThrough = below - 1;
-        await eraseMsgId(ingest, below - 1);
-      }
-      await this.purge({ filter: '', below, keep: 0 });
+      ingest.dedupe.erasedRanges = [0, Math.max(0, below - 1), ...deleted];
+      await eraseMsgId(ingest, 0);
     }
+    if (below > Math.max(1, local.state().firstSequence))
+      await this.purge({ filter: '', below, keep: 0 });
     // The blocks before that one are deleted. A run that has crashed may have made the purge.
     if (erases && below > 1) local.eraseRemoved?.(below - 1);
     await this.removeRanges(deleted, Math.min(last, local.state().lastSequence), erases);
@@ -493,7 +493,6 @@ export class StreamApplier {
       const last = Math.min(ranges[i + 1]!, through);
       for (let at = Math.max(ranges[i]!, firstSequence); at <= last; at++) {
         if (!local.stageRemove(at, 'purge', erases)) at = endOfGap(local, at);
-        else if (erases) void eraseMsgId(this.host.stream.ingest, at);
         if (++steps % sliceMax > 0) continue;
         await local.settled();
         await workTurns(scheduler).nextOf(replication);

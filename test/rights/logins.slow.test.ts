@@ -217,8 +217,15 @@ test('denials and rights hold over MQTT', async (t) => {
   const [d1, app] = [await device('d1'), await device('app')];
   await d1.publishAsync('$KV/b/d1/key', 'mine', { qos: 1 });
   await assert.rejects(d1.publishAsync('$KV/b/other/key', 'x', { qos: 1 }), /Not authorized/);
-  await app.subscribeAsync('_INBOX/app', { qos: 1 });
-  const asking = { qos: 1, properties: { responseTopic: '_INBOX/app' } } as const;
+  // The user's own stream could listen on an inbox without a random token.
+  const named = { qos: 1, properties: { responseTopic: '_INBOX/app' } } as const;
+  await assert.rejects(
+    app.publishAsync('$JS/API/STREAM/MSG/GET/KV_b', '{"seq":1}', named),
+    /Not authorized/,
+  );
+  const responseTopic = '_INBOX/Zq3kT8vLm2XyB7nRw4Hd9c';
+  await app.subscribeAsync(responseTopic, { qos: 1 });
+  const asking = { qos: 1, properties: { responseTopic } } as const;
   const refusal = once(app as unknown as NodeJS.EventEmitter, 'message');
   await app.publishAsync('$JS/API/STREAM/MSG/GET/KV_b', '{"seq":1}', asking);
   assert.equal(JSON.parse(String((await refusal)[1])).error.code, 403);

@@ -26,6 +26,7 @@ import { parseSourceHeader } from '../../sourcing/source-header.ts';
 import { emptyPayload } from '../../stream/candidate.ts';
 import { HeaderScan, headers } from '../../stream/header-scan.ts';
 import { IngestRules, transformed } from '../../stream/ingest-rules.ts';
+import { eraseMsgId } from '../../stream/recover-msg-ids.ts';
 import { endedSchedule, StagedMsg } from '../../stream/stager.ts';
 import type { AppliedConfig } from './applied-config.ts';
 import { Correction } from './correction.ts';
@@ -369,7 +370,10 @@ export class StreamApplier {
     // A limit has removed it since the erasure was proposed.
     if (erase && !isThere && this.position > this.formerSequence)
       this.local.eraseRemoved?.(sequence);
-    if (erase) this.onErased(this.index);
+    if (erase) {
+      this.onErased(this.index);
+      void eraseMsgId(this.host.stream.ingest, sequence);
+    }
     this.host.store.proposals?.onApplied();
     return mayPass ? undefined : this.finishRemovals();
   }
@@ -461,11 +465,16 @@ export class StreamApplier {
     const { local } = this;
     await local.settled();
     const below = Math.min(first, last + 1);
-    if (below > Math.max(1, local.state().firstSequence)) {
-      const purged = await this.purge({ filter: '', below, keep: 0 });
-      // The blocks before that one are deleted.
-      if (erases && purged > 0) local.eraseRemoved?.(below - 1);
+    if (erases) {
+      // The ids may also have come from a member that has missed the erasures.
+      const { ingest } = this.host.stream;
+      ingest.dedupe.erasedRanges = [0, Math.max(0, below - 1), ...deleted];
+      await eraseMsgId(ingest, 0);
     }
+    if (below > Math.max(1, local.state().firstSequence))
+      await this.purge({ filter: '', below, keep: 0 });
+    // The blocks before that one are deleted. A run that has crashed may have made the purge.
+    if (erases && below > 1) local.eraseRemoved?.(below - 1);
     await this.removeRanges(deleted, Math.min(last, local.state().lastSequence), erases);
   }
 
